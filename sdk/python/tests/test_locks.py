@@ -11,6 +11,7 @@ from nodes import PATIENCE, Proxy
 
 import conclave
 from conclave import ConclaveError, LockLost
+from conclave._http_blocking import finish
 
 
 @pytest.fixture(params=["room", "http"])
@@ -188,3 +189,28 @@ def test_a_fork_that_leaves_the_block_does_not_release_the_lock(backend):
         child.join()
         backend.set("stage", child.exitcode)
     assert backend.get("stage") == 0
+
+
+@pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
+def test_a_fork_sees_the_renewals_and_the_end_of_its_parents_lock(backend, monkeypatch):
+    ours, theirs = multiprocessing.Pipe()
+
+    def report():
+        for _ in range(2):
+            time = theirs.recv()
+            monkeypatch.setattr("conclave._http_lock.now", lambda time=time: time)
+            theirs.send(lock.lost)
+
+    def is_lost_in_fork(time):
+        ours.send(time)
+        assert ours.poll(PATIENCE)
+        return ours.recv()
+
+    with backend.lock("stage", ttl=PATIENCE) as lock:
+        child = multiprocessing.get_context("fork").Process(target=report, daemon=True)
+        child.start()
+        end_of_first_lease = lock._trusted_until
+        finish(lock._keep_once())
+        assert not is_lost_in_fork(end_of_first_lease)
+    assert is_lost_in_fork(end_of_first_lease)
+    child.join()

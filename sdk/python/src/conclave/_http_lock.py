@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import math
+import mmap
 import os
 import secrets
 import threading
@@ -71,12 +72,16 @@ class HttpLock:
         self._why_unrenewed = "it could not be renewed within its TTL"
         self._entered = self._ended = False
         self._trusted_until = math.inf
+        self._for_forks: memoryview[float] | None = None  # `_trusted_until` in shared memory; 0 once the lock has ended
         self._loss: str | None = None
 
     @property
     def lost(self) -> bool:
         """Whether the lock was lost. Without a connection, this turns true before anybody else can get the lock."""
-        if now() >= self._trusted_until:
+        if self._for_forks and self._is_forked:
+            if not self._ended and now() >= self._for_forks[0]:
+                self._loss = self._loss or "the parent process no longer holds it"
+        elif now() >= self._trusted_until:
             self._loss = self._loss or self._why_unrenewed
         return self._loss is not None
 
@@ -93,8 +98,7 @@ class HttpLock:
     def _check_write(self) -> None:
         if self._ended:
             raise lock_lost(self.place[1], self._loss or "its block has ended")
-        if not self._is_forked:  # a fork does not see the renewals, so it leaves the decision to the servers
-            self.check()
+        self.check()
 
     @property
     def _is_forked(self) -> bool:
@@ -110,6 +114,7 @@ class HttpLock:
         if self._entered or self.place in owner.places or any(lock.place == self.place for lock in outer):
             raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and each lock() can be entered only once")
         self._entered, self._owner = True, owner
+        self._for_forks = memoryview(mmap.mmap(-1, 8)).cast("d")
         # With an instance, so can those of other tasks and threads. The servers then check all locks with each write.
         around = [*outer, *self._guards]
         if around and self.place not in around[-1]._named.plain:
@@ -176,6 +181,12 @@ class HttpLock:
 
     def _trust(self, sent_at: float) -> None:
         self._trusted_until = sent_at + 0.9 * self._ttl
+        self._tell_forks()
+
+    def _tell_forks(self) -> None:
+        """Share the lease with forked children, which do not inherit the thread or task that renews it."""
+        if self._for_forks and not self._is_forked:
+            self._for_forks[0] = 0 if self._ended or self._loss else self._trusted_until
 
     async def _renew(self, timeout: float) -> None:
         sent_at, body = now(), {"fence": self.fence, "owner": self._named.name}
@@ -203,6 +214,7 @@ class HttpLock:
         _held.set(tuple(lock for lock in _held.get() if lock is not self))
         self._owner.places.discard(self.place)
         self._ended = True
+        self._tell_forks()
         if not self.lost:
             self._trusted_until = math.inf
 
@@ -219,3 +231,4 @@ class HttpLock:
 
     def _lose(self, error: ConclaveError) -> None:
         self._loss = self._loss or ("the room's session has ended" if error.code == "no_session" else error.message)
+        self._tell_forks()
