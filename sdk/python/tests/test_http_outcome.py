@@ -5,7 +5,11 @@ import pytest
 
 from conclave import ConclaveError, _http
 from conclave._http_blocking import BlockingTransport, finish
-from conclave._http_outcome import interpret, no_response, verdict
+from conclave._http_outcome import interpret, no_connection, no_response, verdict
+
+LOST = no_response("http://a", OSError())
+NOT_SENT = no_connection("http://a", OSError(), untrusted=False)
+UNAVAILABLE = ConclaveError("unavailable", "no leader", "safe")
 
 
 def node(code, retry="never"):
@@ -29,18 +33,27 @@ def test_only_a_remembered_response_settles_an_unsure_attempt(response, unknown)
 
 
 @pytest.mark.parametrize("clock", ["now", "time.time"])
-def test_an_unsure_write_is_not_repeated_after_five_minutes(monkeypatch, clock):
-    transport, attempts = BlockingTransport(["http://127.0.0.1:1"], None, 900, None), []
+@pytest.mark.parametrize(
+    ("errors", "retry"),
+    [
+        ([LOST, LOST], "unknown"),
+        ([UNAVAILABLE, NOT_SENT], "safe"),
+        ([UNAVAILABLE, LOST], "unknown"),
+        ([NOT_SENT, NOT_SENT, NOT_SENT, UNAVAILABLE, UNAVAILABLE], "safe"),
+    ],
+)
+def test_a_write_is_not_repeated_five_minutes_after_it_was_first_sent(monkeypatch, clock, errors, retry):
+    transport, attempts = BlockingTransport(["http://127.0.0.1:1"], None, 9000, None), []
 
-    async def lost(server, *_):
+    async def fail(server, *_):
         attempts.append(server)
-        raise no_response(server, OSError())
+        raise errors[len(attempts) - 1]
 
-    monkeypatch.setattr(transport, "_exchange", lost)
+    monkeypatch.setattr(transport, "_exchange", fail)
     monkeypatch.setattr(f"conclave._http.{clock}", lambda: 200.0 * len(attempts))
     with pytest.raises(ConclaveError) as failure:
         finish(transport.request("POST", "/txn"))
-    assert (failure.value.code, len(attempts)) == ("unknown_outcome", 2)
+    assert (failure.value.retry, len(attempts)) == (retry, len(errors))
 
 
 def test_each_return_to_a_name_connects_to_its_next_address(monkeypatch):

@@ -102,6 +102,7 @@ export class Transport {
 
     let unsure = false // an earlier attempt may have been applied
     let queued = false // a round of the wait has passed
+    let previous: ConclaveError | undefined // of the latest attempt
     for (let failures = 0; ; ) {
       const node = this.current
       let result: object | undefined
@@ -112,7 +113,8 @@ export class Transport {
         if (!unsure && !queued) throw error
         result = new ConclaveError('unauthenticated', `no token for a retry: ${error}`, 'safe')
       }
-      if (unsure && !wait && age() >= longestTimeout) throw unknownOutcome('it is too late for a retry')
+      // Even "not applied" may be the response to a proxy's own repeat, so no write is retried this late.
+      if (previous && keys && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy)
       const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait)
       const asked = Math.min(left, longestRequest)
       if (wait) {
@@ -144,6 +146,7 @@ export class Transport {
         const last = new ConclaveError(code, `no success within ${retryFor} ms: ${message}`, retry, details)
         throw verdict(last, unsure || queued, settledBy)
       }
+      previous = result
       await sleep(pause)
     }
   }

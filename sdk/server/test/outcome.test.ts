@@ -32,14 +32,17 @@ test.each([
   expect(verdict(last, false).retry).not.toBe('unknown')
 })
 
-test('an unsure write is not repeated after the machine has slept', async () => {
+test.each([
+  [page(502), 'unknown_outcome'],
+  [node('unavailable', 'safe'), 'unavailable'],
+])('a write that got %j is not repeated after the machine has slept', async ({ status, text }, code) => {
   vi.useFakeTimers({ toFake: ['Date'] })
-  const fetch = vi.fn(async () => new Response('', { status: 502 }))
+  const fetch = vi.fn(async () => new Response(text, { status }))
   const token = () => {
     if (fetch.mock.calls.length) vi.setSystemTime(Date.now() + 600_000)
     return 'token'
   }
   const room = createBackend({ servers: 'http://a', token, fetch }).room('r')
-  await expect(room.add('n', 1)).rejects.toMatchObject({ code: 'unknown_outcome' })
+  await expect(room.add('n', 1)).rejects.toMatchObject({ code })
   expect(fetch).toHaveBeenCalledOnce()
 })

@@ -383,6 +383,7 @@ var Transport = class {
     if (call.session) headers.set("Conclave-Session", call.session);
     let unsure = false;
     let queued = false;
+    let previous;
     for (let failures = 0; ; ) {
       const node = this.current;
       let result;
@@ -393,7 +394,7 @@ var Transport = class {
         if (!unsure && !queued) throw error;
         result = new ConclaveError4("unauthenticated", `no token for a retry: ${error}`, "safe");
       }
-      if (unsure && !wait && age() >= longestTimeout) throw unknownOutcome("it is too late for a retry");
+      if (previous && keys && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy);
       const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait);
       const asked = Math.min(left, longestRequest);
       if (wait) {
@@ -424,6 +425,7 @@ var Transport = class {
         const last = new ConclaveError4(code, `no success within ${retryFor} ms: ${message}`, retry, details);
         throw verdict(last, unsure || queued, settledBy);
       }
+      previous = result;
       await sleep(pause);
     }
   }

@@ -20,7 +20,7 @@ from ._credentials import Token, token_failure
 from ._errors import ConclaveError, retry_after
 from ._http_keys import Keys, borrowed_keys
 from ._http_liveness import Liveness, patience
-from ._http_outcome import SESSION, is_final_refusal, is_silence, verdict, wrong_shape
+from ._http_outcome import SESSION, NotSentError, is_final_refusal, is_silence, verdict, wrong_shape
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object, dumps
 from ._time import backoff, now
@@ -136,14 +136,17 @@ class Transport(abc.ABC):
         headers = {"User-Agent": AGENT, **({"Content-Type": "application/json"} if data else {})}
         headers |= (keys.next() if keys else {}) | ({SESSION: target.session} if target.session else {})
         failures, refreshed = 0, False
-        unsure: _Age | None = None  # of the first attempt that may have been applied
+        unsure = False  # an attempt may have been applied
+        first_sent: _Age | None = None  # of a write; even "not applied" may be the response to a proxy's own repeat
         untrusted: set[str] = set()
         while True:
-            server, moves, sent = self._server, self._moves, _Age()
+            server, moves, sent = self._server, self._moves, None
             try:
                 signed = headers | await self._authorization()
-                if unsure and not wait and unsure.seconds() >= _REPEAT_LIMIT:
-                    raise ConclaveError("unavailable", "it is too late for a retry")
+                if first_sent and first_sent.seconds() >= _REPEAT_LIMIT:
+                    retry_for = _REPEAT_LIMIT
+                    break
+                sent = _Age()
                 limit = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
                 ok = await self._exchange(server, call.method, call.path, data, signed, limit, call.rounds)
                 if call.returns not in ok:
@@ -152,16 +155,18 @@ class Transport(abc.ABC):
                 return ok | {"repeated": True} if unsure else ok
             except ConclaveError as failure:
                 error = failure
+            if keys and not wait and not isinstance(error, NotSentError):
+                first_sent = first_sent or sent
             target.saw(error.details.get(SESSION))
             if error.code == "unauthenticated" and self._source and not refreshed and error.retry == "never":
                 self._token, refreshed = None, True
                 continue
             if error.retry == "never" and (is_final_refusal(error) or not (wait and unsure)):
-                raise verdict(error, bool(unsure))
+                raise verdict(error, unsure)
             if wait and is_silence(error):
                 raise error  # the lock asks again
             if error.retry == "unknown" and keys:
-                unsure = unsure or sent
+                unsure = True
             if error.details.get("reason") == "certificate" and not unsure:
                 untrusted.add(server)
                 if len(untrusted) == len(self._servers):  # waiting would not help
@@ -171,14 +176,14 @@ class Transport(abc.ABC):
             pause = retry_after(error) + backoff(failures, 0.01, 1)
             failures += 1
             if now() + pause >= begun + retry_for:
-                message = f"no success within {retry_for:g} s: {error.message}"
-                last = ConclaveError(error.code, message, error.retry, error.details)
-                raise verdict(last, bool(unsure)) from error.__cause__
+                break
             await self.sleep(pause)
             if wait and keys and isinstance(body, dict):
                 # A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
                 wait = max(0.001, until - now())
                 data, headers = dumps(body | {"wait_ms": round(wait * 1000)}).encode(), headers | keys.next()
+        message = f"no success within {retry_for:g} s: {error.message}"
+        raise verdict(ConclaveError(error.code, message, error.retry, error.details), unsure) from error.__cause__
 
     def _leave(self, server: str, moves: int) -> None:
         """Move on after a failure, unless another call has done so since this attempt began."""

@@ -13,6 +13,10 @@ _REMEMBERED = ("conflict", "locked", "stale_fence", "not_holder", "lock_timeout"
 _NO_SESSION = "the room has no live session; use room(name, lasting=True) for a persistent one, or call open()"
 
 
+class NotSentError(ConclaveError):
+    """An attempt had no connection, so it has reached neither a node nor a proxy."""
+
+
 def verdict(last: ConclaveError, unsure: bool) -> ConclaveError:
     """Return the error of a call whose last attempt has failed, and so decide between "not applied" and "unknown".
 
@@ -39,7 +43,7 @@ def is_silence(error: ConclaveError) -> bool:
 
 def no_connection(server: str, error: BaseException, untrusted: bool) -> ConclaveError:
     message = f"could not connect to {server}: {describe(error)}"
-    return ConclaveError("unavailable", message, "safe", {"reason": "certificate"} if untrusted else {})
+    return NotSentError("unavailable", message, "safe", {"reason": "certificate"} if untrusted else {})
 
 
 def no_response(server: str, error: BaseException) -> ConclaveError:
