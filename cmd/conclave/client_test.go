@@ -189,19 +189,21 @@ func TestG11_a_connections_writes_keep_their_order_while_the_leader_dies(t *test
 }
 
 // A holder is paused for longer than its lease. Another gets the lock; what the
-// first one's command writes afterwards, with its fence, is refused, and it is
-// ended when its holder wakes.
+// first one's command writes afterwards, with its fence, is refused. That
+// command survives SIGTERM, and no delay covers its grace period.
 func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
 	t.Parallel()
 	c, n := one(t)
 	n.start()
 	n.ready()
 	dir := t.TempDir()
-	script := `trap 'touch ended; exit 0' TERM
-		touch ready; until test -e go; do sleep 0.02; done
+	script := `trap 'touch told' TERM; trap 'touch ready' INT
+		kill -INT $PPID # it comes back once the holder supervises this job
+		until test -e go; do sleep 0.02; done
 		` + binary + ` put demo stage '"late"' --server ` + n.url() + ` --fence $CONCLAVE_LOCK_FENCE --owner $CONCLAVE_LOCK_OWNER; echo $? >code
-		while :; do sleep 0.02; done`
-	cmd := exec.Command(binary, "lock", "demo", "stage", "--server", n.url(), "--ttl", "1s", "--", "sh", "-c", script)
+		`
+	cmd := exec.CommandContext(t.Context(), binary, "lock", "demo", "stage", "--server", n.url(), "--ttl", "2s",
+		"--grace", "1h", "--delay", "0", "--", "sh", "-c", script)
 	cmd.Dir = dir
 	var out lockedBuffer
 	cmd.Stdout, cmd.Stderr = &out, &out
@@ -219,6 +221,7 @@ func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	eventually(t, "the watchdog has told the command", exists("told"))
 	if err := os.WriteFile(filepath.Join(dir, "go"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -234,8 +237,5 @@ func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
 	cmd.Process.Signal(sigCont)
 	if code := cli.ExitStatus(cmd.Wait()); code == 0 || !strings.Contains(out.String(), "lock on stage lost") {
 		t.Errorf("the old holder exited with %d: %s", code, &out)
-	}
-	if !exists("ended")() {
-		t.Error("the old holder's command was not told")
 	}
 }

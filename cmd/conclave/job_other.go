@@ -3,10 +3,18 @@
 package main
 
 import (
+	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"conclave/cmd/conclave/cli"
 )
+
+// leaseClock also runs while a Mac sleeps.
+const leaseClock = unix.CLOCK_MONOTONIC
+
+func ownBinary() (string, error) { return os.Executable() }
 
 // jobAttr starts a command in a new process group.
 func jobAttr() *syscall.SysProcAttr { return cli.ChildAttr() }

@@ -23,7 +23,7 @@ type job struct {
 }
 
 // startJob starts a command in a new process group.
-func startJob(child *exec.Cmd) (*job, error) {
+func startJob(child *exec.Cmd, dog *watchdog) (*job, error) {
 	j := &job{exited: make(chan error), gone: make(chan struct{})}
 	started := make(chan error)
 	go func() {
@@ -42,6 +42,7 @@ func startJob(child *exec.Cmd) (*job, error) {
 		}
 		j.group = child.Process.Pid
 		guard(j.group)
+		dog.watch(j.group)
 		terminal.share(j)
 		started <- nil
 		j.exited <- j.awaitCommand(terminal)
@@ -100,7 +101,7 @@ const guardScript = `trap '' HUP INT QUIT TERM; read group && { read dismissed |
 
 // startGuard starts a process that kills a group if this one ends before it calls dismiss, as after kill -9. On a
 // system without a shell there is no guard. The kernel's signal at a parent's death is not enough: it reaches only the
-// direct child.
+// direct child. Neither is the watchdog: it runs this binary, so a kill by name may end both.
 func startGuard() (guard func(group int), dismiss func()) {
 	shell := exec.Command("/bin/sh", "-c", guardScript)
 	shell.SysProcAttr, shell.Env = cli.ChildAttr(), []string{}

@@ -165,7 +165,14 @@ func underLock(
 	}
 	ctx = context.WithoutCancel(ctx)
 	held, stop := o.whileHeld(ctx, h, room, lock)
-	err = supervise(held, child, signals, o.grace, func() { lose(context.Cause(held)) })
+	dog, err := startWatchdog(ctx, lock, o.grace)
+	if err != nil {
+		cli.PrintLine(stderr, "warning: if this process is stopped, its command outlives the lease: %v", err)
+	}
+	err = supervise(held, child, dog, signals, o.grace, func() { lose(context.Cause(held)) })
+	if dog.stop() { // also if a last renewal has succeeded, of which the watchdog heard too late
+		lose(cmp.Or(lock.Err(), client.ErrExpired))
+	}
 	stop()
 
 	// After the length of the lease, the lock has ended by itself.
@@ -244,19 +251,21 @@ func acquire(
 
 // supervise runs the child, and returns when none of its processes is left. If the lock is lost first, it calls lost
 // and stops them. The error has the child's exit code.
-func supervise(held context.Context, child *exec.Cmd, signals <-chan os.Signal, grace time.Duration, lost func()) error {
+func supervise(
+	held context.Context, child *exec.Cmd, dog *watchdog, signals <-chan os.Signal, grace time.Duration, lost func(),
+) error {
 	if held.Err() != nil {
 		lost()
 		return context.Cause(held)
 	}
-	job, err := startJob(child)
+	job, err := startJob(child, dog)
 	if err != nil {
 		return startError(child.Path, err)
 	}
 	var kill, settled <-chan time.Time
 	terminated := false // many programs take a second SIGTERM to mean "at once"
 	end := func() {
-		if !terminated {
+		if !terminated && dog.claimSIGTERM() {
 			job.signal(syscall.SIGTERM)
 		}
 		if terminated = true; kill == nil {
@@ -267,7 +276,10 @@ func supervise(held context.Context, child *exec.Cmd, signals <-chan os.Signal, 
 		select {
 		case sig := <-signals:
 			job.signal(sig)
-			terminated = terminated || sig == syscall.SIGTERM
+			if sig == syscall.SIGTERM {
+				terminated = true
+				dog.claimSIGTERM()
+			}
 		case <-done:
 			done = nil
 			lost()
