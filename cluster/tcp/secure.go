@@ -16,7 +16,6 @@ import (
 type security struct {
 	own            *cert.Node
 	server, client *tls.Config // nil without a certificate
-	brief          *tls.Config // the client of kindDial
 	optional       bool        // nodes without TLS are accepted, and called
 	conns          *connSet    // those with TLS, after the handshake
 }
@@ -25,10 +24,6 @@ func newSecurity(own *cert.Node, optional bool) security {
 	s := security{own: own, optional: optional, conns: newConnSet(maxConns)}
 	if own != nil {
 		s.server, s.client = own.Server(), own.Client()
-		// A post-quantum key share needs a full packet, and probes must arrive where those are lost. These connections
-		// carry no data of rooms.
-		s.brief = own.Client()
-		s.brief.CurvePreferences = []tls.CurveID{tls.X25519, tls.CurveP256}
 	}
 	return s
 }
@@ -48,8 +43,10 @@ func (s *security) accept(conn net.Conn) (_ net.Conn, secure *tls.Conn, err erro
 			return conn, nil, nil
 		}
 	}
-	secure = tls.Server(conn, s.server)
+	split := &splittingConn{Conn: conn}
+	secure = tls.Server(split, s.server)
 	err = secure.Handshake() // the deadline of conn limits it
+	split.established = true
 	var plain tls.RecordHeaderError
 	switch {
 	case errors.As(err, &plain):
@@ -63,13 +60,11 @@ func (s *security) accept(conn net.Conn) (_ net.Conn, secure *tls.Conn, err erro
 }
 
 // dial makes the dialler's side of TLS; see accept. ctx limits it.
-func (s *security) dial(ctx context.Context, conn net.Conn, kind connKind) (net.Conn, *tls.Conn, error) {
-	config := s.client
-	if kind == kindDial {
-		config = s.brief
-	}
-	secure := tls.Client(conn, config)
+func (s *security) dial(ctx context.Context, conn net.Conn) (net.Conn, *tls.Conn, error) {
+	split := &splittingConn{Conn: conn}
+	secure := tls.Client(split, s.client)
 	err := secure.HandshakeContext(ctx)
+	split.established = true
 	var plain tls.RecordHeaderError
 	if endedByPeer(err) || errors.As(err, &plain) {
 		err = &noTLSError{cause(err)}
