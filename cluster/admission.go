@@ -65,12 +65,12 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 	if r.PeerAddr == "" {
 		return refuseField("peer_addr", "the address of the node's peer port is missing")
 	}
-	if r.Asker == string(l.n.self.ServerID()) && r.PeerAddr != l.n.cfg.PeerAddr {
-		return nameRefusal(reasonTaken, "%s", twinReason(r.ID, l.n.cfg.PeerAddr))
+	if r.Asker == string(l.self.ServerID()) && r.PeerAddr != l.cfg.PeerAddr {
+		return nameRefusal(reasonTaken, "%s", twinReason(r.ID, l.cfg.PeerAddr))
 	}
-	probe, cancel := context.WithTimeout(ctx, 2*l.n.timeout)
+	probe, cancel := context.WithTimeout(ctx, 2*l.timeout)
 	defer cancel()
-	who, data, err := l.n.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
+	who, data, err := l.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
 	if err != nil {
 		// It may start later, so the caller can ask again.
 		return refuse(fsm.CodeUnavailable, "no node responds at %s yet: %v", r.PeerAddr, err)
@@ -82,19 +82,19 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 	switch {
 	case who.Node != r.ID:
 		return refuseField("peer_addr", fmt.Sprintf("the node at this address is called %s, not %s", who.Node, r.ID))
-	case found.isOther(l.n.machine.View().Cluster()):
+	case found.isOther(l.machine.View().Cluster()):
 		return refuseField("peer_addr", fmt.Sprintf("%s has the data directory of another cluster (%s): rename it",
 			who.Node, cmp.Or(found.Cluster, found.Logged)))
-	case slices.Contains(l.n.machine.View().Former(), string(who.ServerID())):
+	case slices.Contains(l.machine.View().Former(), string(who.ServerID())):
 		return refuseField("peer_addr", fmt.Sprintf(
 			"%s has the data of the cluster that this one has taken the place of: rename its directory", who.Node))
 	case r.Asker != "" && who.ServerID() != raft.ServerID(r.Asker): // the nodes have copies of one configuration
 		return nameRefusal(reasonTaken, "another node called %s, with another data directory, responds at %s: "+
 			"give one of them another --id and another --peer-advertise", r.ID, r.PeerAddr)
 	}
-	if old, ok := l.n.memberNamed(r.ID); ok {
+	if old, ok := l.members.named(r.ID); ok {
 		if old.ID == who.ServerID() && string(old.Address) == r.PeerAddr {
-			if r.Replica != (old.Suffrage == raft.Nonvoter && l.n.machine.View().Replica(r.ID)) {
+			if r.Replica != (old.Suffrage == raft.Nonvoter && l.machine.View().Replica(r.ID)) {
 				return refuse(fsm.CodeConflict, "%s is a member already: promote or demote it", r.ID)
 			}
 			return nil // the request came twice
@@ -118,7 +118,7 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 	if err := l.markReplica(ctx, r.ID, r.Replica); err != nil {
 		return err
 	}
-	return l.configure(l.n.raft.AddNonvoter(who.ServerID(), raft.ServerAddress(r.PeerAddr), 0, l.n.deadline))
+	return l.configure(l.raft.AddNonvoter(who.ServerID(), raft.ServerAddress(r.PeerAddr), 0, l.deadline))
 }
 
 // replaceMember removes the member old if the node newcomer, which has the same name and another data folder, may
@@ -126,26 +126,26 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 // member's log.
 func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcomer Identity, r memberRequest) error {
 	addr := cmp.Or(l.health.of(old.ID).Report.Addr, string(old.Address))
-	at := l.n.self
-	if old.ID != l.n.self.ServerID() {
-		at, _, _ = l.n.probe(ctx, addr) // the zero Identity if nobody answers
+	at := l.self
+	if old.ID != l.self.ServerID() {
+		at, _, _ = l.members.probe(ctx, addr) // the zero Identity if nobody answers
 	}
 	verdict := l.health.of(old.ID)
 	since, first := verdict.Heard, time.Now()
 	if r.Asker != "" {
 		first = l.recordNewcomer(newcomer.ServerID(), r.PeerAddr)
 	}
-	until := since.Add(replaceAfter * l.n.timeout)
+	until := since.Add(replaceAfter * l.timeout)
 	switch {
 	case at.ServerID() == old.ID:
 		return nameRefusal(reasonTaken, "%s is a member already and responds at %s, "+
 			"with another data directory than the node at %s: give that one another --id, or remove the member first",
 			r.ID, addr, r.PeerAddr)
 	case r.Replace:
-	case verdict.Responds(), time.Since(l.start) < deadAfter*l.n.timeout: // this leader is too new to know
+	case verdict.Responds(), time.Since(l.start) < deadAfter*l.timeout: // this leader is too new to know
 		return nameRefusal(reasonSilent, "%s is a member already and may still run, "+
 			"with another data directory than the node at %s: try again", r.ID, r.PeerAddr)
-	case at == newcomer && since.Before(first.Add(l.n.timeout)): // a later heartbeat would mean that old has moved
+	case at == newcomer && since.Before(first.Add(l.timeout)): // a later heartbeat would mean that old has moved
 	case time.Now().Before(until):
 		next := fmt.Sprintf("the node at %s replaces it at %s, or at once", r.PeerAddr, formatTime(until))
 		if r.Asker == "" {
@@ -156,9 +156,9 @@ func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcome
 			r.ID, addr, formatTime(since), next, r.ID, r.PeerAddr)
 	}
 	return l.takeVote(ctx, old, false, func() error {
-		l.n.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
+		l.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
 			"not_heard_since", formatTime(since), "by", newcomer.ServerID(), "by_at", r.PeerAddr, "operator", r.Replace)
-		return l.configure(l.n.raft.RemoveServer(old.ID, 0, l.n.deadline))
+		return l.configure(l.raft.RemoveServer(old.ID, 0, l.deadline))
 	})
 }
 
@@ -179,7 +179,7 @@ func (l *leadership) recordNewcomer(id raft.ServerID, addr string) (first time.T
 	defer l.mu.Unlock()
 	now := time.Now()
 	l.newcomers = slices.DeleteFunc(l.newcomers, func(o newcomer) bool {
-		return now.Sub(o.lastAsked) > forgetNewcomerAfter*l.n.timeout
+		return now.Sub(o.lastAsked) > forgetNewcomerAfter*l.timeout
 	})
 	for i := range l.newcomers {
 		if o := &l.newcomers[i]; o.id == id && o.addr == addr {
@@ -196,7 +196,7 @@ func (l *leadership) newcomerAddress(name string) (string, error) {
 	l.mu.Lock()
 	var addrs []string
 	for _, w := range l.newcomers {
-		if nodeOf(w.id) == name && time.Since(w.lastAsked) <= forgetNewcomerAfter*l.n.timeout {
+		if nodeOf(w.id) == name && time.Since(w.lastAsked) <= forgetNewcomerAfter*l.timeout {
 			addrs = append(addrs, w.addr)
 		}
 	}
@@ -207,7 +207,7 @@ func (l *leadership) newcomerAddress(name string) (string, error) {
 	case len(addrs) > 1:
 		return "", refuseField("peer_addr", fmt.Sprintf(
 			"several nodes called %s want to join, at %s: give the address of one", name, strings.Join(addrs, " and ")))
-	case time.Since(l.start) < 2*l.n.timeout:
+	case time.Since(l.start) < 2*l.timeout:
 		return "", errNotLeader // this leader is too new to know: the caller asks again
 	}
 	return "", refuseField("peer_addr",
@@ -218,7 +218,7 @@ func (l *leadership) newcomerAddress(name string) (string, error) {
 // waitingFor returns the address of a newcomer that waits for a member's place, "" if none does. l.mu is held.
 func (l *leadership) waitingFor(member raft.ServerID) string {
 	for _, w := range l.newcomers {
-		if w.id != member && nodeOf(w.id) == nodeOf(member) && time.Since(w.lastAsked) <= forgetNewcomerAfter*l.n.timeout {
+		if w.id != member && nodeOf(w.id) == nodeOf(member) && time.Since(w.lastAsked) <= forgetNewcomerAfter*l.timeout {
 			return w.addr
 		}
 	}

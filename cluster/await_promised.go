@@ -38,7 +38,7 @@ func (l *leadership) awaitAcknowledged(ctx context.Context) error {
 func (l *leadership) awaitPromised(ctx context.Context, index uint64) error {
 	for index > l.readIndex() {
 		survey := l.joinSurvey(index)
-		if l.n.indexes.waitUnless(ctx, survey.done, nil, index) == nil {
+		if l.progress.indexes.waitUnless(ctx, survey.done, nil, index) == nil {
 			break
 		}
 		if ctx.Err() != nil || l.ctx.Err() != nil {
@@ -46,7 +46,7 @@ func (l *leadership) awaitPromised(ctx context.Context, index uint64) error {
 		}
 		index = min(index, survey.index)
 	}
-	if l.n.indexes.waitUnless(ctx, l.ctx.Done(), nil, index) != nil || !l.n.leadsTerm(l.term) {
+	if l.progress.indexes.waitUnless(ctx, l.ctx.Done(), nil, index) != nil || !l.leader.leadsTerm(l.term) {
 		return errNotLeader
 	}
 	return nil
@@ -65,7 +65,7 @@ func (l *leadership) joinSurvey(index uint64) *logSurvey {
 	go func() {
 		defer close(survey.done)
 		select {
-		case <-time.After(min(l.n.timeout/20, maxSurveyDelay)):
+		case <-time.After(min(l.timeout/20, maxSurveyDelay)):
 		case <-l.ctx.Done():
 			return
 		}
@@ -81,16 +81,16 @@ func (l *leadership) joinSurvey(index uint64) *logSurvey {
 
 // surveyLogs asks the followers with open promises where their logs end. One that does not tell may have them all.
 func (l *leadership) surveyLogs() uint64 {
-	ctx, cancel := context.WithTimeout(l.ctx, l.n.timeout/2)
+	ctx, cancel := context.WithTimeout(l.ctx, l.timeout/2)
 	defer cancel()
-	index, promises := l.readIndex(), l.n.raft.PromisedTo(l.term)
+	index, promises := l.readIndex(), l.raft.PromisedTo(l.term)
 	accepted := make(chan uint64, len(promises))
 	for follower, promised := range promises {
 		if promised <= index {
 			accepted <- promised
 			continue
 		}
-		l.n.channel.Send(ctx, follower, methodRound, encode(roundMessage{Term: l.term}), func(data []byte, err error) {
+		l.channel.Send(ctx, follower, methodRound, encode(roundMessage{Term: l.term}), func(data []byte, err error) {
 			var answer roundMessage
 			if err == nil && decode(data, &answer) == nil && answer.LogLast > 0 {
 				promised = min(promised, answer.LogLast)

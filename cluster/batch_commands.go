@@ -43,7 +43,15 @@ type sentBatch struct {
 // The goroutine run does the sending. Outcomes are delivered on raft's FSM goroutine; for a command whose deadline
 // has passed, on run.
 type batcher struct {
-	n    *Node
+	*env
+	machine  *fsm.Machine
+	channel  Channel
+	progress *progress
+	leader   *leaderWatch
+	link     *leaderLink
+	tracer   *tracer
+	settings *settingsExchange
+
 	wake signal
 
 	mu                sync.Mutex
@@ -66,19 +74,15 @@ type batcher struct {
 	timed             bool // run will look again when the present delay ends
 }
 
-func newBatcher(n *Node) *batcher {
-	return &batcher{n: n, wake: newSignal(), nextSeq: 1, epoch: 1, delay: n.newDelay(manyInBatch)}
-}
-
 // run sends what is due, and ends commands whose deadline has passed.
 func (b *batcher) run() {
-	tick := time.NewTicker(b.n.timeout / 10)
+	tick := time.NewTicker(b.timeout / 10)
 	tick.Stop()
 	ticking := false
 	gathered := time.NewTimer(0)
 	defer gathered.Stop()
 	for {
-		changed := b.n.leaderChanged()
+		changed := b.leader.changes()
 		busy, wait := b.sendDue()
 		if wait > 0 {
 			gathered.Reset(wait)
@@ -86,7 +90,7 @@ func (b *batcher) run() {
 		if busy != ticking { // an idle node has no ticker
 			ticking = busy
 			if busy {
-				tick.Reset(b.n.timeout / 10)
+				tick.Reset(b.timeout / 10)
 			} else {
 				tick.Stop()
 			}
@@ -98,7 +102,7 @@ func (b *batcher) run() {
 			b.expireCommands(time.Now())
 		case <-changed:
 			b.resendAfter(0)
-		case <-b.n.done:
+		case <-b.done:
 			b.failAll()
 			return
 		}
@@ -116,7 +120,7 @@ func (b *batcher) sendDue() (busy bool, wait time.Duration) {
 		b.resend = time.Time{}
 		b.epoch++
 	}
-	if !b.n.hasLeader() {
+	if !b.leader.known() {
 		return b.busy(), 0
 	}
 	if !b.registered {
@@ -131,7 +135,7 @@ func (b *batcher) sendDue() (busy bool, wait time.Duration) {
 			b.send(sent)
 		}
 	}
-	for len(b.inflight) < fsm.BatchWindow && b.queuedCommands > 0 && b.n.settings.isCleared() {
+	for len(b.inflight) < fsm.BatchWindow && b.queuedCommands > 0 && b.settings.isCleared() {
 		if wait = b.delay.wait(time.Now(), b.queuedCommands); wait != 0 {
 			break
 		}
@@ -208,9 +212,9 @@ func (b *batcher) take(out *sentBatch, lanes *[]*Lane, bytes int) {
 // send sends a batch, or the registration if out is nil, to the leader. The caller holds b.mu, so that batches are
 // sent in order.
 func (b *batcher) send(out *sentBatch) {
-	m := fsm.Batch{Node: b.n.self.Node, Incarnation: b.n.incarnation}
+	m := fsm.Batch{Node: b.self.Node, Incarnation: b.incarnation}
 	if out == nil {
-		m.Register = b.n.registration()
+		m.Register = b.registration()
 	} else {
 		m.Seq = out.seq
 		encoded := make([][]byte, len(out.commands))
@@ -222,25 +226,25 @@ func (b *batcher) send(out *sentBatch) {
 		out.attempts++
 	}
 	refused := func(certain bool) { b.sendFailed(out, certain) }
-	if l := b.n.leads(); l != nil {
+	if l := b.leader.leads(); l != nil {
 		l.enqueue(&m, func(proposed bool) {
 			if !proposed {
 				refused(true)
 			}
 		})
 		if out != nil {
-			l.trace(batchID{m.Node, m.Incarnation, m.Seq}, b.n.spans(out.commands))
+			l.trace(batchID{m.Node, m.Incarnation, m.Seq}, b.tracer.spans(out.commands))
 		}
 		return
 	}
 	data, err := fsm.EncodeBatch(&m)
 	if err != nil { // a bug: each command was checked before
-		b.n.fatal(err)
+		b.fatal(err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(b.n.ctx, 2*b.n.timeout)
-	leader := b.n.leaderID()
-	b.n.channel.Send(ctx, leader, methodForward, data, func(answer []byte, err error) {
+	ctx, cancel := context.WithTimeout(b.ctx, 2*b.timeout)
+	leader := b.leader.id()
+	b.channel.Send(ctx, leader, methodForward, data, func(answer []byte, err error) {
 		cancel()
 		var a forwardAnswer
 		switch {
@@ -252,7 +256,7 @@ func (b *batcher) send(out *sentBatch) {
 		}
 	})
 	if out != nil {
-		b.n.sendSpans(leader, out)
+		b.tracer.sendSpans(leader, out)
 	}
 }
 
@@ -263,7 +267,7 @@ func (b *batcher) sendFailed(out *sentBatch, certain bool) {
 		out.attempts--
 	}
 	// A new leader refuses batches until its barrier is applied. This takes a few fsyncs.
-	pause := min(b.n.timeout/500<<min(b.failures, 7), b.n.timeout/4)
+	pause := min(b.timeout/500<<min(b.failures, 7), b.timeout/4)
 	if b.resend.IsZero() { // batches that are sent again together count once
 		b.failures++
 	}
@@ -296,15 +300,15 @@ func (b *batcher) expireCommands(now time.Time) {
 	}
 	var over []ended
 	due := now
-	if b.n.isCutOff() { // another node can answer their clients sooner
-		due = now.Add(b.n.deadline)
+	if b.link.isCutOff() { // another node can answer their clients sooner
+		due = now.Add(b.deadline)
 	}
 	b.mu.Lock()
 	if (len(b.inflight) > 0 || !b.registered) && b.resend.IsZero() && now.After(b.retryAfter) {
 		if !b.retryAfter.IsZero() {
 			b.resend = now // no outcome for one timeout: the batches may be lost
 		}
-		b.retryAfter = now.Add(b.n.timeout)
+		b.retryAfter = now.Add(b.timeout)
 	}
 	for _, sent := range b.inflight {
 		if len(sent.commands) == 0 || due.Before(sent.deadline) {
@@ -345,18 +349,18 @@ func (b *batcher) observe(p *fsm.Published) {
 	}
 	for i := range p.Batches {
 		o := &p.Batches[i]
-		if o.Node != b.n.self.Node {
+		if o.Node != b.self.Node {
 			continue
 		}
 		switch {
-		case o.Seq == 0 && o.Process != b.n.process: // the log has the registrations of earlier processes, too
-		case o.Status == fsm.BatchStale && o.Incarnation == b.n.incarnation:
+		case o.Seq == 0 && o.Process != b.process: // the log has the registrations of earlier processes, too
+		case o.Status == fsm.BatchStale && o.Incarnation == b.incarnation:
 			// The incarnation was registered before it sent any batch. It must not register again and restart its
 			// numbers: copies of the old batches may still arrive.
-			b.n.fatal(errors.New("the cluster no longer knows this process: " +
+			b.fatal(errors.New("the cluster no longer knows this process: " +
 				"another one runs under its name, its data directory is an old copy, or the node was removed"))
 			return
-		case o.Incarnation != b.n.incarnation:
+		case o.Incarnation != b.incarnation:
 		case o.Seq == 0:
 			b.mu.Lock()
 			b.registered = true
@@ -364,7 +368,7 @@ func (b *batcher) observe(p *fsm.Published) {
 			b.mu.Unlock()
 			b.wake.send()
 		case o.Status == fsm.BatchGap:
-			b.resendAfter(b.n.timeout / 100)
+			b.resendAfter(b.timeout / 100)
 		default:
 			b.deliver(o.Seq, o.Results, p)
 		}
@@ -383,7 +387,7 @@ func (b *batcher) deliver(seq uint64, results []fsm.Result, p *fsm.Published) {
 	b.inflight = b.inflight[1:]
 	b.failures = 0
 	now := time.Now()
-	b.retryAfter = now.Add(b.n.timeout)
+	b.retryAfter = now.Add(b.timeout)
 	for _, p := range out.commands {
 		p.lane.answered = now
 	}
@@ -396,7 +400,7 @@ func (b *batcher) deliver(seq uint64, results []fsm.Result, p *fsm.Published) {
 	if more {
 		b.wake.send()
 	}
-	b.n.traceApplied(out, p)
+	b.tracer.traceApplied(out, p)
 	for i, p := range out.commands {
 		if i < len(results) {
 			p.reply(&results[i], nil)
@@ -408,18 +412,18 @@ func (b *batcher) deliver(seq uint64, results []fsm.Result, p *fsm.Published) {
 
 // observeRestored takes the outcomes from a state that a snapshot or a backup has replaced as a whole.
 func (b *batcher) observeRestored(p *fsm.Published) {
-	info, known := p.View.Node(b.n.self.Node)
+	info, known := p.View.Node(b.self.Node)
 	b.mu.Lock()
-	known = known && info.Incarnation == b.n.incarnation && info.Process == b.n.process
+	known = known && info.Incarnation == b.incarnation && info.Process == b.process
 	waiting := append([]*sentBatch(nil), b.inflight...)
 	if !known && b.registered { // a backup was restored: the numbers start again
-		b.registered, b.nextSeq, b.inflight, b.delay = false, 1, nil, b.n.newDelay(manyInBatch)
+		b.registered, b.nextSeq, b.inflight, b.delay = false, 1, nil, b.leader.newDelay(manyInBatch)
 	} else {
 		b.registered = b.registered || known
 	}
 	b.mu.Unlock()
 	for _, out := range waiting {
-		results, last, ok := p.View.BatchResults(b.n.self.Node, b.n.incarnation, out.seq)
+		results, last, ok := p.View.BatchResults(b.self.Node, b.incarnation, out.seq)
 		switch {
 		case !known:
 			for _, p := range out.commands {

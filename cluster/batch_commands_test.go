@@ -23,7 +23,7 @@ func queued(b *batcher, l *Lane, sizes ...int) {
 // Three hundred clients that each wrote 60 kB were served one after the other, and small writes of others waited for
 // seconds.
 func TestRegression_aSmallCommandDoesNotWaitForLargeOnes(t *testing.T) {
-	b := newBatcher(nil)
+	b := idleBatcher()
 	for range 300 {
 		queued(b, &Lane{b: b}, 60_000)
 	}
@@ -40,7 +40,7 @@ func TestRegression_aSmallCommandDoesNotWaitForLargeOnes(t *testing.T) {
 
 // No size of a command keeps others waiting for ever, and lanes keep their order.
 func TestBatcher_everyCommandHasItsTurn(t *testing.T) {
-	b := newBatcher(nil)
+	b := idleBatcher()
 	mixed, huge := &Lane{b: b}, &Lane{b: b}
 	queued(b, mixed, 600, 60_000, 600, maxBatchBytes, 600)
 	queued(b, huge, fsm.MaxCommandBytes, 600)
@@ -77,8 +77,7 @@ func TestBatcher_everyCommandHasItsTurn(t *testing.T) {
 // After 950 clients had sent a command each, and nothing more, the next writes of others waited for them for 20 ms.
 func TestG12_Regression_NobodyWaitsForClientsThatDoNotReturn(t *testing.T) {
 	tier.LongWithRace(t)
-	n := &Node{deadline: time.Minute, machine: fsm.NewMachine(nil)}
-	b := newBatcher(n)
+	b := idleBatcher()
 	submit := func(l *Lane) *pendingCommand {
 		l.Submit(&fsm.Command{Kind: fsm.CommandLeave, Room: "r", Target: "p1"}, func(*fsm.Result, error) {})
 		return l.queue[len(l.queue)-1]
@@ -106,7 +105,7 @@ func TestG12_Regression_NobodyWaitsForClientsThatDoNotReturn(t *testing.T) {
 // A new leader refuses the whole window until its barrier is applied.
 func TestBatcher_ARefusedWindowDoublesThePauseOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBatcher(&Node{timeout: time.Second})
+		b := idleBatcher()
 		for want := 2 * time.Millisecond; want < 20*time.Millisecond; want *= 2 {
 			for range fsm.BatchWindow {
 				b.sendFailed(&sentBatch{attempts: 1}, true)
@@ -117,4 +116,14 @@ func TestBatcher_ARefusedWindowDoublesThePauseOnce(t *testing.T) {
 			b.resend = time.Time{} // as in sendDue
 		}
 	})
+}
+
+// idleBatcher returns a batcher whose loop does not run.
+func idleBatcher() *batcher {
+	e := &env{cfg: &Config{}, timeout: time.Second, deadline: time.Minute}
+	leader := &leaderWatch{env: e}
+	return &batcher{
+		env: e, machine: fsm.NewMachine(nil), progress: &progress{}, tracer: &tracer{env: e},
+		link: &leaderLink{env: e, leader: leader}, nextSeq: 1, epoch: 1, delay: leader.newDelay(manyInBatch),
+	}
 }

@@ -44,7 +44,11 @@ type hashMessage struct {
 
 // divergence compares this node's state with those of the others.
 type divergence struct {
-	n    *Node
+	*env
+	stable  raft.StableStore
+	channel Channel
+	members *memberList
+
 	work chan fsm.HashRequest // holds one: a slow replica skips requests
 
 	mu            sync.Mutex
@@ -64,10 +68,6 @@ type hashPoint struct {
 	own      string // "" until it is computed
 	hashes   map[raft.ServerID]string
 	reported map[raft.ServerID]bool // replicas whose difference was logged; "" stands for a missing majority
-}
-
-func newDivergence(n *Node) *divergence {
-	return &divergence{n: n, parts: 1, work: make(chan fsm.HashRequest, 1)}
 }
 
 // observe takes the requests from a publication.
@@ -110,27 +110,27 @@ func (d *divergence) noteTime(parts uint64, took time.Duration) {
 func (d *divergence) run() {
 	for {
 		select {
-		case <-d.n.done:
+		case <-d.done:
 			return
 		case r := <-d.work:
 			start := time.Now()
 			hash := r.Hash()
 			d.noteTime(r.Parts, time.Since(start))
 			m := hashMessage{Index: r.View.Index(), Version: r.Version, Hash: hash[:]}
-			for _, s := range d.n.configuration().Servers {
-				if s.ID != d.n.self.ServerID() {
-					ctx, cancel := context.WithTimeout(d.n.ctx, d.n.timeout)
-					d.n.channel.Send(ctx, s.ID, methodHash, encode(m), func([]byte, error) { cancel() })
+			for _, s := range d.members.configuration().Servers {
+				if s.ID != d.self.ServerID() {
+					ctx, cancel := context.WithTimeout(d.ctx, d.timeout)
+					d.channel.Send(ctx, s.ID, methodHash, encode(m), func([]byte, error) { cancel() })
 				}
 			}
-			d.receiveHash(d.n.self.ServerID(), m)
+			d.receiveHash(d.self.ServerID(), m)
 		}
 	}
 }
 
 // receiveHash stores a replica's hash and compares. It stops this node if its state is wrong.
 func (d *divergence) receiveHash(from raft.ServerID, m hashMessage) {
-	servers := d.n.configuration().Servers
+	servers := d.members.configuration().Servers
 	d.mu.Lock()
 	p := d.hashesAt(m.Index)
 	if p == nil || m.Version != fsm.HashVersion {
@@ -138,16 +138,16 @@ func (d *divergence) receiveHash(from raft.ServerID, m hashMessage) {
 		return
 	}
 	p.hashes[from] = string(m.Hash)
-	if from == d.n.self.ServerID() {
+	if from == d.self.ServerID() {
 		p.own = string(m.Hash)
 	}
 	wrong := d.judge(p, servers)
 	d.mu.Unlock()
 	if wrong != nil {
-		if err := d.n.stable.Set(divergedKey, []byte(wrong.Error())); err != nil {
-			d.n.log.Error("store that the state is wrong", "error", err)
+		if err := d.stable.Set(divergedKey, []byte(wrong.Error())); err != nil {
+			d.log.Error("store that the state is wrong", "error", err)
 		}
-		d.n.fatal(wrong)
+		d.fatal(wrong)
 	}
 }
 
@@ -193,7 +193,7 @@ func (d *divergence) judge(p *hashPoint, servers []raft.Server) error {
 	case right == "" && said == voters && len(count) > 1 && !p.reported[""]:
 		p.reported[""] = true
 		d.disagreements++
-		d.n.log.Error("the replicas' states differ, and no majority has the same state", "index", p.index)
+		d.log.Error("the replicas' states differ, and no majority has the same state", "index", p.index)
 	case right == "" || p.own == "":
 		return nil
 	case p.own != right:
@@ -206,7 +206,7 @@ func (d *divergence) judge(p *hashPoint, servers []raft.Server) error {
 			if h != right && !p.reported[id] {
 				p.reported[id] = true
 				d.disagreements++
-				d.n.log.Error("a replica's state differs from that of the majority; the replica stops",
+				d.log.Error("a replica's state differs from that of the majority; the replica stops",
 					"replica", id, "index", p.index)
 			}
 		}
@@ -217,15 +217,15 @@ func (d *divergence) judge(p *hashPoint, servers []raft.Server) error {
 func short(hash string) string { return hex.EncodeToString([]byte(hash[:min(len(hash), 4)])) }
 
 // serveHash accepts the hash of another replica, if that is a member.
-func (n *Node) serveHash(from Identity, req []byte, reply func([]byte, error)) {
+func (d *divergence) serveHash(from Identity, req []byte, reply func([]byte, error)) {
 	var m hashMessage
 	if err := decode(req, &m); err != nil {
 		reply(nil, err)
 		return
 	}
 	reply(encode(struct{}{}), nil)
-	if _, member := n.member(from.ServerID()); member {
-		n.divergence.receiveHash(from.ServerID(), m)
+	if _, member := d.members.byID(from.ServerID()); member {
+		d.receiveHash(from.ServerID(), m)
 	}
 }
 
@@ -248,10 +248,10 @@ func (d *divergence) request(index uint64, since time.Duration) (r fsm.Control, 
 
 // compareStates asks the replicas every CompareInterval to compare some of their rooms.
 func (l *leadership) compareStates() {
-	if l.n.cfg.CompareInterval < 0 {
+	if l.cfg.CompareInterval < 0 {
 		return
 	}
-	ticker := time.NewTicker(l.n.cfg.CompareInterval)
+	ticker := time.NewTicker(l.cfg.CompareInterval)
 	defer ticker.Stop()
 	last := l.start
 	for {
@@ -260,7 +260,7 @@ func (l *leadership) compareStates() {
 			return
 		case <-ticker.C:
 		}
-		if r, ok := l.n.divergence.request(l.n.machine.View().Index(), time.Since(last)); ok {
+		if r, ok := l.divergence.request(l.machine.View().Index(), time.Since(last)); ok {
 			last = time.Now()
 			l.queueControl(r)
 		}

@@ -11,7 +11,7 @@ import (
 // all parts are compared, once after the last change; small states with each request.
 func TestDivergence_EachComparisonIsShort(t *testing.T) {
 	for _, whole := range []time.Duration{0, 10 * time.Millisecond, time.Second, 3 * time.Second, 30 * time.Second} {
-		d, index := newDivergence(nil), uint64(10)
+		d, index := &divergence{parts: 1}, uint64(10)
 		compare := func() (parts uint64) {
 			t.Helper()
 			r, ok := d.request(index, time.Minute)

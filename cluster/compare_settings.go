@@ -43,9 +43,14 @@ const exchangeAgainAfter = 30
 
 // settingsExchange is what a node knows of the members' settings.
 type settingsExchange struct {
-	n       *Node
-	cleared chan struct{}          // closed when the node may pass requests of clients on to the cluster
-	exposed atomic.Pointer[string] // see Node.Exposed; nil means ""
+	*env
+	channel Channel
+	members *memberList
+	leader  *leaderWatch
+
+	wakeBatcher signal                 // sent when cleared is closed
+	cleared     chan struct{}          // closed when the node may pass requests of clients on to the cluster
+	exposed     atomic.Pointer[string] // see Node.Exposed; nil means ""
 
 	mu    sync.Mutex
 	told  map[raft.ServerID]*Settings // by members, this node too; nil if the version of one tells nothing
@@ -54,23 +59,28 @@ type settingsExchange struct {
 	asked map[raft.ServerID]bool      // a request is under way
 }
 
-func newSettingsExchange(n *Node) *settingsExchange {
+func newSettingsExchange(
+	e *env, channel Channel, members *memberList, leader *leaderWatch, wakeBatcher signal,
+) *settingsExchange {
 	x := &settingsExchange{
-		n: n, cleared: make(chan struct{}), told: map[raft.ServerID]*Settings{},
+		env: e, channel: channel, members: members, leader: leader, wakeBatcher: wakeBatcher,
+		cleared: make(chan struct{}), told: map[raft.ServerID]*Settings{},
 		due: map[raft.ServerID]time.Time{}, asked: map[raft.ServerID]bool{},
 	}
-	if n.cfg.Settings != nil {
-		x.told[n.self.ServerID()] = new(n.cfg.Settings())
+	if e.cfg.Settings != nil {
+		x.told[e.self.ServerID()] = new(e.cfg.Settings())
 	}
-	if own := x.told[n.self.ServerID()]; own == nil || own.Tokens {
+	if own := x.told[e.self.ServerID()]; own == nil || own.Tokens {
 		close(x.cleared)
 	}
 	return x
 }
 
 // Exposed says why this node must serve nobody: it checks no tokens, and the cluster does. Otherwise it returns "".
-func (n *Node) Exposed() string {
-	if why := n.settings.exposed.Load(); why != nil {
+func (n *Node) Exposed() string { return n.settings.whyExposed() }
+
+func (x *settingsExchange) whyExposed() string {
+	if why := x.exposed.Load(); why != nil {
 		return *why
 	}
 	return ""
@@ -99,15 +109,15 @@ func (x *settingsExchange) await(ctx context.Context) error {
 
 // run tells the members that are due, until the node closes.
 func (x *settingsExchange) run() {
-	for n := x.n; n.cfg.Settings != nil; {
-		changed := n.leaderChanged()
-		x.round(n.cfg.Settings())
-		pause := n.timeout
-		if !x.isCleared() && n.hasLeader() && n.Exposed() == "" { // clients wait
+	for x.cfg.Settings != nil {
+		changed := x.leader.changes()
+		x.round(x.cfg.Settings())
+		pause := x.timeout
+		if !x.isCleared() && x.leader.known() && x.whyExposed() == "" { // clients wait
 			pause /= 20
 		}
 		select {
-		case <-n.done:
+		case <-x.done:
 			return
 		case <-changed:
 		case <-time.After(pause):
@@ -116,7 +126,7 @@ func (x *settingsExchange) run() {
 }
 
 func (x *settingsExchange) round(own Settings) {
-	self := x.n.self.ServerID()
+	self := x.self.ServerID()
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if old := x.told[self]; !maps.Equal(own.Digests, old.Digests) || own.Warnings != old.Warnings ||
@@ -124,10 +134,10 @@ func (x *settingsExchange) round(own Settings) {
 		clear(x.due)
 	}
 	x.told[self] = &own
-	for _, s := range x.n.configuration().Servers {
+	for _, s := range x.members.configuration().Servers {
 		if s.ID != self && !x.asked[s.ID] && !time.Now().Before(x.due[s.ID]) {
-			x.due[s.ID] = time.Now().Add(exchangeAgainAfter * x.n.timeout)
-			x.asked[s.ID] = x.n.spawn(func() { x.tell(s.ID, own) })
+			x.due[s.ID] = time.Now().Add(exchangeAgainAfter * x.timeout)
+			x.asked[s.ID] = x.spawn(func() { x.tell(s.ID, own) })
 		}
 	}
 	x.compare()
@@ -136,10 +146,10 @@ func (x *settingsExchange) round(own Settings) {
 // tell exchanges settings with a member. It uses a connection of its own: after a failure the lasting one waits before
 // it dials again, which would delay more urgent requests.
 func (x *settingsExchange) tell(id raft.ServerID, own Settings) {
-	ctx, cancel := context.WithTimeout(x.n.ctx, 2*x.n.timeout)
+	ctx, cancel := context.WithTimeout(x.ctx, 2*x.timeout)
 	defer cancel()
-	addr, _ := x.n.resolve(id)
-	who, data, err := x.n.channel.Dial(ctx, addr, methodSettings, encode(own))
+	addr, _ := x.members.resolve(id)
+	who, data, err := x.channel.Dial(ctx, addr, methodSettings, encode(own))
 	var theirs *Settings
 	if err == nil {
 		err = decode(data, &theirs)
@@ -157,35 +167,35 @@ func (x *settingsExchange) tell(id raft.ServerID, own Settings) {
 
 // serve answers tell.
 func (x *settingsExchange) serve(from Identity, theirs Settings) (any, error) {
-	if x.n.cfg.Settings == nil {
+	if x.cfg.Settings == nil {
 		return nil, errUnknownMethod(methodSettings)
 	}
-	if _, member := x.n.member(from.ServerID()); !member || from == x.n.self {
+	if _, member := x.members.byID(from.ServerID()); !member || from == x.self {
 		return nil, errNotMember
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.told[from.ServerID()] = &theirs
 	x.compare()
-	return x.told[x.n.self.ServerID()], nil
+	return x.told[x.self.ServerID()], nil
 }
 
 // compare draws the conclusions from what was told, and logs those that are new. x.mu is held.
 func (x *settingsExchange) compare() {
-	members := x.n.configuration().Servers
+	members := x.members.configuration().Servers
 	odd := oddSettings(members, x.told)
 	for _, s := range members {
 		switch names := odd[s.ID]; {
 		case slices.Equal(names, x.odd[s.ID]):
 		case names == nil:
-			x.n.log.Info("a member's settings are those of the others again", "member", nodeOf(s.ID))
+			x.log.Info("a member's settings are those of the others again", "member", nodeOf(s.ID))
 		default:
-			x.n.log.Warn("a member's settings differ from those of the others", "member", nodeOf(s.ID),
+			x.log.Warn("a member's settings differ from those of the others", "member", nodeOf(s.ID),
 				"settings", strings.Join(names, ","))
 		}
 	}
 	x.odd = odd
-	if x.told[x.n.self.ServerID()].Tokens {
+	if x.told[x.self.ServerID()].Tokens {
 		return
 	}
 	checking, known := whoChecksTokens(members, x.told)
@@ -193,14 +203,14 @@ func (x *settingsExchange) compare() {
 		why := fmt.Sprintf("this node checks no tokens, unlike %s: start it with --auth jwt and the same --keys",
 			strings.Join(checking, " and "))
 		if x.exposed.Swap(&why) == nil {
-			x.n.log.Error("this node serves no clients", "reason", why)
+			x.log.Error("this node serves no clients", "reason", why)
 		}
 		return
 	}
 	x.exposed.Store(nil)
 	if known && !x.isCleared() {
 		close(x.cleared)
-		x.n.batcher.wake.send()
+		x.wakeBatcher.send()
 	}
 }
 
@@ -208,7 +218,7 @@ func (x *settingsExchange) compare() {
 func (x *settingsExchange) addTo(members []Member) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	for _, s := range x.n.configuration().Servers {
+	for _, s := range x.members.configuration().Servers {
 		i := slices.IndexFunc(members, func(m Member) bool { return m.ID == nodeOf(s.ID) })
 		if told := x.told[s.ID]; i >= 0 && told != nil {
 			members[i].Warnings, members[i].Advice, members[i].LastBackup = told.Warnings, told.Advice, told.LastBackup

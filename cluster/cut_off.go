@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"sync"
-
-	"github.com/hashicorp/raft"
+	"time"
 
 	"conclave/cluster/internal/health"
+	"conclave/fsm"
 )
 
 // A follower may lose only its link to the leader, or fail to keep up with it. Raft rightly holds no election then, but
@@ -16,7 +16,13 @@ import (
 // leaderLink makes the checks that health.Link needs, and announces its decisions.
 type leaderLink struct {
 	*health.Link
-	n        *Node
+	*env
+	channel  Channel
+	members  *memberList
+	progress *progress
+	leader   *leaderWatch
+	vitals   *vitals
+
 	probeNow signal // another node has lost large packets, so this one checks its own link
 
 	mu      sync.Mutex
@@ -26,25 +32,27 @@ type leaderLink struct {
 
 // CutOff reports whether this node cannot reach the leader, or cannot keep up with it, although that still serves. Its
 // clients should move then. changed is closed soon after that begins or ends.
-func (n *Node) CutOff() (is bool, changed <-chan struct{}) {
-	n.link.mu.Lock()
-	is, changed = n.link.aside, n.link.changed
-	n.link.mu.Unlock()
-	return is && n.link.Aside(n.vitals.contact()), changed
+func (n *Node) CutOff() (is bool, changed <-chan struct{}) { return n.link.cutOff() }
+
+func (k *leaderLink) cutOff() (is bool, changed <-chan struct{}) {
+	k.mu.Lock()
+	is, changed = k.aside, k.changed
+	k.mu.Unlock()
+	return is && k.Aside(k.leader.contact()), changed
 }
 
-func (n *Node) isCutOff() bool {
-	is, _ := n.CutOff()
+func (k *leaderLink) isCutOff() bool {
+	is, _ := k.cutOff()
 	return is
 }
 
 // reason returns why the node is cut off; "" if the only known cause is the link itself.
-func (k *leaderLink) reason() string { return k.Reason(k.n.vitals.contact(), k.n.vitals.report()) }
+func (k *leaderLink) reason() string { return k.Reason(k.leader.contact(), k.vitals.report()) }
 
 // publish announces a change of the decision.
 func (k *leaderLink) publish() {
 	k.mu.Lock()
-	aside := k.Aside(k.n.vitals.contact())
+	aside := k.Aside(k.leader.contact())
 	same := aside == k.aside
 	if !same {
 		close(k.changed)
@@ -52,83 +60,104 @@ func (k *leaderLink) publish() {
 	}
 	k.mu.Unlock()
 	switch {
-	case same, !k.n.caughtUp.Load():
+	case same, !k.progress.caughtUp.Load():
 	case !aside:
-		k.n.log.Info("this node is no longer cut off from the leader")
+		k.log.Info("this node is no longer cut off from the leader")
 	default:
-		k.n.log.Warn("this node is cut off from the leader: its clients move to other nodes",
+		k.log.Warn("this node is cut off from the leader: its clients move to other nodes",
 			"reason", cmp.Or(k.reason(), "the leader does not respond"))
 	}
 }
 
 // watch checks the link until the node closes.
 func (k *leaderLink) watch() {
-	for n := k.n; !n.playsEarlierRelease() && n.sleep(n.timeout/2); {
-		seems := n.caughtUp.Load() && k.seemsCutOff()
-		k.Check(n.vitals.contact(), seems)
+	for !k.playsEarlierRelease() && k.sleep(k.timeout/2) {
+		seems := k.progress.caughtUp.Load() && k.seemsCutOff()
+		k.Check(k.leader.contact(), seems)
 		k.publish()
 	}
 }
 
 func (k *leaderLink) seemsCutOff() bool {
-	suspects, certain := k.Suspects(k.n.vitals.contact())
-	if certain || !suspects || !k.n.anotherVoterServes() {
+	suspects, certain := k.Suspects(k.leader.contact())
+	if certain || !suspects || !k.anotherVoterServes() {
 		return certain
 	}
-	suspects, _ = k.Suspects(k.n.vitals.contact()) // a leader may have responded meanwhile
+	suspects, _ = k.Suspects(k.leader.contact()) // a leader may have responded meanwhile
 	return suspects
 }
 
+// longWithoutLeader reports whether there has been no leader for longer than a request waits for one, or this node is
+// cut off from it. Then requests that need a leader are refused at once, so that clients go to another node.
+func (k *leaderLink) longWithoutLeader() bool {
+	since := k.leader.missingSince()
+	return !since.IsZero() && time.Since(since) > k.deadline || k.isCutOff()
+}
+
+// askLeader asks the leader, and asks again until it gets an answer, ctx ends, there is no leader for long, or this
+// node is cut off from it. If this node leads, serve answers. An error of serve that is not terminal, such as
+// errNotLeader, also leads to another attempt.
+func (k *leaderLink) askLeader(ctx context.Context, m Method, req, answer any, serve func(*leadership) error) error {
+	pause := k.timeout / 200
+	err := error(errNotLeader) // of the last attempt, which may have had an effect
+	for {
+		changed := k.leader.changes()
+		cutOff, linkChanged := k.cutOff()
+		if cutOff {
+			return err
+		}
+		err = errNotLeader
+		if l := k.leader.leads(); l != nil {
+			err = serve(l)
+		} else if id := k.leader.id(); id != "" && id != k.self.ServerID() {
+			attempt, cancel := context.WithTimeout(ctx, 2*k.timeout)
+			if m == methodMember { // it may itself change the leader, and must not be repeated without need
+				err = k.members.ask(attempt, id, m, req, answer)
+			} else { // a silent leader would never answer
+				err = k.members.askUnless(attempt, changed, linkChanged, id, m, req, answer)
+			}
+			cancel()
+		}
+		if err == nil || terminal(err) || k.longWithoutLeader() {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-k.done:
+			return err
+		case <-changed:
+		case <-linkChanged:
+		case <-time.After(pause):
+			pause = min(2*pause, k.timeout/4)
+		}
+	}
+}
+
+// terminal reports whether err is an answer, not a reason to ask again.
+func terminal(err error) bool {
+	switch err.(type) {
+	case *fsm.Refusal, *UnknownError:
+		return true
+	}
+	return false
+}
+
 // statusThroughOthers asks the other voters for the leader's status, and reports whether one has got it.
-func (n *Node) statusThroughOthers(ctx context.Context) (Status, bool) {
-	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+func (k *leaderLink) statusThroughOthers(ctx context.Context) (Status, bool) {
+	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
 	var s Status
-	if data, ok := n.askOtherVoters(ctx, methodLeaderStatus); !ok || decode(data, &s) != nil {
+	if data, ok := k.members.askOtherVoters(ctx, methodLeaderStatus); !ok || decode(data, &s) != nil {
 		return Status{}, false
 	}
 	return s, true
 }
 
 // anotherVoterServes reports whether another voter can serve a linearizable read now.
-func (n *Node) anotherVoterServes() bool {
-	ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
+func (k *leaderLink) anotherVoterServes() bool {
+	ctx, cancel := context.WithTimeout(k.ctx, k.timeout)
 	defer cancel()
-	_, ok := n.askOtherVoters(ctx, methodServes)
+	_, ok := k.members.askOtherVoters(ctx, methodServes)
 	return ok
-}
-
-// askOtherVoters returns the first answer that is no error.
-func (n *Node) askOtherVoters(ctx context.Context, m Method) (answer []byte, ok bool) {
-	type outcome struct {
-		data []byte
-		err  error
-	}
-	servers, asked := n.configuration().Servers, 0
-	outcomes := make(chan outcome, len(servers)) // never full: Send calls back once for each
-	for _, s := range servers {
-		if s.Suffrage == raft.Voter && s.ID != n.self.ServerID() {
-			asked++
-			n.channel.Send(ctx, s.ID, m, encode(struct{}{}), func(data []byte, err error) { outcomes <- outcome{data, err} })
-		}
-	}
-	for range asked {
-		if out := <-outcomes; out.err == nil {
-			return out.data, true
-		}
-	}
-	return nil, false
-}
-
-// serveServes answers methodServes: with an error, unless this node gets a read index within a timeout.
-func (n *Node) serveServes(ctx context.Context, _ struct{}) (any, error) {
-	ctx, cancel := context.WithTimeout(ctx, n.timeout)
-	defer cancel()
-	call := n.reader.join()
-	select {
-	case <-call.done:
-		return struct{}{}, call.err
-	case <-ctx.Done():
-		return nil, errNotLeader
-	}
 }

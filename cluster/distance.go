@@ -15,28 +15,28 @@ const (
 )
 
 // roundTrip returns the distance that a request has to travel: to the leader, or from the leader to a majority.
-func (n *Node) roundTrip() time.Duration {
-	if n.leadership.Load() != nil {
-		return n.raft.MajorityRoundTrip()
+func (w *leaderWatch) roundTrip() time.Duration {
+	if w.leadership.Load() != nil {
+		return w.raft.MajorityRoundTrip()
 	}
-	return n.toLeader.Get()
+	return w.toLeader.Get()
 }
 
 // overlapper runs a series of questions to other nodes. If these are near, it runs one at a time. Otherwise the next
 // begins after a fraction of the round trip, so that it does not wait for the distance twice.
 type overlapper struct {
-	n     *Node
-	spawn func(func()) bool // starts a goroutine, unless it returns false
-	slots chan struct{}     // holds one for each question without an answer
+	roundTrip func() time.Duration
+	spawn     func(func()) bool // starts a goroutine, unless it returns false
+	slots     chan struct{}     // holds one for each question without an answer
 }
 
-func newOverlapper(n *Node, spawn func(func()) bool) overlapper {
-	return overlapper{n: n, spawn: spawn, slots: make(chan struct{}, maxOverlapping)}
+func newOverlapper(roundTrip func() time.Duration, spawn func(func()) bool) overlapper {
+	return overlapper{roundTrip: roundTrip, spawn: spawn, slots: make(chan struct{}, maxOverlapping)}
 }
 
 // run begins a question, and returns when the next one may begin.
 func (o overlapper) run(ask func()) {
-	trip := o.n.roundTrip()
+	trip := o.roundTrip()
 	if trip < minDistance {
 		ask()
 		return
@@ -59,6 +59,3 @@ func (o overlapper) run(ask func()) {
 
 // firstDistantRules are the rules of the first release that pipelines entries and notices silent nodes.
 const firstDistantRules = 5
-
-// playsEarlierRelease reports whether a test has this node behave like a release that did neither: see Config.Rules.
-func (n *Node) playsEarlierRelease() bool { return n.cfg.Rules < firstDistantRules }

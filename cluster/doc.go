@@ -19,4 +19,38 @@
 // the state machine decides (fsm/expiry.go).
 //
 // Package consensus owns raft. Its votes are in Config.Stable; package disk stores them (disk/votes.go).
+//
+// # Jobs and their loops
+//
+// Node has the exported API, and passes the requests of other nodes on (node_requests.go). It has no loop of its own.
+// The work is done by jobs, each with its own state and lock. A job has no pointer to the Node: it embeds env, its
+// first fields name what else it needs, and jobs.go supplies that. These loops start with the node:
+//
+//	leaderWatch.watchRaft                follows who leads; starts and ends a leadership
+//	failover.Detector.WatchSilence       notices a silent leader
+//	failover.Detector.ReplaceDeadLeader  stands for election when the leader is lost
+//	vitals.measureLateness               measures how late timers fire
+//	vitals.relieveSickLeader             hands leadership over if this node is sick
+//	leaderLink.watch                     notices that this node is cut off from the leader
+//	leaderLink.watchPackets              notices that large packets are lost
+//	heartbeats.run                       reports to the leader
+//	joiner.joinCluster                   finds a cluster and joins it, or has the founder bootstrap one
+//	announcer.callSilentMembers          stops a second cluster at a member's address
+//	upgrader.watchUpgrade                begins new rules, and then ends
+//	divergence.run                       hashes the state, and compares it with the other replicas
+//	settingsExchange.run                 compares settings with the other members
+//	batcher.run                          sends commands to the leader
+//	reader.catchUp                       makes the first linearizable read, and then ends
+//	relay.run                            sends ephemeral messages
+//	consensus.Raft.BoundLog              limits the size of the log
+//
+// reader.run asks for read indexes while reads wait. A leadership owns the loops that end with its term:
+//
+//	leadership.run            puts batches into log entries
+//	leadership.watchNodes     detaches the peers of dead nodes, and promotes new members
+//	leadership.compareStates  asks all replicas for a hash
+//	timers.run                proposes the end of what has expired
+//	readRounds.run            confirms the leadership for linearizable reads
+//
+// The other jobs have no loop: memberList, ownMembership, founder, progress, tracer and reports.
 package cluster

@@ -29,7 +29,10 @@ const (
 //
 // The goroutine run does the sending. It sleeps while there is nothing to send.
 type relay struct {
-	n    *Node
+	*env
+	channel Channel
+	members *memberList
+
 	wake signal // wakes run
 
 	mu           sync.Mutex
@@ -64,13 +67,6 @@ type relayRequest struct {
 	Incarnation uint64            `cbor:"1,keyasint"`
 	Number      uint64            `cbor:"2,keyasint"`
 	Messages    []cbor.RawMessage `cbor:"3,keyasint,omitempty"` // each an Ephemeral
-}
-
-func newRelay(n *Node) *relay {
-	return &relay{
-		n: n, wake: newSignal(),
-		queues: map[raft.ServerID]*memberQueue{}, lastRequests: map[raft.ServerID]requestNumber{},
-	}
 }
 
 // Relay sends a message to the other members. Each gets it at most once, and in the order of the calls. Relay does
@@ -123,7 +119,7 @@ func (r *relay) run() {
 	var retry <-chan time.Time // nil unless messages wait for an unreachable member
 	for {
 		select {
-		case <-r.n.done:
+		case <-r.done:
 			return
 		case <-r.wake:
 		case <-retry:
@@ -132,7 +128,7 @@ func (r *relay) run() {
 		if d := r.sendWaiting(time.Now()); d > 0 {
 			retry = time.After(d)
 		}
-		if !r.n.sleep(relayPause) {
+		if !r.sleep(relayPause) {
 			return
 		}
 	}
@@ -149,7 +145,7 @@ type relaySend struct {
 // sendWaiting distributes the unsent messages to the members' queues and sends what may be sent. It returns the time
 // until an unreachable member should be asked again, 0 if there is none.
 func (r *relay) sendWaiting(now time.Time) (retry time.Duration) {
-	members := r.n.configuration().Servers
+	members := r.members.configuration().Servers
 	r.mu.Lock()
 	unsent := r.unsent
 	r.unsent, r.unsentBytes = nil, 0
@@ -168,7 +164,7 @@ func (r *relay) sendWaiting(now time.Time) (retry time.Duration) {
 			r.number++
 			o.number = r.number
 			queue.inFlight++
-			queue.retry = now.Add(r.n.timeout / 2)
+			queue.retry = now.Add(r.timeout / 2)
 			out = append(out, o)
 		}
 		if queue.unreachable && queue.waiting.Len() > 0 {
@@ -190,7 +186,7 @@ func (r *relay) distribute(unsent []*Ephemeral, members []raft.Server) {
 	burst := NewBurst(unsent)
 	queues := make(map[raft.ServerID]*memberQueue, len(members))
 	for _, m := range members {
-		if m.ID == r.n.self.ServerID() {
+		if m.ID == r.self.ServerID() {
 			continue
 		}
 		queue := r.queues[m.ID]
@@ -216,7 +212,7 @@ func (q *memberQueue) canSend(now time.Time) bool {
 // sendRequest sends one request. Only run calls it, so that requests are sent in order.
 func (r *relay) sendRequest(o relaySend) {
 	req := relayRequest{
-		Incarnation: r.n.incarnation, Number: o.number, Messages: make([]cbor.RawMessage, len(o.messages)),
+		Incarnation: r.incarnation, Number: o.number, Messages: make([]cbor.RawMessage, len(o.messages)),
 	}
 	for i, e := range o.messages {
 		if e.wire == nil { // one encoding for all members
@@ -224,8 +220,8 @@ func (r *relay) sendRequest(o relaySend) {
 		}
 		req.Messages[i] = e.wire
 	}
-	ctx, cancel := context.WithTimeout(r.n.ctx, r.n.deadline) // long, since a request that fails is not repeated
-	r.n.channel.Send(ctx, o.to, methodRelay, encode(req), func(_ []byte, err error) {
+	ctx, cancel := context.WithTimeout(r.ctx, r.deadline) // long, since a request that fails is not repeated
+	r.channel.Send(ctx, o.to, methodRelay, encode(req), func(_ []byte, err error) {
 		cancel()
 		r.answered(o, err)
 	})
@@ -271,7 +267,7 @@ func (r *relay) serve(from Identity, data []byte, reply func([]byte, error)) {
 		e.prepare()
 		messages[i] = e
 	}
-	if _, member := r.n.member(from.ServerID()); !member {
+	if _, member := r.members.byID(from.ServerID()); !member {
 		reply(nil, errNotMember)
 		return
 	}

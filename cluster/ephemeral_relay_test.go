@@ -10,7 +10,7 @@ import (
 // A connection that broke may bring its last requests after those of the next one.
 // A node that started anew begins to count anew.
 func TestRelay_IgnoresWhatAnOldConnectionBringsLate(t *testing.T) {
-	r := newRelay(nil)
+	r := &relay{lastRequests: map[raft.ServerID]requestNumber{}}
 	var got []string
 	take := func(es []*Ephemeral) { got = append(got, texts(es)...) }
 	r.observers = append(r.observers, &take)

@@ -113,9 +113,9 @@ func (t *timers) observe(p *fsm.Published) {
 
 // run proposes the end of what has expired, and logs the time at least every logTimeEvery.
 func (t *timers) run() {
-	view, now := t.l.n.machine.View(), t.l.clusterTime()
+	view, now := t.l.machine.View(), t.l.clusterTime()
 	select {
-	case <-time.After(t.l.n.cfg.SlowTimers):
+	case <-time.After(t.l.cfg.SlowTimers):
 	case <-t.l.ctx.Done():
 	}
 	t.scheduleAll(view, now)
@@ -151,7 +151,7 @@ const (
 
 // endExpired proposes the end of the next expired keys.
 func (t *timers) endExpired() {
-	now, view := t.l.clusterTime(), t.l.n.machine.View()
+	now, view := t.l.clusterTime(), t.l.machine.View()
 	if len(t.expired) == 0 || now < t.nextPortion {
 		return
 	}
@@ -184,7 +184,7 @@ func (t *timers) dropNeedless() {
 	kept := all[:0]
 	for some := range slices.Chunk(all, 256) { // so that observe, and with it the state machine, waits only briefly
 		t.mu.Lock()
-		view := t.l.n.machine.View() // observe comes after the view, and schedules what this one does not have yet
+		view := t.l.machine.View() // observe comes after the view, and schedules what this one does not have yet
 		for _, c := range some {
 			k := timerKeyOf(c.timer)
 			if t.scheduled[k] != c.at {
@@ -251,7 +251,7 @@ func (t *timers) endDue() {
 			delete(t.scheduled, k)
 		}
 		// Look at the state only now: schedule has relied on this check for all that was published before.
-		d, ok := t.l.n.machine.View().Pending(due.timer)
+		d, ok := t.l.machine.View().Pending(due.timer)
 		if !ok {
 			delete(t.renewed, k)
 		}
@@ -285,7 +285,7 @@ func (t *timers) proposeEnd(d fsm.Deadline, now int64) {
 	t.mu.Unlock()
 	d.Timer.Term = t.l.term
 	t.l.queueControl(d.Timer)
-	d.At = now + t.l.n.timeout.Milliseconds() // check whether the proposal had an effect
+	d.At = now + t.l.timeout.Milliseconds() // check whether the proposal had an effect
 	t.schedule(d)
 }
 
@@ -301,7 +301,7 @@ func (t *timers) renew(d fsm.Deadline) (left time.Duration, ending <-chan struct
 	}
 	// observe removes an end from t.ending after the view with its result was published, so this view has that
 	// result.
-	if _, held := t.l.n.machine.View().Pending(d.Timer); !held {
+	if _, held := t.l.machine.View().Pending(d.Timer); !held {
 		return 0, nil, false
 	}
 	t.renewed[k] = max(t.renewed[k], t.l.clusterTime()+d.TTL)
@@ -338,7 +338,7 @@ func (l *leadership) untilTimeEntry() time.Duration {
 func (t *timers) pending() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	view := t.l.n.machine.View() // see dropNeedless
+	view := t.l.machine.View() // see dropNeedless
 	for len(t.heap) > 0 {
 		if _, ok := view.Pending(t.heap[0].timer); ok {
 			return true

@@ -36,7 +36,7 @@ func testRegression_TimersOfDeletedKeysAreDropped(t *testing.T) {
 		txn.Then = append(txn.Then, fsm.Operation{Kind: fsm.OpDeletePrefix, Store: "used"})
 		do(t, leader, &fsm.Command{Kind: fsm.CommandTxn, Room: "room", Txn: txn})
 	}
-	timers := leader.leads().timers
+	timers := leader.leader.leads().timers
 	size := func() (checks, keys int) {
 		timers.mu.Lock()
 		defer timers.mu.Unlock()
@@ -102,7 +102,7 @@ func TestG12_KeysThatExpireTogetherEndInPortions(t *testing.T) {
 func timersOf(t *testing.T) (timers *timers, apply func(...fsm.Command)) {
 	m := fsm.NewMachine(func(err error) { t.Error(err) })
 	timers = newTimers(&leadership{
-		n: &Node{machine: m, timeout: time.Hour}, wake: newSignal(), start: time.Now().Add(-time.Minute),
+		env: &env{cfg: &Config{}, timeout: time.Hour}, machine: m, wake: newSignal(), start: time.Now().Add(-time.Minute),
 	})
 	m.Observe(timers.observe)
 	seq := uint64(0)
@@ -187,7 +187,7 @@ func TestRegression_EndsDoNotPileUp(t *testing.T) {
 	}
 	apply(commands...)
 	pass := func() {
-		l.start = l.start.Add(-2 * l.n.timeout)
+		l.start = l.start.Add(-2 * l.timeout)
 		timers.endDue()
 	}
 	for range 20 {

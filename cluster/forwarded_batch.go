@@ -14,12 +14,12 @@ var batchReaders = sync.Pool{New: func() any { return new(fsm.BatchReader) }}
 // folder: the network may deliver requests of a former one late. The batch is decoded with the replicas' own limits,
 // so that nothing enters the log that a replica cannot read.
 func (n *Node) serveForward(from Identity, req []byte, reply func([]byte, error)) {
-	l := n.leads()
+	l := n.leader.leads()
 	if l == nil {
 		reply(nil, errNotLeader)
 		return
 	}
-	if _, member := n.member(from.ServerID()); !member {
+	if _, member := n.members.byID(from.ServerID()); !member {
 		reply(encode(forwardAnswer{Proposed: false}), nil)
 		return
 	}
@@ -27,7 +27,7 @@ func (n *Node) serveForward(from Identity, req []byte, reply func([]byte, error)
 	b, err := reader.Read(req, func(b *fsm.Batch) error { return checkBatchSender(b, from) })
 	batchReaders.Put(reader)
 	if err != nil {
-		n.log.Warn("refuse a batch", "from", from.ServerID(), "error", err)
+		n.env.log.Warn("refuse a batch", "from", from.ServerID(), "error", err)
 		reply(nil, err)
 		return
 	}

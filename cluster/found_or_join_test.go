@@ -68,7 +68,7 @@ func testRegression_AnInterruptedFirstStartIsFinished(t *testing.T) {
 		g.open(id)
 	}
 	<-third.asked
-	if _, held, err := g.nodes["n2"].promised(); err != nil || len(held) == 0 {
+	if _, held, err := promised(g.nodes["n2"].raft.Stable); err != nil || len(held) == 0 {
 		t.Fatalf("n2 has not promised anything: %v", err)
 	}
 	third.close()
@@ -76,7 +76,7 @@ func testRegression_AnInterruptedFirstStartIsFinished(t *testing.T) {
 	g.open("n3")
 	g.ready()
 	g.works("key")
-	if got := len(g.leader().configuration().Servers); got != 3 {
+	if got := len(g.leader().members.configuration().Servers); got != 3 {
 		t.Errorf("%d members", got)
 	}
 }
@@ -98,7 +98,7 @@ func testRegression_AStrangersFoundingPreventsNoOther(t *testing.T) {
 	n2 := g.nodes["n2"]
 	stranger := g.hostile(Identity{"zz", "0011"}, listen(t))
 	for _, addr := range []string{"127.0.0.1:1", stranger.at, n2.addr} {
-		r := promiseRequest{By: "zz.0011", Members: []memberAddress{{"zz.0011", addr}, {string(n2.self.ServerID()), n2.addr}}}
+		r := promiseRequest{By: "zz.0011", Members: []memberAddress{{"zz.0011", addr}, {string(n2.env.self.ServerID()), n2.addr}}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		if _, _, err := stranger.Dial(ctx, n2.addr, methodPromise, encode(r)); err == nil {
 			t.Errorf("a founding by nobody at %s was promised", addr)
@@ -124,7 +124,7 @@ func testPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
 	by := func(e *emptyNode, number uint64) promiseRequest {
 		return promiseRequest{
 			By: string(e.id()), Number: number,
-			Members: []memberAddress{{string(e.id()), e.at}, {string(n.self.ServerID()), n.addr}},
+			Members: []memberAddress{{string(e.id()), e.at}, {string(n.env.self.ServerID()), n.addr}},
 		}
 	}
 	ask := func(e *emptyNode, r promiseRequest, refusal string) {
@@ -155,7 +155,7 @@ func testPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
 	first = newEmptyNode(g, first.self, first.at)
 	first.holds.Store(&b1) // it goes with the second one
 	ask(second, b1, "")
-	if held, _, err := n.promised(); err != nil || held.By != string(second.id()) {
+	if held, _, err := promised(n.raft.Stable); err != nil || held.By != string(second.id()) {
 		t.Errorf("the node has promised %+v, %v", held, err)
 	}
 }
@@ -175,7 +175,7 @@ func testRegression_TheFounderIsGone(t *testing.T) {
 	g.open("n2")
 	r := promiseRequest{
 		By:      string(founder.id()),
-		Members: []memberAddress{{string(founder.id()), founder.at}, {string(n2.self.ServerID()), n2.addr}},
+		Members: []memberAddress{{string(founder.id()), founder.at}, {string(n2.env.self.ServerID()), n2.addr}},
 	}
 	founder.holds.Store(&r)
 	if _, _, err := founder.Dial(t.Context(), n2.addr, methodPromise, encode(r)); err != nil {

@@ -7,65 +7,80 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"conclave/cluster/consensus"
 	"conclave/cluster/internal/health"
 )
 
-// sendHeartbeats tells the leader regularly that this node lives. The heartbeat stands for all peers on this node:
+// heartbeats sends this node's reports to the leader and, while it leads, receives those of the others.
+type heartbeats struct {
+	*env
+	raft       *consensus.Raft
+	channel    Channel
+	members    *memberList
+	leader     *leaderWatch
+	vitals     *vitals
+	link       *leaderLink
+	membership *ownMembership
+
+	beatNow signal
+}
+
+// run tells the leader regularly that this node lives. The heartbeat stands for all peers on this node:
 // peers send nothing to stay alive.
-func (n *Node) sendHeartbeats() {
-	ticker := time.NewTicker(n.timeout / 2)
+func (hb *heartbeats) run() {
+	ticker := time.NewTicker(hb.timeout / 2)
 	defer ticker.Stop()
 	for {
-		changed := n.leaderChanged()
-		if id := n.leaderID(); id != "" && id != n.self.ServerID() {
-			ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
-			beat, sent := encode(n.heartbeat()), time.Now()
-			n.channel.Send(ctx, id, methodHeartbeat, beat, func(data []byte, err error) {
+		changed := hb.leader.changes()
+		if id := hb.leader.id(); id != "" && id != hb.self.ServerID() {
+			ctx, cancel := context.WithTimeout(hb.ctx, hb.timeout)
+			beat, sent := encode(hb.vitals.heartbeat()), time.Now()
+			hb.channel.Send(ctx, id, methodHeartbeat, beat, func(data []byte, err error) {
 				cancel()
 				var a heartbeatAnswer
 				if err == nil && decode(data, &a) == nil || isNotLeader(err) { // as new leaders of earlier releases do
-					n.toLeader.Add(time.Since(sent))
-					n.heartbeatAnswered(a)
+					hb.leader.toLeader.Add(time.Since(sent))
+					hb.answered(a)
 				}
 			})
 		}
 		select {
 		case <-ticker.C:
 		case <-changed:
-		case <-n.beatNow:
-		case <-n.done:
+		case <-hb.beatNow:
+		case <-hb.done:
 			return
 		}
 	}
 }
 
-func (n *Node) heartbeatAnswered(a heartbeatAnswer) {
-	if !n.vitals.watchesProgress() {
+func (hb *heartbeats) answered(a heartbeatAnswer) {
+	if !hb.watchesProgress() {
 		a.StepAside, a.ListedAt = "", ""
 	}
-	n.link.Answer(time.Now(), a.StepAside)
-	n.link.publish()
+	hb.link.Answer(time.Now(), a.StepAside)
+	hb.link.publish()
 	if a.Removed {
-		n.handleRemoved(a.Successor)
+		hb.membership.handleRemoved(a.Successor)
 	}
 	if a.ListedAt != "" {
-		n.spawn(func() { n.lookForOriginal(n.ctx, a.ListedAt) })
+		hb.spawn(func() { hb.membership.lookForOriginal(hb.ctx, a.ListedAt) })
 	}
 }
 
 // WillStop tells the leader that this node stops soon. From then on, it does not count for the others' safety.
 func (n *Node) WillStop() {
-	n.stopping.Store(true)
-	n.beatNow.send()
+	n.vitals.stopping.Store(true)
+	n.heartbeats.beatNow.send()
 }
 
-func (n *Node) heartbeat() heartbeat {
-	r := n.vitals.report()
+func (v *vitals) heartbeat() heartbeat {
+	r := v.report()
 	b := heartbeat{
 		Applied: r.Applied, DiskMicros: r.Disk.Microseconds(), PeerAddr: r.Addr,
 		Late: r.Late, LateAsLeader: r.LateAsLeader, Stopping: r.Stopping,
 	}
-	if n.vitals.watchesProgress() {
+	if v.watchesProgress() {
 		b.Typical, b.Last, b.Pending, b.Idle = r.Typical, r.Last, r.Pending, r.Idle
 		b.Aside, b.LosesPackets, b.Yields = r.Aside, r.LosesPackets, r.Yields
 		b.ReachesOthers, b.SlowFor = r.ReachesOthers, r.SlowFor
@@ -83,10 +98,10 @@ func (b heartbeat) report() health.Report {
 	}
 }
 
-func (n *Node) serveHeartbeat(from Identity, req []byte, reply func([]byte, error)) {
-	h, leading := n.vitals.leading()
-	server, member := n.member(from.ServerID())
-	if !leading || !member && n.leads() == nil {
+func (hb *heartbeats) serve(from Identity, req []byte, reply func([]byte, error)) {
+	h, leading := hb.vitals.leading()
+	server, member := hb.members.byID(from.ServerID())
+	if !leading || !member && hb.leader.leads() == nil {
 		reply(nil, errNotLeader)
 		return
 	}
@@ -100,8 +115,8 @@ func (n *Node) serveHeartbeat(from Identity, req []byte, reply func([]byte, erro
 		answer = h.recordHeartbeat(server, beat)
 	} else {
 		// The node is removed only when the configuration without it is committed.
-		answer.Removed = n.raft.CommitIndex() >= n.configIndex()
-		if s, ok := n.memberNamed(from.Node); ok {
+		answer.Removed = hb.raft.CommitIndex() >= hb.members.configIndex()
+		if s, ok := hb.members.named(from.Node); ok {
 			answer.Successor = &memberAddress{ServerID: string(s.ID), Addr: string(s.Address)}
 		}
 	}
@@ -112,12 +127,12 @@ func (n *Node) serveHeartbeat(from Identity, req []byte, reply func([]byte, erro
 func (h termHealth) recordHeartbeat(s raft.Server, beat heartbeat) (a heartbeatAnswer) {
 	if listed := string(s.Address); beat.PeerAddr != listed {
 		a.ListedAt = listed
-		if v := h.of(s.ID); v.Responds() && v.Report.Addr == listed && v.Quiet < h.n.timeout {
+		if v := h.of(s.ID); v.Responds() && v.Report.Addr == listed && v.Quiet < h.vitals.timeout {
 			return a // the sender may be a twin
 		}
 	}
-	h.Hear(time.Now(), string(s.ID), beat.report(), h.n.machine.View().Index())
-	if v := h.of(s.ID); v.StepAside && h.n.vitals.watchesProgress() {
+	h.Hear(time.Now(), string(s.ID), beat.report(), h.vitals.machine.View().Index())
+	if v := h.of(s.ID); v.StepAside && h.vitals.watchesProgress() {
 		a.StepAside = v.Reason
 	}
 	return a
@@ -126,7 +141,7 @@ func (h termHealth) recordHeartbeat(s raft.Server, beat heartbeat) (a heartbeatA
 // watchNodes detaches the peers of dead and restarted nodes, forgets removed ones, promotes non-voters that have caught
 // up, and updates the members' addresses.
 func (l *leadership) watchNodes() {
-	ticker := time.NewTicker(l.n.timeout)
+	ticker := time.NewTicker(l.timeout)
 	defer ticker.Stop()
 	lost := lostPeers{l: l}
 	logged := map[string]health.Condition{}
@@ -150,22 +165,22 @@ func (l *leadership) watchNodes() {
 
 // logHealth logs when another member falls silent or sick, and when that ends. logged has the last such condition.
 func (l *leadership) logHealth(all health.Verdicts, logged map[string]health.Condition) {
-	for _, v := range all.Without(string(l.n.self.ServerID())) {
+	for _, v := range all.Without(string(l.self.ServerID())) {
 		switch was := logged[v.ID]; {
-		case v.Quiet >= deadAfter*l.n.timeout && was != health.Silent:
+		case v.Quiet >= deadAfter*l.timeout && was != health.Silent:
 			logged[v.ID] = health.Silent
-			s, _ := l.n.member(raft.ServerID(v.ID))
-			l.n.log.Warn("a member is silent", "member", nameOf(v), "address", s.Address, "since", formatTime(v.Heard))
+			s, _ := l.members.byID(raft.ServerID(v.ID))
+			l.log.Warn("a member is silent", "member", nameOf(v), "address", s.Address, "since", formatTime(v.Heard))
 		case !v.Responds():
 		case was == health.Silent:
 			delete(logged, v.ID)
-			l.n.log.Info("a member is heard again", "member", nameOf(v))
+			l.log.Info("a member is heard again", "member", nameOf(v))
 		case !v.Healthy() && was == health.OK && !v.Restoring:
 			logged[v.ID] = v.Condition
-			l.n.log.Warn("a member is unhealthy", "member", nameOf(v), "reason", v.Reason)
+			l.log.Warn("a member is unhealthy", "member", nameOf(v), "reason", v.Reason)
 		case v.Healthy() && was != health.OK:
 			delete(logged, v.ID)
-			l.n.log.Info("a member is healthy again", "member", nameOf(v))
+			l.log.Info("a member is healthy again", "member", nameOf(v))
 		}
 	}
 }

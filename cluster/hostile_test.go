@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"conclave/cluster/internal/failover"
 	"conclave/fsm"
 	"conclave/internal/memnet"
 )
@@ -26,7 +27,7 @@ func (g *group) hostile(self Identity, l net.Listener) *tcpNode {
 	peer := newTCPNode(g.t, self, l, 5*time.Second)
 	for _, n := range g.nodes {
 		if n.Node != nil {
-			peer.book.set(n.self.ServerID(), n.addr)
+			peer.book.set(n.env.self.ServerID(), n.addr)
 		}
 	}
 	return peer
@@ -53,36 +54,36 @@ func testHostile_ABatchNamesAnotherNode(t *testing.T) {
 	g.ready()
 	g.works("before")
 	leader, from := g.leader(), g.follower()
-	peer := g.hostile(from.self, listen(t))
+	peer := g.hostile(from.env.self, listen(t))
 	send := func(what string, b fsm.Batch) {
 		t.Helper()
 		data, err := fsm.EncodeBatch(&b)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := peer.request(t, leader.self.ServerID(), methodForward, data); err == nil {
+		if _, err := peer.request(t, leader.env.self.ServerID(), methodForward, data); err == nil {
 			t.Errorf("%s was taken", what)
 		}
 	}
 	for _, victim := range g.nodes {
 		if victim != from {
 			send("a registration of "+victim.ID(), fsm.Batch{
-				Node: victim.ID(), Incarnation: victim.incarnation + 1, Register: &fsm.Register{},
+				Node: victim.ID(), Incarnation: victim.env.incarnation + 1, Register: &fsm.Register{},
 			})
-			send("a batch of "+victim.ID(), fsm.Batch{Node: victim.ID(), Incarnation: victim.incarnation, Seq: 1 << 20})
+			send("a batch of "+victim.ID(), fsm.Batch{Node: victim.ID(), Incarnation: victim.env.incarnation, Seq: 1 << 20})
 		}
 	}
 	for what, c := range map[string]fsm.Command{
-		"join":    {Kind: fsm.CommandJoin, Join: &fsm.Join{Key: "k", Node: leader.ID(), Incarnation: leader.incarnation}},
-		"attach":  {Kind: fsm.CommandAttach, Attach: &fsm.Attach{Peer: "p", Key: "k", Node: leader.ID(), Incarnation: leader.incarnation}},
-		"acquire": {Kind: fsm.CommandAcquire, Acquire: &fsm.Acquire{Key: "k", Node: leader.ID(), Incarnation: leader.incarnation}},
+		"join":    {Kind: fsm.CommandJoin, Join: &fsm.Join{Key: "k", Node: leader.ID(), Incarnation: leader.env.incarnation}},
+		"attach":  {Kind: fsm.CommandAttach, Attach: &fsm.Attach{Peer: "p", Key: "k", Node: leader.ID(), Incarnation: leader.env.incarnation}},
+		"acquire": {Kind: fsm.CommandAcquire, Acquire: &fsm.Acquire{Key: "k", Node: leader.ID(), Incarnation: leader.env.incarnation}},
 	} {
 		c.Room = "room"
 		send(what+" of a client that another node serves",
-			fsm.Batch{Node: from.ID(), Incarnation: from.incarnation, Seq: 1 << 20, Commands: []fsm.Command{c}})
+			fsm.Batch{Node: from.ID(), Incarnation: from.env.incarnation, Seq: 1 << 20, Commands: []fsm.Command{c}})
 	}
 	send("a registration of another directory", fsm.Batch{
-		Node: from.ID(), Incarnation: from.incarnation + 1<<fsm.StartBits, Register: &fsm.Register{},
+		Node: from.ID(), Incarnation: from.env.incarnation + 1<<fsm.StartBits, Register: &fsm.Register{},
 	})
 	g.works("after")
 }
@@ -98,8 +99,8 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 	g.ready()
 	g.works("before")
 	leader, from := g.leader(), g.follower()
-	victim := leader.self.ServerID()
-	member, stranger := g.hostile(from.self, listen(t)), g.hostile(Identity{"x", "9"}, listen(t))
+	victim := leader.env.self.ServerID()
+	member, stranger := g.hostile(from.env.self, listen(t)), g.hostile(Identity{"x", "9"}, listen(t))
 	type forged struct {
 		req    any
 		taken  bool   // it is answered, and says nothing about the victim
@@ -112,7 +113,7 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		methodProbe:      {struct{}{}, true, "it says nothing"},
 		methodPromise:    {promiseRequest{By: string(victim)}, false, ""},
 		methodJoin:       {joinRequest{PeerAddr: leader.addr}, false, "the node at that address is asked who it is"},
-		methodForward:    {fsm.Batch{Node: leader.ID(), Incarnation: leader.incarnation + 1, Register: &fsm.Register{}}, false, ""},
+		methodForward:    {fsm.Batch{Node: leader.ID(), Incarnation: leader.env.incarnation + 1, Register: &fsm.Register{}}, false, ""},
 		methodReadIndex:  {struct{}{}, true, "it says nothing"},
 		methodRound:      {roundMessage{Term: 1, Number: 1}, true, "the answer counts for the leader that asked"},
 		methodRenew:      {renewRequest{Lease: fsm.LeaseRef{Room: "room", Key: "k", Fence: 1}}, true, "a client may be on any node"},
@@ -120,10 +121,10 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		methodHeartbeat:  {heartbeat{PeerAddr: leader.addr}, true, "it counts for its sender"},
 		methodStatus:     {struct{}{}, true, "it reads"},
 		methodMember:     {memberRequest{Op: memberAdd, ID: leader.ID(), PeerAddr: from.addr, Asker: string(victim)}, true, "it is refused in the answer"},
-		methodLeaderLost: {leaderLostRequest{Leader: string(victim), Term: leader.raft.CurrentTerm()}, true, "each voter looks itself"},
-		methodRelay:      {relayRequest{Incarnation: leader.incarnation, Number: math.MaxUint64}, false, ""},
+		methodLeaderLost: {failover.Request{Leader: string(victim), Term: leader.raft.CurrentTerm()}, true, "each voter looks itself"},
+		methodRelay:      {relayRequest{Incarnation: leader.env.incarnation, Number: math.MaxUint64}, false, ""},
 		methodHash:       {hashMessage{Index: leader.machine.View().Index(), Version: fsm.HashVersion, Hash: []byte("x")}, true, "it counts for its sender"},
-		methodTrace:      {traceRequest{Incarnation: leader.incarnation, Seq: 1}, true, "it counts for the sender's own batches"},
+		methodTrace:      {traceRequest{Incarnation: leader.env.incarnation, Seq: 1}, true, "it counts for the sender's own batches"},
 		methodDebug:      {debugRequest{RecordMs: 1000}, true, "it reads"},
 		methodSettings:   {Settings{}, false, "they count for their sender, and this node compares none"},
 		methodLoad:       {struct{}{}, true, "it reads"},
@@ -176,8 +177,8 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		}
 	}
 	g.works("after")
-	if s, ok := leader.member(victim); !ok || string(s.Address) != addr || len(leader.configuration().Servers) != 3 {
-		t.Errorf("the members are %v now", leader.configuration().Servers)
+	if s, ok := leader.members.byID(victim); !ok || string(s.Address) != addr || len(leader.members.configuration().Servers) != 3 {
+		t.Errorf("the members are %v now", leader.members.configuration().Servers)
 	}
 }
 
@@ -192,14 +193,14 @@ func testHostile_TermsThatNoElectionReaches(t *testing.T) {
 	g.ready()
 	g.works("before")
 	leader, from := g.leader(), g.follower()
-	id := from.self.ServerID()
-	peer := g.hostile(from.self, listen(t))
+	id := from.env.self.ServerID()
+	peer := g.hostile(from.env.self, listen(t))
 	for _, term := range []uint64{math.MaxUint64 - 1, math.MaxUint64, leader.raft.CurrentTerm() + 1<<32 + 100} {
 		for _, n := range g.nodes {
 			if n == from {
 				continue
 			}
-			to := n.self.ServerID()
+			to := n.env.self.ServerID()
 			state := strings.NewReader("state")
 			for what, err := range map[string]error{
 				"a vote": peer.raft.RequestVote(to, "", &raft.RequestVoteRequest{
@@ -213,7 +214,7 @@ func testHostile_TermsThatNoElectionReaches(t *testing.T) {
 				}, &raft.AppendEntriesResponse{}),
 				"a snapshot": peer.raft.InstallSnapshot(to, "", &raft.InstallSnapshotRequest{
 					RPCHeader: header(id), SnapshotVersion: 1, Term: term, LastLogIndex: 1 << 40, Size: state.Size(),
-					Configuration: raft.EncodeConfiguration(leader.configuration()),
+					Configuration: raft.EncodeConfiguration(leader.members.configuration()),
 				}, &raft.InstallSnapshotResponse{}, state),
 			} {
 				if err == nil || !strings.Contains(err.Error(), "2^32") {
@@ -239,7 +240,7 @@ func testHostile_AnswersWithSuchATerm(t *testing.T) {
 	g.ready()
 	g.works("before")
 	from := g.follower()
-	self := from.self
+	self := from.env.self
 	g.stop(from.ID())
 	peer := g.hostile(self, g.listen(from.addr))
 	go func() {
@@ -283,7 +284,7 @@ func testHostile_RaftRequestsInAnothersName(t *testing.T) {
 	g.works("before")
 	leader, from := g.leader(), g.follower()
 	term := leader.raft.CurrentTerm()
-	peer := g.hostile(from.self, listen(t))
+	peer := g.hostile(from.env.self, listen(t))
 	requests := map[string]func(to raft.ServerID, named raft.RPCHeader) error{
 		"AppendEntries": func(to raft.ServerID, named raft.RPCHeader) error {
 			return peer.raft.AppendEntries(to, "", &raft.AppendEntriesRequest{RPCHeader: named, Term: term}, &raft.AppendEntriesResponse{})
@@ -297,7 +298,7 @@ func testHostile_RaftRequestsInAnothersName(t *testing.T) {
 		},
 		"InstallSnapshot": func(to raft.ServerID, named raft.RPCHeader) error {
 			return peer.raft.InstallSnapshot(to, "", &raft.InstallSnapshotRequest{
-				RPCHeader: named, SnapshotVersion: 1, Term: term, LastLogIndex: 1 << 40, Configuration: raft.EncodeConfiguration(leader.configuration()),
+				RPCHeader: named, SnapshotVersion: 1, Term: term, LastLogIndex: 1 << 40, Configuration: raft.EncodeConfiguration(leader.members.configuration()),
 			}, &raft.InstallSnapshotResponse{}, strings.NewReader(""))
 		},
 		"TimeoutNow": func(to raft.ServerID, named raft.RPCHeader) error {
@@ -318,10 +319,10 @@ func testHostile_RaftRequestsInAnothersName(t *testing.T) {
 			continue
 		}
 		for _, named := range []raft.RPCHeader{
-			header(leader.self.ServerID()), header("x.9"), {ProtocolVersion: raft.ProtocolVersionMax},
+			header(leader.env.self.ServerID()), header("x.9"), {ProtocolVersion: raft.ProtocolVersionMax},
 		} {
 			for name, request := range requests {
-				if request(n.self.ServerID(), named) == nil {
+				if request(n.env.self.ServerID(), named) == nil {
 					t.Errorf("%s in the name of %q was taken", name, named.ID)
 				}
 			}
@@ -333,8 +334,8 @@ func testHostile_RaftRequestsInAnothersName(t *testing.T) {
 	// Only its leader may have a node stand for election, and nobody the leader itself.
 	for _, n := range g.nodes {
 		if n != from {
-			req := &raft.TimeoutNowRequest{RPCHeader: header(from.self.ServerID())}
-			if err := peer.raft.TimeoutNow(n.self.ServerID(), "", req, &raft.TimeoutNowResponse{}); err == nil {
+			req := &raft.TimeoutNowRequest{RPCHeader: header(from.env.self.ServerID())}
+			if err := peer.raft.TimeoutNow(n.env.self.ServerID(), "", req, &raft.TimeoutNowResponse{}); err == nil {
 				t.Errorf("%s stands for election because %s says so", n.ID(), from.ID())
 			}
 		}
@@ -352,7 +353,7 @@ func testHostile_RequestsThatRaftPanicsOn(t *testing.T) {
 	g.ready()
 	g.works("before")
 	leader, from := g.leader(), g.follower()
-	peer := g.hostile(from.self, listen(t))
+	peer := g.hostile(from.env.self, listen(t))
 	term := leader.raft.CurrentTerm()
 	for _, n := range g.nodes {
 		if n == from {
@@ -366,9 +367,9 @@ func testHostile_RequestsThatRaftPanicsOn(t *testing.T) {
 			"an entry of next term": {Index: last + 1, Term: term + 1, Type: raft.LogNoop},
 		} {
 			req := &raft.AppendEntriesRequest{
-				RPCHeader: header(from.self.ServerID()), Term: term, Entries: []*raft.Log{entry}, LeaderCommitIndex: last + 1,
+				RPCHeader: header(from.env.self.ServerID()), Term: term, Entries: []*raft.Log{entry}, LeaderCommitIndex: last + 1,
 			}
-			if err := peer.raft.AppendEntries(n.self.ServerID(), "", req, &raft.AppendEntriesResponse{}); err == nil {
+			if err := peer.raft.AppendEntries(n.env.self.ServerID(), "", req, &raft.AppendEntriesResponse{}); err == nil {
 				t.Errorf("%s: was taken", what)
 			}
 		}
@@ -387,17 +388,17 @@ func testRegression_ALeaderThatStopsWhileItSendsASnapshot(t *testing.T) {
 	g.ready()
 	g.works("before")
 	leader, receiver := g.leader(), g.follower()
-	id := leader.self.ServerID()
-	peer := g.hostile(leader.self, listen(t))
+	id := leader.env.self.ServerID()
+	peer := g.hostile(leader.env.self, listen(t))
 	const size = 4 << 20
 	stopped := make(chan struct{})
 	rest, resume := io.Pipe()
 	defer resume.Close()
 	half := io.MultiReader(bytes.NewReader(make([]byte, size/2)), told{stopped}, rest)
-	go peer.raft.InstallSnapshot(receiver.self.ServerID(), "", &raft.InstallSnapshotRequest{
+	go peer.raft.InstallSnapshot(receiver.env.self.ServerID(), "", &raft.InstallSnapshotRequest{
 		RPCHeader: header(id), SnapshotVersion: 1, Term: leader.raft.CurrentTerm(),
 		LastLogIndex: 1 << 40, LastLogTerm: 1, Size: size,
-		Configuration: raft.EncodeConfiguration(leader.configuration()),
+		Configuration: raft.EncodeConfiguration(leader.members.configuration()),
 	}, &raft.InstallSnapshotResponse{}, half)
 	<-stopped
 	time.Sleep(200 * time.Millisecond) // the receiver has read what there is

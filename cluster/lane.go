@@ -66,17 +66,17 @@ func (l *Lane) SubmitGroup(span string, commands []*fsm.Command, done func(int, 
 func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 	b, first := l.b, group[0]
 	now := time.Now()
-	caughtUp := b.n.caughtUp.Load() // before the view is taken
+	caughtUp := b.progress.caughtUp.Load() // before the view is taken
 	for _, p := range group {
-		p.lane, p.deadline = l, now.Add(b.n.deadline)
+		p.lane, p.deadline = l, now.Add(b.deadline)
 		first.size += p.command.Size()
-		if no := checkCommand(b.n.machine.View(), p.command, first.size); no != nil {
+		if no := checkCommand(b.machine.View(), p.command, first.size); no != nil {
 			if no.Details.Feature != "" && !caughtUp {
 				return nil, &UnavailableError{"this node has not yet caught up with a leader"}
 			}
-			return &fsm.Result{Rev: b.n.machine.View().Rev(), Refusal: no}, nil
+			return &fsm.Result{Rev: b.machine.View().Rev(), Refusal: no}, nil
 		}
-		if b.n.longWithoutLeader() {
+		if b.link.longWithoutLeader() {
 			return nil, &UnavailableError{"there has been no leader for some time"}
 		}
 		var err error

@@ -22,24 +22,24 @@ const largeProbe = 12 << 10
 
 // watchPackets checks the link while the node is cut off or the leader's responses are overdue, and on request.
 func (k *leaderLink) watchPackets() {
-	n, led := k.n, false
-	for changed := n.leaderChanged(); n.vitals.watchesProgress(); {
+	led := false
+	for changed := k.leader.changes(); k.watchesProgress(); {
 		asked := false
 		select {
-		case <-time.After(n.timeout / 2):
+		case <-time.After(k.timeout / 2):
 		case <-changed:
 		case <-k.probeNow:
 			asked = true
-		case <-n.done:
+		case <-k.done:
 			return
 		}
-		changed = n.leaderChanged()
-		contact := n.vitals.contact()
+		changed = k.leader.changes()
+		contact := k.leader.contact()
 		if contact.Leads && !led {
 			k.SetPackets(health.PacketsArrive) // that was about the link to an earlier leader
 		}
 		led = contact.Leads
-		if suspects, _ := k.Suspects(contact); contact.Follows && (asked || suspects || n.isCutOff()) {
+		if suspects, _ := k.Suspects(contact); contact.Follows && (asked || suspects || k.isCutOff()) {
 			k.probePackets(changed)
 		}
 	}
@@ -47,18 +47,17 @@ func (k *leaderLink) watchPackets() {
 
 // probePackets finds out where large messages arrive. It gives up when the leader changes.
 func (k *leaderLink) probePackets(changed <-chan struct{}) {
-	n := k.n
-	ctx, cancel := context.WithCancel(n.ctx)
+	ctx, cancel := context.WithCancel(k.ctx)
 	defer cancel()
-	n.spawn(func() {
+	k.spawn(func() {
 		select {
 		case <-changed:
 			cancel()
 		case <-ctx.Done():
 		}
 	})
-	leader := n.leaderID()
-	addr, ok := n.resolve(leader)
+	leader := k.leader.id()
+	addr, ok := k.members.resolve(leader)
 	if !ok || !k.arrives(ctx, addr, 0) {
 		return
 	}
@@ -72,14 +71,14 @@ func (k *leaderLink) probePackets(changed <-chan struct{}) {
 	}
 	k.LosePackets()
 	k.publish()
-	n.sendHeartbeatTo(ctx, addr)
+	k.sendHeartbeatTo(ctx, addr)
 	packets := health.PacketsLost
 	if k.arrivesAtAnotherVoter(ctx, leader) {
 		packets = health.PacketsLostToLeader
 	}
 	if ctx.Err() == nil {
 		k.SetPackets(packets)
-		n.sendHeartbeatTo(ctx, addr)
+		k.sendHeartbeatTo(ctx, addr)
 	}
 }
 
@@ -87,9 +86,9 @@ func (k *leaderLink) probePackets(changed <-chan struct{}) {
 func (k *leaderLink) arrivesAtAnotherVoter(ctx context.Context, leader raft.ServerID) bool {
 	var probes sync.WaitGroup
 	var arrived atomic.Bool
-	for _, s := range k.n.configuration().Servers {
-		addr, ok := k.n.resolve(s.ID)
-		if ok && s.Suffrage == raft.Voter && s.ID != leader && s.ID != k.n.self.ServerID() {
+	for _, s := range k.members.configuration().Servers {
+		addr, ok := k.members.resolve(s.ID)
+		if ok && s.Suffrage == raft.Voter && s.ID != leader && s.ID != k.self.ServerID() {
 			probes.Go(func() {
 				if k.arrives(ctx, addr, largeProbe) {
 					arrived.Store(true)
@@ -104,15 +103,15 @@ func (k *leaderLink) arrivesAtAnotherVoter(ctx context.Context, leader raft.Serv
 // arrives reports whether a request with so much padding gets a response. It has a connection of its own, which a lost
 // packet may block.
 func (k *leaderLink) arrives(ctx context.Context, addr string, padding int) bool {
-	ctx, cancel := context.WithTimeout(ctx, k.n.timeout)
+	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
-	_, _, err := k.n.channel.Dial(ctx, addr, methodProbe, encode(map[int][]byte{1: make([]byte, padding)}))
+	_, _, err := k.channel.Dial(ctx, addr, methodProbe, encode(map[int][]byte{1: make([]byte, padding)}))
 	return err == nil
 }
 
 // sendHeartbeatTo reports on a connection of its own, because a lost packet holds up the reports behind it.
-func (n *Node) sendHeartbeatTo(ctx context.Context, addr string) {
-	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+func (k *leaderLink) sendHeartbeatTo(ctx context.Context, addr string) {
+	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
-	_, _, _ = n.channel.Dial(ctx, addr, methodHeartbeat, encode(n.heartbeat())) // the next check reports again
+	_, _, _ = k.channel.Dial(ctx, addr, methodHeartbeat, encode(k.vitals.heartbeat())) // the next check reports again
 }

@@ -40,7 +40,7 @@ func (l *leadership) enqueue(b *fsm.Batch, reply func(proposed bool)) {
 	p := l.underWay[id]
 	if p == nil {
 		p = &queuedBatch{}
-		if l.n.cfg.Traced != nil {
+		if l.cfg.Traced != nil {
 			p.arrived = time.Now()
 		}
 		l.underWay[id] = p
@@ -60,7 +60,7 @@ func (p *queuedBatch) set(b *fsm.Batch) {
 // withoutApplied removes the commands of a batch that this node has already applied. The sender does not know the
 // outcome yet; the state machine tells it by the batch's number alone.
 func (l *leadership) withoutApplied(b *fsm.Batch) *fsm.Batch {
-	_, last, _ := l.n.machine.View().BatchResults(b.Node, b.Incarnation, b.Seq)
+	_, last, _ := l.machine.View().BatchResults(b.Node, b.Incarnation, b.Seq)
 	if b.Seq == 0 || b.Seq > last {
 		return b
 	}

@@ -23,7 +23,7 @@ func testLeadership_aBatchOnItsWayIsLoggedOnce(t *testing.T) {
 	g := startGroup(t, 1)
 	g.ready()
 	node := g.leader()
-	l := node.leads()
+	l := node.leader.leads()
 	resume := holdEntries(l)
 
 	const other = "other" // a node that has not registered: its batches are stale, but logged
@@ -73,9 +73,9 @@ func testLeadership_anAppliedBatchIsNotLoggedWithItsCommandsAgain(t *testing.T) 
 	g := startGroup(t, 1)
 	g.ready()
 	node := g.leader()
-	l := node.leads()
+	l := node.leader.leads()
 	first := do(t, node, put("room", "key", `"value"`))
-	_, last, _ := node.machine.View().BatchResults(node.self.Node, node.incarnation, 1)
+	_, last, _ := node.machine.View().BatchResults(node.env.self.Node, node.env.incarnation, 1)
 	if last == 0 {
 		t.Fatal("a write is applied, but no batch")
 	}
@@ -86,15 +86,15 @@ func testLeadership_anAppliedBatchIsNotLoggedWithItsCommandsAgain(t *testing.T) 
 	})
 	replies := make(chan bool, 1)
 	again := fsm.Batch{
-		Node: node.self.Node, Incarnation: node.incarnation, Seq: last,
+		Node: node.env.self.Node, Incarnation: node.env.incarnation, Seq: last,
 		Commands: []fsm.Command{*put("room", "key", `"value"`)},
 	}
-	before := len(loggedOf(t, node, node.self.Node))
+	before := len(loggedOf(t, node, node.env.self.Node))
 	l.enqueue(&again, func(proposed bool) { replies <- proposed })
 	if !<-replies {
 		t.Error("the copy was told that it reached no log")
 	}
-	logged := loggedOf(t, node, node.self.Node)
+	logged := loggedOf(t, node, node.env.self.Node)
 	if len(logged) != before+1 || logged[before].Seq != last || len(logged[before].Commands) != 0 {
 		t.Errorf("the log has %+v after %d batches, want one more, without commands", logged, before)
 	}
@@ -115,7 +115,7 @@ func TestLeadership_whatEndsTogetherLeavesRoomForWrites(t *testing.T) {
 func testLeadership_whatEndsTogetherLeavesRoomForWrites(t *testing.T) {
 	g := startGroup(t, 1)
 	g.ready()
-	l := g.leader().leads()
+	l := g.leader().leader.leads()
 	resume := holdEntries(l)
 	const due = 5000
 	for i := range due {

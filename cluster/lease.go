@@ -14,10 +14,10 @@ import (
 // The error is a *fsm.Refusal (not_holder, not_found, session_ended, no_session, limit_exceeded) or an
 // *UnavailableError.
 func (n *Node) Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, n.deadline)
+	ctx, cancel := context.WithTimeout(ctx, n.env.deadline)
 	defer cancel()
 	var answer renewAnswer
-	err := n.askLeader(ctx, methodRenew, renewRequest{r}, &answer, func(l *leadership) error {
+	err := n.link.askLeader(ctx, methodRenew, renewRequest{r}, &answer, func(l *leadership) error {
 		left, err := l.renew(ctx, r)
 		answer.LeftMs = left.Milliseconds()
 		return err
@@ -34,11 +34,11 @@ func (n *Node) Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, error)
 // TimeLeft asks the leader for the time left of leases. Leases that it does not know are absent. If the leader does
 // not answer, TimeLeft returns nil.
 func (n *Node) TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.LeaseRef]time.Duration {
-	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+	ctx, cancel := context.WithTimeout(ctx, n.env.timeout)
 	defer cancel()
 	var answer timeLeftAnswer
 	request := timeLeftRequest{refs}
-	err := n.askLeader(ctx, methodTimeLeft, request, &answer, func(l *leadership) (err error) {
+	err := n.link.askLeader(ctx, methodTimeLeft, request, &answer, func(l *leadership) (err error) {
 		answer, err = l.timeLeft(ctx, request)
 		return err
 	})
@@ -62,7 +62,7 @@ func (l *leadership) renew(ctx context.Context, ref fsm.LeaseRef) (time.Duration
 		return 0, err
 	}
 	for ctx.Err() == nil {
-		view := l.n.machine.View()
+		view := l.machine.View()
 		d, ok := view.Lease(ref)
 		if !ok || d.Timer.Kind == fsm.ControlDelayEnd { // a delay has no holder
 			// A refusal is final, and a newer leader may have granted the lease.
@@ -108,12 +108,12 @@ func refuseLease(v *fsm.View, ref fsm.LeaseRef) *fsm.Refusal {
 
 func (l *leadership) timeLeft(ctx context.Context, r timeLeftRequest) (timeLeftAnswer, error) {
 	// The node that asks may have applied a grant before this one.
-	view := l.n.machine.View()
+	view := l.machine.View()
 	if slices.ContainsFunc(r.Leases, func(ref fsm.LeaseRef) bool { _, ok := view.Lease(ref); return !ok }) {
 		if err := l.awaitAcknowledged(ctx); err != nil {
 			return timeLeftAnswer{}, err
 		}
-		view = l.n.machine.View()
+		view = l.machine.View()
 	}
 	answer := timeLeftAnswer{LeftMs: make([]int64, len(r.Leases))}
 	for i, ref := range r.Leases {

@@ -31,7 +31,7 @@ type nodeLife struct {
 }
 
 func (s *lostPeers) detach() {
-	view := s.l.n.machine.View()
+	view := s.l.machine.View()
 	nodes := make(map[string]nodeLife)
 	anyDead := false
 	for _, info := range view.Nodes() {
@@ -86,16 +86,15 @@ func (s *lostPeers) detach() {
 // isSilent reports whether a node that sends no heartbeats may have left its sockets open: it neither answers, nor is
 // its process known to have ended.
 func (l *leadership) isSilent(node string) bool {
-	server, ok := l.n.memberNamed(node)
-	loss, _ := l.n.losses.get() // of an earlier leader
+	server, ok := l.members.named(node)
 	v := l.health.of(server.ID)
-	ended := v.Condition == health.Ended || v.Report.Addr == "" && loss.leader == server.ID && !loss.isSilence()
+	ended := v.Condition == health.Ended || v.Report.Addr == "" && l.failover.EndedAsLeader(server.ID)
 	if !ok || ended {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, l.n.timeout/2)
+	ctx, cancel := context.WithTimeout(l.ctx, l.timeout/2)
 	defer cancel()
-	how, _ := l.n.reach(ctx, &Member{ID: node, PeerAddr: string(server.Address)})
+	how, _ := l.members.reach(ctx, &Member{ID: node, PeerAddr: string(server.Address)})
 	return how == ReachTimeout || how == ReachError
 }
 
@@ -103,7 +102,7 @@ func (l *leadership) isSilent(node string) bool {
 // dead: it has closed its sockets, but submits no commands, so it cannot detach their peers itself.
 func (l *leadership) nodeAlive(node string) bool {
 	for _, v := range l.health.all() {
-		if nameOf(v) == node && !v.Deserted(l.n.timeout) {
+		if nameOf(v) == node && !v.Deserted(l.timeout) {
 			return true
 		}
 	}

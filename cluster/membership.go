@@ -30,51 +30,10 @@ const (
 // hundreds in a second, and the count includes those of one round trip.
 const caughtUpLag = 256
 
-// configuration returns the latest configuration in this node's log, committed or not. Raft counts votes by the same
-// one.
-func (n *Node) configuration() raft.Configuration {
-	return n.raft.GetConfiguration().Configuration()
-}
-
-func (n *Node) configIndex() uint64 { return n.raft.ConfigurationIndex() }
-
-// member returns the member with that server id.
-func (n *Node) member(id raft.ServerID) (raft.Server, bool) {
-	for _, server := range n.configuration().Servers {
-		if server.ID == id {
-			return server, true
-		}
-	}
-	return raft.Server{}, false
-}
-
-// memberNamed returns the member with that node name.
-func (n *Node) memberNamed(node string) (raft.Server, bool) {
-	for _, server := range n.configuration().Servers {
-		if nodeOf(server.ID) == node {
-			return server, true
-		}
-	}
-	return raft.Server{}, false
-}
-
 // nodeOf returns the node name in a server id.
 func nodeOf(id raft.ServerID) string {
 	name, _, _ := strings.Cut(string(id), ".")
 	return name
-}
-
-// resolve returns the address of a member for the transports. It is the one in the configuration. While this node has
-// found no leader since it started, it is where the member has just answered.
-func (n *Node) resolve(id raft.ServerID) (string, bool) {
-	n.mu.Lock()
-	addr, ok := n.addrHints[id]
-	n.mu.Unlock()
-	if ok {
-		return addr, true
-	}
-	server, ok := n.member(id)
-	return string(server.Address), ok
 }
 
 // The following methods change the membership. Any node may call them; the leader makes the change. ifConfig is the
@@ -120,7 +79,7 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 }
 
 func (n *Node) changeMembers(ctx context.Context, r memberRequest) error {
-	ctx, cancel := context.WithTimeout(ctx, n.deadline)
+	ctx, cancel := context.WithTimeout(ctx, n.env.deadline)
 	defer cancel()
 	if r.Asker == "" { // a client asks, not a node
 		if err := n.settings.await(ctx); err != nil {
@@ -128,7 +87,7 @@ func (n *Node) changeMembers(ctx context.Context, r memberRequest) error {
 		}
 	}
 	var answer memberAnswer
-	err := n.askLeader(ctx, methodMember, r, &answer, func(l *leadership) error { return l.change(ctx, r) })
+	err := n.link.askLeader(ctx, methodMember, r, &answer, func(l *leadership) error { return l.change(ctx, r) })
 	switch {
 	case err == nil && answer.Refusal != nil:
 		return answer.Refusal
@@ -157,12 +116,12 @@ func (l *leadership) change(ctx context.Context, r memberRequest) error {
 
 // tryChange is like change, but its refusals rest on what this node knows.
 func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
-	if r.IfConfig != 0 && r.IfConfig != l.n.configIndex() {
+	if r.IfConfig != 0 && r.IfConfig != l.members.configIndex() {
 		refusal := refuse(fsm.CodeConflict, "the configuration has changed")
-		refusal.Details.Rev = l.n.configIndex()
+		refusal.Details.Rev = l.members.configIndex()
 		return refusal
 	}
-	server, known := l.n.memberNamed(r.ID)
+	server, known := l.members.named(r.ID)
 	switch r.Op {
 	case memberAdd:
 		return l.admit(ctx, r)
@@ -182,18 +141,18 @@ func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
 		return l.remove(ctx, server, r)
 	case memberPromote:
 		// A new leader has not heard of the member yet.
-		wait, cancel := context.WithTimeout(ctx, l.n.timeout)
+		wait, cancel := context.WithTimeout(ctx, l.timeout)
 		defer cancel()
 		if l.await(wait, func() bool { return l.nearlyCaughtUp(server.ID) }) != nil {
 			return refuse(fsm.CodeConflict, "%s has not caught up with the leader", r.ID)
 		}
-		return l.configure(l.n.raft.AddVoter(server.ID, server.Address, r.IfConfig, l.n.deadline))
+		return l.configure(l.raft.AddVoter(server.ID, server.Address, r.IfConfig, l.deadline))
 	case memberDemote:
 		return l.takeVote(ctx, server, false, func() error {
 			if err := l.markReplica(ctx, r.ID, true); err != nil {
 				return err
 			}
-			return l.configure(l.n.raft.DemoteVoter(server.ID, r.IfConfig, l.n.deadline))
+			return l.configure(l.raft.DemoteVoter(server.ID, r.IfConfig, l.deadline))
 		})
 	}
 	return refuse(fsm.CodeBadRequest, "operation %d is not known to this node", r.Op)
@@ -203,7 +162,7 @@ func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
 // becomes a non-voter: if this leader dies, the next one may promote the node. The mark means nothing for a voter.
 func (l *leadership) markReplica(ctx context.Context, node string, replica bool) error {
 	l.queueControl(fsm.Control{Kind: fsm.ControlReplica, Node: node, Off: !replica})
-	marked := func() bool { return l.n.machine.View().Replica(node) == replica }
+	marked := func() bool { return l.machine.View().Replica(node) == replica }
 	if l.await(ctx, marked) != nil || !marked() {
 		return errNotLeader // nothing has changed for the members: the caller asks again
 	}
@@ -239,7 +198,7 @@ func (l *leadership) changeAddress(s raft.Server, r memberRequest) error {
 	if err := l.refuseTwin(s, r.PeerAddr); err != nil {
 		return err
 	}
-	if o, taken := memberAt(l.n.configuration().Servers, r.PeerAddr); taken && o.ID != s.ID {
+	if o, taken := memberAt(l.members.configuration().Servers, r.PeerAddr); taken && o.ID != s.ID {
 		if !l.memberAnswersAt(s.ID, r.PeerAddr) {
 			return refuse(fsm.CodeConflict, "%s is the address of %s", r.PeerAddr, nodeOf(o.ID))
 		}
@@ -253,19 +212,19 @@ func (l *leadership) changeAddress(s raft.Server, r memberRequest) error {
 
 // memberAnswersAt reports whether a member answers at an address.
 func (l *leadership) memberAnswersAt(id raft.ServerID, addr string) bool {
-	if id == l.n.self.ServerID() {
-		return addr == l.n.cfg.PeerAddr
+	if id == l.self.ServerID() {
+		return addr == l.cfg.PeerAddr
 	}
-	who, _, err := l.n.probe(l.ctx, addr)
+	who, _, err := l.members.probe(l.ctx, addr)
 	return err == nil && who.ServerID() == id
 }
 
 // setAddress sets a member's address if the configuration index is still ifConfig.
 func (l *leadership) setAddress(s raft.Server, addr string, ifConfig uint64) error {
 	if s.Suffrage == raft.Voter {
-		return l.configure(l.n.raft.AddVoter(s.ID, raft.ServerAddress(addr), ifConfig, l.n.deadline))
+		return l.configure(l.raft.AddVoter(s.ID, raft.ServerAddress(addr), ifConfig, l.deadline))
 	}
-	return l.configure(l.n.raft.AddNonvoter(s.ID, raft.ServerAddress(addr), ifConfig, l.n.deadline))
+	return l.configure(l.raft.AddNonvoter(s.ID, raft.ServerAddress(addr), ifConfig, l.deadline))
 }
 
 func refuseField(field, message string) error {
@@ -274,7 +233,7 @@ func refuseField(field, message string) error {
 
 func (l *leadership) remove(ctx context.Context, server raft.Server, r memberRequest) error {
 	return l.takeVote(ctx, server, r.Force, func() error {
-		return l.configure(l.n.raft.RemoveServer(server.ID, r.IfConfig, l.n.deadline))
+		return l.configure(l.raft.RemoveServer(server.ID, r.IfConfig, l.deadline))
 	})
 }
 
@@ -302,8 +261,8 @@ func (l *leadership) forgetRemoved() {
 	default:
 		return
 	}
-	for _, info := range l.n.machine.View().Nodes() { // only members register
-		if _, member := l.n.memberNamed(info.ID); !member {
+	for _, info := range l.machine.View().Nodes() { // only members register
+		if _, member := l.members.named(info.ID); !member {
 			l.queueControl(fsm.Control{Kind: fsm.ControlForget, Node: info.ID})
 		}
 	}
@@ -319,9 +278,9 @@ type memberChecks struct {
 // reconcile compares the members with what they should be, and makes at most one change. A non-voter that has caught
 // up becomes a voter, unless it is a replica. A member that reports a new address gets it.
 func (l *leadership) reconcile() {
-	view := l.n.machine.View()
-	prev := l.n.configIndex()
-	for _, s := range l.n.configuration().Servers {
+	view := l.machine.View()
+	prev := l.members.configIndex()
+	for _, s := range l.members.configuration().Servers {
 		addr := l.health.of(s.ID).Report.Addr
 		if addr != "" && addr != string(s.Address) && !l.answersAsAdvertised(s.ID, addr) {
 			addr = string(s.Address)
@@ -334,7 +293,7 @@ func (l *leadership) reconcile() {
 			s.Suffrage = raft.Voter
 		}
 		if err := l.changeAddress(s, memberRequest{PeerAddr: addr, IfConfig: prev}); err != nil {
-			l.n.log.Warn("change a member", "member", s.ID, "error", err)
+			l.log.Warn("change a member", "member", s.ID, "error", err)
 		}
 		return
 	}
@@ -345,12 +304,12 @@ func (l *leadership) reconcile() {
 func (l *leadership) answersAsAdvertised(id raft.ServerID, addr string) bool {
 	seen := l.checks[id]
 	wrong := seen.unreachableAt == addr
-	if wrong && time.Since(seen.checked) < 10*l.n.timeout {
+	if wrong && time.Since(seen.checked) < 10*l.timeout {
 		return false
 	}
 	answers := l.memberAnswersAt(id, addr)
 	if !answers && !wrong {
-		l.n.log.Warn("a member does not respond at the address that it advertises", "member", id, "address", addr)
+		l.log.Warn("a member does not respond at the address that it advertises", "member", id, "address", addr)
 	}
 	if seen.unreachableAt, seen.checked = addr, time.Now(); answers {
 		seen.unreachableAt = ""

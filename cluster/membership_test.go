@@ -34,7 +34,7 @@ func (g *group) wipe(id string) {
 
 func (g *group) voters() int {
 	voters := 0
-	for _, s := range g.leader().configuration().Servers {
+	for _, s := range g.leader().members.configuration().Servers {
 		if s.Suffrage == raft.Voter {
 			voters++
 		}
@@ -71,7 +71,7 @@ func testG15_aNodeJoinsAsNonVoterAndIsPromotedOnceCaughtUp(t *testing.T) {
 	g.ready()
 	do(t, g.follower(), put("room", "key", `"before"`))
 	n4 := g.join("n4")
-	seen := g.leader().configIndex()
+	seen := g.leader().members.configIndex()
 	if seen == 0 {
 		t.Fatal("the configuration has no index")
 	}
@@ -81,7 +81,7 @@ func testG15_aNodeJoinsAsNonVoterAndIsPromotedOnceCaughtUp(t *testing.T) {
 	}
 	eventually(t, "four voters", func() bool { return g.voters() == 4 })
 	g.ready()
-	if got := n4.configIndex(); got <= seen {
+	if got := n4.members.configIndex(); got <= seen {
 		t.Errorf("n4 sees configuration %d after %d", got, seen)
 	}
 	view, err := n4.Read(t.Context())
@@ -106,14 +106,14 @@ func testG15_aReplicaStaysANonVoter(t *testing.T) {
 	// A leader that dies takes along what is not in the log yet. The next one promotes a non-voter without the mark.
 	marked := func(id string, f func(context.Context) error) {
 		t.Helper()
-		dying := g.leader().leads()
+		dying := g.leader().leader.leads()
 		for range maxDistantEntries {
 			dying.entrySlots <- struct{}{}
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 2*dying.n.timeout)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*dying.timeout)
 		defer cancel()
 		_ = f(ctx)
-		if s, ok := dying.n.memberNamed(id); ok && s.Suffrage == raft.Nonvoter && !dying.n.View().Replica(id) {
+		if s, ok := dying.members.named(id); ok && s.Suffrage == raft.Nonvoter && !dying.machine.View().Replica(id) {
 			t.Errorf("%s is a non-voter before it is marked as a replica", id)
 		}
 		for range maxDistantEntries {
@@ -121,7 +121,7 @@ func testG15_aReplicaStaysANonVoter(t *testing.T) {
 		}
 		eventually(t, id+" is a replica", func() bool {
 			_ = f(t.Context())
-			s, ok := g.leader().memberNamed(id)
+			s, ok := g.leader().members.named(id)
 			return ok && s.Suffrage == raft.Nonvoter && g.leader().View().Replica(id)
 		})
 	}
@@ -148,7 +148,7 @@ func testNode_aRemovedOneIsForgotten(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	leader, gone := g.leader(), g.follower()
-	if err := leader.raft.RemoveServer(gone.self.ServerID(), 0, 0).Error(); err != nil {
+	if err := leader.raft.RemoveServer(gone.env.self.ServerID(), 0, 0).Error(); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the end of the registration of "+gone.ID(), func() bool {
@@ -165,7 +165,7 @@ func testG15_whatIsWrongIsRefusedAndChangesNothing(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	asked := g.follower()
-	index := asked.configIndex()
+	index := asked.members.configIndex()
 	unused := g.listen("127.0.0.1:0")
 	nobody := unused.Addr().String()
 	if err := unused.Close(); err != nil {
@@ -190,7 +190,7 @@ func testG15_whatIsWrongIsRefusedAndChangesNothing(t *testing.T) {
 			t.Errorf("%s: %s, want %s", what, got, c.want)
 		}
 	}
-	if got := asked.configIndex(); got != index {
+	if got := asked.members.configIndex(); got != index {
 		t.Errorf("the configuration went from %d to %d", index, got)
 	}
 }
@@ -203,15 +203,15 @@ func testG15_aRemovalThatWouldLoseQuorumIsRefused(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	leader, dead := g.leader(), g.follower().ID()
-	gone := g.nodes[dead].self.ServerID()
+	gone := g.nodes[dead].env.self.ServerID()
 	g.stop(dead)
 	stopped := time.Now()
 	other := g.follower().ID()
 	eventually(t, dead+" is missed, and what it sent last has arrived", func() bool {
 		leader = g.leader() // which may change on a busy machine
-		l := leader.leads()
-		return l != nil && !l.health.of(gone).Responds() && l.health.of(g.nodes[other].self.ServerID()).Responds() &&
-			time.Since(stopped) > 10*leader.timeout
+		l := leader.leader.leads()
+		return l != nil && !l.health.of(gone).Responds() && l.health.of(g.nodes[other].env.self.ServerID()).Responds() &&
+			time.Since(stopped) > 10*leader.env.timeout
 	})
 	refused := change(t, func(ctx context.Context) error { return leader.RemoveMember(ctx, other, false, 0) })
 	if code(refused) != fsm.CodeConflict {
@@ -258,16 +258,16 @@ func testG15_aWipedNodeComesBackAsANewMember(t *testing.T) {
 	g.ready()
 	do(t, g.follower(), put("room", "key", `"kept"`))
 	wiped := g.follower()
-	id, before := wiped.ID(), wiped.self
+	id, before := wiped.ID(), wiped.env.self
 	g.stop(id)
 	g.wipe(id)
 	g.open(id)
-	if wiped.self == before {
+	if wiped.env.self == before {
 		t.Fatal("an empty directory has the old identity")
 	}
 	g.ready()
 	eventually(t, "three voters, the new directory among them", func() bool {
-		server, ok := g.leader().member(wiped.self.ServerID())
+		server, ok := g.leader().members.byID(wiped.env.self.ServerID())
 		return ok && server.Suffrage == raft.Voter && g.voters() == 3
 	})
 	view, err := wiped.Read(t.Context())
@@ -298,7 +298,7 @@ func testG15_aMemberThatMovesKeepsItsPlace_NoRace(t *testing.T) {
 	g.open(id)
 	g.ready()
 	eventually(t, "the new address in the configuration", func() bool {
-		server, ok := g.leader().member(moved.self.ServerID())
+		server, ok := g.leader().members.byID(moved.env.self.ServerID())
 		return ok && string(server.Address) == moved.addr && server.Suffrage == raft.Voter
 	})
 	do(t, moved, put("room", "key", `1`))

@@ -44,31 +44,31 @@ func withDashes(name string) string { return strings.ReplaceAll(name, ".", "-") 
 
 // identify sets the node's identity, before raft starts.
 func (n *Node) identify() error {
-	stored, err := storedIdentity(n.stable)
+	stored, err := storedIdentity(n.raft.Stable)
 	if err != nil {
 		return err
 	}
 	if stored.Node == "" && !newName.MatchString(n.cfg.ID) {
 		return &FolderError{fmt.Errorf("node id %q: want 1 to 64 letters, digits, _ and -", n.cfg.ID)}
 	}
-	if n.self, err = identity(n.stable, n.cfg.ID, n.cfg.Rand); err != nil || n.self.Node == n.cfg.ID {
+	if n.env.self, err = identity(n.raft.Stable, n.cfg.ID, n.cfg.Rand); err != nil || n.env.self.Node == n.cfg.ID {
 		return err
 	}
-	member, err := raft.HasExistingState(n.cfg.Log, n.stable, n.cfg.Snapshots)
+	member, err := raft.HasExistingState(n.cfg.Log, n.raft.Stable, n.cfg.Snapshots)
 	if err != nil {
 		return err
 	}
-	_, promise, err := n.promised()
+	_, promise, err := promised(n.raft.Stable)
 	if err != nil {
 		return err
 	}
-	if given := n.self.givenName(); !member && promise == nil { // so no other node has stored its server id
-		n.self = identityOf(withDashes(given) + string(n.self.ServerID())[len(given):])
-		if err := n.stable.Set(keyIdentity, []byte(n.self.ServerID())); err != nil {
+	if given := n.env.self.givenName(); !member && promise == nil { // so no other node has stored its server id
+		n.env.self = identityOf(withDashes(given) + string(n.env.self.ServerID())[len(given):])
+		if err := n.raft.Stable.Set(keyIdentity, []byte(n.env.self.ServerID())); err != nil {
 			return fmt.Errorf("write the identity: %w", err)
 		}
 	}
-	n.log.Warn("names in a cluster have no dots; commands and certificates know this node by this one",
-		"name", n.self.Node)
+	n.env.log.Warn("names in a cluster have no dots; commands and certificates know this node by this one",
+		"name", n.env.self.Node)
 	return nil
 }

@@ -53,11 +53,11 @@ func TestOpen_StoresThatWereMadeForNamesWithDots(t *testing.T) {
 			}
 			g.ready()
 			for name, node := range g.nodes {
-				if _, member := node.memberNamed(name); !member || node.ID() != name {
+				if _, member := node.members.named(name); !member || node.ID() != name {
 					t.Errorf("%s is called %s; a member: %v", name, node.ID(), member)
 				}
 				for id, want := range map[string]bool{name: true, node.cfg.ID: true, name + ".example.org": false} {
-					if got, err := identity(node.cfg.Stable, id, nil); (got == node.self) != want {
+					if got, err := identity(node.cfg.Stable, id, nil); (got == node.env.self) != want {
 						t.Errorf("%s starts again as %s: %v, %v", name, id, got, err)
 					}
 				}

@@ -133,7 +133,7 @@ func (g *group) leader() (leader *groupNode) {
 	g.t.Helper()
 	eventually(g.t, "a leader", func() bool {
 		for _, node := range g.nodes {
-			if node.Node != nil && node.leads() != nil {
+			if node.Node != nil && node.leader.leads() != nil {
 				leader = node
 				return true
 			}

@@ -29,9 +29,9 @@ const (
 // addReach says of each member how this node reaches it. It asks all of them, for at most one timeout. A member that
 // the leader has heard of lately is healthy unless its process has ended since: a slow answer does not count.
 func (n *Node) addReach(ctx context.Context, members []Member) {
-	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+	ctx, cancel := context.WithTimeout(ctx, n.env.timeout)
 	defer cancel()
-	leader, cutOff := "the leader", n.isCutOff()
+	leader, cutOff := "the leader", n.link.isCutOff()
 	if i := slices.IndexFunc(members, func(m Member) bool { return m.Leader }); i >= 0 {
 		leader += " " + members[i].ID
 	}
@@ -45,16 +45,16 @@ func (n *Node) addReach(ctx context.Context, members []Member) {
 		m := &members[i]
 		switch {
 		case m.Reach != "": // the leader knows it
-		case m.ID == n.self.Node && cutOff:
+		case m.ID == n.env.self.Node && cutOff:
 			markCutOff(m, n.link.reason())
-		case m.ID == n.self.Node:
+		case m.ID == n.env.self.Node:
 			m.Reach = ReachOK
-		case m.Leader && cutOff && (m.Healthy || n.link.Hears(n.vitals.contact())): // the fault is in the link
+		case m.Leader && cutOff && (m.Healthy || n.link.Hears(n.leader.contact())): // the fault is in the link
 			m.Healthy, m.Reach = true, ReachOK
 		default:
 			asking.Go(func() {
 				cause := m.ReachError // of its silence, if the leader knows one
-				m.Reach, m.ReachError = n.reach(ctx, m)
+				m.Reach, m.ReachError = n.members.reach(ctx, m)
 				switch {
 				case m.Reach == ReachTimeout && cause != "":
 					markCutOff(m, cause)
@@ -127,15 +127,15 @@ func (s *Status) DropStaleLeader() {
 }
 
 // reach asks a member who it is.
-func (n *Node) reach(ctx context.Context, m *Member) (how, why string) {
+func (ms *memberList) reach(ctx context.Context, m *Member) (how, why string) {
 	addr := m.PeerAddr
-	server, ok := n.memberNamed(m.ID)
+	server, ok := ms.named(m.ID)
 	if ok {
-		if moved, ok := n.resolve(server.ID); ok { // its address in the log may be old
+		if moved, ok := ms.resolve(server.ID); ok { // its address in the log may be old
 			addr = moved
 		}
 	}
-	who, data, err := n.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
+	who, data, err := ms.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
 	timeout := interface{ Timeout() bool }(nil)
 	switch {
 	case err == nil && ok && who.ServerID() != server.ID:

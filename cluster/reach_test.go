@@ -145,7 +145,7 @@ func testMembership_a_removed_node_joins_again(t *testing.T) {
 		g.open(id)
 		eventually(t, "it says that it was removed", func() bool {
 			return strings.Contains(strings.Join(gone.WhyNotReady(), "; "),
-				fmt.Sprintf("not a member in configuration %d", leader.configIndex()))
+				fmt.Sprintf("not a member in configuration %d", leader.members.configIndex()))
 		})
 		if err := leader.AddMember(t.Context(), id, gone.addr, false, 0); err != nil {
 			t.Fatal(err)

@@ -21,12 +21,12 @@ func testRegression_LeadershipRegainedBetweenTwoLooks(t *testing.T) {
 	g.ready()
 	id := g.leader().ID()
 	node := g.nodes[id]
-	old := node.leads()
+	old := node.leader.leads()
 	eventually(t, "it leads again, in another term", func() bool {
 		to := "" // away, then back
 		if g.leader().ID() != id {
 			to = id
-		} else if l := node.leads(); l != nil && l.term > old.term {
+		} else if l := node.leader.leads(); l != nil && l.term > old.term {
 			return true
 		}
 		_ = g.leader().Transfer(t.Context(), to)

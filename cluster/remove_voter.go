@@ -26,13 +26,13 @@ func (l *leadership) takeVote(ctx context.Context, server raft.Server, force boo
 	case <-ctx.Done():
 		return errNotLeader // nothing has changed, so the caller may ask again
 	}
-	if now, member := l.n.member(server.ID); member { // it may have been promoted meanwhile
+	if now, member := l.members.byID(server.ID); member { // it may have been promoted meanwhile
 		server = now
 	}
 	if err := l.checkQuorumWithout(ctx, server, force); err != nil {
 		return err
 	}
-	if server.ID == l.n.self.ServerID() {
+	if server.ID == l.self.ServerID() {
 		return l.transferThenRetry(ctx)
 	}
 	return change()
@@ -54,13 +54,13 @@ func (l *leadership) checkQuorumWithout(ctx context.Context, server raft.Server,
 		return nil
 	}
 	proof := l.requestEntry()
-	ctx, cancel := context.WithTimeout(ctx, l.n.timeout*5/4)
+	ctx, cancel := context.WithTimeout(ctx, l.timeout*5/4)
 	defer cancel()
 	err := l.await(ctx, func() bool {
 		left = l.health.all().Without(string(server.ID)).Voters()
 		return left.HasQuorum(proof)
 	})
-	if !l.n.leadsTerm(l.term) {
+	if !l.leader.leadsTerm(l.term) {
 		return errNotLeader
 	}
 	if err == nil {
@@ -83,8 +83,8 @@ func (l *leadership) checkQuorumWithout(ctx context.Context, server raft.Server,
 
 // requestEntry returns the index of an entry that is not committed yet. If there is none, it has an empty one made.
 func (l *leadership) requestEntry() uint64 {
-	last := l.n.raft.LastIndex()
-	if last > l.n.raft.CommitIndex() {
+	last := l.raft.LastIndex()
+	if last > l.raft.CommitIndex() {
 		return last
 	}
 	l.mu.Lock()
@@ -96,26 +96,26 @@ func (l *leadership) requestEntry() uint64 {
 
 // removeReplaced removes one dead voter if there are more voters than Config.KeepVoters.
 func (l *leadership) removeReplaced() {
-	if l.n.cfg.KeepVoters <= 0 {
+	if l.cfg.KeepVoters <= 0 {
 		return
 	}
-	config := l.n.configIndex()
-	dead, ok := l.health.all().Replaced(l.n.cfg.KeepVoters, removeDeadAfter*l.n.timeout)
-	server, member := l.n.member(raft.ServerID(dead.ID))
+	config := l.members.configIndex()
+	dead, ok := l.health.all().Replaced(l.cfg.KeepVoters, removeDeadAfter*l.timeout)
+	server, member := l.members.byID(raft.ServerID(dead.ID))
 	if !ok || !member {
 		return
 	}
 	if err := l.remove(l.ctx, server, memberRequest{IfConfig: config}); err != nil {
-		l.n.log.Warn("remove a dead voter", "member", nameOf(dead), "error", err)
+		l.log.Warn("remove a dead voter", "member", nameOf(dead), "error", err)
 		return
 	}
-	l.n.log.Warn("removed a dead voter, because another has taken its place",
+	l.log.Warn("removed a dead voter, because another has taken its place",
 		"member", nameOf(dead), "silent_for", dead.Quiet.Round(time.Second))
 }
 
 // refuseTakenAddress returns a refusal if a member has the address with which another node wants to join.
 func (l *leadership) refuseTakenAddress(addr string) error {
-	if o, taken := memberAt(l.n.configuration().Servers, addr); taken {
+	if o, taken := memberAt(l.members.configuration().Servers, addr); taken {
 		return refuse(fsm.CodeConflict, "%s is the address of the member %s. If that one is gone for good: "+
 			"conclave cluster remove %[2]s", addr, nodeOf(o.ID))
 	}

@@ -4,22 +4,41 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
 	"conclave/fsm"
 )
 
+// ownMembership knows whether this node may take part in its cluster. It may not if it was removed, is a twin
+// (twin.go), or has started a second cluster (second_cluster.go).
+type ownMembership struct {
+	*env
+	machine  *fsm.Machine
+	stable   raft.StableStore
+	channel  Channel
+	members  *memberList
+	progress *progress
+
+	loggedCluster string // see clusterID
+	rival         atomic.Pointer[rivalCall]
+	unique        atomic.Bool   // see ruleOutOriginal
+	removed       atomic.Bool   // the cluster has said that this node is no member
+	removedCh     chan struct{} // closed when removed is set; see Node.Removed
+	excluded      error         // set before removedCh is closed; see Node.Excluded
+}
+
 // Removed returns a channel that is closed when the cluster has said that this node is no longer a member, or cannot
 // become one as it is. The node should then let its clients go and end. Excluded tells which of the two it is.
-func (n *Node) Removed() <-chan struct{} { return n.removedCh }
+func (n *Node) Removed() <-chan struct{} { return n.membership.removedCh }
 
 // Excluded returns, once Removed is closed, why this node cannot be a member under its name, or with its data folder (a
 // *FormerMemberError or a *FolderError); nil if an operator has removed it.
 func (n *Node) Excluded() error {
 	select {
-	case <-n.removedCh:
-		return n.excluded
+	case <-n.membership.removedCh:
+		return n.membership.excluded
 	default:
 		return nil
 	}
@@ -38,11 +57,11 @@ func (e *FormerMemberError) Error() string {
 // checkStillMember compares this node with the members that a leader reports. If another node has its name now, this
 // node ends. If it was removed, it ends too, unless it has not caught up since its start: then it waits, because an
 // operator may add it again.
-func (n *Node) checkStillMember(addr string, a probeAnswer) error {
-	cluster := n.clusterID()
-	if slices.Contains(a.Former, string(n.self.ServerID())) || cluster != "" && slices.Contains(a.Former, cluster) {
+func (o *ownMembership) checkStillMember(addr string, a probeAnswer) error {
+	cluster := o.clusterID()
+	if slices.Contains(a.Former, string(o.self.ServerID())) || cluster != "" && slices.Contains(a.Former, cluster) {
 		err := fmt.Errorf("the node at %s says that %w", addr, &FormerMemberError{a.Cluster})
-		n.endMembership(err)
+		o.end(err)
 		return err
 	}
 	if !a.Certain || a.isOther(cluster) {
@@ -51,15 +70,15 @@ func (n *Node) checkStillMember(addr string, a probeAnswer) error {
 	var successor *memberAddress
 	for i, m := range a.Members {
 		switch id := raft.ServerID(m.ServerID); {
-		case id == n.self.ServerID():
+		case id == o.self.ServerID():
 			return nil
-		case nodeOf(id) == n.self.Node:
+		case nodeOf(id) == o.self.Node:
 			successor = &a.Members[i]
 		}
 	}
-	n.handleRemoved(successor)
+	o.handleRemoved(successor)
 	return fmt.Errorf("this node was removed, and is not a member in configuration %d: "+
-		"conclave cluster join %s %s adds it again", a.Config, n.self.Node, n.cfg.PeerAddr)
+		"conclave cluster join %s %s adds it again", a.Config, o.self.Node, o.cfg.PeerAddr)
 }
 
 // isOther reports whether the answering node belongs to another cluster than the one with this id.
@@ -75,8 +94,8 @@ func (a *probeAnswer) has(node Identity) bool {
 
 // clusterID returns the id of the cluster that this node belongs to, "" if it does not know it. Until the node has a
 // leader, its state may lack everything, and only its log may have the id.
-func (n *Node) clusterID() string {
-	return cmp.Or(n.machine.View().Cluster(), n.loggedCluster)
+func (o *ownMembership) clusterID() string {
+	return cmp.Or(o.machine.View().Cluster(), o.loggedCluster)
 }
 
 // loggedCluster returns the cluster that a log names at its beginning, "" if it names none. A log without its beginning
@@ -116,24 +135,24 @@ const maxGenesis = 64
 
 // handleRemoved is called when the leader says that this node is no member. successor is the member that has its name
 // now, nil if there is none.
-func (n *Node) handleRemoved(successor *memberAddress) {
+func (o *ownMembership) handleRemoved(successor *memberAddress) {
 	switch {
-	case successor != nil && successor.Addr == n.cfg.PeerAddr:
-		n.endMembership(fmt.Errorf("%s has joined with another data directory since this one was used: "+
-			"start it with that directory, or rename this one", n.self.Node))
+	case successor != nil && successor.Addr == o.cfg.PeerAddr:
+		o.end(fmt.Errorf("%s has joined with another data directory since this one was used: "+
+			"start it with that directory, or rename this one", o.self.Node))
 	case successor != nil:
-		n.endMembership(fmt.Errorf("%s was replaced while it was silent: the member of that name is at %s now, "+
-			"with another data directory; give this node another --id and an empty directory", n.self.Node, successor.Addr))
-	case n.caughtUp.Load():
-		n.endMembership(nil)
+		o.end(fmt.Errorf("%s was replaced while it was silent: the member of that name is at %s now, "+
+			"with another data directory; give this node another --id and an empty directory", o.self.Node, successor.Addr))
+	case o.progress.caughtUp.Load():
+		o.end(nil)
 	}
 }
 
-// endMembership closes Removed.
-func (n *Node) endMembership(why error) {
-	if n.removed.CompareAndSwap(false, true) {
-		n.log.Warn("this node is not a member of the cluster", "reason", why)
-		n.excluded = why
-		close(n.removedCh)
+// end closes Removed.
+func (o *ownMembership) end(why error) {
+	if o.removed.CompareAndSwap(false, true) {
+		o.log.Warn("this node is not a member of the cluster", "reason", why)
+		o.excluded = why
+		close(o.removedCh)
 	}
 }

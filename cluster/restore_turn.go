@@ -56,21 +56,6 @@ type restoreAnswer struct {
 	Looking    bool     `cbor:"104,keyasint,omitempty"`
 }
 
-// serveProbe is the response of a running node to any probe.
-func (n *Node) serveProbe(ctx context.Context, probe restoreProbe) (any, error) {
-	self, err := n.describeSelf(ctx)
-	if err != nil || !probe.WantsVote {
-		return self, err
-	}
-	defer n.lockPromise()()
-	vote, err := n.stable.Get(restoreVoteKey)
-	if isNotFound(err) || err == nil && len(vote) == 0 {
-		vote = []byte(probe.From)
-		err = n.stable.Set(restoreVoteKey, vote)
-	}
-	return restoreAnswer{probeAnswer: self, Vote: string(vote)}, err
-}
-
 // RestoreTurn responds to other nodes until the network is closed. backup describes what this node would restore, and
 // expect is the size of the cluster, or 0. Ordinary nodes get an error, so they bootstrap no empty cluster with this one.
 func (a Asker) RestoreTurn(node, backup string, expect int) *RestoreTurn {

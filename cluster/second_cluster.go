@@ -1,12 +1,10 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,37 +24,6 @@ import (
 // keySecondCluster holds, in the stable store, why the node has stopped for another cluster, or as a twin.
 var keySecondCluster = []byte("conclave.second-cluster")
 
-// callSilentMembers runs until the node closes.
-func (n *Node) callSilentMembers() {
-	for n.sleep(n.timeout / 2) {
-		l := n.leads()
-		if l == nil || n.removed.Load() {
-			continue
-		}
-		silent := l.silentMembers()
-		if len(silent) == 0 {
-			continue
-		}
-		ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
-		if self, err := n.describeSelf(ctx); err == nil && self.Certain {
-			var calls sync.WaitGroup
-			for _, s := range silent {
-				// Usually nobody answers, or the member itself, which ignores the call.
-				calls.Go(func() { _, _, _ = n.channel.Dial(ctx, string(s.Address), methodCall, encode(self)) })
-			}
-			calls.Wait()
-		}
-		cancel()
-	}
-}
-
-// silentMembers returns the other members that have sent no heartbeat for a timeout.
-func (l *leadership) silentMembers() []raft.Server {
-	servers := slices.Clone(l.n.configuration().Servers)
-	all := l.health.all()
-	return slices.DeleteFunc(servers, func(s raft.Server) bool { return all.Of(string(s.ID)).Quiet < l.n.timeout })
-}
-
 // calls reports whether this is the call of a confirmed leader for another node, the one with that name.
 func (a *probeAnswer) calls(leader Identity, node string) bool {
 	return a.Certain && a.has(leader) && leader.Node != node &&
@@ -64,25 +31,25 @@ func (a *probeAnswer) calls(leader Identity, node string) bool {
 }
 
 // serveCall stops this node if it is a second cluster under the name of one of the caller's members.
-func (n *Node) serveCall(from Identity, a probeAnswer) error {
-	own := n.clusterID()
-	otherVoter := func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != n.self.ServerID() }
+func (o *ownMembership) serveCall(from Identity, a probeAnswer) error {
+	own := o.clusterID()
+	otherVoter := func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != o.self.ServerID() }
 	isMember := func(former string) bool { return strings.Contains(former, ".") } // only Recover lists server ids
-	if !a.calls(from, n.self.Node) || !a.isOther(own) || a.has(n.self) || n.removed.Load() {
+	if !a.calls(from, o.self.Node) || !a.isOther(own) || a.has(o.self) || o.removed.Load() {
 		return nil
 	}
-	if slices.ContainsFunc(n.configuration().Servers, otherVoter) ||
-		slices.ContainsFunc(n.machine.View().Former(), isMember) {
-		n.rival.Store(&rivalCall{cluster: a.Cluster, leader: from.Node, addr: a.Addr, at: time.Now()})
+	if slices.ContainsFunc(o.members.configuration().Servers, otherVoter) ||
+		slices.ContainsFunc(o.machine.View().Former(), isMember) {
+		o.rival.Store(&rivalCall{cluster: a.Cluster, leader: from.Node, addr: a.Addr, at: time.Now()})
 		return nil
 	}
 	why := fmt.Sprintf("this node has started a second cluster (%s), but %s is a member of the cluster %s, which has "+
 		"a majority and is led by %s at %s. The data directory is unchanged. To rejoin that cluster, rename the "+
 		"directory, set bootstrap-expect to 0 and join to %[5]s, and start the node. To keep this node's data "+
 		"instead, stop all other nodes for good, and run conclave recover on the directory",
-		own, n.self.Node, a.Cluster, from.Node, a.Addr)
-	err := n.stable.Set(keySecondCluster, []byte(why))
-	n.endMembership(&FolderError{errors.New(why)})
+		own, o.self.Node, a.Cluster, from.Node, a.Addr)
+	err := o.stable.Set(keySecondCluster, []byte(why))
+	o.end(&FolderError{errors.New(why)})
 	return err
 }
 
@@ -98,8 +65,8 @@ const rivalFor = 10
 // SplitBrain returns a warning while another cluster has a majority and a member with this node's name and address.
 // Otherwise it returns "".
 func (n *Node) SplitBrain() string {
-	r := n.rival.Load()
-	if r == nil || time.Since(r.at) > rivalFor*n.timeout {
+	r := n.membership.rival.Load()
+	if r == nil || time.Since(r.at) > rivalFor*n.env.timeout {
 		return ""
 	}
 	return fmt.Sprintf("two clusters serve clients, and can grant the same locks: %s, led by %s at %s, has a majority "+

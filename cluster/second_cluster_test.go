@@ -96,11 +96,11 @@ func TestNode_recovered_is_not_stopped_by_its_former_members(t *testing.T) {
 		if node == alone {
 			continue
 		}
-		call, err := node.describeSelf(t.Context())
-		if call.Certain = true; err != nil || !call.calls(node.self, alone.ID()) {
+		call, err := node.announcer.describeSelf(t.Context())
+		if call.Certain = true; err != nil || !call.calls(node.env.self, alone.ID()) {
 			t.Fatalf("%+v is no call: %v", call, err)
 		}
-		if err := alone.serveCall(node.self, call); err != nil || alone.Excluded() != nil {
+		if err := alone.membership.serveCall(node.env.self, call); err != nil || alone.Excluded() != nil {
 			t.Errorf("got %v, %v", err, alone.Excluded())
 		}
 	}

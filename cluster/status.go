@@ -71,8 +71,8 @@ func (n *Node) Status(ctx context.Context) Status {
 	s := n.OwnStatus()
 	var theirs Status
 	var known bool
-	if n.isCutOff() {
-		theirs, known = n.statusThroughOthers(ctx)
+	if n.link.isCutOff() {
+		theirs, known = n.link.statusThroughOthers(ctx)
 	} else if s.Leader != "" {
 		var err error
 		theirs, err = n.leaderStatus(ctx)
@@ -90,10 +90,10 @@ func (n *Node) Status(ctx context.Context) Status {
 
 // leaderStatus asks the leader for its status, for at most one timeout.
 func (n *Node) leaderStatus(ctx context.Context) (s Status, err error) {
-	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+	ctx, cancel := context.WithTimeout(ctx, n.env.timeout)
 	defer cancel()
-	err = n.askLeader(ctx, methodStatus, struct{}{}, &s, func(l *leadership) error {
-		s = l.status()
+	err = n.link.askLeader(ctx, methodStatus, struct{}{}, &s, func(l *leadership) error {
+		s = l.status(n.ownStatus())
 		return nil
 	})
 	return s, err
@@ -102,23 +102,23 @@ func (n *Node) leaderStatus(ctx context.Context) (s Status, err error) {
 // OwnStatus returns what the node knows without asking others. Of the members' figures it has only its own, unless it
 // leads.
 func (n *Node) OwnStatus() Status {
-	if l := n.leads(); l != nil {
-		return l.status()
+	if l := n.leader.leads(); l != nil {
+		return l.status(n.ownStatus())
 	}
 	return n.ownStatus()
 }
 
 func (n *Node) ownStatus() Status {
 	view := n.machine.View()
-	leader := n.leaderID()
+	leader := n.leader.id()
 	s := Status{
-		Cluster: view.Cluster(), ID: n.self.Node, Leader: nodeOf(leader),
-		Term: n.raft.CurrentTerm(), ConfigIndex: n.configIndex(),
-		Applied: view.Index(), Commit: n.raft.CommitIndex(), Rev: view.Rev(), Upgrade: n.upgrade(),
+		Cluster: view.Cluster(), ID: n.env.self.Node, Leader: nodeOf(leader),
+		Term: n.raft.CurrentTerm(), ConfigIndex: n.members.configIndex(),
+		Applied: view.Index(), Commit: n.raft.CommitIndex(), Rev: view.Rev(), Upgrade: n.upgrader.pending(),
 	}
 	s.Agreed, s.Differing = n.divergence.counts()
-	s.SilentElections = n.losses.silentElections.Load()
-	for _, server := range n.configuration().Servers {
+	s.SilentElections = n.failover.SilentElections()
+	for _, server := range n.members.configuration().Servers {
 		m := Member{
 			ID: nodeOf(server.ID), PeerAddr: string(server.Address),
 			Voter: server.Suffrage == raft.Voter, Leader: server.ID == leader,
@@ -126,7 +126,7 @@ func (n *Node) ownStatus() Status {
 		if info, ok := view.Node(m.ID); ok {
 			m.HTTPAddr, m.Version = info.HTTPAddr, info.Version
 		}
-		if server.ID == n.self.ServerID() {
+		if server.ID == n.env.self.ServerID() {
 			m.Applied, m.Disk, m.Healthy = view.Index(), n.raft.DiskLatency(), leader != ""
 			own := n.vitals.report()
 			m.Late, m.Stopping = own.Late, own.Stopping
@@ -138,15 +138,15 @@ func (n *Node) ownStatus() Status {
 	return s
 }
 
-// status returns the node's status with the members' verdicts. While a change of membership is under way, no member is
+// status adds the members' verdicts to the node's own status. While a change of membership is under way, no member is
 // safe to stop.
-func (l *leadership) status() Status {
-	s, all := l.n.ownStatus(), l.health.all()
+func (l *leadership) status(s Status) Status {
+	all := l.health.all()
 	if !slices.EqualFunc(s.Members, all, func(m Member, v health.Verdict) bool { return m.ID == nameOf(v) }) {
 		return s // the configuration has changed in between
 	}
 	s.FailureTolerance = new(all.Tolerance())
-	settled := l.n.raft.CommitIndex() >= l.n.configIndex()
+	settled := l.raft.CommitIndex() >= l.members.configIndex()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, v := range all {
@@ -171,24 +171,21 @@ func (l *leadership) status() Status {
 // WhyNotReady returns the reasons why the node does not serve, none if it does.
 func (n *Node) WhyNotReady() []string {
 	var reasons []string
-	n.mu.Lock()
-	closing := n.closing
-	n.mu.Unlock()
-	if closing {
+	if n.env.isClosing() {
 		reasons = append(reasons, "the node is closing")
 	}
-	if n.removed.Load() {
+	if n.membership.removed.Load() {
 		reasons = append(reasons, "the node is not a member of the cluster")
 	}
-	if why := n.Exposed(); why != "" {
+	if why := n.settings.whyExposed(); why != "" {
 		reasons = append(reasons, why)
-	} else if !n.caughtUp.Load() {
+	} else if !n.progress.caughtUp.Load() {
 		reasons = append(reasons, "the node has not yet caught up with a leader")
-		if why := n.outside.Load(); why != nil && n.machine.View().Cluster() == "" {
+		if why := n.joiner.outside.Load(); why != nil && n.machine.View().Cluster() == "" {
 			reasons = append(reasons, "not in a cluster yet: "+*why)
 		}
 	}
-	cutOff := n.isCutOff()
+	cutOff := n.link.isCutOff()
 	if cutOff {
 		reason := "the node cannot reach the leader, which still serves: check the network between them"
 		if why := n.link.reason(); why != "" {
@@ -196,9 +193,9 @@ func (n *Node) WhyNotReady() []string {
 		}
 		reasons = append(reasons, reason)
 	}
-	if !n.NoLeaderSince().IsZero() && !cutOff {
+	if !n.leader.missingSince().IsZero() && !cutOff {
 		reason := "no leader is known"
-		if why := n.leaderless.Load(); why != nil {
+		if why := n.joiner.leaderless.Load(); why != nil {
 			reason += ": " + *why
 		}
 		reasons = append(reasons, reason)

@@ -35,9 +35,17 @@ func WithSpan(ctx context.Context, span string) context.Context {
 	return context.WithValue(ctx, spanKey{}, span)
 }
 
+// tracer reports the steps that a command takes on its client's node.
+type tracer struct {
+	*env
+	channel Channel
+
+	applying time.Time // when the present publication began; set if commands are traced
+}
+
 // spanOf returns the span of a context, "" if it has none.
-func (n *Node) spanOf(ctx context.Context) string {
-	if n.cfg.Traced == nil {
+func (t *tracer) spanOf(ctx context.Context) string {
+	if t.cfg.Traced == nil {
 		return ""
 	}
 	span, _ := ctx.Value(spanKey{}).(string)
@@ -45,8 +53,8 @@ func (n *Node) spanOf(ctx context.Context) string {
 }
 
 // spans returns the spans of a batch's commands, nil if none is traced.
-func (n *Node) spans(commands []*pendingCommand) (spans []string) {
-	if n.cfg.Traced == nil {
+func (t *tracer) spans(commands []*pendingCommand) (spans []string) {
+	if t.cfg.Traced == nil {
 		return nil
 	}
 	for _, p := range commands {
@@ -59,8 +67,8 @@ func (n *Node) spans(commands []*pendingCommand) (spans []string) {
 
 // traceApplied reports the steps of a batch that this node has applied. It also notes the spans in the publication, for
 // those who tell watchers of the change. It runs on raft's FSM goroutine.
-func (n *Node) traceApplied(sent *sentBatch, p *fsm.Published) {
-	if n.cfg.Traced == nil {
+func (t *tracer) traceApplied(sent *sentBatch, p *fsm.Published) {
+	if t.cfg.Traced == nil {
 		return
 	}
 	now := time.Now()
@@ -68,9 +76,9 @@ func (n *Node) traceApplied(sent *sentBatch, p *fsm.Published) {
 		if c.span == "" {
 			continue
 		}
-		n.cfg.Traced(Step{c.span, "batch", c.deadline.Add(-n.deadline), sent.firstSent})
-		n.cfg.Traced(Step{c.span, "commit", sent.firstSent, n.applying})
-		n.cfg.Traced(Step{c.span, "apply", n.applying, now})
+		t.cfg.Traced(Step{c.span, "batch", c.deadline.Add(-t.deadline), sent.firstSent})
+		t.cfg.Traced(Step{c.span, "commit", sent.firstSent, t.applying})
+		t.cfg.Traced(Step{c.span, "apply", t.applying, now})
 		for i := range p.Changed {
 			if p.Changed[i].Room == c.command.Room {
 				p.Changed[i].Spans = append(p.Changed[i].Spans, c.span)
@@ -88,11 +96,11 @@ type traceRequest struct {
 }
 
 // sendSpans tells the leader the spans of a batch that was just sent to it.
-func (n *Node) sendSpans(to raft.ServerID, sent *sentBatch) {
-	if spans := n.spans(sent.commands); len(spans) > 0 {
-		ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
-		req := encode(traceRequest{n.incarnation, sent.seq, spans})
-		n.channel.Send(ctx, to, methodTrace, req, func([]byte, error) { cancel() })
+func (t *tracer) sendSpans(to raft.ServerID, sent *sentBatch) {
+	if spans := t.spans(sent.commands); len(spans) > 0 {
+		ctx, cancel := context.WithTimeout(t.ctx, t.timeout)
+		req := encode(traceRequest{t.incarnation, sent.seq, spans})
+		t.channel.Send(ctx, to, methodTrace, req, func([]byte, error) { cancel() })
 	}
 }
 
@@ -103,7 +111,7 @@ func (n *Node) serveTrace(from Identity, req []byte, reply func([]byte, error)) 
 		reply(nil, err)
 		return
 	}
-	if l := n.leads(); l != nil && n.cfg.Traced != nil {
+	if l := n.leader.leads(); l != nil && n.cfg.Traced != nil {
 		l.trace(batchID{from.Node, r.Incarnation, r.Seq}, r.Spans)
 	}
 	reply(nil, nil)
@@ -121,7 +129,7 @@ func (l *leadership) trace(id batchID, spans []string) {
 // traceCommitted reports the leader's steps of the batches in an entry that was just committed. It was proposed at the
 // given time.
 func (l *leadership) traceCommitted(batches []*queuedBatch, proposed time.Time) {
-	if l.n.cfg.Traced == nil {
+	if l.cfg.Traced == nil {
 		return
 	}
 	now := time.Now()
@@ -129,8 +137,8 @@ func (l *leadership) traceCommitted(batches []*queuedBatch, proposed time.Time) 
 	defer l.mu.Unlock()
 	for _, p := range batches {
 		for _, span := range p.spans {
-			l.n.cfg.Traced(Step{span, "queue", p.arrived, proposed})
-			l.n.cfg.Traced(Step{span, "replicate", proposed, now})
+			l.cfg.Traced(Step{span, "queue", p.arrived, proposed})
+			l.cfg.Traced(Step{span, "replicate", proposed, now})
 		}
 	}
 }

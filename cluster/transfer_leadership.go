@@ -30,7 +30,7 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 			return refuse(fsm.CodeConflict, "no other voter is alive")
 		}
 		to = best
-	case to.ID == l.n.self.ServerID():
+	case to.ID == l.self.ServerID():
 		return l.confirmLeading(ctx)
 	case to.Suffrage != raft.Voter:
 		return refuse(fsm.CodeConflict, "%s is not a voter", nodeOf(to.ID))
@@ -46,9 +46,9 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 		l.transferring.Store(false)
 		l.wake.send()
 	}()
-	ctx, cancel := context.WithTimeout(ctx, 2*l.n.timeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*l.timeout)
 	defer cancel()
-	if err := l.handOver(ctx, to); err != nil && l.n.leadsTerm(l.term) {
+	if err := l.handOver(ctx, to); err != nil && l.leader.leadsTerm(l.term) {
 		return &UnknownError{"transfer: " + err.Error()}
 	}
 	return nil
@@ -58,7 +58,7 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
 	// With every slot taken, no entry is in flight. While this node is sick, the entries in flight may not end; then it
 	// is enough that they have reached the log.
-	look := time.NewTicker(l.n.timeout / 20)
+	look := time.NewTicker(l.timeout / 20)
 	defer look.Stop()
 	for taken := 0; taken < cap(l.entrySlots); {
 		select {
@@ -66,7 +66,7 @@ func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
 			taken++
 			defer func() { <-l.entrySlots }()
 		case <-look.C:
-			if !l.health.of(l.n.self.ServerID()).Healthy() {
+			if !l.health.of(l.self.ServerID()).Healthy() {
 				taken = cap(l.entrySlots)
 			}
 		case <-l.ctx.Done():
@@ -75,14 +75,14 @@ func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
 			return fmt.Errorf("entries in flight have no majority yet: %w", ctx.Err())
 		}
 	}
-	has := func() bool { return l.n.raft.Match(to.ID, l.term) >= l.n.raft.LastIndex() }
+	has := func() bool { return l.raft.Match(to.ID, l.term) >= l.raft.LastIndex() }
 	if err := l.await(ctx, has); err != nil {
 		return fmt.Errorf("%s does not have the whole log: %w", nodeOf(to.ID), err)
 	}
-	if !l.n.leadsTerm(l.term) {
+	if !l.leader.leadsTerm(l.term) {
 		return nil
 	}
-	if err := l.n.raft.HandOver(ctx, to); err != nil {
+	if err := l.raft.HandOver(ctx, to); err != nil {
 		return fmt.Errorf("ask %s to stand for election: %w", nodeOf(to.ID), err)
 	}
 	if err := l.await(ctx, func() bool { return false }); err != nil {
@@ -93,9 +93,9 @@ func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
 
 // await polls until a condition holds or the term is over.
 func (l *leadership) await(ctx context.Context, holds func() bool) error {
-	look := time.NewTicker(l.n.timeout / 200)
+	look := time.NewTicker(l.timeout / 200)
 	defer look.Stop()
-	for !holds() && l.n.leadsTerm(l.term) {
+	for !holds() && l.leader.leadsTerm(l.term) {
 		select {
 		case <-look.C:
 		case <-ctx.Done():
@@ -107,9 +107,9 @@ func (l *leadership) await(ctx context.Context, holds func() bool) error {
 
 // bestFollower returns the voter that is best placed to lead next.
 func (l *leadership) bestFollower() (raft.Server, bool) {
-	v, ok := l.health.all().Successor(string(l.n.self.ServerID()))
+	v, ok := l.health.all().Successor(string(l.self.ServerID()))
 	if !ok {
 		return raft.Server{}, false
 	}
-	return l.n.member(raft.ServerID(v.ID))
+	return l.members.byID(raft.ServerID(v.ID))
 }

@@ -38,7 +38,7 @@ func (n *Node) AwaitTurnToStop(ctx context.Context, needed func()) (reason strin
 		if reason := whyFreeToStop(&status, intents); reason != "" {
 			return reason, nil
 		}
-		if since := n.NoLeaderSince(); !since.IsZero() && time.Since(since) > stopPatience*n.timeout {
+		if since := n.leader.missingSince(); !since.IsZero() && time.Since(since) > stopPatience*n.env.timeout {
 			return "there is no leader, so there is no majority to protect", nil
 		}
 		n.intent.Store(uint32(intentWait))
@@ -48,7 +48,7 @@ func (n *Node) AwaitTurnToStop(ctx context.Context, needed func()) (reason strin
 			return "", ctx.Err()
 		case <-n.Removed():
 			return "this node was removed from the cluster", nil
-		case <-time.After(n.timeout/2 + rand.N(n.timeout)): // at random, so that two nodes do not collide again
+		case <-time.After(n.env.timeout/2 + rand.N(n.env.timeout)): // at random, so that two nodes do not collide again
 		}
 	}
 }
@@ -89,20 +89,20 @@ func whyFreeToStop(s *Status, intents map[string]intent) string {
 
 // askIntents returns the intents of the other voters that respond in time, by their names.
 func (n *Node) askIntents(ctx context.Context) map[string]intent {
-	ctx, cancel := context.WithTimeout(ctx, 2*n.timeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*n.env.timeout)
 	defer cancel()
 	var (
 		asking  sync.WaitGroup
 		mu      sync.Mutex
 		intents = map[string]intent{}
 	)
-	for _, server := range n.configuration().Servers {
-		if server.Suffrage != raft.Voter || server.ID == n.self.ServerID() {
+	for _, server := range n.members.configuration().Servers {
+		if server.Suffrage != raft.Voter || server.ID == n.env.self.ServerID() {
 			continue
 		}
 		asking.Go(func() {
 			plan := intentStay // an older version never waits, and the leader knows if it is stopping
-			err := n.ask(ctx, server.ID, methodIntent, struct{}{}, &plan)
+			err := n.members.ask(ctx, server.ID, methodIntent, struct{}{}, &plan)
 			if err == nil || errors.Is(err, errUnknownMethod(methodIntent)) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -115,7 +115,7 @@ func (n *Node) askIntents(ctx context.Context) map[string]intent {
 }
 
 func (n *Node) ownIntent() intent {
-	if n.stopping.Load() {
+	if n.vitals.stopping.Load() {
 		return intentLeave
 	}
 	return intent(n.intent.Load())

@@ -26,11 +26,11 @@ func twinReason(name, addr string) string {
 // refuseTwin returns a refusal if a member cannot have moved to addr, because it still runs at its old address.
 func (l *leadership) refuseTwin(s raft.Server, addr string) error {
 	old := string(s.Address)
-	if addr == old || s.ID == l.n.self.ServerID() && addr == l.n.cfg.PeerAddr {
+	if addr == old || s.ID == l.self.ServerID() && addr == l.cfg.PeerAddr {
 		return nil
 	}
 	var a probeAnswer
-	who, data, err := l.n.probe(l.ctx, old)
+	who, data, err := l.members.probe(l.ctx, old)
 	// One process may respond at both addresses. Then it advertises the new one.
 	if err == nil && who.ServerID() == s.ID && decode(data, &a) == nil && a.Addr != "" && a.Addr != addr {
 		return nameRefusal(reasonTaken, "%s", twinReason(who.Node, old))
@@ -43,39 +43,39 @@ func (l *leadership) refuseTwin(s raft.Server, addr string) error {
 
 // ruleOutOriginal looks for an original when the node starts. Until then the node asks for no votes: the others cannot
 // tell two candidates with one identity apart, and would elect both.
-func (n *Node) ruleOutOriginal() {
-	defer n.unique.Store(true)
-	self, member := n.member(n.self.ServerID())
+func (o *ownMembership) ruleOutOriginal() {
+	defer o.unique.Store(true)
+	self, member := o.members.byID(o.self.ServerID())
 	switch addr := string(self.Address); {
 	case !member:
-	case addr == n.cfg.PeerAddr: // the node usually reaches itself; if it cannot, that must not delay an election
-		ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
+	case addr == o.cfg.PeerAddr: // the node usually reaches itself; if it cannot, that must not delay an election
+		ctx, cancel := context.WithTimeout(o.ctx, o.timeout)
 		defer cancel()
-		n.lookForOriginal(ctx, addr)
-	case !n.lookForOriginal(n.ctx, addr):
-		n.lookForOriginal(n.ctx, addr)
+		o.lookForOriginal(ctx, addr)
+	case !o.lookForOriginal(o.ctx, addr):
+		o.lookForOriginal(o.ctx, addr)
 	}
 }
 
 // lookForOriginal stops this node if it is the twin of the process at addr. It reports whether any node has responded.
-func (n *Node) lookForOriginal(ctx context.Context, addr string) (responded bool) {
-	ctx, cancel := context.WithTimeout(ctx, 2*n.timeout)
+func (o *ownMembership) lookForOriginal(ctx context.Context, addr string) (responded bool) {
+	ctx, cancel := context.WithTimeout(ctx, 2*o.timeout)
 	defer cancel()
 	var a probeAnswer
-	who, data, err := n.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
-	if err != nil || who != n.self || decode(data, &a) != nil {
+	who, data, err := o.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
+	if err != nil || who != o.self || decode(data, &a) != nil {
 		return err == nil
 	}
-	another := a.Addr != n.cfg.PeerAddr || addr == a.Addr && a.Process != 0 && a.Process != n.process
+	another := a.Addr != o.cfg.PeerAddr || addr == a.Addr && a.Process != 0 && a.Process != o.process
 	// The newer of their configurations decides, so the two never stop each other.
 	listed := slices.Contains(a.Members, memberAddress{ServerID: string(who.ServerID()), Addr: a.Addr})
-	if another && listed && a.Config >= n.configIndex() {
-		n.stopAsTwin(twinReason(who.Node, a.Addr))
+	if another && listed && a.Config >= o.members.configIndex() {
+		o.stopAsTwin(twinReason(who.Node, a.Addr))
 	}
 	return true
 }
 
-func (n *Node) stopAsTwin(why string) {
-	err := n.stable.Set(keySecondCluster, []byte(why))
-	n.endMembership(&FolderError{errors.Join(errors.New(why), err)})
+func (o *ownMembership) stopAsTwin(why string) {
+	err := o.stable.Set(keySecondCluster, []byte(why))
+	o.end(&FolderError{errors.Join(errors.New(why), err)})
 }

@@ -5,10 +5,12 @@ import (
 	"maps"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"conclave/cluster/consensus"
 	"conclave/fsm"
 )
 
@@ -33,12 +35,20 @@ type Upgrade struct {
 	Begins  time.Time // zero while members are waited for
 }
 
+// registration returns what this node registers in the log.
+func (b *batcher) registration() *fsm.Register {
+	return &fsm.Register{
+		PeerAddr: b.cfg.PeerAddr, HTTPAddr: b.cfg.HTTPAddr, Version: b.cfg.Version, Features: b.registeredFeatures(),
+		Memory: b.cfg.Memory, Process: b.process,
+	}
+}
+
 // registeredFeatures returns the texts for this node's registration.
-func (n *Node) registeredFeatures() []string {
-	if n.cfg.Rules <= fsm.SecondRules {
+func (b *batcher) registeredFeatures() []string {
+	if b.cfg.Rules <= fsm.SecondRules {
 		return nil
 	}
-	return []string{rulesPrefix + strconv.Itoa(n.cfg.Rules)}
+	return []string{rulesPrefix + strconv.Itoa(b.cfg.Rules)}
 }
 
 // knownRules returns the highest number of rules that a node has registered.
@@ -51,16 +61,30 @@ func knownRules(r *fsm.Register) int {
 	return fsm.SecondRules
 }
 
+// upgrader counts the day after which new rules begin.
+type upgrader struct {
+	*env
+	machine  *fsm.Machine
+	raft     *consensus.Raft
+	members  *memberList
+	progress *progress
+	leader   *leaderWatch
+
+	mu         sync.Mutex
+	upgraded   map[raft.ServerID]uint64 // the starts of the members from which rulesBegin counts
+	rulesBegin time.Time
+}
+
 // upgradedMembers returns the incarnations of the members that know this program's rules, and the names of the others.
-func (n *Node) upgradedMembers() (starts map[raft.ServerID]uint64, waiting []string) {
-	view := n.machine.View()
+func (up *upgrader) upgradedMembers() (starts map[raft.ServerID]uint64, waiting []string) {
+	view := up.machine.View()
 	starts = map[raft.ServerID]uint64{}
-	for _, s := range n.configuration().Servers {
+	for _, s := range up.members.configuration().Servers {
 		name := nodeOf(s.ID)
 		info, _ := view.Node(name)
 		// A member that has replaced another one of its name may not have registered yet.
 		member := Identity{Node: name, Dir: strings.TrimPrefix(string(s.ID), name+".")}
-		if member.started(info.Incarnation) && knownRules(&info.Register) >= n.cfg.Rules {
+		if member.started(info.Incarnation) && knownRules(&info.Register) >= up.cfg.Rules {
 			starts[s.ID] = info.Incarnation
 		} else {
 			waiting = append(waiting, name)
@@ -69,46 +93,46 @@ func (n *Node) upgradedMembers() (starts map[raft.ServerID]uint64, waiting []str
 	return starts, waiting
 }
 
-// upgrade returns the upgrade that is under way, nil if there is none.
-func (n *Node) upgrade() *Upgrade {
-	if rules := n.machine.View().Rules(); rules == fsm.FirstRules || rules >= n.cfg.Rules {
+// pending returns the upgrade that is under way, nil if there is none.
+func (up *upgrader) pending() *Upgrade {
+	if rules := up.machine.View().Rules(); rules == fsm.FirstRules || rules >= up.cfg.Rules {
 		return nil
 	}
-	starts, waiting := n.upgradedMembers()
-	u := &Upgrade{Rules: n.cfg.Rules, Waiting: waiting}
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	starts, waiting := up.upgradedMembers()
+	u := &Upgrade{Rules: up.cfg.Rules, Waiting: waiting}
+	up.mu.Lock()
+	defer up.mu.Unlock()
 	if len(waiting) > 0 {
-		n.upgraded = nil
+		up.upgraded = nil
 		return u
 	}
-	if !maps.Equal(starts, n.upgraded) {
-		n.upgraded, n.rulesBegin = starts, time.Now().Add(n.cfg.WayBack)
+	if !maps.Equal(starts, up.upgraded) {
+		up.upgraded, up.rulesBegin = starts, time.Now().Add(up.cfg.WayBack)
 	}
-	u.Begins = n.rulesBegin
+	u.Begins = up.rulesBegin
 	return u
 }
 
 // watchUpgrade runs until the cluster has this program's rules. Every node counts the day, so that a change of leader
 // does not start it again.
-func (n *Node) watchUpgrade(old oldLog) {
+func (up *upgrader) watchUpgrade(old oldLog) {
 	var told time.Time
-	for n.sleep(n.timeout) {
-		if !n.caughtUp.Load() {
+	for up.sleep(up.timeout) {
+		if !up.progress.caughtUp.Load() {
 			continue
 		}
-		u, applied := n.upgrade(), n.machine.View().Index()
+		u, applied := up.pending(), up.machine.View().Index()
 		if u == nil {
 			if old.any || !told.IsZero() {
-				n.log.Info("the upgrade is finished", "rules", n.cfg.Rules)
-				n.dropLogUpTo(applied)
+				up.log.Info("the upgrade is finished", "rules", up.cfg.Rules)
+				up.dropLogUpTo(applied)
 			}
 			return
 		}
 		if old.ofSecondRelease {
 			// The log may begin with entries of the first release. An empty node would apply them by other rules.
 			old.ofSecondRelease = false
-			n.dropLogUpTo(applied)
+			up.dropLogUpTo(applied)
 			continue
 		}
 		if u.Begins.IsZero() {
@@ -116,10 +140,10 @@ func (n *Node) watchUpgrade(old oldLog) {
 		}
 		if !u.Begins.Equal(told) {
 			told = u.Begins
-			n.log.Warn("all members know new rules; once they begin, earlier versions cannot read the data: "+
+			up.log.Warn("all members know new rules; once they begin, earlier versions cannot read the data: "+
 				"save a backup before", "rules", u.Rules, "begin", formatTime(u.Begins))
 		}
-		if l := n.leads(); l != nil && time.Now().After(u.Begins) {
+		if l := up.leader.leads(); l != nil && time.Now().After(u.Begins) {
 			l.beginRules()
 		}
 	}
@@ -127,9 +151,9 @@ func (n *Node) watchUpgrade(old oldLog) {
 
 // dropLogUpTo has a snapshot taken, behind which no entry up to an applied index is kept. First it gives the followers
 // time to get these entries.
-func (n *Node) dropLogUpTo(index uint64) {
-	if n.sleep(2 * n.timeout) {
-		n.raft.DropLogUpTo(index)
+func (up *upgrader) dropLogUpTo(index uint64) {
+	if up.sleep(2 * up.timeout) {
+		up.raft.DropLogUpTo(index)
 	}
 }
 
@@ -139,7 +163,7 @@ func (n *Node) FinishUpgrade(ctx context.Context) error {
 	if _, err := n.Read(ctx); err != nil {
 		return err
 	}
-	if err := n.upgrade().refusal(); err != nil { // a leader of an earlier version could not say so
+	if err := n.upgrader.pending().refusal(); err != nil { // a leader of an earlier version could not say so
 		return err
 	}
 	if err := n.changeMembers(ctx, memberRequest{Op: memberFinishUpgrade}); err != nil {
@@ -159,11 +183,11 @@ func (u *Upgrade) refusal() error {
 }
 
 func (l *leadership) finishUpgrade(ctx context.Context) error {
-	if err := l.n.upgrade().refusal(); err != nil {
+	if err := l.upgrader.pending().refusal(); err != nil {
 		return err
 	}
 	l.beginRules()
-	begun := func() bool { return l.n.machine.View().Rules() >= l.n.cfg.Rules }
+	begun := func() bool { return l.machine.View().Rules() >= l.cfg.Rules }
 	if l.await(ctx, begun) != nil || !begun() {
 		return &UnknownError{"the log entry with the new rules was not committed in time"}
 	}
@@ -173,7 +197,7 @@ func (l *leadership) finishUpgrade(ctx context.Context) error {
 // beginRules has a log entry made. It and all after it have the rules of this program.
 func (l *leadership) beginRules() {
 	l.mu.Lock()
-	l.rules, l.timeDue = l.n.cfg.Rules, true
+	l.rules, l.timeDue = l.cfg.Rules, true
 	l.mu.Unlock()
 	l.wake.send()
 }

@@ -47,8 +47,13 @@ var allowed = map[string][]string{
 	"conclave/fsm":               {"conclave/fsm/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
 	// It judges what it is told, without raft or I/O.
 	"conclave/cluster/internal/health": {},
+	// It only chooses when raft holds an election.
+	"conclave/cluster/internal/failover": {"conclave/cluster/consensus", "conclave/cluster/internal/health"},
 	// The core opens no sockets and no stores, so that a whole cluster runs in virtual time.
-	"conclave/cluster":           {"conclave/fsm", "conclave/lock", "conclave/cluster/consensus", "conclave/cluster/internal/health", "conclave/internal/errno"},
+	"conclave/cluster": {
+		"conclave/fsm", "conclave/lock", "conclave/cluster/consensus", "conclave/cluster/internal/health",
+		"conclave/cluster/internal/failover", "conclave/internal/errno",
+	},
 	"conclave/cluster/consensus": {"conclave/fsm", "conclave/internal/errno"},
 	"conclave/cluster/disk":      {},
 	"conclave/cluster/cert":      {"conclave/access/usertext"},
@@ -188,7 +193,7 @@ var clientDeps = []string{"github.com/gorilla/websocket"}
 
 // raftUsers are the packages that may know raft: fsm for its adapter (Machine).
 var raftUsers = []string{
-	"conclave/cluster/consensus",
+	"conclave/cluster/consensus", "conclave/cluster/internal/failover",
 	"conclave/cluster", "conclave/cluster/disk", "conclave/cluster/tcp", "conclave/cluster/sim", "conclave/fsm",
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package failover
 
 import (
 	"cmp"
@@ -49,10 +49,10 @@ func (l leaderLoss) isSilence() bool { return !l.heard.IsZero() }
 
 // lossRecord holds the latest loss of a leader.
 type lossRecord struct {
-	wake     signal        // has capacity 1; wakes replaceDeadLeader
+	wake     chan struct{} // has capacity 1; wakes ReplaceDeadLeader
 	standing atomic.Uint64 // the term of the lost leader in whose place this node has stood last
 
-	support         atomic.Pointer[support] // the latest, until watchSilence has counted it
+	support         atomic.Pointer[support] // the latest, until WatchSilence has counted it
 	silentElections atomic.Uint64           // how often this node has stood in a silent leader's place
 
 	mu       sync.Mutex
@@ -62,7 +62,7 @@ type lossRecord struct {
 }
 
 func newLossRecord() *lossRecord {
-	return &lossRecord{wake: newSignal(), changed: make(chan struct{})}
+	return &lossRecord{wake: make(chan struct{}, 1), changed: make(chan struct{})}
 }
 
 // get returns the latest loss, and a channel that is closed at the next one.
@@ -81,6 +81,10 @@ func (s *lossRecord) record(l leaderLoss) {
 	s.latest = l
 	close(s.changed)
 	s.changed = make(chan struct{})
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
 }
 
 // supports notes that this node helps to replace a lost leader.
@@ -97,78 +101,74 @@ func (s *lossRecord) previousLoss() time.Time {
 	return s.previous
 }
 
-type leaderLostRequest struct {
+// Request asks a voter whether it has lost a leader too.
+type Request struct {
 	Leader string `cbor:"1,keyasint"`
 	Term   uint64 `cbor:"2,keyasint"`
 }
 
-// leaderLostAnswer says whether a voter has lost the leader too, and what the last entry of its log is.
-type leaderLostAnswer struct {
+// Answer says whether a voter has lost the leader too, and what the last entry of its log is.
+type Answer struct {
 	Lost    bool   `cbor:"1,keyasint,omitempty"`
 	LogTerm uint64 `cbor:"2,keyasint,omitempty"`
 	LogLast uint64 `cbor:"3,keyasint,omitempty"`
 	Stands  bool   `cbor:"4,keyasint,omitempty"` // it stands for election in that leader's place
 }
 
-// memberLost is called by the channel when a member's process is gone.
-func (n *Node) memberLost(id raft.ServerID) {
-	if h, ok := n.vitals.leading(); ok {
-		h.End(string(id))
-		return
-	}
-	l := leaderLoss{leader: id, term: n.raft.CurrentTerm(), contact: n.raft.LastContact(), at: time.Now()}
-	if !n.stillLost(l) {
+// ProcessEnded takes note that a member's process is gone. It does not block.
+func (d *Detector) ProcessEnded(id raft.ServerID) {
+	l := leaderLoss{leader: id, term: d.Raft.CurrentTerm(), contact: d.Raft.LastContact(), at: time.Now()}
+	if !d.stillLost(l) {
 		return // not the leader that this node follows
 	}
-	n.losses.record(l)
-	n.losses.wake.send()
+	d.losses.record(l)
 }
 
 // stillLost reports whether this node still follows the lost leader in the same term, and has heard nothing from it
 // since the loss.
-func (n *Node) stillLost(l leaderLoss) bool {
-	return n.raft.State() == raft.Follower && n.leaderID() == l.leader && n.raft.LastContact().Equal(l.contact) &&
-		n.raft.CurrentTerm() == l.term && (!l.isSilence() || n.raft.Heard().Equal(l.heard))
+func (d *Detector) stillLost(l leaderLoss) bool {
+	return d.Raft.State() == raft.Follower && d.leaderID() == l.leader && d.Raft.LastContact().Equal(l.contact) &&
+		d.Raft.CurrentTerm() == l.term && (!l.isSilence() || d.Raft.Heard().Equal(l.heard))
 }
 
-// serveLeaderLost answers another voter that has lost the leader. It waits up to a quarter of the timeout for this
+// Serve answers another voter that has lost the leader. It waits up to a quarter of the timeout for this
 // node to notice the same.
-func (n *Node) serveLeaderLost(ctx context.Context, r leaderLostRequest) (any, error) {
-	ctx, cancel := context.WithTimeout(ctx, n.timeout/4)
+func (d *Detector) Serve(ctx context.Context, r Request) Answer {
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout/4)
 	defer cancel()
 	for {
-		l, changed := n.losses.get()
-		a := leaderLostAnswer{Lost: string(l.leader) == r.Leader && l.term == r.Term && n.stillLost(l)}
-		a.Stands = n.losses.standing.Load() == r.Term
+		l, changed := d.losses.get()
+		a := Answer{Lost: string(l.leader) == r.Leader && l.term == r.Term && d.stillLost(l)}
+		a.Stands = d.losses.standing.Load() == r.Term
 		if a.Lost {
-			n.losses.supports(l)
+			d.losses.supports(l)
 		}
-		if a.Lost || a.Stands || n.raft.CurrentTerm() > r.Term {
-			a.LogTerm, a.LogLast = n.lastEntry()
-			return a, nil
+		if a.Lost || a.Stands || d.Raft.CurrentTerm() > r.Term {
+			a.LogTerm, a.LogLast = d.lastEntry()
+			return a
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return a, nil
+			return a
 		}
 	}
 }
 
-// replaceDeadLeader stands for election when the leader is lost, at most once per leader and term.
-func (n *Node) replaceDeadLeader() {
+// ReplaceDeadLeader stands for election when the leader is lost, at most once per leader and term.
+func (d *Detector) ReplaceDeadLeader(ctx context.Context) {
 	var acted leaderLoss // the last loss for which this node stood for election
 	for {
 		select {
-		case <-n.done:
+		case <-ctx.Done():
 			return
-		case <-n.losses.wake:
+		case <-d.losses.wake:
 		}
-		l, _ := n.losses.get()
+		l, _ := d.losses.get()
 		if l.leader == acted.leader && l.term == acted.term {
 			continue
 		}
-		if n.standForElection(l) {
+		if d.standForElection(ctx, l) {
 			acted = l
 		}
 	}
@@ -177,53 +177,52 @@ func (n *Node) replaceDeadLeader() {
 // standForElection waits until a majority confirms that the leader is lost and voters with a better log have had
 // their chance, then stands for election. It returns false if it did not stand: another term has begun, the leader
 // lives, or this node must not stand.
-func (n *Node) standForElection(l leaderLoss) bool {
-	if self, ok := n.member(n.self.ServerID()); !ok || self.Suffrage != raft.Voter || n.recentlyElected(l) {
+func (d *Detector) standForElection(ctx context.Context, l leaderLoss) bool {
+	if self, ok := d.ownServer(); !ok || self.Suffrage != raft.Voter || d.recentlyElected(l) {
 		return false
 	}
 	var others lossPoll
 	// Other voters may notice the loss later, so ask again. After one timeout raft begins an election by itself.
 	for !others.confirmed {
-		if !n.stillLost(l) || time.Since(l.at) > n.timeout {
+		if !d.stillLost(l) || time.Since(l.at) > d.Timeout {
 			return false
 		}
-		if others = n.confirmLoss(l); !others.confirmed && !n.sleep(n.timeout/50) {
+		if others = d.confirmLoss(ctx, l); !others.confirmed && !sleep(ctx, d.Timeout/50) {
 			return false
 		}
 	}
 	for until := time.Now().Add(time.Duration(others.better) * candidateDelay); time.Now().Before(until); {
-		if !n.stillLost(l) || !n.sleep(n.timeout/100) {
+		if !d.stillLost(l) || !sleep(ctx, d.Timeout/100) {
 			return false
 		}
 	}
-	if others.rival || others.better > 0 && n.confirmLoss(l).rival {
+	if others.rival || others.better > 0 && d.confirmLoss(ctx, l).rival {
 		return false
 	}
-	n.losses.standing.Store(l.term)
-	if !n.raft.Campaign(func() bool { return n.stillLost(l) }) {
-		n.losses.standing.Store(0)
+	d.losses.standing.Store(l.term)
+	if !d.Raft.Campaign(func() bool { return d.stillLost(l) }) {
+		d.losses.standing.Store(0)
 		return false
 	}
 	message := "the leader's process is gone: standing for election"
 	if l.isSilence() {
 		message = "the leader is silent: standing for election"
-		n.losses.supports(l)
-		n.losses.silentElections.Add(1)
+		d.losses.supports(l)
+		d.losses.silentElections.Add(1)
 	}
-	n.log.Info(message,
+	d.Log.Info(message,
 		"leader", l.leader, "term", l.term, "better", others.better, "after", time.Since(l.at).Round(time.Microsecond))
 	return true
 }
 
 // recentlyElected reports whether this node had known the lost leader for less than one timeout, and another leader
 // was lost less than two timeouts before. When leaders fail this quickly, raft's own timeouts replace them.
-func (n *Node) recentlyElected(l leaderLoss) bool {
-	if l.at.Sub(n.losses.previousLoss()) > 2*n.timeout {
+func (d *Detector) recentlyElected(l leaderLoss) bool {
+	if l.at.Sub(d.losses.previousLoss()) > 2*d.Timeout {
 		return false // also for the first leader: none was lost before it
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.lastLeader.leader == l.leader && n.lastLeader.term == l.term && l.at.Sub(*n.leaderSince.Load()) < n.timeout
+	since, ok := d.KnownSince(l.leader, l.term)
+	return ok && l.at.Sub(since) < d.Timeout
 }
 
 // lossPoll is what the other voters say about a lost leader.
@@ -234,32 +233,26 @@ type lossPoll struct {
 }
 
 // confirmLoss asks the other voters whether they have lost the same leader.
-func (n *Node) confirmLoss(l leaderLoss) (poll lossPoll) {
-	ctx, cancel := context.WithTimeout(n.ctx, n.timeout/2)
+func (d *Detector) confirmLoss(ctx context.Context, l leaderLoss) (poll lossPoll) {
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout/2)
 	defer cancel()
 	type said struct {
 		id raft.ServerID
-		leaderLostAnswer
+		Answer
 	}
-	servers := n.configuration().Servers
-	answers := make(chan said, len(servers)) // never full: Send calls back once for each
-	request := encode(leaderLostRequest{Leader: string(l.leader), Term: l.term})
+	servers := d.servers()
+	answers := make(chan said, len(servers)) // never full: AskLost calls back once for each
+	request := Request{Leader: string(l.leader), Term: l.term}
 	voters, confirmed, asked := 0, 1, 0
 	for _, s := range servers {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
-		if voters++; s.ID == n.self.ServerID() || s.ID == l.leader {
+		if voters++; s.ID == d.Self || s.ID == l.leader {
 			continue
 		}
 		asked++
-		n.channel.Send(ctx, s.ID, methodLeaderLost, request, func(data []byte, err error) {
-			var a leaderLostAnswer
-			if err != nil || decode(data, &a) != nil {
-				a = leaderLostAnswer{}
-			}
-			answers <- said{s.ID, a}
-		})
+		d.Voters.AskLost(ctx, s.ID, request, func(a Answer) { answers <- said{s.ID, a} })
 	}
 	var others <-chan time.Time
 	for asked > 0 {
@@ -269,10 +262,10 @@ func (n *Node) confirmLoss(l leaderLoss) (poll lossPoll) {
 		select {
 		case a := <-answers:
 			asked--
-			poll.rival = poll.rival || a.Stands && n.ranksBefore(a.id, a.leaderLostAnswer)
+			poll.rival = poll.rival || a.Stands && d.ranksBefore(a.id, a.Answer)
 			if a.Lost {
 				confirmed++
-				if n.ranksBefore(a.id, a.leaderLostAnswer) {
+				if d.ranksBefore(a.id, a.Answer) {
 					poll.better++
 				}
 			}
@@ -288,18 +281,18 @@ func (n *Node) confirmLoss(l leaderLoss) (poll lossPoll) {
 
 // ranksBefore reports whether another voter should stand for election before this one: it has the better log or, with
 // equal logs, the lower server id.
-func (n *Node) ranksBefore(id raft.ServerID, a leaderLostAnswer) bool {
-	term, last := n.lastEntry()
-	return cmp.Or(cmp.Compare(a.LogTerm, term), cmp.Compare(a.LogLast, last), cmp.Compare(n.self.ServerID(), id)) > 0
+func (d *Detector) ranksBefore(id raft.ServerID, a Answer) bool {
+	term, last := d.lastEntry()
+	return cmp.Or(cmp.Compare(a.LogTerm, term), cmp.Compare(a.LogLast, last), cmp.Compare(d.Self, id)) > 0
 }
 
 // lastEntry returns the term and index of the last entry of this node's log, or of its snapshot if that is newer.
-func (n *Node) lastEntry() (term, index uint64) {
-	stats := n.raft.Stats() // raft tells the term nowhere else
+func (d *Detector) lastEntry() (term, index uint64) {
+	stats := d.Raft.Stats() // raft tells the term nowhere else
 	number := func(key string) uint64 {
 		v, err := strconv.ParseUint(stats[key], 10, 64)
 		if err != nil {
-			n.log.Warn("read raft's statistics", "key", key, "error", err) // 0: the other voters stand first
+			d.Log.Warn("read raft's statistics", "key", key, "error", err) // 0: the other voters stand first
 		}
 		return v
 	}

@@ -1,0 +1,133 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"conclave/cluster/consensus"
+)
+
+// memberList knows who the members are and where they respond, and sends requests to them.
+type memberList struct {
+	*env
+	raft    *consensus.Raft
+	channel Channel
+
+	mu        sync.Mutex
+	addrHints map[raft.ServerID]string // addresses of members that have moved; see resolve
+}
+
+// configuration returns the latest configuration in this node's log, committed or not. Raft counts votes by the same
+// one.
+func (ms *memberList) configuration() raft.Configuration {
+	return ms.raft.GetConfiguration().Configuration()
+}
+
+func (ms *memberList) configIndex() uint64 { return ms.raft.ConfigurationIndex() }
+
+// byID returns the member with that server id.
+func (ms *memberList) byID(id raft.ServerID) (raft.Server, bool) {
+	for _, server := range ms.configuration().Servers {
+		if server.ID == id {
+			return server, true
+		}
+	}
+	return raft.Server{}, false
+}
+
+// named returns the member with that node name.
+func (ms *memberList) named(node string) (raft.Server, bool) {
+	for _, server := range ms.configuration().Servers {
+		if nodeOf(server.ID) == node {
+			return server, true
+		}
+	}
+	return raft.Server{}, false
+}
+
+// resolve returns the address of a member for the transports. It is the one in the configuration. While this node has
+// found no leader since it started, it is where the member has just answered.
+func (ms *memberList) resolve(id raft.ServerID) (string, bool) {
+	ms.mu.Lock()
+	addr, ok := ms.addrHints[id]
+	ms.mu.Unlock()
+	if ok {
+		return addr, true
+	}
+	server, ok := ms.byID(id)
+	return string(server.Address), ok
+}
+
+// setHint remembers where a member answers, for a cluster whose members have moved while they were down. An empty id
+// removes all hints.
+func (ms *memberList) setHint(id raft.ServerID, addr string) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	if id == "" {
+		ms.addrHints = nil
+		return
+	}
+	if ms.addrHints == nil {
+		ms.addrHints = map[raft.ServerID]string{}
+	}
+	ms.addrHints[id] = addr
+}
+
+func (ms *memberList) probe(ctx context.Context, addr string) (Identity, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, ms.timeout)
+	defer cancel()
+	return ms.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
+}
+
+// ask sends a request to a member and waits for the answer.
+func (ms *memberList) ask(ctx context.Context, to raft.ServerID, m Method, req, answer any) error {
+	return ms.askUnless(ctx, nil, nil, to, m, req, answer)
+}
+
+// askUnless is like ask, but fails with errNotLeader when one of two channels is closed.
+func (ms *memberList) askUnless(
+	ctx context.Context, changed, linkChanged <-chan struct{}, to raft.ServerID, m Method, req, answer any,
+) error {
+	type outcome struct {
+		data []byte
+		err  error
+	}
+	ch := make(chan outcome, 1)
+	ms.channel.Send(ctx, to, m, encode(req), func(data []byte, err error) { ch <- outcome{data, err} })
+	var out outcome
+	select {
+	case out = <-ch:
+	case <-changed:
+		return errNotLeader
+	case <-linkChanged:
+		return errNotLeader
+	}
+	if out.err != nil {
+		return out.err
+	}
+	return decode(out.data, answer)
+}
+
+// askOtherVoters returns the first answer that is no error.
+func (ms *memberList) askOtherVoters(ctx context.Context, m Method) (answer []byte, ok bool) {
+	type outcome struct {
+		data []byte
+		err  error
+	}
+	servers, asked := ms.configuration().Servers, 0
+	outcomes := make(chan outcome, len(servers)) // never full: Send calls back once for each
+	for _, s := range servers {
+		if s.Suffrage == raft.Voter && s.ID != ms.self.ServerID() {
+			asked++
+			ms.channel.Send(ctx, s.ID, m, encode(struct{}{}), func(data []byte, err error) { outcomes <- outcome{data, err} })
+		}
+	}
+	for range asked {
+		if out := <-outcomes; out.err == nil {
+			return out.data, true
+		}
+	}
+	return nil, false
+}
