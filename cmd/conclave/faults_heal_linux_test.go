@@ -75,6 +75,21 @@ func TestFaults_all_nodes_serve_soon_after_a_long_partition(t *testing.T) {
 func TestFaults_followers_take_over_from_a_leader_that_loses_large_packets(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
+	followersTakeOver(t, func(*testNode) {})
+}
+
+// On a busy machine, timeouts close connections. A restart closes them all, so each kind has to cross the faulty link.
+func TestFaults_followers_take_over_with_new_connections_where_large_packets_are_lost(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	followersTakeOver(t, func(follower *testNode) {
+		follower.kill()
+		follower.start()
+	})
+}
+
+// followersTakeOver drops the large packets to and from the leader, disturbs one follower, and waits until both serve.
+func followersTakeOver(t *testing.T, disturb func(follower *testNode)) {
 	c := prepareCluster(t, 3)
 	n := isolate(t, c)
 	certs := newCertificates(t, "n1,n2,n3") // a handshake of TLS can have large packets too
@@ -89,11 +104,11 @@ func TestFaults_followers_take_over_from_a_leader_that_loses_large_packets(t *te
 		n.deaf(own, o, "-m", "length", "--length", "1400:65535")
 		n.deaf(o, own, "-m", "length", "--length", "1400:65535")
 	}
+	followers := slices.DeleteFunc(slices.Clone(c.nodes), func(node *testNode) bool { return node == leader })
+	disturb(followers[0])
 	began := time.Now()
-	for _, node := range c.nodes {
-		if node != leader {
-			eventually(t, node.id+" serves", func() bool { return node.servesLarge(fence) })
-		}
+	for _, node := range followers {
+		eventually(t, node.id+" serves", func() bool { return node.servesLarge(fence) })
 	}
 	t.Log("the followers serve after", time.Since(began))
 }
