@@ -58,15 +58,15 @@ func (k *leaderLink) probePackets(changed <-chan struct{}) {
 	})
 	leader := k.leader.id()
 	addr, ok := k.members.resolve(leader)
-	if !ok || !k.arrives(ctx, addr, 0) {
+	if !ok || !k.smallArrives(ctx, addr) {
 		return
 	}
-	if k.arrives(ctx, addr, largeProbe) {
+	if k.largeArrives(ctx, addr) {
 		k.SetPackets(health.PacketsArrive)
 		k.publish()
 		return
 	}
-	if !k.arrives(ctx, addr, 0) {
+	if !k.smallArrives(ctx, addr) {
 		return // the whole link has failed
 	}
 	k.LosePackets()
@@ -90,7 +90,7 @@ func (k *leaderLink) arrivesAtAnotherVoter(ctx context.Context, leader raft.Serv
 		addr, ok := k.members.resolve(s.ID)
 		if ok && s.Suffrage == raft.Voter && s.ID != leader && s.ID != k.self.ServerID() {
 			probes.Go(func() {
-				if k.arrives(ctx, addr, largeProbe) {
+				if k.largeArrives(ctx, addr) {
 					arrived.Store(true)
 				}
 			})
@@ -100,18 +100,24 @@ func (k *leaderLink) arrivesAtAnotherVoter(ctx context.Context, leader raft.Serv
 	return arrived.Load()
 }
 
-// arrives reports whether a request with so much padding gets a response. It has a connection of its own, which a lost
-// packet may block.
-func (k *leaderLink) arrives(ctx context.Context, addr string, padding int) bool {
+// smallArrives asks for the term. The response to a probe lists the members, so it may be large itself.
+func (k *leaderLink) smallArrives(ctx context.Context, addr string) bool {
+	return k.arrives(ctx, addr, methodRound, roundMessage{})
+}
+
+func (k *leaderLink) largeArrives(ctx context.Context, addr string) bool {
+	return k.arrives(ctx, addr, methodProbe, map[int][]byte{1: make([]byte, largeProbe)})
+}
+
+// arrives reports whether a request gets a response. It has a connection of its own, which a lost packet may block.
+func (k *leaderLink) arrives(ctx context.Context, addr string, m Method, req any) bool {
 	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
-	_, _, err := k.channel.Dial(ctx, addr, methodProbe, encode(map[int][]byte{1: make([]byte, padding)}))
+	_, _, err := k.channel.Dial(ctx, addr, m, encode(req))
 	return err == nil
 }
 
 // sendHeartbeatTo reports on a connection of its own, because a lost packet holds up the reports behind it.
 func (k *leaderLink) sendHeartbeatTo(ctx context.Context, addr string) {
-	ctx, cancel := context.WithTimeout(ctx, k.timeout)
-	defer cancel()
-	_, _, _ = k.channel.Dial(ctx, addr, methodHeartbeat, encode(k.vitals.heartbeat())) // the next check reports again
+	k.arrives(ctx, addr, methodHeartbeat, k.vitals.heartbeat()) // if not, the next check reports again
 }

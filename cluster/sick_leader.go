@@ -67,14 +67,10 @@ func (v *vitals) yield(term uint64, own, successor health.Verdict) error {
 			"reason", own.Reason, "successor", nodeOf(to.ID))
 	}
 	if l := v.leader.leads(); l != nil && l.term == term && own.Condition != health.Stalled {
-		if own.Condition != health.LosesPackets {
-			return l.transfer(l.ctx, to)
+		if own.Condition == health.LosesPackets { // the successor counts as unhealthy too, but the fault is here
+			return l.transferTo(l.ctx, to, true)
 		}
-		ctx, cancel := context.WithTimeout(l.ctx, v.timeout/4) // a large entry may be stuck
-		defer cancel()
-		if l.transfer(ctx, to) == nil {
-			return nil
-		}
+		return l.transfer(l.ctx, to)
 	}
 	// The successor cannot get the rest of the log, so it has to win without this node's vote. Raft's rules for votes
 	// keep every committed entry, and the nodes send their other batches again.

@@ -39,6 +39,12 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 	case !v.Healthy():
 		return refuse(fsm.CodeConflict, "%s is unhealthy: %s", nodeOf(to.ID), v.Reason)
 	}
+	return l.transferTo(ctx, to, false)
+}
+
+// transferTo is like transfer, but does not check the successor. lossy says that a large entry may never reach it. Then
+// it is asked to stand after a short wait, even without the whole log.
+func (l *leadership) transferTo(ctx context.Context, to raft.Server, lossy bool) error {
 	if !l.transferring.CompareAndSwap(false, true) {
 		return errNotLeader // another transfer is under way: the caller asks again
 	}
@@ -48,14 +54,14 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 	}()
 	ctx, cancel := context.WithTimeout(ctx, 2*l.timeout)
 	defer cancel()
-	if err := l.handOver(ctx, to); err != nil && l.leader.leadsTerm(l.term) {
+	if err := l.handOver(ctx, to, lossy); err != nil && l.leader.leadsTerm(l.term) {
 		return &UnknownError{"transfer: " + err.Error()}
 	}
 	return nil
 }
 
 // handOver returns nil when the term is over. If ctx ends first, the error says what it waited for.
-func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
+func (l *leadership) handOver(ctx context.Context, to raft.Server, lossy bool) error {
 	// With every slot taken, no entry is in flight. While this node is sick, the entries in flight may not end; then it
 	// is enough that they have reached the log.
 	look := time.NewTicker(l.timeout / 20)
@@ -76,7 +82,8 @@ func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
 		}
 	}
 	has := func() bool { return l.raft.Match(to.ID, l.term) >= l.raft.LastIndex() }
-	if err := l.await(ctx, has); err != nil {
+	began := time.Now()
+	if err := l.await(ctx, func() bool { return has() || lossy && time.Since(began) > l.timeout/4 }); err != nil {
 		return fmt.Errorf("%s does not have the whole log: %w", nodeOf(to.ID), err)
 	}
 	if !l.leader.leadsTerm(l.term) {

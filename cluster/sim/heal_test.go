@@ -132,6 +132,30 @@ func TestLimp_FollowersThatReachEachOtherTakeOver(t *testing.T) {
 	}
 }
 
+// A successor that lacks the latest entry loses the election, and the faulty node may win the next one.
+func TestLimp_ABusyLeaderThatLosesPacketsHandsOverInOneElection(t *testing.T) {
+	for seed := range uint64(4) {
+		inBubble(t, ordinary(240+seed), func(t *testing.T, c *Cluster, _ *History) {
+			leader, followers := c.settled(), c.Followers()
+			term := c.term(leader)
+			throttle(30*time.Millisecond)(c, followers[0])
+			throttle(40*time.Millisecond)(c, followers[1])
+			loseLargeTo(c, leader)
+			var writes sync.WaitGroup
+			writes.Go(func() { c.writesLarge(followers[0]) })
+			for began := time.Now(); time.Since(began) < 6*time.Second; time.Sleep(25 * time.Millisecond) {
+				writes.Go(func() { c.writesLarge(leader) })
+			}
+			writes.Wait()
+			for _, i := range followers {
+				if wrong := c.notServed(i); wrong != "" || c.term(i) != term+1 {
+					t.Errorf("n%d in term %d after %d: %s", i+1, c.term(i), term, wrong)
+				}
+			}
+		})
+	}
+}
+
 // hiccups runs the checker for false alarms, with writes that are frequent or rare.
 func hiccups(t *testing.T, count int) {
 	for _, seed := range seeds(t, count) {
