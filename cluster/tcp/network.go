@@ -300,7 +300,7 @@ func (n *Network) connect(
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	var secure *tls.Conn
 	if withTLS {
-		conn, secure, err = n.security.dial(ctx, conn)
+		conn, secure, err = n.security.dial(ctx, conn, h.kind)
 	}
 	if err == nil {
 		if got, err = dialHandshake(conn, h, addr); err != nil && !errors.Is(err, errCannotMix) {
