@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -25,12 +24,10 @@ func writeCertificates(dir string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	whole, err := ca.PEM()
+	trusted, err := ca.Trusted(nil)
 	if err != nil {
 		return nil, err
 	}
-	certificate, _ := pem.Decode(whole) // the key follows
-	trusted := pem.EncodeToMemory(certificate)
 	for i := range nodes {
 		text, err := ca.Issue(fmt.Sprintf("n%d", i), nil, nil, time.Now())
 		if err != nil {
