@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,7 +26,7 @@ type SigningKey struct {
 // serverTokenLifetime allows for clocks that differ, and for a token that the console keeps.
 const serverTokenLifetime = time.Hour
 
-// ServerToken returns a TokenSource that signs a new token for each request, so none expires while the program runs.
+// ServerToken returns a TokenSource that signs a new token every second, so none expires while the program runs.
 // The tokens have the role "server", in all rooms of the key. If the key has neither an ID nor a Secret, ServerToken
 // returns nil, which sends no token: the same program then works with servers that check none.
 func ServerToken(key SigningKey) TokenSource {
@@ -33,15 +34,29 @@ func ServerToken(key SigningKey) TokenSource {
 	if key.ID == "" && key.Secret == "" {
 		return nil
 	}
-	return key.sign
+	type signed struct {
+		token  string
+		second int64
+	}
+	var last atomic.Pointer[signed]
+	return func(context.Context) (string, error) {
+		now := time.Now()
+		if s := last.Load(); s != nil && s.second == now.Unix() {
+			return s.token, nil
+		}
+		token, err := key.sign(now)
+		if err == nil {
+			last.Store(&signed{token, now.Unix()})
+		}
+		return token, err
+	}
 }
 
 // sign returns a JSON Web Token (RFC 7519) with the algorithm HS256.
-func (k SigningKey) sign(context.Context) (string, error) {
+func (k SigningKey) sign(now time.Time) (string, error) {
 	if k.ID == "" || k.Secret == "" {
 		return "", errors.New("a SigningKey needs both its ID and its Secret")
 	}
-	now := time.Now()
 	claims := map[string]any{
 		"sub": cmp.Or(k.User, "backend"), "role": "server", "room": "*",
 		"iat": now.Unix(), "exp": now.Add(serverTokenLifetime).Unix(),

@@ -84,6 +84,8 @@ func (k *key) bounds() []string {
 type keyring struct {
 	keys []*key
 	read [][]byte
+
+	verified cache
 }
 
 // readKeyring reads a keys file and the files that it names. Errors name the entry, and never show a secret.

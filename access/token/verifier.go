@@ -11,6 +11,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"conclave/access"
 	"conclave/access/usertext"
 )
 
@@ -98,6 +99,10 @@ func (v *Verifier) Verify(ctx context.Context, token string) (*Identity, error) 
 }
 
 func (v *Verifier) verify(ctx context.Context, ring *keyring, token string) (*Identity, error) {
+	second := v.opts.Now().Unix()
+	if id := ring.verified.get(token, second); id != nil {
+		return id, nil
+	}
 	var by *key
 	c := &claims{}
 	_, err := v.parser.ParseWithClaims(token, c, func(t *jwt.Token) (material any, err error) {
@@ -125,6 +130,9 @@ func (v *Verifier) verify(ctx context.Context, ring *keyring, token string) (*Id
 	id.Key, id.bounds, id.Expires = by.name(), by.bounds(), c.ExpiresAt.Time
 	if c.IssuedAt != nil {
 		id.IssuedAt = c.IssuedAt.Time
+	}
+	if id.Who.Role == access.Server && by.JWKS == "" { // a fetched key can go away while the keyring stays
+		ring.verified.put(token, second, id)
 	}
 	return id, nil
 }
