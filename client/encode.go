@@ -1,7 +1,9 @@
 package client
 
 import (
+	"encoding/binary"
 	"reflect"
+	"strings"
 
 	"conclave/client/wire"
 )
@@ -9,22 +11,24 @@ import (
 // Most requests are puts. This file encodes them without reflection, and without reading their values once more. The
 // bytes are those of marshal.
 
-// plain is 1 for the bytes that stand for themselves in a JSON string.
-var plain = func() (table [256]byte) {
-	for c := ' '; c <= '~'; c++ {
-		table[c] = 1
+// isPlain reports whether a string is printable ASCII that needs no escapes in JSON. It reads eight bytes at a time.
+func isPlain(s string) bool {
+	const eachByte = 0x0101010101010101
+	var marks uint64 // a byte below ' ' or above '~' sets a highest bit
+	rest := s
+	for ; len(rest) >= 8; rest = rest[8:] {
+		word := binary.LittleEndian.Uint64([]byte(rest[:8]))
+		marks |= (word - eachByte*' ') | (word + eachByte)
 	}
-	table['"'], table['\\'] = 0, 0
-	return table
-}()
+	for _, c := range []byte(rest) {
+		marks |= uint64((c - ' ') | (c + 1))
+	}
+	return marks&(eachByte*0x80) == 0 && !strings.Contains(s, `"`) && !strings.Contains(s, `\`)
+}
 
 // appendPlain appends a string that needs no escapes. It returns nil for any other.
 func appendPlain(b []byte, s string) []byte {
-	all := byte(1)
-	for i := range len(s) {
-		all &= plain[s[i]]
-	}
-	if all == 0 {
+	if !isPlain(s) {
 		return nil
 	}
 	return append(append(append(b, '"'), s...), '"')

@@ -31,3 +31,16 @@ func FuzzMarshalOp(f *testing.F) {
 		}
 	})
 }
+
+func TestIsPlain_EveryByteAtEveryPlace(t *testing.T) {
+	for c := range 256 {
+		want := c >= ' ' && c <= '~' && c != '"' && c != '\\'
+		for at := range 19 {
+			text := []byte(" ~ ~~  ~x ~ ~~  ~ x")
+			text[at] = byte(c)
+			if got := isPlain(string(text)); got != want {
+				t.Errorf("%q: got %v, want %v", text, got, want)
+			}
+		}
+	}
+}

@@ -197,11 +197,7 @@ func End(b []byte, i int) int {
 	for ; i < len(b); i++ {
 		switch b[i] {
 		case '"':
-			for i++; b[i] != '"'; i++ {
-				if b[i] == '\\' {
-					i++
-				}
-			}
+			i = closingQuote(b, i)
 		case '{', '[':
 			depth++
 		case '}', ']':
@@ -213,6 +209,19 @@ func End(b []byte, i int) int {
 			if depth == 0 {
 				return i
 			}
+		}
+	}
+	return i
+}
+
+// closingQuote returns where the valid string that starts at i ends.
+func closingQuote(b []byte, i int) int {
+	if next := i + 1 + bytes.IndexByte(b[i+1:], '"'); next > i && b[next-1] != '\\' {
+		return next
+	}
+	for i++; b[i] != '"'; i++ {
+		if b[i] == '\\' {
+			i++
 		}
 	}
 	return i
