@@ -38,15 +38,30 @@ type reader struct {
 	helloDone   bool
 	awaitsPong  bool // the answer to a join is on its way: see noteGreeted
 	lastID      uint64
+	clientCode  int           // the close code that the client has sent
+	busy        time.Duration // since others had their turn
 
 	fate      fate      // of the present frame
 	holdUntil time.Time // ephemeral messages wait until then
 }
 
-// run runs from the upgrade to the end of the socket.
+// run runs from the upgrade to the end of the socket. It must keep its stack frame small: the garbage collector shrinks
+// the stack of an idle reader to 4 KB only if the calls in which it waits take less than about 1.2 KB.
 func (rd *reader) run() {
 	k := rd.k
-	clientCode := 0 // the close code that the client has sent
+	defer func() { k.finish(rd.clientCode) }()
+	defer k.recoverPanic()
+	rd.handleControlFrames()
+	for {
+		kind, r, err := k.ws.NextReader()
+		if err != nil || rd.handleMessage(kind, r) != nil {
+			return
+		}
+	}
+}
+
+func (rd *reader) handleControlFrames() {
+	k := rd.k
 	k.ws.SetPingHandler(func(payload string) error {
 		k.noteActivity()
 		k.mu.Lock()
@@ -56,42 +71,40 @@ func (rd *reader) run() {
 		return nil
 	})
 	k.ws.SetPongHandler(func(string) error { k.noteActivity(); rd.noteGreeted(); return nil })
-	k.ws.SetCloseHandler(func(code int, _ string) error { clientCode = code; return nil })
-	defer func() { k.finish(clientCode) }()
-	defer k.recoverPanic()
-	var busy time.Duration // since others had their turn
-	for {
-		kind, r, err := k.ws.NextReader()
-		if err != nil {
-			return
-		}
-		k.noteActivity()
-		if k.isClosing() {
-			continue // NextReader drops the message
-		}
-		if kind != websocket.TextMessage {
-			k.closeWith(wire.CloseProtocol, "binary frames are not allowed; send JSON in text frames")
-			continue
-		}
-		data, err := rd.readMessage(r)
-		switch {
-		case errors.Is(err, errTooLarge) && !rd.helloDone:
-			k.closeWith(wire.CloseProtocol, "the frame is larger than 32 KiB; larger ones are read only after hello")
-		case errors.Is(err, errTooLarge):
-			k.closeWith(wire.CloseProtocol, "the frame is larger than 2 MiB")
-		case err != nil:
-			return
-		default:
-			rd.Start()
-			rd.receive(data)
-			took := rd.Lap()
-			if busy += took; busy > busyTime {
-				runtime.Gosched()
-				busy = 0
-			}
-			time.Sleep(rd.charge(took))
-		}
+	k.ws.SetCloseHandler(func(code int, _ string) error { rd.clientCode = code; return nil })
+}
+
+// handleMessage reads a message and calls its verb. It returns an error if the connection has broken.
+func (rd *reader) handleMessage(kind int, r io.Reader) error {
+	k := rd.k
+	k.noteActivity()
+	if k.isClosing() {
+		return nil // NextReader drops the message
 	}
+	if kind != websocket.TextMessage {
+		k.closeWith(wire.CloseProtocol, "binary frames are not allowed; send JSON in text frames")
+		return nil
+	}
+	data, err := rd.readMessage(r)
+	switch {
+	case errors.Is(err, errTooLarge) && !rd.helloDone:
+		k.closeWith(wire.CloseProtocol, "the frame is larger than 32 KiB; larger ones are read only after hello")
+	case errors.Is(err, errTooLarge):
+		k.closeWith(wire.CloseProtocol, "the frame is larger than 2 MiB")
+	case err != nil:
+		return err
+	default:
+		rd.Start()
+		rd.receive(data)
+		took := rd.Lap()
+		rd.busy += took
+		if rd.busy > busyTime {
+			runtime.Gosched()
+			rd.busy = 0
+		}
+		time.Sleep(rd.charge(took))
+	}
+	return nil
 }
 
 // shortWait is a wait that is not worth dropping ephemeral messages for.
