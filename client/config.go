@@ -136,6 +136,7 @@ func (c *Config) token(ctx context.Context) (string, error) {
 // key stays a part of the key.
 func roomPath(room string, elements ...string) string {
 	var b strings.Builder
+	b.Grow(96) // enough for most paths
 	b.WriteString("/v1/rooms/")
 	b.WriteString(url.PathEscape(room))
 	for _, e := range elements {

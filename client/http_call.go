@@ -41,12 +41,17 @@ type call struct {
 func newCall(method, path string, body any) *call {
 	c := &call{method: method, path: path, query: url.Values{}, header: http.Header{}, repeat: method == http.MethodGet}
 	if body != nil {
-		if c.body, c.err = marshalRequest(body); c.err != nil {
-			c.err = fmt.Errorf("encode request: %w", c.err)
-		}
-		c.header.Set("Content-Type", "application/json")
+		c.setBody(body)
 	}
 	return c
+}
+
+func (c *call) setBody(body any) {
+	c.body, c.err = marshalRequest(body)
+	if c.err != nil {
+		c.err = fmt.Errorf("encode request: %w", c.err)
+	}
+	c.header.Set("Content-Type", "application/json")
 }
 
 // write makes c a write that may be repeated: it has an Idempotency-Key, the caller's or one of its

@@ -57,7 +57,7 @@ func (c *call) mayMoveEarly() bool {
 
 // attemptUnlessSilent is like attempt, but returns a silentError as soon as the server counts as silent.
 func (h *HTTP) attemptUnlessSilent(ctx context.Context, c *call, server uint32, token string, out any) error {
-	if !c.mayMoveEarly() || h.patience < 0 {
+	if !c.mayMoveEarly() || h.patience < 0 || len(h.bases) < 2 {
 		return h.attempt(ctx, c, h.base(server), token, out)
 	}
 	own, leave := context.WithCancel(ctx)

@@ -56,7 +56,7 @@ func (h *HTTP) waitForLock(ctx context.Context, c *call, request acquireBody, wa
 
 func (c *call) askToWait(d time.Duration) {
 	c.wait, c.lock.request.WaitMs = d, d.Milliseconds()
-	c.body, _ = marshalRequest(c.lock.request) // newCall has encoded it before
+	c.setBody(c.lock.request)
 }
 
 // prepareWait makes the next request of a wait. It needs a new key, because the servers remember how the last one ended.

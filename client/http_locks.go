@@ -192,12 +192,13 @@ func (h *HTTP) acquireOnce(ctx context.Context, room, key string, o lockOptions)
 		Owner: o.request.owner, TTLMs: o.ttl.Milliseconds(), Data: o.data,
 		Mode: o.mode(), Permits: o.permits, DelayMs: o.delay.Milliseconds(), Instance: o.instance,
 	}
-	c := newCall(http.MethodPost, roomPath(room, "locks", storeName(o.store), key), body)
+	c := newCall(http.MethodPost, roomPath(room, "locks", storeName(o.store), key), nil)
 	request := o.request
 	request.owner = "" // it is in the body
 	request.set(c)
 	c.settledBy = settleLocks
 	if o.wait <= 0 {
+		c.setBody(body)
 		return answer[Grant](ctx, h, c)
 	}
 	return h.waitForLock(ctx, c, body, o.wait)

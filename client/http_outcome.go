@@ -128,6 +128,16 @@ func problemError(body []byte) error {
 
 // decodeSuccess decodes a response into out, which may be nil. It refuses one that lacks the shape of this call's.
 func (c *call) decodeSuccess(resp *http.Response, body []byte, out any) error {
+	if o, isWrite := out.(*outcome); isWrite || out == nil {
+		var written outcome
+		s := scan{in: body}
+		if s.written(&written) && s.at == len(body) && written.Rev != 0 {
+			if isWrite {
+				*o = written
+			}
+			return nil
+		}
+	}
 	if out == nil {
 		out = new(struct{ Rev, Members, Used, Level any }) // of a write, and of changes to members, limits and the log level
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"net/http"
+	"net/url"
 	"strconv"
 
 	"conclave/client/wire"
@@ -158,11 +159,11 @@ const (
 // call makes the request of a change that has a route.
 func (c *change) call(room string) (*call, error) {
 	store := roomPath(room, "stores", storeName(c.Store))
-	key := roomPath(room, "stores", storeName(c.Store), "keys", c.Key)
+	key := store + "/keys/" + url.PathEscape(c.Key)
 	method, path, kind, body := http.MethodPatch, key, "application/json", any(nil)
 	switch {
 	case c.Do == "put":
-		method, body = http.MethodPut, c.Value
+		method, body = http.MethodPut, encoded(c.Value)
 	case c.Do == "delete":
 		method = http.MethodDelete
 	case c.Do == "update":

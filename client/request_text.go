@@ -10,10 +10,16 @@ import (
 	"conclave/client/wire"
 )
 
+// encoded is a request that has come from marshal, and need not be read again.
+type encoded []byte
+
 // marshalRequest encodes a request, and refuses it if one of its strings is not valid UTF-8. encoding/json would
 // replace the invalid bytes with U+FFFD, so that different keys, topics or users would get the same name. Values are
 // already encoded at this point, and are not looked at.
 func marshalRequest(request any) ([]byte, error) {
+	if data, ok := request.(encoded); ok {
+		return data, nil
+	}
 	data, err := marshal(request) // first, because it detects cycles
 	if err != nil {
 		return nil, err

@@ -16,6 +16,9 @@ import (
 // client itself may have written those before it.
 func (s *Limits) ClientAddress(r *http.Request) netip.Addr {
 	addr, _ := parseAddress(r.RemoteAddr)
+	if !s.isProxy(addr) {
+		return network(addr)
+	}
 	named := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
 	if r.Header.Get("X-Forwarded-For") == "" {
 		named = forwardedFor(r.Header.Values("Forwarded"))
@@ -55,11 +58,10 @@ func forwardedFor(headers []string) []string {
 
 // parseAddress parses an IP address with or without a port.
 func parseAddress(text string) (netip.Addr, bool) {
-	addr, err := netip.ParseAddr(strings.Trim(text, "[]"))
+	both, err := netip.ParseAddrPort(text)
+	addr := both.Addr()
 	if err != nil {
-		var both netip.AddrPort
-		both, err = netip.ParseAddrPort(text)
-		addr = both.Addr()
+		addr, err = netip.ParseAddr(strings.Trim(text, "[]"))
 	}
 	return addr.Unmap().WithZone(""), err == nil
 }

@@ -18,6 +18,9 @@ import (
 // more than FreeBytes has a place in the budget until the request ends.
 func (in *Input) readBody() ([]byte, error) {
 	w, r := in.c.Writer, in.c.Request
+	if r.Body == http.NoBody {
+		return []byte{}, nil
+	}
 	defer limit.StopwatchOf(r.Context()).Waited(time.Now())
 	if r.ContentLength > protocol.MaxBodyBytes {
 		return nil, protocol.OverLimit("body_bytes", protocol.MaxBodyBytes, r.ContentLength)

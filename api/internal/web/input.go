@@ -33,10 +33,12 @@ type Input struct {
 	place   int    // bytes that the response has of the budget of responses
 	parsed  func() // ends the turn in which the body is parsed; nil: it has none
 	Fault   *protocol.Fault
+	names   [2][8]string // the first memory of taken and headers
 }
 
 func (s *Front) NewInput(c *gin.Context) *Input {
 	in := &Input{c: c, Remote: s.limits.RemoteOf(c.Request), limits: s.limits, Fault: &protocol.Fault{}}
+	in.taken, in.headers = in.names[0][:0], in.names[1][:0]
 	var err error
 	if in.query, err = url.ParseQuery(c.Request.URL.RawQuery); err != nil {
 		in.Refuse("query", "%v", err)
