@@ -1,6 +1,9 @@
 package main
 
 import (
+	"os"
+	"strconv"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -17,4 +20,48 @@ func ownBinary() (string, error) { return "/proc/self/exe", nil }
 func jobAttr() *syscall.SysProcAttr {
 	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // if it is refused, init gets them
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+}
+
+// sessionProcesses returns nothing if /proc is missing, or belongs to another PID namespace.
+func sessionProcesses() (found []sessionProcess) {
+	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
+		return nil
+	}
+	own, _ := unix.Getsid(0)
+	entries, _ := os.ReadDir("/proc")
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		if err != nil {
+			continue
+		}
+		if session, err := unix.Getsid(pid); err != nil || session != own {
+			continue
+		}
+		if p, running := readProcess(pid); running {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+// readProcess parses "pid (name) state parent group …". The name may contain any character.
+func readProcess(pid int) (p sessionProcess, running bool) {
+	const state, parent, group, threads, started = 0, 1, 2, 17, 19
+	stat := string(processFile(pid, "stat"))
+	begin, end := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')
+	fields := strings.Fields(stat[end+1:])
+	if end <= begin || len(fields) <= started {
+		return p, false
+	}
+	p = sessionProcess{pid: pid, name: stat[begin+1 : end], started: fields[started]}
+	p.parent, _ = strconv.Atoi(fields[parent])
+	p.group, _ = strconv.Atoi(fields[group])
+	count, _ := strconv.Atoi(fields[threads])
+	return p, fields[state] != "Z" || count > 1 // the state is only that of the main thread
+}
+
+// processFile returns nothing if the process has ended, or if access is denied.
+func processFile(pid int, name string) []byte {
+	content, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/" + name)
+	return content
 }

@@ -18,3 +18,8 @@ func ownBinary() (string, error) { return os.Executable() }
 
 // jobAttr starts a command in a new process group.
 func jobAttr() *syscall.SysProcAttr { return cli.ChildAttr() }
+
+// sessionProcesses returns nothing: without Linux's /proc, a job is only its process group.
+func sessionProcesses() []sessionProcess { return nil }
+
+func processFile(int, string) []byte { return nil }

@@ -8,11 +8,11 @@ import (
 	"conclave/cmd/conclave/cli"
 )
 
-// settleTime is how long the processes that outlive a command may take to end, or to leave its process group. A shell
+// settleTime is how long the processes that outlive a command may take to end, or to leave its session. A shell
 // does not wait until `setsid server &` has done that.
 const settleTime = 250 * time.Millisecond
 
-// warnOfRest names the processes that a command has left behind in its group, before they are stopped.
+// warnOfRest names the processes that a command has left behind, before they are stopped.
 func warnOfRest(stderr io.Writer, processes []string) {
 	if len(processes) > 0 {
 		cli.PrintLine(stderr, "warning: the command has ended, so the processes that it left running are stopped: %s. "+

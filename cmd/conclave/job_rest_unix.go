@@ -3,12 +3,12 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"os"
+	"maps"
 	"os/exec"
-	"path/filepath"
+	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,22 +16,11 @@ import (
 
 // rest lists the running processes of the job as "name (pid N)".
 func (j *job) rest() (found []string) {
-	add := func(pid, name, state, itsGroup string) {
-		if itsGroup == strconv.Itoa(j.group) && !strings.HasPrefix(state, "Z") {
-			found = append(found, fmt.Sprintf("%s (pid %s)", name, pid))
+	if runtime.GOOS == "linux" {
+		_, members := j.scan()
+		for _, pid := range slices.Sorted(maps.Keys(members)) {
+			found = append(found, fmt.Sprintf("%s (pid %d)", members[pid].name, pid))
 		}
-	}
-	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
-	for _, file := range files {
-		stat, _ := os.ReadFile(file) // empty if the process has ended
-		// The form is "pid (name) state parent group …", and the name may contain any character.
-		if begin, end := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')'); begin > 0 && end > begin {
-			if fields := strings.Fields(string(stat[end+1:])); len(fields) > 2 {
-				add(string(stat[:begin-1]), string(stat[begin+1:end]), fields[0], fields[2])
-			}
-		}
-	}
-	if len(files) > 0 {
 		return found
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -41,8 +30,9 @@ func (j *job) rest() (found []string) {
 		return []string{fmt.Sprintf("process group %d", j.group)}
 	}
 	for line := range strings.Lines(string(table)) {
-		if fields := strings.Fields(line); len(fields) > 3 {
-			add(fields[0], strings.Join(fields[3:], " "), fields[1], fields[2])
+		fields := strings.Fields(line)
+		if len(fields) > 3 && fields[2] == strconv.Itoa(j.group) && !strings.HasPrefix(fields[1], "Z") {
+			found = append(found, fmt.Sprintf("%s (pid %s)", strings.Join(fields[3:], " "), fields[0]))
 		}
 	}
 	return found

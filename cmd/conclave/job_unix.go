@@ -5,7 +5,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"runtime"
 	"syscall"
@@ -15,15 +14,16 @@ import (
 	"conclave/cmd/conclave/internal/exitcode"
 )
 
-// job is the command of `conclave lock` with all processes that it starts: a process group.
+// job is the command of `conclave lock` with all processes that it starts.
 type job struct {
+	jobMembers
 	group  int
 	exited chan error    // receives the command's end, as the error with which lock ends
-	gone   chan struct{} // closed after that, when the group has no process left
+	gone   chan struct{} // closed after that, when the job has no process left
 }
 
 // startJob starts a command in a new process group.
-func startJob(child *exec.Cmd, dog *watchdog) (*job, error) {
+func startJob(child *exec.Cmd, mark jobMark, dog *watchdog) (*job, error) {
 	j := &job{exited: make(chan error), gone: make(chan struct{})}
 	started := make(chan error)
 	go func() {
@@ -31,18 +31,21 @@ func startJob(child *exec.Cmd, dog *watchdog) (*job, error) {
 		// Linux sends the signal for a parent's death when the thread ends that has started the child.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		guard, dismiss := startGuard()
+		guardPID, guard, dismiss := startGuard()
 		defer dismiss()
 		child.SysProcAttr, child.WaitDelay = jobAttr(), time.Second
 		terminal := openJobTerminal(child.SysProcAttr)
 		defer terminal.close()
+		j.scope = newJobScope(mark, guardPID, dog.pid())
+		dog.watch(j.scope) // this process may be stopped or killed as soon as the command runs
 		if err := child.Start(); err != nil {
 			started <- err
 			return
 		}
 		j.group = child.Process.Pid
 		guard(j.group)
-		dog.watch(j.group)
+		j.scope.Group = int64(j.group)
+		dog.watch(j.scope)
 		terminal.share(j)
 		started <- nil
 		j.exited <- j.awaitCommand(terminal)
@@ -54,12 +57,6 @@ func startJob(child *exec.Cmd, dog *watchdog) (*job, error) {
 		return nil, err
 	}
 	return j, nil
-}
-
-// signal sends a signal to all processes of the job. Stopped ones go on, so that they can handle it.
-func (j *job) signal(sig os.Signal) {
-	_ = syscall.Kill(-j.group, sig.(syscall.Signal)) // they may have ended
-	_ = syscall.Kill(-j.group, syscall.SIGCONT)
 }
 
 // awaitCommand waits for the end of the command, and turns it into an exit code, as a shell does. Meanwhile it collects
@@ -87,12 +84,15 @@ func (j *job) awaitCommand(terminal *jobTerminal) error {
 	}
 }
 
-// awaitRest waits until the group is empty. No system call waits for processes that are not children, so it polls.
+// awaitRest waits until the job has ended. No system call waits for processes that are not children, so it polls.
 func (j *job) awaitRest() {
 	for !errors.Is(syscall.Kill(-j.group, 0), syscall.ESRCH) {
 		if pid, _ := syscall.Wait4(-j.group, nil, syscall.WNOHANG, nil); pid <= 0 {
 			time.Sleep(10 * time.Millisecond)
 		}
+	}
+	for j.running() {
+		time.Sleep(25 * time.Millisecond)
 	}
 }
 
@@ -102,14 +102,14 @@ const guardScript = `trap '' HUP INT QUIT TERM; read group && { read dismissed |
 // startGuard starts a process that kills a group if this one ends before it calls dismiss, as after kill -9. On a
 // system without a shell there is no guard. The kernel's signal at a parent's death is not enough: it reaches only the
 // direct child. Neither is the watchdog: it runs this binary, so a kill by name may end both.
-func startGuard() (guard func(group int), dismiss func()) {
+func startGuard() (pid int, guard func(group int), dismiss func()) {
 	shell := exec.Command("/bin/sh", "-c", guardScript)
 	shell.SysProcAttr, shell.Env = cli.ChildAttr(), []string{}
 	pipe, err := shell.StdinPipe()
 	if err != nil || shell.Start() != nil {
-		return func(int) {}, func() {}
+		return 0, func(int) {}, func() {}
 	}
-	return func(group int) { fmt.Fprintln(pipe, group) }, func() {
+	return shell.Process.Pid, func(group int) { fmt.Fprintln(pipe, group) }, func() {
 		fmt.Fprint(pipe, "\n\n") // two lines, as it may not have got a group
 		_ = shell.Wait()
 	}

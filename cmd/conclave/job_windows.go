@@ -17,7 +17,7 @@ type job struct {
 	ended   chan struct{} // closed before that: from then on, another process may get the command's id
 }
 
-func startJob(child *exec.Cmd, _ *watchdog) (*job, error) {
+func startJob(child *exec.Cmd, _ jobMark, _ *watchdog) (*job, error) {
 	if err := child.Start(); err != nil {
 		return nil, err
 	}

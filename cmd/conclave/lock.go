@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -56,13 +57,19 @@ CONCLAVE_LOCK_OWNER. Two commands with the same --owner wait for each other, unl
 runs inside the other.
 
 The lock is lost if somebody breaks it, or if no node confirms it within --ttl. When the
-lock is lost or COMMAND exits, whatever remains of its process group receives SIGTERM,
-and SIGKILL after --grace. The lock is released once the group is empty. To keep a
-background process running, start it with setsid; nohup is not enough.
+lock is lost or COMMAND exits, whatever remains of the job receives SIGTERM, and SIGKILL
+after --grace. The lock is released once the job has ended. To keep a background process
+running, start it with setsid; nohup is not enough.
 
-Signals are forwarded to the group. The exit code is that of COMMAND, or 128 + N if
-signal N ended it. It is 124 if the lock did not become free within --wait, 1 if it was
-refused or lost, and 3 if no node could be reached. With --wait 0, a busy lock is
+On Linux, the job is COMMAND and all its descendants in the same session. On other Unix
+systems, it is only COMMAND's process group, which timeout leaves unless it is given
+--foreground. On Windows, a lost lock kills COMMAND's process tree at once, and processes
+that outlive COMMAND keep running.
+
+SIGTERM is forwarded to the job, and other signals to COMMAND's process group. The exit
+code is that of COMMAND, or 128 + N if signal N ended it. It is 124 if the lock did not
+become free within --wait, 1 if a node refused it or reported it lost, and 3 if no node
+could be reached or the lease ran out without a renewal. With --wait 0, a busy lock is
 refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 		Example: `  conclave lock cron backup --lasting --wait 0 --conflict-exit-code 0 -- ./backup.sh`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -155,23 +162,24 @@ func underLock(
 	if err != nil {
 		return err
 	}
-	child.Env = lockEnvironment(name, grant{lock.Fence(), lock.Owner(), o.instance, o.ttl})
+	mark := newJobMark()
+	child.Env = lockEnvironment(name, grant{lock.Fence(), lock.Owner(), o.instance, o.ttl}, mark)
 	var lost error
 	lose := func(why error) {
 		if lost == nil && why != nil {
 			lost = lossOf(key, why)
-			report(stderr, lost, o.asJSON) // now, so that it comes before what the job says when it is stopped
+			report(stderr, lost, o.asJSON) // now, because the job may take long to end
 		}
 	}
 	ctx = context.WithoutCancel(ctx)
 	held, stop := o.whileHeld(ctx, h, room, lock)
-	dog, err := startWatchdog(ctx, lock, o.grace)
+	dog, err := startWatchdog(held, lock, o.grace)
 	if err != nil {
 		cli.PrintLine(stderr, "warning: if this process is stopped, its command outlives the lease: %v", err)
 	}
-	err = supervise(held, child, dog, signals, o.grace, func() { lose(context.Cause(held)) })
+	err = supervise(held, child, mark, dog, signals, o.grace, func() { lose(context.Cause(held)) })
 	if dog.stop() { // also if a last renewal has succeeded, of which the watchdog heard too late
-		lose(cmp.Or(lock.Err(), client.ErrExpired))
+		lose(cmp.Or(context.Cause(held), lock.Err(), client.ErrExpired))
 	}
 	stop()
 
@@ -252,16 +260,19 @@ func acquire(
 // supervise runs the child, and returns when none of its processes is left. If the lock is lost first, it calls lost
 // and stops them. The error has the child's exit code.
 func supervise(
-	held context.Context, child *exec.Cmd, dog *watchdog, signals <-chan os.Signal, grace time.Duration, lost func(),
+	held context.Context, child *exec.Cmd, mark jobMark, dog *watchdog,
+	signals <-chan os.Signal, grace time.Duration, lost func(),
 ) error {
 	if held.Err() != nil {
 		lost()
 		return context.Cause(held)
 	}
-	job, err := startJob(child, dog)
+	job, err := startJob(child, mark, dog)
 	if err != nil {
 		return startError(child.Path, err)
 	}
+	var messages sync.WaitGroup // stderr may be a full pipe, and no signal may wait for that
+	defer messages.Wait()
 	var kill, settled <-chan time.Time
 	terminated := false // many programs take a second SIGTERM to mean "at once"
 	end := func() {
@@ -282,17 +293,19 @@ func supervise(
 			}
 		case <-done:
 			done = nil
-			lost()
+			messages.Go(lost)
 			end()
 		case err = <-job.exited:
 			settled = time.After(settleTime)
 		case <-settled:
 			if !terminated {
-				warnOfRest(child.Stderr, job.rest())
+				rest := job.rest()
+				messages.Go(func() { warnOfRest(child.Stderr, rest) })
 			}
 			end()
 		case <-kill:
 			job.signal(syscall.SIGKILL)
+			kill = time.After(time.Second) // in case a process was missed
 		case <-job.gone:
 			return err
 		}

@@ -62,7 +62,8 @@ func TestLock_a_loss_names_an_expired_token(t *testing.T) {
 }
 
 func TestLock_a_nested_command_that_fails_keeps_the_outer_grant(t *testing.T) {
-	for _, variable := range lockEnvironment(lockName("jobs", "", "a"), grant{7, "web1", "outer", time.Hour}) {
+	outer := grant{7, "web1", "outer", time.Hour}
+	for _, variable := range lockEnvironment(lockName("jobs", "", "a"), outer, newJobMark()) {
 		if held, ok := strings.CutPrefix(variable, cli.HeldVariable+"="); ok {
 			t.Setenv(cli.HeldVariable, held)
 		}

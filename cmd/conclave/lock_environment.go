@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"crypto/rand"
 	"fmt"
 	"net/url"
 	"os"
@@ -21,11 +22,17 @@ type grant struct {
 	ttl             time.Duration
 }
 
+// jobMark is random text in a job's environment. It identifies the job's processes after their ancestors have died.
+type jobMark [26]byte
+
+func newJobMark() jobMark { return jobMark([]byte(rand.Text())) }
+
 // lockEnvironment returns the environment of a command that runs under one more lock.
-func lockEnvironment(name string, g grant) []string {
+func lockEnvironment(name string, g grant, mark jobMark) []string {
 	held := heldLocks()
 	held.Set(name, fmt.Sprintf("%d %s", g.fence, g.owner))
 	held.Set(name+"*lease", fmt.Sprintf("%v %s", g.ttl, g.instance))
+	held.Add("*job", string(mark[:]))
 	return append(os.Environ(),
 		fmt.Sprintf("CONCLAVE_LOCK_FENCE=%d", g.fence), "CONCLAVE_LOCK_OWNER="+g.owner, cli.HeldVariable+"="+held.Encode())
 }

@@ -24,6 +24,10 @@ import (
 // watchdogArg makes this binary a watchdog. It is checked in init, so that a test's binary can be one too.
 const watchdogArg = "__watchdog"
 
+// scanEvery limits how often the watchdog records the job's processes. After kill -9 of `conclave lock`, nothing else
+// identifies one that has left the group and cleared its environment.
+const scanEvery = 500 * time.Millisecond
+
 func init() {
 	if len(os.Args) == 2 && os.Args[1] == watchdogArg {
 		runWatchdog(os.NewFile(3, "sigterm"))
@@ -35,6 +39,7 @@ func init() {
 // by SIGSTOP, Ctrl-Z or a debugger. A nil watchdog does nothing.
 type watchdog struct {
 	lock     *client.Lock
+	lost     <-chan struct{}
 	grace    time.Duration
 	process  *exec.Cmd
 	input    io.Writer    // takes jobLease messages
@@ -45,11 +50,12 @@ type watchdog struct {
 
 // jobLease is a message to the watchdog. End is a reading of systemClock, so a delayed message extends nothing.
 type jobLease struct {
-	Group      int64
+	Scope      jobScope
 	End, Grace time.Duration
 }
 
-func startWatchdog(ctx context.Context, lock *client.Lock, grace time.Duration) (*watchdog, error) {
+// startWatchdog takes a context that ends when the lock is lost.
+func startWatchdog(held context.Context, lock *client.Lock, grace time.Duration) (*watchdog, error) {
 	self, err := ownBinary()
 	if err != nil {
 		return nil, err
@@ -61,8 +67,8 @@ func startWatchdog(ctx context.Context, lock *client.Lock, grace time.Duration) 
 	defer fill.Close()
 	_, _ = fill.Write([]byte{0}) // a new pipe has room for it
 
-	process := exec.CommandContext(ctx, self, watchdogArg)
-	w := &watchdog{lock: lock, grace: grace, process: process, sigterm: sigterm, stopFeed: func() {}}
+	process := exec.CommandContext(context.WithoutCancel(held), self, watchdogArg)
+	w := &watchdog{lock: lock, lost: held.Done(), grace: grace, process: process, sigterm: sigterm, stopFeed: func() {}}
 	process.SysProcAttr, process.Stdout, process.ExtraFiles = cli.ChildAttr(), &w.output, []*os.File{sigterm}
 	w.input, err = process.StdinPipe()
 	if err == nil {
@@ -75,13 +81,21 @@ func startWatchdog(ctx context.Context, lock *client.Lock, grace time.Duration) 
 	return w, nil
 }
 
-// watch names the job's process group, and then passes on each renewal, until the lock is lost or stop is called.
-func (w *watchdog) watch(group int) {
+func (w *watchdog) pid() int {
+	if w == nil {
+		return 0
+	}
+	return w.process.Process.Pid
+}
+
+// watch describes the job, and then passes on each renewal and the lock's loss, until the next watch or stop.
+func (w *watchdog) watch(scope jobScope) {
 	if w == nil {
 		return
 	}
+	w.stopFeed()
 	send := func(end time.Duration) {
-		_ = bin.Write(w.input, bin.NativeEndian, jobLease{int64(group), end, w.grace}) // somebody may have killed it
+		_ = bin.Write(w.input, bin.NativeEndian, jobLease{scope, end, w.grace}) // somebody may have killed it
 	}
 	now, left := systemClock(), w.lock.Status().Left // in this order, a pause between them cannot extend the lease
 	send(now + left)
@@ -90,10 +104,14 @@ func (w *watchdog) watch(group int) {
 			select {
 			case <-ctx.Done():
 				return
+			case <-w.lost:
+				send(0)
+				return
 			case <-time.After(min(left/8+time.Millisecond, time.Second)):
 			}
 			now, left = systemClock(), w.lock.Status().Left
 			if left <= 0 {
+				send(0)
 				return
 			}
 			send(now + left)
@@ -119,12 +137,29 @@ func (w *watchdog) stop() (fired bool) {
 // runWatchdog is the watchdog's process. Its input ends if `conclave lock` dies; it then kills the job at once.
 func runWatchdog(sigterm *os.File) {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGPIPE)
-	var lease jobLease
-	next := func() bool { return bin.Read(os.Stdin, bin.NativeEndian, &lease) == nil }
-	if !next() || lease.Group <= 1 {
+	var (
+		lease   jobLease
+		j       jobMembers
+		scanned = time.Now()
+	)
+	next := func() bool {
+		previous := lease.Scope
+		if bin.Read(os.Stdin, bin.NativeEndian, &lease) != nil {
+			j.scope.Reaper = 0 // it has died, so its pid may be reused
+			return false
+		}
+		if lease.Scope != previous {
+			j.scope = lease.Scope
+		}
+		if time.Since(scanned) > scanEvery {
+			j.scan()
+			scanned = time.Now()
+		}
+		return true
+	}
+	if !next() {
 		return
 	}
-	j := &job{group: int(lease.Group)}
 	defer j.signal(syscall.SIGKILL)
 	for awaitInput(lease.End) {
 		if !next() {
@@ -132,7 +167,7 @@ func runWatchdog(sigterm *os.File) {
 		}
 	}
 	_, _ = os.Stdout.WriteString("expired\n") // first, because the job may answer SIGTERM with the exit code 0
-	if takeByte(sigterm) {
+	if j.running() && takeByte(sigterm) {
 		j.signal(syscall.SIGTERM)
 	}
 	for end := systemClock() + lease.Grace; awaitInput(end); {
