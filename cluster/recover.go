@@ -216,7 +216,7 @@ func continueAs(
 	if err != nil {
 		return nil, err
 	}
-	if err := view.WriteSnapshot(sink); err != nil {
+	if err := view.WriteRaftSnapshot(sink); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
 	return view, sink.Close()

@@ -25,8 +25,7 @@ type change struct {
 	under  Totals // what the session counted towards the limits of the policy before
 
 	changed  bool                           // something visible has changed
-	events   []*Event                       // the first may be firstPut, which has only its Type
-	first    stored                         // what firstPut stands for
+	events   []emitted                      // in their order
 	floor    uint64                         // the session's LastEventRev before this change
 	acquired []string                       // places of the locks that this transaction acquired
 	fences   map[string]uint64              // the next fence of each lock that this change has granted, by place
@@ -113,32 +112,28 @@ func (c *change) write() *Session {
 // emit adds an event of this change.
 func (c *change) emit(e *Event) {
 	e.Rev, e.At, e.By = c.rev, c.wall, c.by
-	c.events = append(c.events, e)
+	c.events = append(c.events, emitted{Event: e})
 	c.changed = true
 }
 
-// firstPut stands in change.events for a put that is the first event. If no other follows, it needs no Event.
-var firstPut = &Event{Type: EventPut}
+// emitted is an event of a change. For most puts, Event is lazyPut, and put has the rest.
+type emitted struct {
+	*Event
+	put stored
+}
+
+// lazyPut stands for a put whose Event is made only if somebody reads its frame.
+var lazyPut = &Event{Type: EventPut}
 
 // emitPut adds the event of an entry that this change has made.
 func (c *change) emitPut(store string, e, old *Entry) {
-	unbinds := old != nil && old.Bound != "" && old.Binding() != e.Binding()
-	if put := (stored{store, e, replacedBy(e, old)}); len(c.events) > 0 || unbinds {
+	put := stored{store, e, replacedBy(e, old)}
+	if old != nil && old.Bound != "" && old.Binding() != e.Binding() {
 		c.emit(new(put.event()).replacing(old))
-	} else {
-		c.first, c.events, c.changed = put, append(c.events, firstPut), true
+		return
 	}
-}
-
-// frame makes a frame of the events.
-func (c *change) frame() *Frame {
-	if c.events[0] == firstPut {
-		if len(c.events) == 1 {
-			return &Frame{Rev: c.rev, only: c.first}
-		}
-		c.events[0] = new(c.first.event())
-	}
-	return newFrame(c.rev, c.events)
+	c.events = append(c.events, emitted{lazyPut, put})
+	c.changed = true
 }
 
 // deadline tells the leader when something ends. Without this, the thing would stay until the next leader reads all
@@ -206,7 +201,7 @@ func (c *change) publish() {
 		ses.LastEventRev = c.rev
 		ses.policy, ses.policyAt = c.policy, c.s.policiesRev
 	}
-	f := c.frame()
+	f := frameOf(c.rev, c.events)
 	f.Policy = c.policy.policyOrNil()
 	c.out.Frames = append(c.out.Frames, RoomFrame{
 		Room: c.room, Session: ses.ID, Floor: c.floor, Frame: f, Ended: c.ended != nil, Last: c.ended,

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"sync"
 
 	"conclave/access"
@@ -12,9 +13,10 @@ type Frame struct {
 	Events []*Event
 	Policy *access.Policy // of the room at this revision, nil for the default: it decides who may see the events
 
-	// Most frames are a single put, and many are never read on this node. An Event takes nearly 400 bytes, so
-	// fill makes it for the first reader. Until then nobody may look at Events.
-	only     stored
+	// Most events are puts, and many are never read on this node. An Event takes nearly 400 bytes, so fill makes
+	// theirs for the first reader. Until then nobody may look at Events.
+	only     [1]stored // if the frame is a single put
+	several  *unfilled // if it has more events, and some are puts
 	fillOnce sync.Once
 
 	encodeOnce sync.Once
@@ -33,43 +35,90 @@ func (s stored) event() Event {
 	return Event{Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: s.store, Key: e.Key, Entry: e, Replaced: s.replaced}
 }
 
-// newFrame makes a frame. One with a single event takes one allocation.
-func newFrame(rev uint64, events []*Event) *Frame {
-	if len(events) == 1 {
-		one := &struct {
-			Frame
-			list [1]*Event
-		}{list: [1]*Event{events[0]}}
-		one.Rev, one.Events = rev, one.list[:]
-		return &one.Frame
-	}
-	return &Frame{Rev: rev, Events: append([]*Event(nil), events...)}
+// unfilled has what the events of a frame are made from.
+type unfilled struct {
+	puts   []stored
+	others []*Event
+	places []int // of others among all events
 }
 
-// isSinglePut reports whether the frame is a single put, whose Events may be missing.
-func (f *Frame) isSinglePut() bool { return f.only.entry != nil }
+// frameOf makes a frame. One with a single event takes one allocation.
+func frameOf(rev uint64, events []emitted) *Frame {
+	puts := 0
+	for _, e := range events {
+		if e.Event == lazyPut {
+			puts++
+		}
+	}
+	switch {
+	case puts == 0:
+		f := &struct {
+			Frame
+			list [1]*Event
+		}{}
+		f.Rev, f.Events = rev, slices.Grow(f.list[:0], len(events))
+		for _, e := range events {
+			f.Events = append(f.Events, e.Event)
+		}
+		return &f.Frame
+	case len(events) == 1:
+		return &Frame{Rev: rev, only: [1]stored{events[0].put}}
+	}
+	u := &unfilled{puts: make([]stored, 0, puts)}
+	for i, e := range events {
+		if e.Event == lazyPut {
+			u.puts = append(u.puts, e.put)
+		} else {
+			u.others, u.places = append(u.others, e.Event), append(u.places, i)
+		}
+	}
+	return &Frame{Rev: rev, several: u}
+}
+
+// parts returns the contents of the frame, whether it is filled or not.
+func (f *Frame) parts() unfilled {
+	switch {
+	case f.only[0].entry != nil:
+		return unfilled{puts: f.only[:]}
+	case f.several != nil:
+		return *f.several
+	}
+	return unfilled{others: f.Events}
+}
 
 // fill makes Events if they are missing. Call it before other packages get the frame.
 func (f *Frame) fill() {
-	if f.isSinglePut() {
-		f.fillOnce.Do(func() { f.Events = []*Event{new(f.only.event())} })
+	u := f.parts()
+	if u.puts == nil {
+		return
 	}
+	f.fillOnce.Do(func() {
+		f.Events = make([]*Event, f.count())
+		for i, at := range u.places {
+			f.Events[at] = u.others[i]
+		}
+		for i, e := range f.Events {
+			if e == nil {
+				f.Events[i] = new(u.puts[0].event())
+				u.puts = u.puts[1:]
+			}
+		}
+	})
 }
 
 // count returns the number of events.
 func (f *Frame) count() int {
-	if f.isSinglePut() {
-		return 1
-	}
-	return len(f.Events)
+	u := f.parts()
+	return len(u.puts) + len(u.others)
 }
 
 // wall returns the wall time of the events. There must be one.
 func (f *Frame) wall() int64 {
-	if f.isSinglePut() {
-		return f.only.entry.At
+	u := f.parts()
+	if u.puts != nil {
+		return u.puts[0].entry.At
 	}
-	return f.Events[0].At
+	return u.others[0].At
 }
 
 // Encoded returns the encoding of the whole frame, for watchers that see all of its events. encode is called once.
@@ -84,11 +133,11 @@ const eventBytes = 160
 
 // Size returns about how many bytes the frame has when it is encoded.
 func (f *Frame) Size() int {
-	n := 32
-	if e := f.only.entry; e != nil {
-		return n + eventBytes + len(e.Key) + len(e.Value)
+	n, u := 32, f.parts()
+	for _, put := range u.puts {
+		n += eventBytes + size(put.entry.Key, put.entry.Value)
 	}
-	for _, e := range f.Events {
+	for _, e := range u.others {
 		n += eventBytes + len(e.Key) + len(e.Data)
 		for _, owner := range e.Next {
 			n += 16 + len(owner)

@@ -54,8 +54,8 @@ func TestFrame_CountsAsMuchUnread(t *testing.T) {
 	tier.RaceSample(t)
 	put := stored{DefaultStore, &Entry{Key: "key", Value: []byte("12345"), Rev: 7, At: 123_456}, nil}
 	unread, plain := newRing("s", 0), newRing("s", 0)
-	unread.append(&Frame{Rev: 7, only: put}, 0, 0, false)
-	plain.append(newFrame(7, []*Event{new(put.event())}), 0, 0, false)
+	unread.append(&Frame{Rev: 7, only: [1]stored{put}}, 0, 0, false)
+	plain.append(&Frame{Rev: 7, Events: []*Event{new(put.event())}}, 0, 0, false)
 	figures := func(r *Ring) [3]int { return [3]int{r.Backlog(0), r.memory(), r.Writes(123_456)} }
 	if got, want := figures(unread), figures(plain); got != want {
 		t.Errorf("bytes, memory and writes are %v, want %v", got, want)
@@ -76,6 +76,32 @@ func TestFrame_AnUnreadPutHasNoEvent(t *testing.T) {
 		t.Errorf("a put keeps %d bytes, and an event alone has %d", each, event)
 	}
 	runtime.KeepAlive(d)
+}
+
+func TestFrame_UnreadPutsKeepTheirPlacesAmongOtherEvents(t *testing.T) {
+	d := newDriven(t)
+	d.m.Apply(d.commands(openRoom("r")))
+	opened := d.m.View().Rev()
+	cmd := single("r", Caller{Kind: CallerServer}, putOp("a", "1"))
+	remove := Operation{Kind: OpDelete, Store: DefaultStore, Key: "a"}
+	cmd.Txn = &Txn{Then: []Operation{putOp("a", "1"), remove, putOp("b", "2"), putOp("a", "3"), remove}}
+	d.m.Apply(d.commands(cmd))
+	unread, _, _ := d.m.Ring("r").between(opened, opened+1, ringBytes)
+	f := unread[0]
+	if f.Events != nil || len(f.parts().others) != 2 {
+		t.Error("the puts have events before anybody has read them")
+	}
+	f.fill()
+	got := ""
+	for _, e := range f.Events {
+		got += string(e.Type) + " " + e.Key + ", "
+	}
+	if want := "put a, delete a, put b, put a, delete a, "; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got, want := f.Size(), (&Frame{Events: f.Events}).Size(); got != want {
+		t.Errorf("it counts %d bytes, want %d", got, want)
+	}
 }
 
 // A ring is as large as its session, but no longer when that has ended: then nothing counts its memory.

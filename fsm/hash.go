@@ -44,8 +44,6 @@ func withoutBookkeeping(record any) any {
 		r.Address, r.Family = "", 0
 	case *lastSendRecord:
 		r.Send.Address = ""
-	case *entryRecord:
-		r.Entry.Address = ""
 	case *lockRecord:
 		l := &r.Lock
 		l.Untold, l.ToldNext = false, 0

@@ -201,11 +201,8 @@ func (c *RoomChange) add(f *RoomFrame, r *Ring) {
 	if f.Ended {
 		c.Ended, c.EndedRings = true, append(c.EndedRings, r)
 	}
-	if f.Frame.isSinglePut() {
-		return
-	}
 	departs := f.Ended
-	for _, e := range f.Frame.Events {
+	for _, e := range f.Frame.parts().others {
 		departs = departs || e.Type == EventPeer && e.State == "left"
 		if e.Type == EventPeer && (e.State == "attached" || e.State == "detached" || e.State == "left") {
 			c.Moved = append(c.Moved, e.Peer.ID)
@@ -213,6 +210,7 @@ func (c *RoomChange) add(f *RoomFrame, r *Ring) {
 		c.Queues = c.Queues || e.Type == EventLock && e.State == "queue"
 	}
 	if departs {
+		f.Frame.fill()
 		c.Departures = append(c.Departures, *f)
 	}
 }
@@ -260,7 +258,7 @@ type snapshot struct{ view *View }
 
 // Persist writes the snapshot to the sink of raft.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	if err := s.view.WriteSnapshot(sink); err != nil {
+	if err := s.view.WriteRaftSnapshot(sink); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
 	return sink.Close()

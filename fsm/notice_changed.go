@@ -54,8 +54,8 @@ func (c *change) writesTo(stores []string) bool {
 	last := ""
 	for _, e := range c.events {
 		store := e.Store
-		if e == firstPut {
-			store = c.first.store
+		if e.Event == lazyPut {
+			store = e.put.store
 		}
 		if e.Type != EventPut && e.Type != EventDelete || store == last {
 			continue

@@ -96,8 +96,8 @@ func (c *change) endedKeys(set *WebhookSettings) []EndedKey {
 	for _, e := range c.events {
 		store, key, reason := e.Store, e.Key, e.Reason
 		switch {
-		case e == firstPut:
-			store, key, reason = c.first.store, c.first.entry.Key, "changed"
+		case e.Event == lazyPut:
+			store, key, reason = e.put.store, e.put.entry.Key, "changed"
 		case e.Type == EventPut:
 			reason = "changed"
 		case e.Type != EventDelete:

@@ -17,7 +17,9 @@ func (s *State) raise(to int) {
 	if from < outboxesAreFair && to >= fullOutboxesStay {
 		s.inheritOutboxes(s.outboxes.bytes)
 	}
-	if s.rules = to; from > SecondRules || to <= SecondRules {
+	s.rules = to
+	s.updateTotals()
+	if from > SecondRules || to <= SecondRules {
 		return
 	}
 	for room, ses := range s.rooms.all() {

@@ -37,11 +37,11 @@ func (f *Frame) replacedBytes() (kept, unchanged int) {
 			kept, unchanged = kept+len(r.Value), unchanged+r.unchanged
 		}
 	}
-	if f.isSinglePut() {
-		add(f.only.replaced)
-		return kept, unchanged
+	u := f.parts()
+	for _, put := range u.puts {
+		add(put.replaced)
 	}
-	for _, e := range f.Events {
+	for _, e := range u.others {
 		add(e.Replaced)
 	}
 	return kept, unchanged

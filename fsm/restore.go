@@ -4,10 +4,10 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"slices"
 )
@@ -155,17 +155,9 @@ func newRecordReader(source io.Reader) *recordReader {
 
 var errOrder = errors.New("a record is out of order, comes twice, or is of an unknown kind")
 
-// read reads all records into the state.
-func (r *recordReader) read() error {
-	err := r.scan(r.record)
-	r.finishNotice()
-	return err
-}
-
 // scan calls f for each record. It returns an error if the checksum is wrong, so the caller must not use anything
 // before scan has returned.
 func (r *recordReader) scan(f func(kind byte, data []byte) error) error {
-	sum := sha256.New()
 	magic := make([]byte, len(snapshotMagic))
 	if _, err := io.ReadFull(r.from, magic); err != nil {
 		return err
@@ -173,12 +165,20 @@ func (r *recordReader) scan(f func(kind byte, data []byte) error) error {
 	if string(magic) != snapshotMagic {
 		return errors.New("this is not a snapshot")
 	}
-	sum.Write(magic)
+	var sum hash.Hash
 	var head []byte
 	for first := true; ; first = false {
 		kind, data, err := r.next()
 		if err != nil {
 			return err
+		}
+		if first {
+			var h struct {
+				CRC bool `cbor:"22,keyasint"`
+			}
+			_ = versionMode.Unmarshal(data, &h) // whoever reads the header reports the error
+			sum = newChecksum(h.CRC)
+			sum.Write(magic)
 		}
 		if kind == recordEnd {
 			if !bytes.Equal(data, sum.Sum(nil)) {

@@ -215,11 +215,15 @@ func (r *recordReader) entry(data []byte) error {
 	if err := decMode.Unmarshal(data, &x); err != nil {
 		return err
 	}
-	if r.in.ses.Entry(x.Store, x.Entry.Key) != nil {
+	return r.addEntry(x.Store, &x.Entry)
+}
+
+func (r *recordReader) addEntry(store string, e *Entry) error {
+	if r.in.ses == nil || r.in.ses.Entry(store, e.Key) != nil {
 		return errOrder
 	}
-	x.Entry.Expires = r.backup.later(x.Entry.Expires)
-	r.in.put(x.Store, r.hooks.shared(x.Store, &x.Entry), nil)
+	e.Expires = r.backup.later(e.Expires)
+	r.in.put(store, r.hooks.shared(store, e), nil)
 	return nil
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 func ringFrame(rev uint64, size int) *Frame {
-	return newFrame(rev, []*Event{{Type: EventPut, Rev: rev, Entry: &Entry{Value: make([]byte, size)}}})
+	return &Frame{Rev: rev, Events: []*Event{{Type: EventPut, Rev: rev, Entry: &Entry{Value: make([]byte, size)}}}}
 }
 
 func TestRing_Bounds(t *testing.T) {

@@ -102,6 +102,9 @@ const (
 	lastingComesFirst = 7 // before the write that asks for it
 
 	waitsKeepTheirStart = 7 // a waiter over HTTP that asks again while it is in the queue
+
+	snapshotsHaveACRC = 7 // see View.WriteRaftSnapshot
+	moreBytesFit      = 7 // see memoryPerByte
 )
 
 // has reports whether a rule is in force.

@@ -16,7 +16,8 @@ import (
 func TestRules_ALaterFormatIsNamed(t *testing.T) {
 	later := map[int]any{1: NewestRules + 1, 99: "a new member"}
 	var snapshot bytes.Buffer
-	w := newRecordWriter(&snapshot)
+	w := new(recordWriter)
+	w.begin(&snapshot)
 	w.record(recordHeader, later)
 	w.end()
 	for name, read := range map[string]func(m *Machine){

@@ -1,12 +1,12 @@
 package fsm
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"hash"
+	"hash/crc32"
 	"io"
 	"strings"
 
@@ -15,7 +15,8 @@ import (
 
 // A snapshot begins with snapshotMagic. Then come records: a byte for the kind, the length, and that many bytes of
 // CBOR. The first record is the header, which has the version of the format. The last one has the SHA-256 of all bytes
-// before it. The contents of a session follow its record. Equal states have equal bytes.
+// before it, or their CRC-32C if the header says so. The contents of a session follow its record. Equal states have
+// equal bytes.
 const snapshotMagic = "conclave snapshot\n"
 
 const (
@@ -65,6 +66,8 @@ type headerRecord struct {
 
 	DeletedWebhooks   []string `cbor:"20,keyasint,omitempty"`
 	InheritedOutboxes int      `cbor:"21,keyasint,omitempty"`
+
+	CRC bool `cbor:"22,keyasint,omitempty"` // see WriteRaftSnapshot
 }
 
 type savedPolicy struct {
@@ -134,11 +137,6 @@ type sessionRecord struct {
 	LeasesUntil int64 `cbor:"26,keyasint,omitempty"`
 }
 
-type entryRecord struct {
-	Store string `cbor:"1,keyasint"`
-	Entry Entry  `cbor:"2,keyasint"`
-}
-
 type lockRecord struct {
 	Store string      `cbor:"1,keyasint"`
 	Key   string      `cbor:"2,keyasint"`
@@ -181,21 +179,22 @@ type idemRecord struct {
 }
 
 // WriteSnapshot writes the state. Other goroutines do not wait for it.
-func (v *View) WriteSnapshot(to io.Writer) error { return v.write(to, false) }
+func (v *View) WriteSnapshot(to io.Writer) error { return v.write(to, &recordWriter{}) }
+
+// WriteRaftSnapshot is like WriteSnapshot, for a file that only nodes of this cluster read. From rules 7 on, its
+// checksum is a CRC-32C: on many CPUs, SHA-256 takes longer than all the rest.
+func (v *View) WriteRaftSnapshot(to io.Writer) error {
+	return v.write(to, &recordWriter{crc: v.s.has(snapshotsHaveACRC)})
+}
 
 // WriteBackup writes the state like WriteSnapshot, but without nodes and locks, which end when the backup is restored.
 // So a backup has no names of lock owners, which are secret.
-func (v *View) WriteBackup(to io.Writer) error { return v.write(to, true) }
+func (v *View) WriteBackup(to io.Writer) error { return v.write(to, &recordWriter{backup: true}) }
 
-func (v *View) write(to io.Writer, backup bool) error {
-	buffered := bufio.NewWriterSize(to, 64<<10)
-	w := newRecordWriter(buffered)
-	w.backup = backup
+func (v *View) write(to io.Writer, w *recordWriter) error {
+	w.begin(to)
 	w.state(v, func(string) bool { return true })
 	w.end()
-	if w.err == nil {
-		w.err = buffered.Flush()
-	}
 	if w.err != nil {
 		return fmt.Errorf("write snapshot: %w", w.err)
 	}
@@ -204,33 +203,45 @@ func (v *View) write(to io.Writer, backup bool) error {
 
 // hash returns the checksum of a snapshot with the wanted rooms.
 func (v *View) hash(readable bool, wanted func(room string) bool) [32]byte {
-	w := newRecordWriter(io.Discard)
-	w.readable = readable
+	w := &recordWriter{readable: readable}
+	w.begin(io.Discard)
 	w.state(v, wanted)
+	w.flush()
 	if w.err != nil {
 		panic(w.err) // cannot happen: all of it was decoded before
 	}
 	return [32]byte(w.sum.Sum(nil))
 }
 
+func newChecksum(crc bool) hash.Hash {
+	if crc {
+		return crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	}
+	return sha256.New()
+}
+
+// flushBytes is about how much of a snapshot is written at a time.
+const flushBytes = 64 << 10
+
 // recordWriter writes records until the first error.
 type recordWriter struct {
-	to  io.Writer // both raw and sum
-	raw io.Writer
+	to  io.Writer
 	sum hash.Hash
 	err error
 
+	crc      bool // see WriteRaftSnapshot
 	backup   bool // see WriteBackup
 	readable bool // see HashRequest.Hash
 
-	head, body bytes.Buffer // of the record under way; used again for the next
+	pending []byte // not yet in to and sum
+
+	// The record under way is in one of these. They are used again for the next.
+	body   bytes.Buffer
+	byHand writeEncoder
 }
 
-func newRecordWriter(to io.Writer) *recordWriter {
-	w := &recordWriter{raw: to, sum: sha256.New()}
-	w.to = io.MultiWriter(w.raw, w.sum)
-	_, w.err = io.WriteString(w.to, snapshotMagic)
-	return w
+func (w *recordWriter) begin(to io.Writer) {
+	w.to, w.sum, w.pending = to, newChecksum(w.crc), []byte(snapshotMagic)
 }
 
 func (w *recordWriter) record(kind byte, v any) {
@@ -242,18 +253,23 @@ func (w *recordWriter) record(kind byte, v any) {
 	}
 	w.body.Reset()
 	if w.err = encMode.MarshalToBuffer(v, &w.body); w.err == nil {
-		w.err = w.frame(w.to, kind, w.body.Bytes())
+		w.frame(kind, w.body.Bytes())
 	}
 }
 
-func (w *recordWriter) frame(to io.Writer, kind byte, data []byte) error {
-	w.head.Reset()
-	w.head.Write(appendRecordHead(w.head.AvailableBuffer(), kind, len(data)))
-	if _, err := to.Write(w.head.Bytes()); err != nil {
-		return err
+func (w *recordWriter) frame(kind byte, data []byte) {
+	w.pending = append(appendRecordHead(w.pending, kind, len(data)), data...)
+	if len(w.pending) >= flushBytes {
+		w.flush()
 	}
-	_, err := to.Write(data)
-	return err
+}
+
+func (w *recordWriter) flush() {
+	if w.err == nil {
+		w.sum.Write(w.pending)
+		_, w.err = w.to.Write(w.pending)
+	}
+	w.pending = w.pending[:0]
 }
 
 // appendRecordHead appends the kind and the length of a record.
@@ -263,9 +279,9 @@ func appendRecordHead(b []byte, kind byte, size int) []byte {
 
 // end writes the checksum of all bytes before it.
 func (w *recordWriter) end() {
-	if w.err == nil {
-		w.err = w.frame(w.raw, recordEnd, w.sum.Sum(nil))
-	}
+	w.flush()
+	w.frame(recordEnd, w.sum.Sum(nil))
+	w.flush()
 }
 
 // state writes a view with the rooms for which wanted returns true. Every tree is sorted, so equal states give equal
@@ -275,7 +291,7 @@ func (w *recordWriter) state(v *View, wanted func(room string) bool) {
 	h := headerRecord{
 		V: Format(s.rules), Rev: s.rev, Index: s.index, Now: s.now, Cluster: s.cluster, Limits: s.chosen,
 		Wall: s.wall, Former: s.former, Restored: s.restored, PoliciesRev: s.policiesRev, RevokedRev: s.revokedRev,
-		DeletedWebhooks: s.deletedWebhooks,
+		DeletedWebhooks: s.deletedWebhooks, CRC: w.crc,
 	}
 	if !w.backup { // it has no notices
 		h.InheritedOutboxes = s.inheritedOutboxes
@@ -393,7 +409,7 @@ func (w *recordWriter) session(s *Session) {
 func (w *recordWriter) entries(kind byte, stores ...*store) {
 	for _, st := range stores {
 		st.entries.scan("", "", func(_ string, e *Entry) bool {
-			w.record(kind, &entryRecord{st.name, *e})
+			w.entry(kind, st.name, e)
 			return w.err == nil
 		})
 	}

@@ -53,7 +53,7 @@ func (w *recordWriter) continuedNotice(n, before *Notice) {
 	w.noticeHead(n, x)
 	for i, st := range n.stores {
 		st.entries.differences(&before.stores[i].entries, func(a, b *Entry) bool { return a == b || a.id("") == b.id("") },
-			func(e *Entry) { w.record(recordNoticeEntry, &entryRecord{st.name, *e}) },
+			func(e *Entry) { w.entry(recordNoticeEntry, st.name, e) },
 			func(key string) { w.record(recordNoticeGone, &goneRecord{st.name, key}) })
 	}
 }

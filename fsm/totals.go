@@ -18,10 +18,10 @@ type Totals struct {
 // callerShare says that one address may use a quarter of each total. See charge.
 const callerShare = 4
 
-// The default totals follow the node with the least memory, because each node holds everything. docs/memory.md,
+// The default totals follow the node with the least memory, because each node holds everything. docs/sizing.md,
 // "Memory", has the measured figures behind these numbers.
 const (
-	memoryPerByte = 12       // so many bytes of memory for each byte that sessions may hold
+	memoryPerByte = 8        // so many bytes of memory for each byte that sessions may hold
 	memoryPerRoom = 64 << 10 // and for each room
 	memoryPerPeer = 128 << 10
 )
@@ -52,6 +52,9 @@ func (s *State) updateTotals() {
 		return true
 	})
 	most := defaultTotals(least)
+	if !s.has(moreBytesFit) {
+		most.Bytes = least / 12
+	}
 	s.most = Totals{
 		Rooms: cmp.Or(s.chosen.Rooms, most.Rooms),
 		Bytes: cmp.Or(s.chosen.Bytes, most.Bytes),

@@ -196,7 +196,7 @@ func TestRegression_VisitorsUseUpTheShareOfAnOpener(t *testing.T) {
 }
 
 // TestTotals_CountWhatTakesMemory_NoRace fills rooms with each kind of content that a client can leave there, until it is
-// refused, and measures the memory. docs/memory.md, "Memory", says how much a counted byte takes at most.
+// refused, and measures the memory. docs/sizing.md, "Memory", says how much a counted byte takes at most.
 func TestTotals_CountWhatTakesMemory_NoRace(t *testing.T) {
 	tier.Long(t)
 	tier.NoRace(t)
@@ -289,4 +289,15 @@ func TestTotals_FollowTheSmallestNode(t *testing.T) {
 	w.must(Command{Kind: CommandLimits, Limits: &Totals{Peers: -1}})
 	w.propose(&LogEntry{Controls: []Control{{Kind: ControlForget, Node: "n3"}}})
 	expect("the smallest has left", defaultTotals(16<<30))
+}
+
+func TestTotals_TheDefaultOfBytesRisesWithRules7(t *testing.T) {
+	w := newWorldAt(t, SixthRules)
+	w.propose(&LogEntry{Batches: []Batch{{Node: "n2", Incarnation: 1, Register: &Register{Memory: 24 << 20}}}})
+	before := w.s.most.Bytes
+	w.rules = moreBytesFit
+	w.propose(&LogEntry{})
+	if before != 2<<20 || w.s.most.Bytes != 3<<20 {
+		t.Errorf("got %d and then %d bytes, want a twelfth and then an eighth", before, w.s.most.Bytes)
+	}
 }

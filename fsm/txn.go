@@ -306,7 +306,7 @@ func (c *change) newEntry(key string, value []byte, old *Entry) *Entry {
 		Address: c.caller.Address,
 	}
 	if old != nil {
-		e.Version, e.CreatedRev = old.Version+1, old.CreatedRev
+		e.Key, e.Version, e.CreatedRev = old.Key, old.Version+1, old.CreatedRev
 	}
 	return e
 }

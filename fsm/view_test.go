@@ -207,7 +207,7 @@ func TestView_Pages(t *testing.T) {
 func TestEvent_EncodedOnce(t *testing.T) {
 	e, calls := &Event{Rev: 7}, 0
 	encode := func(*Event) []byte { calls++; return []byte("x") }
-	f := newFrame(7, []*Event{e})
+	f := frameOf(7, []emitted{{Event: e}})
 	encodeFrame := func(f *Frame) []byte { calls++; return f.Events[0].Encoded(encode) }
 	for range 3 {
 		if string(f.Encoded(encodeFrame)) != "x" || string(e.Encoded(encode)) != "x" {

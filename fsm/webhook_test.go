@@ -242,7 +242,7 @@ func TestWebhook_ABackupHasNoOutboxAndItsWebhooksWait(t *testing.T) {
 	w.finish("a", 1)
 	for name, want := range map[string]int{"backup": 0, "recovery": 1} {
 		var file bytes.Buffer
-		if err := w.s.Publish().write(&file, name == "backup"); err != nil {
+		if err := w.s.Publish().write(&file, &recordWriter{backup: name == "backup"}); err != nil {
 			t.Fatal(err)
 		}
 		v := must(ReadBackup(&file, Continuation{Cluster: "c2", Wall: w.wall()}))

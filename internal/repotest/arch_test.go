@@ -206,6 +206,8 @@ var impure = map[string]string{
 	"fsm/of_room.go":  "caches the view of one room, once for all goroutines",
 	"fsm/event.go":    "caches an event's encoding, once for all goroutines",
 	"fsm/frame.go":    "makes the event of a put and the encoding of a frame, once for all goroutines",
+
+	"fsm/restore_pipeline.go": "decodes a snapshot on several cores, and adds its records in their order",
 }
 
 // worldly are imports through which time, chance or the outside could reach
