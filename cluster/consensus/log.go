@@ -66,19 +66,29 @@ type listed struct {
 	config bool
 }
 
-// openLog reads a whole store. The newest snapshot ends at covered. The caller sets leads and applied.
+// openLog lists a whole store. The newest snapshot ends at covered. The caller sets leads and applied.
 func openLog(store raft.LogStore, dog *watchdog, maxBytes int64, covered uint64) (*raftLog, error) {
 	l := &raftLog{store: store, dog: dog, sizeLimit: newSizeLimit(maxBytes)}
 	l.changed = sync.NewCond(&l.mu)
 	if s, ok := store.(backgroundWriter); ok {
 		s.WatchBackground(dog.background)
 	}
-	err := Scan(l, func(e *raft.Log) bool {
-		if l.list(e); e.Index > covered {
-			l.count(len(e.Data))
+	var sizes map[uint64]int
+	if s, ok := store.(interface{ TakeCommandSizes() map[uint64]int }); ok {
+		sizes = s.TakeCommandSizes()
+	}
+	known := func(index uint64) bool {
+		size, ok := sizes[index]
+		if ok {
+			l.entries = append(l.entries, listed{index: index, bytes: int32(size)})
 		}
+		return ok
+	}
+	err := scanUnless(known, l, func(e *raft.Log) bool {
+		l.list(e)
 		return true
 	})
+	l.recount(covered)
 	return l, err
 }
 
@@ -89,6 +99,11 @@ type backgroundWriter interface {
 
 // Scan calls f for the entries of a store in their order, until f returns false.
 func Scan(store raft.LogStore, f func(*raft.Log) bool) error {
+	return scanUnless(func(uint64) bool { return false }, store, f)
+}
+
+// scanUnless is like Scan, but does not read the entries for which skip returns true.
+func scanUnless(skip func(index uint64) bool, store raft.LogStore, f func(*raft.Log) bool) error {
 	first, err := store.FirstIndex()
 	if err != nil {
 		return err
@@ -98,6 +113,9 @@ func Scan(store raft.LogStore, f func(*raft.Log) bool) error {
 		return err
 	}
 	for i := first; i > 0 && i <= last; i++ {
+		if skip(i) {
+			continue
+		}
 		e := new(raft.Log)
 		switch err := store.GetLog(i, e); {
 		case errors.Is(err, raft.ErrLogNotFound): // the gap before a snapshot

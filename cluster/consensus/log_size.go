@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"math"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -11,15 +12,18 @@ import (
 //
 // Here a snapshot is also due when more than max bytes were written since the last one (Raft.BoundLog). Of the entries
 // that a snapshot covers, max bytes are kept. If a node is being sent a snapshot, the entries that it needs next are
-// kept too, up to maxBehind times as many bytes, and never more than TrailingLogs entries. A node that needs more is
-// sent another snapshot.
+// kept too, up to maxBehind times as many bytes, however many entries those are. A node that needs more is sent
+// another snapshot.
 //
 // It is a part of raftLog, whose mutex guards it.
 type sizeLimit struct {
 	max       int64
+	trailing  uint64                      // the most entries that are kept behind a snapshot, unless a receiver needs them
+	covered   uint64                      // index at which the newest snapshot ends
 	due       chan struct{}               // holds one: a snapshot is due
 	written   int64                       // bytes since the last snapshot
 	floor     uint64                      // the entries up to this index are not kept behind a snapshot
+	dropping  bool                        // no snapshot has dropped those entries yet
 	receivers map[raft.ServerID]*receiver // nodes that are being sent a snapshot
 }
 
@@ -32,7 +36,9 @@ type receiver struct {
 const maxBehind = 4
 
 func newSizeLimit(max int64) sizeLimit {
-	return sizeLimit{max: max, due: make(chan struct{}, 1), receivers: make(map[raft.ServerID]*receiver)}
+	return sizeLimit{
+		max: max, trailing: math.MaxUint64, due: make(chan struct{}, 1), receivers: make(map[raft.ServerID]*receiver),
+	}
 }
 
 // count counts written bytes, and says that a snapshot is due if there are too many.
@@ -49,11 +55,41 @@ func (s *sizeLimit) askForSnapshot() {
 	}
 }
 
+// recount counts the bytes after a snapshot, which may be the one that was due. The caller holds mu.
+func (l *raftLog) recount(covered uint64) {
+	l.covered, l.written = max(l.covered, covered), 0
+	select {
+	case <-l.due:
+	default:
+	}
+	for _, e := range l.entries[l.after(l.covered):] {
+		l.count(int(e.bytes))
+	}
+	l.dropping = l.floor > l.covered
+	if l.dropping {
+		l.askForSnapshot()
+	}
+}
+
+// isDue reports whether the log needs a snapshot without delay.
+func (l *raftLog) isDue() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.written > l.max || l.dropping
+}
+
+// sinceSnapshot returns how much was written after the newest snapshot.
+func (l *raftLog) sinceSnapshot() (entries uint64, bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return uint64(len(l.entries) - l.after(l.covered)), l.written
+}
+
 // dropUpTo says that a snapshot is due, and that the entries up to an applied index are not kept behind it.
 func (l *raftLog) dropUpTo(index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.floor = index
+	l.floor, l.dropping = index, true
 	l.askForSnapshot()
 }
 
@@ -68,23 +104,19 @@ func (l *raftLog) noteSnapshot(index uint64) (trailing uint64) {
 			delete(l.receivers, id)
 		}
 	}
-	end := l.after(index)
-	l.written = 0
-	for _, e := range l.entries[end:] {
-		l.written += int64(e.bytes)
-	}
+	l.recount(index)
 	if len(l.entries) == 0 {
 		return 0
 	}
-	cut, kept := uint64(0), int64(0)
-	for _, e := range slices.Backward(l.entries[:end]) {
+	last, kept := l.entries[len(l.entries)-1].index, int64(0)
+	for _, e := range slices.Backward(l.entries[:l.after(index)]) {
 		kept += int64(e.bytes)
-		if e.index <= l.floor || kept > l.max && (e.index < needed || kept > maxBehind*l.max) {
-			cut = e.index
-			break
+		enough := kept > l.max || last-e.index >= l.trailing
+		if e.index <= l.floor || enough && e.index < needed || kept > maxBehind*l.max {
+			return last - e.index
 		}
 	}
-	return l.entries[len(l.entries)-1].index - cut
+	return last
 }
 
 // sends notes that a node is being sent a snapshot, which ends at an index. Call done when it has been sent.

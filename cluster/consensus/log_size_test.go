@@ -100,3 +100,35 @@ func TestRegression_AnEmptyLogStaysEmptyWhenCompacted(t *testing.T) {
 		t.Errorf("it ends at %d, want 0: %v", last, err)
 	}
 }
+
+func TestRegression_WritesDuringASnapshotDoNotAskForAnother(t *testing.T) {
+	s := testLog(raft.NewInmemStore(), nil, 0)
+	fill(t, s, 1, 11)
+	if !isDue(s) || !s.isDue() {
+		t.Fatal("no snapshot is due")
+	}
+	fill(t, s, 12, 13)
+	s.noteSnapshot(11)
+	if isDue(s) || s.isDue() {
+		t.Error("a snapshot is due 200 bytes after the last one")
+	}
+}
+
+// The snapshot that a node is sent may be far more than TrailingLogs entries old.
+func TestLogSize_KeepsAnyNumberOfEntriesForAReceiver(t *testing.T) {
+	s := testLog(raft.NewInmemStore(), nil, 0)
+	s.trailing = 3
+	fill(t, s, 1, 30)
+	s.sends("b.2", 5)()
+	for _, want := range []uint64{26, 3} {
+		var got uint64
+		store := observedSnapshots{raft.NewDiscardSnapshotStore(), func(index uint64) { got = s.noteSnapshot(index) }}
+		sink, err := store.Create(1, 30, 1, raft.Configuration{}, 1, nil)
+		if err != nil || sink.Close() != nil {
+			t.Fatal("cannot write a snapshot:", err)
+		}
+		if err := sink.Close(); err != nil || got != want { // both the machine and raft close it
+			t.Errorf("%d entries are kept, want %d: %v", got, want, err)
+		}
+	}
+}

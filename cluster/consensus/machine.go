@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"conclave/fsm"
 
@@ -17,6 +18,7 @@ type durableMachine struct {
 	log          *raftLog
 	committed    func(index, term uint64) // called before the entries are applied
 	restores     *atomic.Uint64           // how many snapshots were restored
+	mayPause     func() bool              // see pacedSink
 }
 
 var _ raft.BatchingFSM = durableMachine{}
@@ -44,7 +46,7 @@ func (m durableMachine) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ownSnapshot{taken, m.restores, m.restores.Load()}, nil
+	return &ownSnapshot{taken, m.restores, m.restores.Load(), m.mayPause}, nil
 }
 
 // Restore implements raft.FSM.
@@ -129,12 +131,15 @@ type ownSnapshot struct {
 	raft.FSMSnapshot
 	restores *atomic.Uint64 // how many snapshots were restored
 	before   uint64         // its value when this one was begun
+	mayPause func() bool
 }
 
 // Persist implements raft.FSMSnapshot.
 func (s *ownSnapshot) Persist(sink raft.SnapshotSink) error {
-	err := s.FSMSnapshot.Persist(sink)
-	if err == nil && s.restores.Load() != s.before {
+	replaced := func() bool { return s.restores.Load() != s.before }
+	mayPause := func() bool { return s.mayPause() && !replaced() } // or else two states would stay in memory
+	err := s.FSMSnapshot.Persist(&pacedSink{SnapshotSink: sink, mayPause: mayPause, resumed: time.Now()})
+	if err == nil && replaced() {
 		err = errReplaced
 	}
 	return err

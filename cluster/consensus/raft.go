@@ -18,6 +18,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -59,11 +61,18 @@ type Raft struct {
 	log       *raftLog
 	transport *transport
 	stopped   chan struct{}
+
+	snapshotting chan struct{} // holds one while a snapshot is taken
+	closing      context.Context
+	cancel       context.CancelFunc
+	running      sync.WaitGroup
 }
 
 // Open reads the log, and puts the layers around the stores. It must be the first to observe the machine.
 func Open(cfg Config) (*Raft, error) {
 	r := &Raft{cfg: cfg, watchdog: newWatchdog(cfg.DiskLimit, cfg.Fatal), stopped: make(chan struct{})}
+	r.snapshotting = make(chan struct{}, 1)
+	r.closing, r.cancel = context.WithCancel(context.Background())
 	r.watchdog.stalls.timeout = cfg.Timeout
 	r.watchdog.wrote = cfg.DiskWrote
 	r.Stable = r.watchdog.stableStore(cfg.Stable)
@@ -74,6 +83,7 @@ func Open(cfg Config) (*Raft, error) {
 	if r.log, err = openLog(cfg.Log, r.watchdog, cfg.SnapshotBytes, covered); err != nil {
 		return nil, fmt.Errorf("read the raft log: %w", err)
 	}
+	r.log.trailing = cfg.TrailingLogs
 	r.log.leads = func() bool { return !cfg.WriteFirst && r.transport.leads() }
 	r.log.applied = func() uint64 { return cfg.Machine.View().Index() }
 	if err := prepareIncoming(cfg.Incoming); err != nil {
@@ -102,16 +112,20 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	}
 	r.transport.log, r.transport.oneAtATime, r.transport.abstains = r.log, r.cfg.OneAtATime, r.cfg.Abstains
 	r.log.synced = r.transport.notifier.synced
+	if err := r.restoreNewest(); err != nil {
+		return errors.Join(err, r.transport.Close())
+	}
 	c := raft.DefaultConfig()
+	c.NoSnapshotRestoreOnStart = true
 	c.LocalID = self
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = r.cfg.Timeout, r.cfg.Timeout, r.cfg.Timeout
 	c.MaxAppendEntries = maxAppendEntries
-	c.SnapshotThreshold, c.TrailingLogs = r.cfg.SnapshotThreshold, r.cfg.TrailingLogs
+	c.SnapshotThreshold, c.TrailingLogs = math.MaxUint64, r.cfg.TrailingLogs // see takeTurns
 	c.SnapshotInterval = r.cfg.SnapshotInterval
 	c.NoLegacyTelemetry = true
 	c.Logger = Logger(r.cfg.Logger)
 	r.Raft, err = raft.NewRaft(c,
-		durableMachine{r.cfg.Machine, r.log, r.committed, new(atomic.Uint64)},
+		durableMachine{r.cfg.Machine, r.log, r.committed, new(atomic.Uint64), r.mayPause},
 		r.log,
 		termStore{r.Stable, r.stopped},
 		observedSnapshots{r.watchdog.snapshotStore(r.cfg.Snapshots), r.snapshotTaken},
@@ -121,12 +135,15 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 		return errors.Join(err, r.transport.Close())
 	}
 	r.transport.serve(r.Raft)
+	r.running.Go(r.takeTurns)
 	return nil
 }
 
 // Close stops raft, and returns when all entries are on the disk.
 func (r *Raft) Close() error {
+	r.cancel()
 	err := r.Shutdown().Error()
+	r.running.Wait()
 	_ = r.log.flush() // a failure has stopped the node already
 	return errors.Join(err, r.transport.Close())
 }

@@ -1,8 +1,9 @@
 package consensus
 
 import (
-	"errors"
-	"time"
+	"fmt"
+	"io"
+	"sync"
 
 	"github.com/hashicorp/raft"
 )
@@ -20,7 +21,7 @@ func (s observedSnapshots) Create(
 	if err != nil {
 		return nil, err
 	}
-	return limitedSink{sink, func() { s.taken(index) }}, nil
+	return limitedSink{sink, sync.OnceFunc(func() { s.taken(index) })}, nil
 }
 
 type limitedSink struct {
@@ -28,7 +29,7 @@ type limitedSink struct {
 	taken func()
 }
 
-// Close is called before raft deletes what the snapshot covers.
+// Close is called, maybe twice, before raft deletes what the snapshot covers.
 func (s limitedSink) Close() error {
 	err := s.SnapshotSink.Close()
 	if err == nil {
@@ -44,27 +45,37 @@ func (r *Raft) snapshotTaken(index uint64) {
 		return // raft has not started yet; the next snapshot sets the limit
 	}
 	c := running.ReloadableConfig()
-	c.TrailingLogs = min(r.log.noteSnapshot(index), r.cfg.TrailingLogs)
+	c.TrailingLogs = r.log.noteSnapshot(index)
 	if err := running.ReloadConfig(c); err != nil {
 		r.cfg.Logger.Error("limit the raft log", "error", err)
 	}
 }
 
-// BoundLog takes a snapshot whenever the log has become too large, until done is closed.
-func (r *Raft) BoundLog(done <-chan struct{}) {
-	for {
-		select {
-		case <-done:
-			return
-		case <-r.log.due:
-		}
-		if err := r.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-			r.cfg.Logger.Warn("take a snapshot to bound the raft log", "error", err)
-		}
-		select { // the state machine may lag behind the log, and then the snapshot covers less
-		case <-done:
-			return
-		case <-time.After(r.cfg.Timeout):
-		}
+// restoreNewest gives the machine the newest snapshot, if there is one. Raft would do that too, but it would have the
+// file verified a second time, and silently take an older snapshot if this one cannot be read.
+func (r *Raft) restoreNewest() error {
+	metas, err := r.cfg.Snapshots.List()
+	if err != nil || len(metas) == 0 {
+		return err
 	}
+	id := metas[0].ID
+	var state io.ReadCloser
+	if s, ok := r.cfg.Snapshots.(verifiedSnapshots); ok {
+		state, err = s.OpenAtStart(id)
+	} else {
+		_, state, err = r.watchdog.snapshotStore(r.cfg.Snapshots).Open(id)
+	}
+	if err == nil {
+		err = r.cfg.Machine.Restore(state)
+	}
+	if err != nil {
+		return fmt.Errorf("restore the snapshot %s: %w", id, err)
+	}
+	r.cfg.Logger.Info("restored from snapshot", "id", id, "bytes", metas[0].Size)
+	return nil
+}
+
+// verifiedSnapshots is a store that has verified its snapshots when it was opened.
+type verifiedSnapshots interface {
+	OpenAtStart(id string) (io.ReadCloser, error)
 }

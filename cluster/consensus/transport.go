@@ -415,7 +415,8 @@ func (t *transport) InstallSnapshot(
 ) error {
 	sent := func() {}
 	if t.log != nil {
-		sent = t.log.sends(id, req.LastLogIndex)
+		// Raft counts the entries to keep from the end of the log, which may grow a little after noteSnapshot.
+		sent = t.log.sends(id, req.LastLogIndex-min(req.LastLogIndex, maxAppendEntries))
 	}
 	err := t.Transport.InstallSnapshot(id, target, req, resp, &snapshotWhileLeading{data, t.raft.Load()})
 	if sent(); err != nil { // only raft can read the snapshot again: let it, once the follower responds

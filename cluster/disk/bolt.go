@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"reflect"
@@ -10,7 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// leanBolt is a store of raft-boltdb that encodes log entries itself, in the same bytes. The library allocates nearly
+// leanBolt is a store of raft-boltdb that encodes and decodes log entries itself. The library allocates nearly
 // three times the size of each entry for that, which is a fifth of all the garbage of a busy node.
 type leanBolt struct {
 	*raftboltdb.BoltStore
@@ -52,6 +53,7 @@ func (s *leanBolt) StoreLogs(logs []*raft.Log) error {
 			s.buf = buf
 		}
 		bucket := tx.Bucket([]byte(logsBucket))
+		bucket.FillPercent = 1 // nothing is ever inserted between entries
 		for _, l := range logs {
 			value, err := appendLog(buf, l)
 			if err == nil {
@@ -64,6 +66,24 @@ func (s *leanBolt) StoreLogs(logs []*raft.Log) error {
 		}
 		return nil
 	})
+}
+
+// GetLog implements raft.LogStore. The library reads what parseLog cannot, and reports the errors.
+func (s *leanBolt) GetLog(index uint64, l *raft.Log) error {
+	parsed := false
+	err := s.db.View(func(tx *bbolt.Tx) error {
+		var found raft.Log
+		parsed = parseLog(tx.Bucket([]byte(logsBucket)).Get(binary.BigEndian.AppendUint64(nil, index)), &found)
+		if parsed {
+			found.Data, found.Extensions = bytes.Clone(found.Data), bytes.Clone(found.Extensions)
+			*l = found
+		}
+		return nil
+	})
+	if err != nil || parsed {
+		return err
+	}
+	return s.BoltStore.GetLog(index, l)
 }
 
 // entryHeads bounds the bytes of an encoded entry besides its data and extensions.
@@ -108,4 +128,49 @@ func appendRaw(b, data []byte) []byte {
 		b = binary.BigEndian.AppendUint32(append(b, 0xdb), uint32(n))
 	}
 	return append(b, data...)
+}
+
+// parseLog reads what appendLog has made, and returns false for anything else. Data and Extensions are parts of value.
+func parseLog(value []byte, l *raft.Log) bool {
+	d := recordReader{rest: value}
+	ok := d.byte() == 0x80|6
+	field := func(name string) *recordReader {
+		ok = string(d.packedRaw()) == name && ok
+		return &d
+	}
+	at := field("AppendedAt").packedRaw()
+	l.Data = field("Data").packedRaw()
+	l.Extensions = field("Extensions").packedRaw()
+	l.Index = field("Index").packedNumber()
+	l.Term = field("Term").packedNumber()
+	l.Type = raft.LogType(field("Type").packedNumber())
+	return ok && !d.short && len(d.rest) == 0 && l.AppendedAt.UnmarshalBinary(at) == nil
+}
+
+func (d *recordReader) packedNumber() uint64 {
+	head := d.byte()
+	if head >= 0xcc && head <= 0xcf {
+		return d.bigEndian(1 << (head - 0xcc))
+	}
+	d.short = d.short || head > math.MaxInt8
+	return uint64(head)
+}
+
+func (d *recordReader) packedRaw() []byte {
+	switch head := d.byte(); {
+	case head&0xe0 == 0xa0:
+		return d.take(int(head & 31))
+	case head == 0xda || head == 0xdb:
+		return d.take(int(d.bigEndian(2 << (head - 0xda))))
+	case head != 0xc0:
+		d.short = true
+	}
+	return nil
+}
+
+func (d *recordReader) bigEndian(size int) (n uint64) {
+	for _, b := range d.take(size) {
+		n = n<<8 | uint64(b)
+	}
+	return n
 }

@@ -52,6 +52,14 @@ func TestLeanBolt_StoresTheBytesOfTheLibrary(t *testing.T) {
 			if len(got) == 0 || !bytes.Equal(got, want[i]) {
 				t.Errorf("entry %d:\ngot  %.150x\nwant %.150x", some[i].Index, got, want[i])
 			}
+			var read raft.Log
+			parsed := parseLog(want[i], &read)
+			if again, _ := appendLog(nil, &read); !parsed || !bytes.Equal(again, want[i]) {
+				t.Errorf("entry %d is not parsed as it was stored", some[i].Index)
+			}
+			if parseLog(got[:len(got)-1], &read) || parseLog(append(got, 0), &read) {
+				t.Errorf("entry %d is parsed with another length", some[i].Index)
+			}
 		}
 	}
 	if cap(lean.buf) > keptBufferBytes {

@@ -12,7 +12,7 @@ import (
 )
 
 // checkBolt reads a whole bolt file before bolt opens it, and finds what the disk has changed in it. visit is called
-// for each key and value.
+// for each key and value, and must not keep them.
 //
 // Bolt's own checks are not enough. It has two first pages and uses the newer one that is whole. If the newer one is
 // damaged, bolt silently goes back by one transaction, which may be a vote. When bolt finds other damage, it ends the
@@ -59,6 +59,7 @@ type boltFile struct {
 	pageSize int64
 	pages    uint64          // pages below this number are in use or free
 	seen     map[uint64]bool // pages of the tree
+	spare    []byte          // the buffer of a page that has been checked
 }
 
 const (
@@ -144,7 +145,10 @@ func (f *boltFile) page(id uint64, keys bounds, visit func(key, value []byte, bu
 		}
 		f.seen[i] = true
 	}
-	page := make([]byte, int64(1+more)*f.pageSize)
+	size := int(int64(1+more) * f.pageSize)
+	page := slices.Grow(f.spare[:0], size)[:size]
+	f.spare = nil // the pages below need their own
+	defer func() { f.spare = page }()
 	if _, err := f.file.ReadAt(page, int64(id)*f.pageSize); err != nil {
 		return readError(err)
 	}

@@ -115,6 +115,7 @@ func open(dir string, o Options) (_ *Folder, err error) {
 	if err := d.checkLog(); err != nil {
 		return nil, err
 	}
+	d.db.commands = nil
 	if err := syncDir(dir); err != nil {
 		return nil, err
 	}
@@ -291,11 +292,11 @@ func openDB(dir string) (*checksummedStore, error) {
 	return openBolt(path)
 }
 
-// openBolt opens a bolt file. It first checks the structure of an existing one, and all values outside the log.
-// checkLog checks the log.
+// openBolt opens a bolt file. It first checks the structure of an existing one, its values and its commands.
+// checkLog checks the rest of the log.
 func openBolt(path string) (_ *checksummedStore, err error) {
 	defer recoverPanic(path, &err)()
-	s := &checksummedStore{path: path}
+	s := &checksummedStore{path: path, commands: map[uint64]int{}}
 	if _, err := os.Stat(path); err == nil {
 		if err := checkBolt(path, s.checkElement); err != nil {
 			return nil, err
@@ -318,8 +319,8 @@ func openBolt(path string) (_ *checksummedStore, err error) {
 	return s, nil
 }
 
-// checkLog verifies every log entry, and that none is missing between the first and the last or after the latest
-// snapshot. The snapshots must have been verified before.
+// checkLog verifies the entries that openBolt has not, and that none is missing between the first and the last or after
+// the latest snapshot. The snapshots must have been verified before.
 //
 // A node that is sent a snapshot deletes the entries that it had before. If it died in between, its log ends before the
 // snapshot does. Earlier versions kept those entries and appended the ones after the snapshot, so that there is a gap.
@@ -351,6 +352,9 @@ func (d *Folder) checkLog() error {
 			return damaged(d.db.path, "log entry %d is missing between %d and %d", missing, first, last)
 		}
 		for i := r.first; i <= r.last; i++ {
+			if _, verified := d.db.commands[i]; verified {
+				continue
+			}
 			if err := d.Log.GetLog(i, new(raft.Log)); err != nil {
 				return err
 			}

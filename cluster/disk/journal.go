@@ -315,3 +315,33 @@ func unsealMark(stored []byte) (m journalMark, err error) {
 	}
 	return m, nil
 }
+
+// replayJournal writes the records that count to raft.db. If the process dies meanwhile, the next one does it again.
+func replayJournal(dir string, db *checksummedStore) error {
+	mark, err := db.journalMark()
+	if err != nil || mark.id == 0 {
+		return err
+	}
+	if err := db.checkJournalFormat(mark.id); err != nil {
+		return err
+	}
+	contents, err := readJournal(dir, mark)
+	if err != nil {
+		return err
+	}
+	var records []*record
+	for i, content := range contents {
+		r, err := decodeRecord(content)
+		if err != nil {
+			return damaged(journalPaths(dir)[0], "record %d: %w", mark.from+uint64(i), err)
+		}
+		records = append(records, r)
+		for _, l := range r.entries {
+			db.found(l.Index)
+		}
+	}
+	if err := db.store(records); err != nil {
+		return err
+	}
+	return db.setJournalMark(journalMark{})
+}

@@ -19,6 +19,8 @@ type checksummedStore struct {
 	db   boltStore
 	path string
 	runs []run // the entries that the log had when it was opened, ascending
+
+	commands map[uint64]int // the sizes of the commands that checkElement has verified, by index; nil after Open
 }
 
 // boltStore is what a *raftboltdb.BoltStore does. Each write is one transaction. Tests cut the power in it.
@@ -76,7 +78,8 @@ func unsealValue(key, stored []byte) ([]byte, error) {
 	return stored[:end:end], nil
 }
 
-// checkElement verifies a value outside the log, with its key, or records that the log has an entry.
+// checkElement verifies a value outside the log, with its key, or records that the log has an entry. An entry that
+// is not an intact command is left to checkLog, because the journal may yet replace it.
 func (s *checksummedStore) checkElement(bucket, key, value []byte) error {
 	if string(bucket) != logsBucket {
 		if bytes.Equal(key, keyJournal) {
@@ -89,7 +92,12 @@ func (s *checksummedStore) checkElement(bucket, key, value []byte) error {
 	if len(key) != 8 {
 		return fmt.Errorf("a log entry under a key of %d bytes, not 8", len(key))
 	}
-	s.found(binary.BigEndian.Uint64(key))
+	index := binary.BigEndian.Uint64(key)
+	s.found(index)
+	var l raft.Log
+	if parseLog(value, &l) && l.Type == raft.LogCommand && unsealLog(s.path, index, &l) == nil {
+		s.commands[index] = len(l.Data)
+	}
 	return nil
 }
 

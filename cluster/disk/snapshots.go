@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/raft"
 )
@@ -25,6 +26,7 @@ type checksummedSnapshots struct {
 }
 
 const (
+	stateFile        = "state.bin"
 	metaChecksumFile = "meta.sum" // beside raft's meta.json and state.bin
 	draftSuffix      = ".tmp"     // of the folder of a snapshot that is being written
 )
@@ -48,7 +50,7 @@ func (s *checksummedSnapshots) Create(
 	if err != nil {
 		return nil, err
 	}
-	sink := &snapshotWriter{inner, filepath.Join(s.dir, inner.ID()+draftSuffix)}
+	sink := &snapshotWriter{SnapshotSink: inner, draft: filepath.Join(s.dir, inner.ID()+draftSuffix)}
 	sum := metaChecksum(version, index, term, c, configIndex)
 	err = writeSynced(filepath.Join(sink.draft, metaChecksumFile), []byte(sum))
 	if err == nil {
@@ -64,7 +66,26 @@ func (s *checksummedSnapshots) Create(
 // the disk may be full.
 type snapshotWriter struct {
 	raft.SnapshotSink
-	draft string
+	draft    string
+	unsynced int // bytes
+}
+
+// syncBytes is how much of a snapshot is synced at a time. A single sync of hundreds of megabytes would keep the disk
+// from the writes of the log.
+const syncBytes = 2 << 20
+
+func (k *snapshotWriter) Write(b []byte) (int, error) {
+	n, err := k.SnapshotSink.Write(b)
+	k.unsynced += n
+	if err != nil || k.unsynced < syncBytes {
+		return n, err
+	}
+	k.unsynced = 0
+	file, err := os.OpenFile(filepath.Join(k.draft, stateFile), os.O_WRONLY, 0) // raft keeps its own to itself
+	if err != nil {
+		return n, err
+	}
+	return n, errors.Join(file.Sync(), file.Close())
 }
 
 // Close writes the snapshot to the disk. On an error it leaves nothing behind.
@@ -112,13 +133,19 @@ func (s *checksummedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadClose
 	return meta, state, nil
 }
 
+// OpenAtStart returns the state of a snapshot that was verified when the folder was opened, and does not verify it
+// again.
+func (s *checksummedSnapshots) OpenAtStart(id string) (io.ReadCloser, error) {
+	return os.Open(filepath.Join(s.dir, id, stateFile))
+}
+
 // verify compares a snapshot's metadata with their checksum and its files.
 func (s *checksummedSnapshots) verify(path, id string, m *raft.SnapshotMeta) error {
 	stored, err := os.ReadFile(filepath.Join(path, metaChecksumFile))
 	if err != nil {
 		return err
 	}
-	info, err := os.Stat(filepath.Join(path, "state.bin"))
+	info, err := os.Stat(filepath.Join(path, stateFile))
 	if err != nil {
 		return err
 	}
@@ -155,16 +182,24 @@ func (s *checksummedSnapshots) verifyLatest() error {
 		}
 	}
 	slices.SortFunc(names, func(a, b snapshotName) int { return b.compare(a) })
+	var checks sync.WaitGroup
+	errs := make([]error, len(names))
 	for i, name := range names {
 		if i >= keptSnapshots && !verifyOldSnapshots {
 			left = append(left, name.id)
 			continue
 		}
-		_, state, err := s.Open(name.id)
-		if err != nil {
-			return err
-		}
-		state.Close()
+		checks.Go(func() {
+			_, state, err := s.Open(name.id)
+			if err == nil {
+				err = state.Close()
+			}
+			errs[i] = err
+		})
+	}
+	checks.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return err
 	}
 	for _, name := range left {
 		if err := os.RemoveAll(filepath.Join(s.dir, name)); err != nil {

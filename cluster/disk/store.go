@@ -43,6 +43,8 @@ type journaledStore struct {
 	err     error // of a write; nothing can be written after it
 
 	watch func(what string, write func() error) error // see WatchBackground; nil without one
+
+	commands map[uint64]int // see TakeCommandSizes
 }
 
 // openStore takes everything that counts from the journal of the last process to raft.db, and begins a new journal.
@@ -56,7 +58,7 @@ func openStore(dir string, db *checksummedStore, journalBytes int64) (*journaled
 	}
 	s := &journaledStore{
 		db: db, journal: journal, done: make(chan struct{}), entries: map[uint64]*raft.Log{}, values: map[string]*record{},
-		moved: journal.next - 1,
+		moved: journal.next - 1, commands: db.commands,
 	}
 	s.changed = sync.NewCond(&s.mu)
 	if err := db.setJournalFormat(journal.id, journalFormat); err != nil {
@@ -67,36 +69,6 @@ func openStore(dir string, db *checksummedStore, journalBytes int64) (*journaled
 	}
 	go s.run()
 	return s, nil
-}
-
-// replayJournal writes the records that count to raft.db. If the process dies meanwhile, the next one does it again.
-func replayJournal(dir string, db *checksummedStore) error {
-	mark, err := db.journalMark()
-	if err != nil || mark.id == 0 {
-		return err
-	}
-	if err := db.checkJournalFormat(mark.id); err != nil {
-		return err
-	}
-	contents, err := readJournal(dir, mark)
-	if err != nil {
-		return err
-	}
-	var records []*record
-	for i, content := range contents {
-		r, err := decodeRecord(content)
-		if err != nil {
-			return damaged(journalPaths(dir)[0], "record %d: %w", mark.from+uint64(i), err)
-		}
-		records = append(records, r)
-		for _, l := range r.entries {
-			db.found(l.Index)
-		}
-	}
-	if err := db.store(records); err != nil {
-		return err
-	}
-	return db.setJournalMark(journalMark{})
 }
 
 // store writes records to raft.db.
@@ -374,6 +346,7 @@ func (s *journaledStore) forget(n int) {
 
 // DeleteRange implements raft.LogStore. Other writes go on meanwhile.
 func (s *journaledStore) DeleteRange(first, last uint64) error {
+	s.TakeCommandSizes() // other entries may take the place of these
 	s.writing.Lock()
 	end := s.journal.next - 1
 	s.writing.Unlock()
@@ -387,6 +360,16 @@ func (s *journaledStore) DeleteRange(first, last uint64) error {
 		return s.fail(err)
 	}
 	return nil
+}
+
+// TakeCommandSizes returns the sizes of commands that were in the log when it was opened, by index, so that a node need
+// not read them again. Any of them may be missing, and later calls return nil.
+func (s *journaledStore) TakeCommandSizes() map[uint64]int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sizes := s.commands
+	s.commands = nil
+	return sizes
 }
 
 // FirstIndex implements raft.LogStore.
