@@ -203,7 +203,7 @@ func (l *generatedLoad) run(shape func(*generatedLoad)) {
 		l.t.Error("the heap is above the bound")
 	}
 	peak := l.peakMemory()
-	if l.t.Logf("peak %d of %d MiB", peak>>20, 2*most>>20); peak > 2*most {
+	if l.t.Logf("peak %d of %d MiB", peak>>20, most*3/2>>20); peak > most*3/2 {
 		l.t.Error("the peak of the memory was above the bound")
 	}
 	if used > 3*(charged+unchargedTime) {

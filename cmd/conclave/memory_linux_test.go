@@ -14,7 +14,7 @@ import (
 )
 
 // TestRegression_StrangersCannotFillTheMemory opens rooms and fills them from several addresses, until each is refused.
-// Then the process uses at most the memory that docs/memory.md, "Memory", calculates from the limits.
+// Then the process uses at most the memory that docs/sizing.md, "Memory", calculates from the limits.
 func TestRegression_StrangersCannotFillTheMemory(t *testing.T) {
 	tier.Long(t)
 	const most = 40_000_000
@@ -74,7 +74,7 @@ func TestRegression_StrangersCannotFillTheMemory(t *testing.T) {
 	if limits.Used.Bytes < most/2 || limits.Used.Bytes > most {
 		t.Errorf("the rooms hold %d bytes, at most %d are allowed", limits.Used.Bytes, most)
 	}
-	if bound := 150e6 + 6*most + 4e3*float64(limits.Used.Rooms); used > bound && !raceEnabled {
+	if bound := 150e6 + 4*most + 4e3*float64(limits.Used.Rooms); used > bound && !raceEnabled {
 		t.Errorf("%.0f bytes of memory, calculated are %.0f", used, bound)
 	}
 }

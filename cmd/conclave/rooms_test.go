@@ -21,7 +21,7 @@ import (
 )
 
 // manyRooms is a cluster with many rooms of ten entries each. What its test logs
-// are, with ROOMS=100000, the figures of docs/memory.md.
+// are, with ROOMS=100000, the figures of docs/sizing.md.
 type manyRooms struct {
 	*testCluster
 	rooms int

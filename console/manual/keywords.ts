@@ -81,7 +81,7 @@ export const keywords: Record<string, string> = {
   'limits.html#connection-limits': 'concurrent connections, per IP address, NAT',
   'locks.html#locks': 'distributed lock, lock timeout, expiry',
   'lost-majority.html#disaster-recovery-the-majority-is-gone': 'lost quorum, two of three nodes are dead',
-  'memory.html#memory': 'out of memory, OOM, memory usage',
+  'sizing.html#memory': 'out of memory, OOM, memory usage',
   'messages.html#messages':
     'message ordering, delivery guarantee, receive my own message, pub/sub, broadcast to everybody, custom events, channels',
   'messages.html#kept-messages': 'load older messages, paginate the chat, delete a message',

@@ -25,7 +25,7 @@ export const questions: Record<string, string[]> = {
   'CORS error': ['api.html#cors-and-allowed-origins'],
   'idempotent retries': ['api.html#retries-and-idempotency'],
   'maximum value size': ['limits.html#limits'],
-  'how much RAM do I need?': ['memory.html#memory', 'sizing.html#capacity-of-a-machine'],
+  'how much RAM do I need?': ['sizing.html#memory', 'sizing.html#capacity-of-a-machine'],
   "Let's Encrypt": ['tls.html#automatic-certificates', 'one-server.html#start-the-server'],
   'run behind nginx': ['proxy.html#nginx'],
   'helm chart': ['source/deploy/index.html#kubernetes'],

@@ -104,28 +104,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: All rooms together hold {{ $value | humanizePercentage }} of what they may. At 100 %, writes are refused.
-          runbook: End rooms that nobody needs, give the nodes more memory, or raise the limit (memory.md#memory).
+          runbook: End rooms that nobody needs, give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclaveRoomsNearLimit
         expr: max by (cluster) (conclave_rooms{job="conclave"} / conclave_rooms_limit{job="conclave"}) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The cluster has {{ $value | humanizePercentage }} of the rooms that it may. At 100 %, more are refused.
-          runbook: Give the nodes more memory, or raise the limit (memory.md#memory).
+          runbook: Give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclavePeersNearLimit
         expr: max by (cluster) (conclave_peers{job="conclave"} / conclave_peers_limit{job="conclave"}) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The cluster has {{ $value | humanizePercentage }} of the peers that it may. At 100 %, more are refused.
-          runbook: Give the nodes more memory, or raise the limit (memory.md#memory).
+          runbook: Give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclaveCallerNearShare
         expr: max by (cluster, limit) (conclave_caller_share_ratio{job="conclave"}) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: One caller has {{ $value | humanizePercentage }} of its share of the {{ $labels.limit }}.
-          runbook: Look for it with `conclave top`. If it is your own server, raise the limit (memory.md#memory).
+          runbook: Look for it with `conclave top`. If it is your own server, raise the limit (sizing.md#memory).
       - alert: ConclaveLastingRoomsNearShare
         expr: >-
           max by (cluster) (conclave_lasting_rooms{job="conclave"} / conclave_rooms_limit) > 0.45
@@ -134,7 +134,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Lasting rooms have {{ $value | humanizePercentage }} of a limit of the cluster. They may have half.
-          runbook: End those that nobody needs, or raise the limit (memory.md#memory).
+          runbook: End those that nobody needs, or raise the limit (sizing.md#memory).
       - alert: ConclaveWebhookWaits
         expr: max by (cluster, webhook) (conclave_webhook_waiting_seconds{job="conclave"}) > 900
         labels: {severity: warning}

@@ -11,16 +11,22 @@ import (
 )
 
 // By default, Go collects garbage whenever the heap has doubled. A busy node with few rooms would do so many times a
-// second. So a small heap may grow by up to maxHeadroom, which the fixed part of the bound in docs/memory.md covers.
+// second, and a full one would need twice its data. So a small heap may grow by up to maxHeadroom, and a large one only
+// by largeHeadroom or minGCPercent, whichever is more. The bound in docs/sizing.md rests on these numbers.
 const (
-	maxHeadroom  = 48 << 20
-	maxGCPercent = 400
+	maxHeadroom   = 48 << 20
+	largeHeadroom = 128 << 20
+	maxGCPercent  = 400
+	minGCPercent  = 25
 )
 
 // gcPercent returns the value of GOGC for a live heap, on a machine with so much usable memory (0 if unknown).
 func gcPercent(live, usable int) int {
-	headroom := min(maxHeadroom, cmp.Or(usable, math.MaxInt)/32)
-	return min(max(headroom/max(live/100, 1), 100), maxGCPercent)
+	usable = cmp.Or(usable, math.MaxInt)
+	onePercent := max(live/100, 1)
+	small := min(maxHeadroom, usable/32) / onePercent
+	large := min(largeHeadroom, usable/8) / onePercent
+	return min(max(small, min(large, 100), minGCPercent), maxGCPercent)
 }
 
 // keepHeadroom applies gcPercent after each collection, unless the operator has set GOGC.

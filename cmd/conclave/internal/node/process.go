@@ -103,7 +103,6 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	defer closing(&err, "close network", network.Close)
 	defer InBackground(func(ctx context.Context) { certificates.watch(ctx, network) })()
 
-	keepHeadroom()
 	writes := diskWrites()
 	probes.borrow(ports, o)
 	node, err := cluster.Open(cluster.Config{
@@ -121,6 +120,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
+	keepHeadroom() // not before: loading a snapshot leaves little to collect
 
 	// Until the node is ready, the HTTP server refuses clients with an error that says to try again.
 	config := api.Config{

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -63,6 +64,7 @@ func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (
 	if ctx.Err() != nil {
 		return probes, nil
 	}
+	runtime.GC() // or else the state would be in memory twice
 	probes.waitFor("the node loads its data")
 	return probes, err
 }
