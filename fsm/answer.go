@@ -110,15 +110,18 @@ func (c *change) withoutValues(cmd *Command, r Result) Result {
 	}
 	r.Ops = slices.Clone(r.Ops)
 	for i, asked := range cmd.Txn.branch(r.Applied) {
-		op, e := &r.Ops[i], s.Entry(asked.Store, asked.Key)
+		stored := s.packed(asked.Store, asked.Key)
+		op, e := &r.Ops[i], stored.entry()
 		switch {
 		case op.Entry != nil:
-			if op.Version, op.Rev = op.Entry.Version, op.Entry.Rev; op.Entry != e {
+			op.Version, op.Rev = op.Entry.Version, op.Entry.Rev
+			if !stored.gave(op.Entry) {
 				op.Rev = 0
 			}
 		case op.Version == 0: // the empty list that OpRemove returns for an absent entry
 			continue
 		case asked.Kind == OpAdd && len(op.Value) <= maxSumBytes && c.has(sumsAreRemembered):
+			op.Value = bytes.Clone(op.Value) // it may be a part of a packed entry
 			continue
 		case op.Value != nil && (e == nil || !bytes.Equal(op.Value, e.Value)):
 			op.Rev = 0

@@ -132,7 +132,8 @@ func (s *Session) hasNextCall(at int64) (found bool) {
 		return found
 	}
 	s.stores.scan("", "", func(_ string, store *store) bool {
-		store.entries.scan("", "", func(_ string, e *Entry) bool {
+		store.entries.scan("", "", func(_ string, p packedEntry) bool {
+			e, _ := p.peek()
 			found = found || e.Rev > s.emptySince && e.At > at-1000 // events have whole seconds
 			return !found
 		})

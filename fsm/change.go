@@ -126,8 +126,8 @@ type emitted struct {
 var lazyPut = &Event{Type: EventPut}
 
 // emitPut adds the event of an entry that this change has made.
-func (c *change) emitPut(store string, e, old *Entry) {
-	put := stored{store, e, replacedBy(e, old)}
+func (c *change) emitPut(p packedEntry, e, old *Entry) {
+	put := stored{p, replacedBy(e, old)}
 	if old != nil && old.Bound != "" && old.Binding() != e.Binding() {
 		c.emit(new(put.event()).replacing(old))
 		return

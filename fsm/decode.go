@@ -281,7 +281,7 @@ func (d *decoder) operation(op *Operation) {
 		case 12:
 			op.Steps = d.bool()
 		case 13:
-			d.rest(&op.Set)
+			op.Set = d.keyValues()
 		case 14:
 			d.rest(&op.Delete)
 		case 15:
@@ -294,6 +294,17 @@ func (d *decoder) operation(op *Operation) {
 			d.bad = true
 		}
 	}
+}
+
+func (d *decoder) keyValues() []KeyValue {
+	set := make([]KeyValue, d.head(cborArray))
+	for i := range set {
+		d.bad = d.pairs() != 2 || d.key(0) != 1
+		set[i].Key = d.string()
+		d.bad = d.key(1) != 2
+		set[i].Value = d.bytes()
+	}
+	return set
 }
 
 // rest lets the library decode a member. into is a pointer to it.

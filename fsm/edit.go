@@ -77,9 +77,10 @@ func (c *change) replaces(op *Operation) (edits []edit, no *Refusal) {
 		}
 		edits = append(edits, edit{kv.Key, old, kv.Value})
 	}
-	c.ses.Entries(op.Store, "", "", func(e *Entry) bool {
+	c.ses.scan(op.Store, "", "", func(key string, p packedEntry) bool {
 		c.touched += scanCost
-		if _, stays := op.setTo(e.Key); !stays {
+		if _, stays := op.setTo(key); !stays {
+			e := p.entry()
 			edits = append(edits, edit{e.Key, e, nil})
 		}
 		return true

@@ -25,14 +25,13 @@ type Frame struct {
 
 // stored is an entry that was put into a store. Its event can be made from it.
 type stored struct {
-	store    string
-	entry    *Entry
+	entry    packedEntry
 	replaced *Replaced
 }
 
 func (s stored) event() Event {
-	e := s.entry
-	return Event{Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: s.store, Key: e.Key, Entry: e, Replaced: s.replaced}
+	e, store := s.entry.unpack()
+	return Event{Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: store, Key: e.Key, Entry: e, Replaced: s.replaced}
 }
 
 // unfilled has what the events of a frame are made from.
@@ -78,7 +77,7 @@ func frameOf(rev uint64, events []emitted) *Frame {
 // parts returns the contents of the frame, whether it is filled or not.
 func (f *Frame) parts() unfilled {
 	switch {
-	case f.only[0].entry != nil:
+	case f.only[0].entry.exists():
 		return unfilled{puts: f.only[:]}
 	case f.several != nil:
 		return *f.several
@@ -116,7 +115,8 @@ func (f *Frame) count() int {
 func (f *Frame) wall() int64 {
 	u := f.parts()
 	if u.puts != nil {
-		return u.puts[0].entry.At
+		e, _ := u.puts[0].entry.peek()
+		return e.At
 	}
 	return u.others[0].At
 }
@@ -135,7 +135,8 @@ const eventBytes = 160
 func (f *Frame) Size() int {
 	n, u := 32, f.parts()
 	for _, put := range u.puts {
-		n += eventBytes + size(put.entry.Key, put.entry.Value)
+		e, _ := put.entry.peek()
+		n += eventBytes + size(e.Key, e.Value)
 	}
 	for _, e := range u.others {
 		n += eventBytes + len(e.Key) + len(e.Data)

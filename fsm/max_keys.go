@@ -104,7 +104,7 @@ func (s *Session) keysAfter(store string, limit access.KeyLimit, edits []edit, w
 			n--
 		}
 	}
-	s.Entries(store, limit.Prefix, "", func(*Entry) bool {
+	s.scan(store, limit.Prefix, "", func(string, packedEntry) bool {
 		n++
 		return w.spend(scanCost) && n <= limit.Most
 	})

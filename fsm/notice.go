@@ -62,7 +62,8 @@ func (n *Notice) Rev() uint64 { return n.Number / uint64(len(NoticeTypes)) }
 func (n *Notice) Entries(f func(store string, e *Entry) bool) {
 	more := true
 	for _, st := range n.stores {
-		st.entries.scan("", "", func(_ string, e *Entry) bool {
+		st.entries.scan("", "", func(_ string, p packedEntry) bool {
+			e := p.entry()
 			// Skip bound entries if no peer is left: a session that ends with its last peer still holds that peer's.
 			more = e.Bound != "" && n.Present == 0 || f(st.name, e)
 			return more

@@ -55,7 +55,7 @@ func (c *change) writesTo(stores []string) bool {
 	for _, e := range c.events {
 		store := e.Store
 		if e.Event == lazyPut {
-			store = e.put.store
+			_, store = e.put.entry.peek()
 		}
 		if e.Type != EventPut && e.Type != EventDelete || store == last {
 			continue

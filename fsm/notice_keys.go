@@ -87,17 +87,18 @@ func (c *change) tellEndedKeys(ses *Session) {
 // endedKeys returns the watched keys that had a value before this change, and have lost it. The first event of a key
 // gives the reason.
 func (c *change) endedKeys(set *WebhookSettings) []EndedKey {
-	found := map[*Entry]EndedKey{}
+	found := map[packedEntry]EndedKey{}
 	note := func(store, key, reason string) {
-		if old := c.before.Entry(store, key); old != nil {
-			found[old] = cmp.Or(found[old], EndedKey{store, old.Key, reason})
+		if old := c.before.packed(store, key); old.exists() {
+			found[old] = cmp.Or(found[old], EndedKey{strings.Clone(store), strings.Clone(key), reason})
 		}
 	}
 	for _, e := range c.events {
 		store, key, reason := e.Store, e.Key, e.Reason
 		switch {
 		case e.Event == lazyPut:
-			store, key, reason = e.put.store, e.put.entry.Key, "changed"
+			put, in := e.put.entry.peek()
+			store, key, reason = in, put.Key, "changed"
 		case e.Type == EventPut:
 			reason = "changed"
 		case e.Type != EventDelete:
@@ -122,7 +123,7 @@ func (c *change) endedKeys(set *WebhookSettings) []EndedKey {
 func (s *Session) watchedKeys(set *WebhookSettings, f func(store, key string)) {
 	for _, st := range s.storesNamed(set.Stores) {
 		for _, pattern := range set.Watch {
-			st.entries.scan(strings.TrimSuffix(pattern, "*"), "", func(key string, _ *Entry) bool {
+			st.entries.scan(strings.TrimSuffix(pattern, "*"), "", func(key string, _ packedEntry) bool {
 				matches := access.Fits(pattern, key)
 				if matches {
 					f(st.name, key)

@@ -15,9 +15,9 @@ type Prefix struct {
 // prefixHolds checks a condition on a prefix. Each entry that it looks at counts as work.
 func (c *change) prefixHolds(cond *Condition) bool {
 	found, unchanged := uint64(0), true
-	c.ses.Entries(cond.Store, cond.Key, "", func(e *Entry) bool {
+	c.ses.scan(cond.Store, cond.Key, "", func(_ string, e packedEntry) bool {
 		found++
-		unchanged = c.work.spend(scanCost) && e.Rev <= cond.Prefix.MaxRev && found <= cond.Prefix.Count
+		unchanged = c.work.spend(scanCost) && e.rev() <= cond.Prefix.MaxRev && found <= cond.Prefix.Count
 		return unchanged
 	})
 	return unchanged && found == cond.Prefix.Count

@@ -46,13 +46,14 @@ func (c *change) noteStep(do access.Action, store, key string) *Refusal {
 
 // resultWithinSteps checks the noted steps after the last operation of a transaction. It returns the one that is at fault.
 func (c *change) resultWithinSteps() (operation int, _ *Refusal) {
-	judged := map[*Entry]bool{}
+	judged := map[packedEntry]bool{}
 	for _, k := range slices.Backward(c.stepped) {
-		e := c.ses.Entry(k.store, k.key)
-		if e == nil || judged[e] {
+		p := c.ses.packed(k.store, k.key)
+		if !p.exists() || judged[p] {
 			continue
 		}
-		judged[e], c.touched = true, c.touched+len(e.Value)
+		e := p.entry()
+		judged[p], c.touched = true, c.touched+len(e.Value)
 		if !c.rights.policy.JudgeWrite(c.rights.Who, k.do, k.store, k.key, e.Value, c).OK() {
 			return k.operation, forbiddenBy(access.MemberStep, k.do, k.store, k.key)
 		}

@@ -48,7 +48,8 @@ func (c *change) unifyContents(from int) {
 		c.putPeer(&p)
 	}
 	for name, st := range s.stores.all() {
-		for _, old := range st.entries.all() {
+		for _, p := range st.entries.all() {
+			old := p.entry()
 			if old.Address != "" {
 				e := *old
 				e.Address = ""

@@ -38,11 +38,16 @@ func (c *change) setIdem(key string, m *idem) {
 	old, replaced := mem.idems.write(c.s.gen).Set(key, m)
 	expiring := mem.expiring.write(c.s.gen)
 	if replaced {
-		c.pay(old.payer, -old.size(key))
 		expiring.Delete(expiryKey(old, key))
 	}
-	c.pay(m.payer, m.size(key))
 	expiring.Set(expiryKey(m, key), struct{}{})
+	if replaced && old.payer == m.payer && old.size(key) == m.size(key) { // as whenever a floor is raised
+		return
+	}
+	if replaced {
+		c.pay(old.payer, -old.size(key))
+	}
+	c.pay(m.payer, m.size(key))
 }
 
 // pay adds to the bytes of the idempotency keys of a caller, of its address, and of all.

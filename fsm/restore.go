@@ -149,7 +149,8 @@ type requestID struct {
 
 func newRecordReader(source io.Reader) *recordReader {
 	return &recordReader{
-		from: bufio.NewReaderSize(source, 64<<10), state: NewState(), hooks: webhookReader{entries: map[entryID]*Entry{}},
+		from: bufio.NewReaderSize(source, 64<<10), state: NewState(),
+		hooks: webhookReader{entries: map[entryID]packedEntry{}},
 	}
 }
 

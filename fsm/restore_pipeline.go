@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"sync"
@@ -25,8 +26,8 @@ type chunk struct {
 type chunkRecord struct {
 	kind       byte
 	start, end int // in the chunk's data
-	store      string
-	entry      *Entry // nil if the record has not been decoded
+	entry      entryRecord
+	packed     packedEntry // zero if the record has not been decoded
 }
 
 // read reads all records into the state. It leaves no goroutine behind.
@@ -67,7 +68,7 @@ func (r *recordReader) fillChunks(free <-chan *chunk, full chan<- *chunk) error 
 	err := r.scan(func(kind byte, data []byte) error {
 		c.records = append(c.records, chunkRecord{kind: kind, start: len(c.data), end: len(c.data) + len(data)})
 		c.data = append(c.data, data...)
-		if len(c.data)+64*len(c.records) >= chunkBytes {
+		if len(c.data)+256*len(c.records) >= chunkBytes {
 			pass()
 			c = <-free
 		}
@@ -84,19 +85,25 @@ func (r *recordReader) fillChunks(free <-chan *chunk, full chan<- *chunk) error 
 
 func (c *chunk) decode() {
 	if c.decoder.seen == nil {
-		c.decoder.seen = new(names)
+		c.decoder = decoder{seen: new(names), borrows: true}
 	}
 	for i := range c.records {
-		if x := &c.records[i]; x.kind == recordEntry {
-			x.store, x.entry = c.decoder.entryRecord(c.data[x.start:x.end])
+		x := &c.records[i]
+		if x.kind != recordEntry || !c.decoder.entryRecord(c.data[x.start:x.end], &x.entry) {
+			continue
+		}
+		x.packed = pack(x.entry.Store, &x.entry.Entry)
+		if w := x.packed.whole(); w != nil {
+			w.Value = bytes.Clone(w.Value) // it is a part of data
 		}
 	}
 }
 
 func (r *recordReader) addChunk(c *chunk) (err error) {
-	for _, x := range c.records {
-		if x.entry != nil {
-			err = r.addEntry(x.store, x.entry)
+	for i := range c.records {
+		x := &c.records[i]
+		if x.packed.exists() {
+			err = r.addEntry(&x.entry, x.packed)
 		} else {
 			err = r.record(x.kind, c.data[x.start:x.end])
 		}

@@ -215,15 +215,25 @@ func (r *recordReader) entry(data []byte) error {
 	if err := decMode.Unmarshal(data, &x); err != nil {
 		return err
 	}
-	return r.addEntry(x.Store, &x.Entry)
+	return r.addEntry(&x, pack(x.Store, &x.Entry))
 }
 
-func (r *recordReader) addEntry(store string, e *Entry) error {
-	if r.in.ses == nil || r.in.ses.Entry(store, e.Key) != nil {
+// addEntry adds an entry, of which p is the packed form. It does not keep the value of x.
+func (r *recordReader) addEntry(x *entryRecord, p packedEntry) error {
+	if r.in.ses == nil {
 		return errOrder
 	}
-	e.Expires = r.backup.later(e.Expires)
-	r.in.put(store, r.hooks.shared(store, e), nil)
+	if expires := r.backup.later(x.Entry.Expires); expires != x.Entry.Expires {
+		e, _ := p.peek()
+		e.Expires, x.Entry.Expires = expires, expires
+		p = pack(x.Store, &e)
+	}
+	p = r.hooks.shared(p)
+	st := r.in.writeStore(x.Store)
+	if _, double := st.entries.write(r.state.gen).Load(p.key(), p); double {
+		return errOrder
+	}
+	r.in.countPut(st, &x.Entry, nil)
 	return nil
 }
 

@@ -206,7 +206,9 @@ func (s asOf) Is(store, key string, value []byte) bool {
 }
 
 // Exists implements access.Keys.
-func (s asOf) Exists(store, key string) bool { return s.Session != nil && s.Entry(store, key) != nil }
+func (s asOf) Exists(store, key string) bool {
+	return s.Session != nil && s.packed(store, key).exists()
+}
 
 // Exists implements access.Keys, like Is by the state before the request.
 func (c *change) Exists(store, key string) bool {

@@ -128,7 +128,7 @@ func TestMachine_ManyRooms(t *testing.T) {
 	}
 	quiet := per()
 	runtime.KeepAlive(d)
-	if quiet > 6400 || quiet+1000 > opened {
+	if quiet > 6400 || quiet+500 > opened {
 		t.Errorf("a room takes %.0f bytes, and %.0f when it was quiet for long", opened, quiet)
 	}
 	t.Logf("%d rooms of 10 entries: %.0f bytes of memory per room with its recent events, %.0f without", rooms, opened, quiet)

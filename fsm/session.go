@@ -137,20 +137,25 @@ func (s *Session) Stores() []StoreInfo {
 }
 
 // Entry returns the entry of a key, nil if the key does not exist.
-func (s *Session) Entry(store, key string) *Entry {
-	st, ok := s.stores.get(store)
-	if !ok {
-		return nil
+func (s *Session) Entry(store, key string) *Entry { return s.packed(store, key).entry() }
+
+func (s *Session) packed(store, key string) (p packedEntry) {
+	if st, ok := s.stores.get(store); ok {
+		p, _ = st.entries.get(key)
 	}
-	e, _ := st.entries.get(key)
-	return e
+	return p
 }
 
 // Entries calls f for the entries of a store, sorted by key, until f returns false. It passes only keys that start with
 // prefix and are greater than after.
 func (s *Session) Entries(store, prefix, after string, f func(*Entry) bool) {
+	s.scan(store, prefix, after, func(_ string, p packedEntry) bool { return f(p.entry()) })
+}
+
+// scan is like Entries, but unpacks nothing.
+func (s *Session) scan(store, prefix, after string, f func(key string, p packedEntry) bool) {
 	if st, ok := s.stores.get(store); ok {
-		st.entries.scan(prefix, after, func(_ string, e *Entry) bool { return f(e) })
+		st.entries.scan(prefix, after, f)
 	}
 }
 

@@ -408,8 +408,8 @@ func (w *recordWriter) session(s *Session) {
 // entries writes the entries of stores, as records of one kind.
 func (w *recordWriter) entries(kind byte, stores ...*store) {
 	for _, st := range stores {
-		st.entries.scan("", "", func(_ string, e *Entry) bool {
-			w.entry(kind, st.name, e)
+		st.entries.scan("", "", func(_ string, p packedEntry) bool {
+			w.entry(kind, p)
 			return w.err == nil
 		})
 	}

@@ -9,8 +9,8 @@ type entryRecord struct {
 }
 
 // entry writes an entryRecord, in the bytes that the library gives.
-func (w *recordWriter) entry(kind byte, store string, entry *Entry) {
-	x := *entry
+func (w *recordWriter) entry(kind byte, p packedEntry) {
+	x, store := p.peek()
 	if w.readable {
 		x.Address = "" // see withoutBookkeeping
 	}
@@ -46,22 +46,18 @@ func (e *writeEncoder) author(by *By) {
 	e.string(5, by.Role)
 }
 
-// entryRecord reads an entryRecord. The entry is nil if the library must decode it.
-func (d *decoder) entryRecord(data []byte) (store string, e *Entry) {
+// entryRecord reads an entryRecord. It returns false if the library must decode it.
+func (d *decoder) entryRecord(data []byte, x *entryRecord) bool {
 	d.in, d.pos, d.bad = data, 0, false
 	if d.pairs() != 2 || d.key(0) != 1 {
-		return "", nil
+		return false
 	}
-	store = d.string()
+	x.Store = d.string()
 	if d.key(1) != 2 {
-		return "", nil
+		return false
 	}
-	e = new(Entry)
-	d.entry(e)
-	if !d.done() {
-		return "", nil
-	}
-	return store, e
+	d.entry(&x.Entry)
+	return d.done()
 }
 
 func (d *decoder) entry(e *Entry) {

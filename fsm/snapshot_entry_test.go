@@ -17,20 +17,20 @@ func TestSnapshot_EntriesAreCodedAsByTheLibrary(t *testing.T) {
 		e := &Entry{Key: "k", Value: []byte("1")}
 		for range 30 {
 			var got, want recordWriter
-			got.entry(recordEntry, "s", e)
+			got.entry(recordEntry, pack("s", e))
 			want.record(recordEntry, &entryRecord{"s", *e})
 			if !bytes.Equal(got.pending, want.pending) {
 				t.Fatalf("got  %x\nwant %x", got.pending, want.pending)
 			}
 			data := want.body.Bytes()
-			if _, read := new(decoder).entryRecord(data); got.byHand.out != nil && !reflect.DeepEqual(read, e) {
+			var read entryRecord
+			if got.byHand.out != nil && (!new(decoder).entryRecord(data, &read) || !reflect.DeepEqual(&read.Entry, e)) {
 				t.Fatalf("read %+v, want %+v", read, e)
 			}
 			data[rapid.IntRange(0, len(data)-1).Draw(t, "at")] = rapid.Byte().Draw(t, "damage")
-			var x entryRecord
-			store, read := new(decoder).entryRecord(data)
-			if read != nil && (decMode.Unmarshal(data, &x) != nil || !reflect.DeepEqual(x, entryRecord{store, *read})) {
-				t.Fatalf("%x: read %+v, and the library %+v", data, read, x)
+			var x, y entryRecord
+			if new(decoder).entryRecord(data, &y) && (decMode.Unmarshal(data, &x) != nil || !reflect.DeepEqual(x, y)) {
+				t.Fatalf("%x: read %+v, and the library %+v", data, y, x)
 			}
 			setAMember(t, reflect.ValueOf(rapid.SampledFrom([]any{e, &e.By}).Draw(t, "part")).Elem())
 		}

@@ -40,7 +40,10 @@ type entryID struct {
 	expires    int64
 }
 
-func (e *Entry) id(store string) entryID { return entryID{store, e.Key, e.Rev, e.Expires} }
+func (p packedEntry) id() entryID {
+	e, store := p.peek()
+	return entryID{store, e.Key, e.Rev, e.Expires}
+}
 
 // continuedNotice writes a notice that continues the one that was written last.
 func (w *recordWriter) continuedNotice(n, before *Notice) {
@@ -52,8 +55,8 @@ func (w *recordWriter) continuedNotice(n, before *Notice) {
 		func(user string) { x.GoneUsers = append(x.GoneUsers, user) })
 	w.noticeHead(n, x)
 	for i, st := range n.stores {
-		st.entries.differences(&before.stores[i].entries, func(a, b *Entry) bool { return a == b || a.id("") == b.id("") },
-			func(e *Entry) { w.entry(recordNoticeEntry, st.name, e) },
+		st.entries.differences(&before.stores[i].entries, func(a, b packedEntry) bool { return a == b || a.id() == b.id() },
+			func(e packedEntry) { w.entry(recordNoticeEntry, e) },
 			func(key string) { w.record(recordNoticeGone, &goneRecord{st.name, key}) })
 	}
 }
@@ -80,18 +83,22 @@ func (r *recordReader) noticeGone(data []byte) error {
 	if st == nil || !r.hooks.continues {
 		return errOrder
 	}
-	old, had := st.entries.write(r.state.gen).Delete(x.Key)
+	p, had := st.entries.write(r.state.gen).Delete(x.Key)
 	if !had {
 		return errOrder
 	}
+	old, _ := p.peek()
 	st.bytes -= size(old.Key, old.Value)
 	return nil
 }
 
 // shared returns the entry of a series that is the same as e, or else e. The next notice of a series has the entries of
 // the live session, and counts only those that have changed. So the session must share the others.
-func (h *webhookReader) shared(store string, e *Entry) *Entry {
-	if known := h.entries[e.id(store)]; known != nil {
+func (h *webhookReader) shared(e packedEntry) packedEntry {
+	if len(h.entries) == 0 {
+		return e
+	}
+	if known, ok := h.entries[e.id()]; ok {
 		return known
 	}
 	return e

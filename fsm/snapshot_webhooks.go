@@ -76,7 +76,7 @@ type webhookReader struct {
 	notice    *Notice // not in the outbox before finishNotice
 	continues bool    // the notice began with the state of the one before it
 
-	entries map[entryID]*Entry // of all series: see shared
+	entries map[entryID]packedEntry // of all series: see shared
 }
 
 // store returns a store of the notice, nil if it has none with this name.
@@ -142,7 +142,7 @@ func (r *recordReader) noticeEntry(data []byte) error {
 	if err := decMode.Unmarshal(data, &x); err != nil {
 		return err
 	}
-	h, e := &r.hooks, &x.Entry
+	h, e := &r.hooks, pack(x.Store, &x.Entry)
 	if h.notice == nil {
 		return errOrder
 	}
@@ -152,14 +152,15 @@ func (r *recordReader) noticeEntry(data []byte) error {
 		h.notice.stores = append(h.notice.stores, st)
 	}
 	if h.notice.inSeries() {
-		e = h.shared(x.Store, e)
-		h.entries[e.id(x.Store)] = e
+		e = h.shared(e)
+		h.entries[e.id()] = e
 	}
-	st.bytes += size(e.Key, e.Value)
-	if old, had := st.entries.write(r.state.gen).Set(e.Key, e); had {
+	st.bytes += size(x.Entry.Key, x.Entry.Value)
+	if p, had := st.entries.write(r.state.gen).Set(e.key(), e); had {
 		if !h.continues {
 			return errOrder
 		}
+		old, _ := p.peek()
 		st.bytes -= size(old.Key, old.Value)
 	}
 	return nil

@@ -5,7 +5,7 @@ package fsm
 type store struct {
 	gen     uint64
 	name    string
-	entries tree[*Entry]
+	entries tree[packedEntry]
 	bytes   int
 }
 
@@ -14,10 +14,17 @@ func size(key string, value []byte) int { return len(key) + len(value) }
 
 // put stores an entry in place of old, which is nil if the key did not exist. It also updates the sums and indices. The
 // caller has checked the limits.
-func (c *change) put(name string, e, old *Entry) {
+func (c *change) put(name string, e, old *Entry) packedEntry {
+	st, p := c.writeStore(name), pack(name, e)
+	st.entries.write(c.s.gen).Set(p.key(), p)
+	c.countPut(st, e, old)
+	return p
+}
+
+// countPut updates the sums and indices for an entry that has taken the place of old.
+func (c *change) countPut(st *store, e, old *Entry) {
 	c.touched += entryCost
-	s, st := c.write(), c.writeStore(name)
-	st.entries.write(c.s.gen).Set(e.Key, e)
+	s, name := c.write(), st.name
 	delta := size(e.Key, e.Value)
 	if old != nil {
 		delta -= size(old.Key, old.Value)

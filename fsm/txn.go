@@ -100,11 +100,11 @@ func (t *Txn) branch(applied bool) []Operation {
 // allHold reports whether all conditions are true.
 func (c *change) allHold(conditions []Condition) bool {
 	// 1 is equal to 1.000… with any number of zeros. Once that is known, the short text stands in for the stored one.
-	standIns := map[*Entry]*Entry{}
+	standIns := map[packedEntry]*Entry{}
 	for i := range conditions {
 		cond := &conditions[i]
-		stored := c.ses.Entry(cond.Store, cond.Key)
-		e := cmp.Or(standIns[stored], stored)
+		stored := c.ses.packed(cond.Store, cond.Key)
+		e := cmp.Or(standIns[stored], stored.entry())
 		if !c.holds(cond, e) {
 			return false
 		}
@@ -306,7 +306,7 @@ func (c *change) newEntry(key string, value []byte, old *Entry) *Entry {
 		Address: c.caller.Address,
 	}
 	if old != nil {
-		e.Key, e.Version, e.CreatedRev = old.Key, old.Version+1, old.CreatedRev
+		e.Version, e.CreatedRev = old.Version+1, old.CreatedRev
 	}
 	return e
 }
@@ -334,9 +334,9 @@ func (c *change) store(name string, e, old *Entry) {
 	if e.Expires != 0 {
 		c.deadline(entryDeadline(name, e))
 	}
-	c.put(name, e, old)
+	p := c.put(name, e, old)
 	c.addChurn(entryHead + size(e.Key, e.Value))
-	c.emitPut(name, e, old)
+	c.emitPut(p, e, old)
 }
 
 // opDelete deletes an entry. If the entry is absent it succeeds and changes nothing, but only if the caller

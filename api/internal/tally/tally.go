@@ -161,7 +161,7 @@ func voteOf(e *fsm.Entry) vote {
 func authorOf(by *fsm.By) string {
 	switch {
 	case by.User != "":
-		return by.User
+		return strings.Clone(by.User) // or a map would keep the key of the entry too
 	case by.Ref != "":
 		return "\x00" + by.Ref
 	}

@@ -1,0 +1,51 @@
+package fsm
+
+import (
+	"fmt"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// Fields are set by reflection, so the test also sets those that are added later.
+func TestPack_KeepsEveryField(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		e := &Entry{Value: make([]byte, rapid.SampledFrom([]int{1, maxPackedBytes, 1 << 16}).Draw(t, "size"))}
+		store := strings.Repeat("s", rapid.SampledFrom([]int{0, 7, maxPackedNames, 256}).Draw(t, "store"))
+		for range 30 {
+			p := pack(store, e)
+			got, in := p.unpack()
+			peeked, peekedIn := p.peek()
+			if !reflect.DeepEqual([]any{got, in, &peeked, peekedIn, p.key(), p.rev()}, []any{e, store, e, store, e.Key, e.Rev}) {
+				t.Fatalf("got %+v in %q, want %+v in %q", got, in, e, store)
+			}
+			if !p.gave(got) || pack(store, e).gave(got) {
+				t.Fatal("an equal entry is not told apart from the same one")
+			}
+			setAMember(t, reflect.ValueOf(rapid.SampledFrom([]any{e, &e.By}).Draw(t, "part")).Elem())
+		}
+	})
+}
+
+func TestPack_AnEntryAndItsUnreadEventTakeLessThanIsCounted(t *testing.T) {
+	const rooms, keys = 20, 900
+	d := newDriven(t)
+	before := heapBytes()
+	for room := range rooms {
+		op := Operation{Kind: OpMerge}
+		for key := range keys {
+			op.Set = append(op.Set, KeyValue{fmt.Sprintf("key/%06d", key), fmt.Appendf(nil, `"%254d"`, key)})
+		}
+		name := fmt.Sprint("r", room)
+		d.m.Apply(d.commands(openRoom(name), single(name, Caller{Kind: CallerServer, Address: "10.0.0.1"}, op)))
+		d.published = nil
+	}
+	held, _ := d.m.View().Totals()
+	if heap := int(heapBytes()) - int(before); heap > held.Bytes || held.Bytes < rooms*keys*256 {
+		t.Errorf("%d bytes of memory for %d that are counted", heap, held.Bytes)
+	}
+	runtime.KeepAlive(d)
+}
