@@ -39,6 +39,9 @@ type Tracker struct {
 type record struct {
 	report      Report
 	at          time.Time // zero if it has not reported
+	listed      time.Time // when it was first judged
+	advanced    time.Time // of its latest report that showed progress
+	caughtUp    bool      // one of its reports was not behind
 	lag         uint64
 	behindSince time.Time // zero unless its latest report was a timeout behind
 	served      time.Time // of its latest report that did not say that it had stepped aside, or of its first
@@ -63,13 +66,16 @@ func NewTracker(now time.Time, self string, applied uint64, timeout time.Duratio
 // Hear records a member's report. own is the index that the leader has applied.
 func (t *Tracker) Hear(now time.Time, id string, r Report, own uint64) {
 	t.update(id, func(m *record) {
+		if m.at.IsZero() || r.Applied > m.report.Applied {
+			m.advanced = now
+		}
 		m.report, m.at, m.lag, m.ended = r, now, own-min(own, r.Applied), false
 		if m.served.IsZero() || !r.Aside && !r.LosesPackets {
 			m.served = now
 		}
 		switch {
 		case r.Applied >= t.overdue(now, own):
-			m.behindSince = time.Time{}
+			m.behindSince, m.caughtUp = time.Time{}, true
 		case m.behindSince.IsZero():
 			m.behindSince = now
 		}
@@ -136,10 +142,21 @@ func (t *Tracker) Judge(now time.Time, o Observation) Verdicts {
 // judgeAlone returns the part of a verdict that needs no comparison with other members.
 func (t *Tracker) judgeAlone(now time.Time, member Member) Verdict {
 	m := t.records[member.ID]
+	if m.listed.IsZero() {
+		m.listed = now
+	}
+	if member.Restoring {
+		m.advanced = now
+	}
+	t.records[member.ID] = m
 	v := Verdict{Member: member, Report: m.report, Heard: m.at, Lag: m.lag, AsideFor: m.at.Sub(m.served)}
 	if m.at.IsZero() {
 		v.Heard = t.start
+		if !member.Voter { // it may have been added just now
+			v.Heard = m.listed
+		}
 	}
+	v.Joining = !member.Voter && !m.caughtUp && now.Sub(m.advanced) < DeadAfter*t.timeout
 	v.Quiet, v.Lagging = now.Sub(v.Heard), !m.behindSince.IsZero()
 	switch v.Condition, v.Reason = m.report.ownFault(t.timeout); {
 	case m.ended:
@@ -155,6 +172,8 @@ func (t *Tracker) judgeAlone(now time.Time, member Member) Verdict {
 	case v.Condition != OK:
 	case t.staysBehind(m) && member.Restoring:
 		v.Condition, v.Reason = StaysBehind, "it is receiving a snapshot from the leader"
+	case t.staysBehind(m) && v.Joining:
+		v.Condition, v.Reason = StaysBehind, fmt.Sprintf("it is catching up, and %d log entries behind the leader", m.lag)
 	case t.staysBehind(m):
 		v.Condition = StaysBehind
 		v.Reason = fmt.Sprintf("it is %d log entries behind the leader. If it does not catch up, "+

@@ -84,6 +84,7 @@ type Verdict struct {
 	Condition Condition
 	Reason    string // for operators; set from StaysBehind to Misplaced, and if the cause of a silence is known
 	Lagging   bool   // it is more than a timeout behind the leader, whatever its Condition
+	Joining   bool   // it does not vote, has not caught up in this term, and makes progress
 	StepAside bool   // its clients are better served by the other members
 }
 

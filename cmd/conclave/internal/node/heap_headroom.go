@@ -17,7 +17,7 @@ const (
 	maxHeadroom   = 48 << 20
 	largeHeadroom = 128 << 20
 	maxGCPercent  = 400
-	minGCPercent  = 25
+	minGCPercent  = 33
 )
 
 // gcPercent returns the value of GOGC for a live heap, on a machine with so much usable memory (0 if unknown).

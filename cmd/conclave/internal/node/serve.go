@@ -343,8 +343,8 @@ func (o *serveOptions) comparing() time.Duration {
 
 const defaultSnapshotThreshold = 65536
 
-// snapshotInterval returns how often the node checks whether a snapshot is due. The long default keeps the nodes from
-// taking theirs at the same time. With a low --snapshot-threshold, the log would grow far beyond it meanwhile.
+// snapshotInterval returns how often the node checks whether a snapshot is due. The long default leaves each voter time
+// for its own. With a low --snapshot-threshold, the log would grow far beyond it meanwhile.
 func (o *serveOptions) snapshotInterval() time.Duration {
 	timeouts := 30 * min(o.snapshotThreshold, defaultSnapshotThreshold) / defaultSnapshotThreshold
 	return time.Duration(max(timeouts, 3)) * o.timeout
