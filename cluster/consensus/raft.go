@@ -136,6 +136,8 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	}
 	r.transport.serve(r.Raft)
 	r.running.Go(r.takeTurns)
+	servers := r.GetConfiguration().Configuration().Servers
+	r.running.Go(func() { r.standEarly(servers) })
 	return nil
 }
 

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -56,9 +55,8 @@ func (r *Raft) takeTurns() {
 // untilTurn returns how long a node has to wait for its next turn. The turns of the voters are spread evenly over a
 // round. No write waits for the other nodes, so they go with the first voter.
 func untilTurn(now time.Time, round time.Duration, self raft.ServerID, servers []raft.Server) time.Duration {
-	voters := slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
-	rank := max(0, slices.IndexFunc(voters, func(s raft.Server) bool { return s.ID == self }))
-	turn := now.Truncate(round).Add(round * time.Duration(rank) / time.Duration(max(1, len(voters))))
+	rank, voters := voterRank(self, servers)
+	turn := now.Truncate(round).Add(round * time.Duration(max(0, rank)) / time.Duration(max(1, voters)))
 	if !turn.After(now) {
 		turn = turn.Add(round)
 	}

@@ -213,10 +213,12 @@ func (t *transport) check(command any) error {
 		return nil
 	}
 	if req, ok := command.(*raft.RequestPreVoteRequest); ok && req.Term > r.CurrentTerm() {
-		// Raft grants it to its own leader. But one that has restarted or stepped down waits a timeout before it asks.
+		// Raft grants it to its own leader. But one that has stepped down waits a timeout before it asks, and one that has
+		// restarted so quickly asks again.
 		_, leader := r.LeaderWithID()
 		if heard := t.heard.Load(); leader == raft.ServerID(req.ID) && heard != nil && time.Since(*heard) < t.timeout*3/4 {
-			return fmt.Errorf("%q asks for votes while it still leads: a clone of it may be running", req.ID)
+			return fmt.Errorf(
+				"%q asks for votes while it still leads: it has just restarted, or a clone of it may be running", req.ID)
 		}
 	}
 	if err := checkForm(command); err != nil {

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"time"
 )
 
 // By default, Go collects garbage whenever the heap has doubled. A busy node with few rooms would do so many times a
@@ -42,5 +43,11 @@ func adjustGC(usable int) {
 	if want := gcPercent(int(live[0].Value.Uint64()), usable); want != int(live[1].Value.Uint64()) {
 		debug.SetGCPercent(want)
 	}
-	runtime.AddCleanup(new(*byte), adjustGC, usable) // the next collection frees it
+	small, collected := live[0].Value.Uint64() < largeHeadroom, time.Now()
+	runtime.AddCleanup(new(*byte), func(usable int) { // the next collection frees it
+		if small && time.Since(collected) > time.Minute {
+			debug.FreeOSMemory() // an idle node needs no headroom, but Go would keep it resident
+		}
+		adjustGC(usable)
+	}, usable)
 }
