@@ -13,7 +13,7 @@ import (
 // that bounds the log waits for nothing.
 
 const (
-	// thresholdBytes: for so many bytes of its last snapshot, a node waits for SnapshotThreshold more entries.
+	// Above thresholdBytes, SnapshotThreshold grows in proportion to the size of the last snapshot.
 	thresholdBytes = 256 << 20
 
 	// After paceBytes, a paced snapshot pauses for paceFactor times as long as they have taken, but at most maxPause.
@@ -67,7 +67,7 @@ func untilTurn(now time.Time, round time.Duration, self raft.ServerID, servers [
 func (r *Raft) wantsSnapshot() bool {
 	entries, bytes := r.log.sinceSnapshot()
 	if metas, _ := r.cfg.Snapshots.List(); len(metas) > 0 { // without them, the snapshot only comes earlier
-		entries /= uint64(1 + metas[0].Size/thresholdBytes)
+		entries = entries * thresholdBytes / uint64(max(metas[0].Size, thresholdBytes))
 	}
 	return entries >= r.cfg.SnapshotThreshold || bytes > r.cfg.SnapshotBytes/4*3
 }

@@ -34,7 +34,7 @@ func (s sizedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 }
 
 func TestWantsSnapshot_LessOftenForALargerState(t *testing.T) {
-	for size, want := range map[int64]uint64{1000: 3, thresholdBytes: 6, 100 * thresholdBytes: 8} { // 8: by bytes
+	for size, want := range map[int64]uint64{1000: 3, 2 * thresholdBytes: 6, 100 * thresholdBytes: 8} { // 8: by bytes
 		r := &Raft{
 			cfg: Config{Snapshots: sizedSnapshots{size: size}, SnapshotThreshold: 3, SnapshotBytes: 1000},
 			log: testLog(raft.NewInmemStore(), nil, 0),
