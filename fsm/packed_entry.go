@@ -19,11 +19,11 @@ import (
 //
 // A slice would double the size of the trees, so this is a bare pointer. If the first length is 0, it points to a
 // wholeEntry instead.
-type packedEntry struct{ at unsafe.Pointer }
+type packedEntry struct{ at *[packedHead]byte }
 
 // wholeEntry is an entry that is not worth packing.
 type wholeEntry struct {
-	_     uint16 // in the place of the length
+	head  [packedHead]byte // zeros
 	store string
 	Entry
 }
@@ -53,7 +53,8 @@ func pack(store string, e *Entry) packedEntry {
 		nameBytes += len(name)
 	}
 	if len(e.Value) == 0 || size(e.Key, e.Value) > maxPackedBytes || nameBytes > maxPackedNames {
-		return packedEntry{unsafe.Pointer(&wholeEntry{store: store, Entry: *e})}
+		w := &wholeEntry{store: store, Entry: *e}
+		return packedEntry{&w.head}
 	}
 	b := make([]byte, 0, packedHead+nameBytes+len(numbers)+size(e.Key, e.Value))
 	for _, length := range [...]int{cap(b), len(e.Key), len(e.Key) + nameBytes} {
@@ -64,14 +65,14 @@ func pack(store string, e *Entry) packedEntry {
 		b = append(b, name...)
 	}
 	b = append(append(b, numbers...), e.Value...)
-	return packedEntry{unsafe.Pointer(&b[0])}
+	return packedEntry{(*[packedHead]byte)(b)}
 }
 
 func (p packedEntry) exists() bool { return p.at != nil }
 
 // length returns one of the three lengths.
 func (p packedEntry) length(i int) int {
-	return int(binary.LittleEndian.Uint16((*[packedHead]byte)(p.at)[2*i:]))
+	return int(binary.LittleEndian.Uint16(p.at[2*i:]))
 }
 
 // whole returns nil if the entry is packed.
@@ -79,12 +80,12 @@ func (p packedEntry) whole() *wholeEntry {
 	if p.length(0) != 0 {
 		return nil
 	}
-	return (*wholeEntry)(p.at)
+	return (*wholeEntry)(unsafe.Pointer(p.at))
 }
 
 // split returns the strings of an entry that is not whole, and what follows them.
 func (p packedEntry) split() (text string, rest []byte) {
-	b := unsafe.Slice((*byte)(p.at), p.length(0))[packedHead:]
+	b := unsafe.Slice(&p.at[0], p.length(0))[packedHead:]
 	return unsafe.String(&b[0], p.length(2)), b[p.length(2):]
 }
 
