@@ -175,6 +175,7 @@ func (l *leadership) logHealth(all health.Verdicts, logged map[string]health.Con
 		case was == health.Silent:
 			delete(logged, v.ID)
 			l.log.Info("a member is heard again", "member", nameOf(v))
+		case v.Joining && v.Condition <= health.SlowDisk && was == health.OK: // it writes megabytes at a time
 		case !v.Healthy() && was == health.OK && !v.Restoring:
 			logged[v.ID] = v.Condition
 			l.log.Warn("a member is unhealthy", "member", nameOf(v), "reason", v.Reason)
