@@ -70,7 +70,8 @@ type Config struct {
 	Deadline time.Duration
 	// DiskLimit is how long one write to Log or Stable may take before the node stops; 0 means 10 s.
 	DiskLimit time.Duration
-	// SnapshotThreshold and TrailingLogs are raft's; 0 means 65,536 and 32,768.
+	// SnapshotThreshold and TrailingLogs are raft's; 0 means 65,536 and 32,768. The threshold grows in proportion to a
+	// snapshot above 256 MiB.
 	SnapshotThreshold, TrailingLogs uint64
 	// SnapshotBytes also limits the log by its size: after so many bytes a snapshot is taken, and so many are kept
 	// behind it; 0 means 256 MiB.

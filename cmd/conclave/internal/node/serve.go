@@ -170,7 +170,8 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 	f.DurationVar(&o.diskLimit, "disk-limit", 10*time.Second,
 		"stop the node when one write to its disk takes longer than this")
 	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", defaultSnapshotThreshold,
-		"number of log entries between Raft snapshots, for every 256 MiB of state; one is always taken after 256 MiB of log")
+		"number of log entries between Raft snapshots, more if the state exceeds 256 MiB; "+
+			"one is always taken after 256 MiB of log")
 	f.Uint64Var(&o.trailingLog, "trailing-logs", 32768,
 		"number of log entries to keep after a snapshot, for lagging nodes; at most 256 MiB are kept")
 	o.limits.Flags(cmd)
