@@ -24,10 +24,14 @@ func (c *change) opEdit(op *Operation, r *OpResult) *Refusal {
 		return no
 	}
 	r.Existed = op.Kind == OpDeletePrefix && len(edits) > 0
+	reason := "deleted"
 	if op.Kind == OpReplace {
-		return c.edit(op.Store, edits, op.Fences, "replaced")
+		reason = "replaced"
 	}
-	return c.edit(op.Store, edits, op.Fences, "deleted")
+	before := c.touched
+	no = c.edit(op.Store, edits, op.Fences, reason)
+	c.touched = max(c.touched, before+len(edits)*entryCost) // refused edits were unpacked and checked too
+	return no
 }
 
 func (c *change) editsOf(op *Operation) ([]edit, *Refusal) {

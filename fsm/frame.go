@@ -30,8 +30,14 @@ type stored struct {
 }
 
 func (s stored) event() Event {
-	e, store := s.entry.unpack()
-	return Event{Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: store, Key: e.Key, Entry: e, Replaced: s.replaced}
+	e, store := s.entry.peek() // the frame keeps all of the entry anyway
+	entry := new(e)
+	if w := s.entry.whole(); w != nil {
+		entry = &w.Entry
+	}
+	return Event{
+		Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: store, Key: e.Key, Entry: entry, Replaced: s.replaced,
+	}
 }
 
 // unfilled has what the events of a frame are made from.

@@ -107,26 +107,21 @@ func (p packedEntry) rev() uint64 {
 	return rev
 }
 
-// unpack returns the entry, nil if there is none. Its strings are copies, so they may outlive its value.
-func (p packedEntry) unpack() (e *Entry, store string) {
+// entry unpacks the entry, nil if there is none. Its strings are copies, so they may outlive its value.
+func (p packedEntry) entry() *Entry {
 	if !p.exists() {
-		return nil, ""
+		return nil
 	}
 	if w := p.whole(); w != nil {
-		return &w.Entry, w.store
+		return &w.Entry
 	}
 	text, rest := p.split()
-	e = new(Entry)
-	return e, p.read(e, strings.Clone(text), rest)
-}
-
-// entry is unpack without the store.
-func (p packedEntry) entry() *Entry {
-	e, _ := p.unpack()
+	e := new(Entry)
+	p.read(e, strings.Clone(text), rest)
 	return e
 }
 
-// gave reports whether e was unpacked from p. Each call of unpack may return another pointer.
+// gave reports whether e was unpacked from p. Each call of entry may return another pointer.
 func (p packedEntry) gave(e *Entry) bool {
 	if !p.exists() {
 		return false
@@ -138,7 +133,7 @@ func (p packedEntry) gave(e *Entry) bool {
 	return unsafe.SliceData(own.Value) == unsafe.SliceData(e.Value)
 }
 
-// peek is like unpack for an entry that exists, and allocates nothing. Its strings must not be kept: see key.
+// peek unpacks an entry that exists, and allocates nothing. Its strings must not be kept: see key.
 func (p packedEntry) peek() (e Entry, store string) {
 	if w := p.whole(); w != nil {
 		return w.Entry, w.store

@@ -17,9 +17,9 @@ func TestPack_KeepsEveryField(t *testing.T) {
 		store := strings.Repeat("s", rapid.SampledFrom([]int{0, 7, maxPackedNames, 256}).Draw(t, "store"))
 		for range 30 {
 			p := pack(store, e)
-			got, in := p.unpack()
-			peeked, peekedIn := p.peek()
-			if !reflect.DeepEqual([]any{got, in, &peeked, peekedIn, p.key(), p.rev()}, []any{e, store, e, store, e.Key, e.Rev}) {
+			got := p.entry()
+			peeked, in := p.peek()
+			if !reflect.DeepEqual([]any{got, &peeked, in, p.key(), p.rev()}, []any{e, e, store, e.Key, e.Rev}) {
 				t.Fatalf("got %+v in %q, want %+v in %q", got, in, e, store)
 			}
 			if !p.gave(got) || pack(store, e).gave(got) {
@@ -48,4 +48,13 @@ func TestPack_AnEntryAndItsUnreadEventTakeLessThanIsCounted(t *testing.T) {
 		t.Errorf("%d bytes of memory for %d that are counted", heap, held.Bytes)
 	}
 	runtime.KeepAlive(d)
+}
+
+func TestCost_ARefusedDeleteByPrefixPaysForItsEntries(t *testing.T) {
+	w := newWorld(t)
+	w.must(openRoom("r")) // with ten entries
+	r := w.one(single("r", Caller{Owner: "o"}, Operation{Kind: OpDeletePrefix, Fences: []KeyFence{{"key-0", 1}}}))
+	if r.Refusal == nil || r.Cost < 10*entryCost {
+		t.Errorf("it costs %d: %+v", r.Cost, r.Refusal)
+	}
 }

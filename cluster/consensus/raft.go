@@ -115,6 +115,7 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	if err := r.restoreNewest(); err != nil {
 		return errors.Join(err, r.transport.Close())
 	}
+	restored := r.cfg.Machine.View().Index()
 	c := raft.DefaultConfig()
 	c.NoSnapshotRestoreOnStart = true
 	c.LocalID = self
@@ -135,7 +136,7 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 		return errors.Join(err, r.transport.Close())
 	}
 	r.transport.serve(r.Raft)
-	r.running.Go(r.takeTurns)
+	r.running.Go(func() { r.takeTurns(restored) })
 	servers := r.GetConfiguration().Configuration().Servers
 	r.running.Go(func() { r.standEarly(servers) })
 	return nil

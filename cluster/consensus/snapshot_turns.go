@@ -40,7 +40,8 @@ func (r *Raft) BoundLog(done <-chan struct{}) {
 }
 
 // takeTurns takes a snapshot in each of this node's turns in which one is wanted, until Close.
-func (r *Raft) takeTurns() {
+// restored is the index of the state that the node has started with.
+func (r *Raft) takeTurns(restored uint64) {
 	for {
 		servers := r.GetConfiguration().Configuration().Servers
 		select {
@@ -48,7 +49,9 @@ func (r *Raft) takeTurns() {
 			return
 		case <-time.After(untilTurn(time.Now(), r.cfg.SnapshotInterval*3/2, r.transport.self, servers)):
 		}
-		r.snapshotIf(r.wantsSnapshot)
+		if r.cfg.Machine.View().Index() > restored { // raft logs an error if nothing was applied yet
+			r.snapshotIf(r.wantsSnapshot)
+		}
 	}
 }
 

@@ -64,6 +64,7 @@ func copyWAL(dir string, db *checksummedStore) error {
 		return err
 	}
 	db.runs = nil
+	clear(db.commands)
 	var last uint64
 	for _, segment := range segments {
 		entries, err := segment.read(dir)

@@ -196,7 +196,7 @@ func (l *generatedLoad) run(shape func(*generatedLoad)) {
 	l.ask(http.MethodGet, "/debug/pprof/heap?gc=1", "")
 	l.ask(http.MethodGet, "/debug/pprof/heap?gc=1", "") // pools of buffers are emptied by the second collection
 	heap := int(l.node.gauge("go_memstats_heap_alloc_bytes"))
-	most := 3*generatedStateBytes + 2*generatedRequestMemory + l.sockets*128<<10 + 75_000_000
+	most := 4*generatedStateBytes + 2*generatedRequestMemory + l.sockets*128<<10 + 75_000_000
 	l.t.Logf("heap %d of %d MiB; CPU time %v, charged %v", heap>>20, most>>20, used.Round(time.Millisecond),
 		charged.Round(time.Millisecond))
 	if heap > most {

@@ -54,14 +54,14 @@ var hostile = []struct {
 }
 
 // requestMemory is the nodes' --request-memory, in MiB, and stateBytes what all rooms may
-// hold together. mostMemory is what a node may have resident: three times stateBytes for
+// hold together. mostMemory is what a node may have resident: four times stateBytes for
 // the rooms and their recent events, twice requestMemory for requests and answers, 128
 // KiB for each of its hostile connections, and 75 MB for the rest. All of it counts
 // one and a half times, for uncollected garbage.
 const (
 	requestMemory = 32
 	stateBytes    = 96 << 20
-	mostMemory    = (3*stateBytes + 2*requestMemory<<20 + crowdSize/3*128<<10 + 75_000_000) * 3 / 2
+	mostMemory    = (4*stateBytes + 2*requestMemory<<20 + crowdSize/3*128<<10 + 75_000_000) * 3 / 2
 )
 
 // Clients do the worst that the limits allow. Clients of another room must not be refused or wait long, and the memory

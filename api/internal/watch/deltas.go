@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -92,6 +93,7 @@ func (d *mergedDeltas) encode(e *fsm.Event, base *fsm.Entry) []byte {
 		d.known, d.bytes = map[deltaKey][]byte{}, 0
 	}
 	const overhead = 128
+	key.store, key.key = strings.Clone(key.store), strings.Clone(key.key) // those of an event keep its value in memory
 	d.known[key], d.bytes = b, d.bytes+overhead+len(e.Key)+len(b)
 	return b
 }
