@@ -147,6 +147,9 @@ func (f *fullFigures) notePeak(r *running) error {
 		}
 		f.PeakMB = max(f.PeakMB, most/1e6)
 	}
+	if f.RestartS == 0 && f.Join == nil && f.BackupS == 0 {
+		f.LoadPeakMB = f.PeakMB
+	}
 	return nil
 }
 

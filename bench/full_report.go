@@ -30,7 +30,8 @@ type fullFigures struct {
 	Failure string `json:"failure,omitempty"`
 
 	FillS      float64   `json:"fill_s"`
-	PeakMB     float64   `json:"peak_rss_mb"` // of any node, in any part
+	PeakMB     float64   `json:"peak_rss_mb"`      // of any node, in any part
+	LoadPeakMB float64   `json:"load_peak_rss_mb"` // before the restart
 	Paced      *pacedRun `json:"paced,omitempty"`
 	Throughput figures   `json:"throughput,omitzero"`
 	RestartS   float64   `json:"restart_s,omitempty"`
@@ -77,7 +78,8 @@ func (r *fullResults) table() string {
 		}
 	}
 	row("time to fill, s", func(f *fullFigures) string { return measured(f.FillS) })
-	row("peak memory of a node, MB", func(f *fullFigures) string { return measured(f.PeakMB) })
+	row("peak memory of a node while it is filled and overwritten, MB",
+		func(f *fullFigures) string { return measured(f.LoadPeakMB) })
 	row(fmt.Sprintf("%s puts a second for %.0f s: p99, longest, ms", thousands(r.Rate), r.PacedS),
 		func(f *fullFigures) string { return f.Paced.cell(r.Rate) })
 	row("the same with a snapshot on every node", func(f *fullFigures) string { return f.Snapshotting.cell(r.Rate) })
@@ -89,6 +91,7 @@ func (r *fullResults) table() string {
 	row("backup: MB, s", func(f *fullFigures) string { return pair(f.BackupMB, f.BackupS) })
 	row("restore: first write, three voters after, s",
 		func(f *fullFigures) string { return pair(f.RestoreS, f.RestoreAllS) })
+	row("peak memory of a node in any row, MB", func(f *fullFigures) string { return measured(f.PeakMB) })
 	for _, f := range r.Systems {
 		if f.Failure != "" {
 			fmt.Fprintf(&b, "\n%s did not finish: %s\n", f.System, f.Failure)
