@@ -29,7 +29,7 @@ type announcer struct {
 // confirmed, after they were read, that this node still leads. An old leader that was cut off, or whose disk hangs,
 // does not know the members that were added since then.
 func (an *announcer) describeSelf(ctx context.Context) (probeAnswer, error) {
-	_, promise, err := promised(an.stable)
+	_, promise, err := foundingPromise(an.stable)
 	if err != nil {
 		return probeAnswer{}, err
 	}

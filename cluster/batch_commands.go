@@ -120,7 +120,7 @@ func (b *batcher) sendDue() (busy bool, wait time.Duration) {
 		b.resend = time.Time{}
 		b.epoch++
 	}
-	if !b.leader.known() {
+	if !b.leader.takesBatches() {
 		return b.busy(), 0
 	}
 	if !b.registered {

@@ -113,7 +113,7 @@ func (x *settingsExchange) run() {
 		changed := x.leader.changes()
 		x.round(x.cfg.Settings())
 		pause := x.timeout
-		if !x.isCleared() && x.leader.known() && x.whyExposed() == "" { // clients wait
+		if !x.isCleared() && x.leader.takesBatches() && x.whyExposed() == "" { // clients wait
 			pause /= 20
 		}
 		select {

@@ -4,7 +4,7 @@
 // It guarantees that a command is applied at most once, in the order of its lane, whatever happens to leaders, and that
 // it is acknowledged only after it was committed. It opens no sockets, and no files but those of arriving snapshots:
 // transports and stores are parameters (Config), so that whole clusters run in a simulation. Package cmd opens one Node
-// per process. Close waits for all goroutines of the node.
+// per process. Close waits for the loops listed below, and for all that env.spawn has started.
 //
 // The way of a write: a Lane takes the command (lane.go), the node puts it into a batch (batch_commands.go), the leader
 // puts batches into log entries (leader_queue.go, leader.go), and raft replicates them. The outcome comes back with the
@@ -23,8 +23,9 @@
 // # Jobs and their loops
 //
 // Node has the exported API, and passes the requests of other nodes on (node_requests.go). It has no loop of its own.
-// The work is done by jobs, each with its own state and lock. A job has no pointer to the Node: it embeds env, its
-// first fields name what else it needs, and jobs.go supplies that. These loops start with the node:
+// The work is done by jobs, each of which guards its own state. Most embed env; their first fields name what else they
+// need, and jobs.go supplies that. They reach the Node only through three functions, named there. These loops start
+// with the node:
 //
 //	leaderWatch.watchRaft                follows who leads; starts and ends a leadership
 //	failover.Detector.WatchSilence       notices a silent leader
@@ -47,7 +48,7 @@
 // reader.run asks for read indexes while reads wait. A leadership owns the loops that end with its term:
 //
 //	leadership.run            puts batches into log entries
-//	leadership.watchNodes     detaches the peers of dead nodes, and promotes new members
+//	leadership.watchNodes     detaches the peers of dead nodes; promotes, readdresses and removes members
 //	leadership.compareStates  asks all replicas for a hash
 //	timers.run                proposes the end of what has expired
 //	readRounds.run            confirms the leadership for linearizable reads

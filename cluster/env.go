@@ -11,7 +11,7 @@ import (
 
 // env is what every job of a node has: the node's settings, identity and lifetime. It leads to no other job.
 type env struct {
-	cfg         *Config
+	cfg         *Config // its Logger, Timeout and Deadline lack their defaults: use the fields below
 	log         *slog.Logger
 	timeout     time.Duration
 	deadline    time.Duration
@@ -75,7 +75,8 @@ func (e *env) fatal(err error) {
 	})
 }
 
-// playsEarlierRelease reports whether a test has this node behave like a release that did neither: see Config.Rules.
+// playsEarlierRelease reports whether a test has this node play a release that neither pipelined entries nor noticed
+// silent nodes: see Config.Rules.
 func (e *env) playsEarlierRelease() bool { return e.cfg.Rules < firstDistantRules }
 
 // watchesProgress is false if a test has this node play a release that only watched heartbeats: see Config.Rules.

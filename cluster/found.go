@@ -15,7 +15,8 @@ import (
 // promiseKey holds the promise in the stable store.
 var promiseKey = []byte("conclave.founding")
 
-// founder bootstraps a cluster with other empty nodes, and guards the promise that allows only one: see joiner.
+// founder bootstraps a cluster with other empty nodes, and guards the promise that allows only one: see
+// found_or_join.go.
 type founder struct {
 	*env
 	raft    *consensus.Raft
@@ -49,7 +50,7 @@ func (f *founder) bootstrap(ctx context.Context, members []memberAddress) error 
 		}
 	}
 	defer f.lockPromise()()
-	if _, held, err := promised(f.stable); err != nil || !bytes.Equal(held, encode(request)) {
+	if _, held, err := foundingPromise(f.stable); err != nil || !bytes.Equal(held, encode(request)) {
 		return errors.Join(errors.New("this node has agreed to another founding meanwhile"), err)
 	}
 	if err := f.raft.BootstrapCluster(configuration).Error(); err != nil {
@@ -80,7 +81,7 @@ func (n *Node) undoHalfFounding(snapshot uint64) error {
 // promiseOwn promises to found a cluster with these members itself. If this node has promised that before, it keeps the
 // old promise with its number.
 func (f *founder) promiseOwn(ctx context.Context, members []memberAddress) (promiseRequest, error) {
-	held, _, err := promised(f.stable)
+	held, _, err := foundingPromise(f.stable)
 	if err != nil {
 		return held, err
 	}
@@ -110,7 +111,7 @@ func (f *founder) promiseOwn(ctx context.Context, members []memberAddress) (prom
 // So if a founding takes place, all its members keep their promises until they get the cluster's log. If a founder is
 // lost for good, only an operator can know whether it has founded a cluster. The error says what to do.
 func (f *founder) promise(ctx context.Context, r promiseRequest) error {
-	held, data, err := promised(f.stable)
+	held, data, err := foundingPromise(f.stable)
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (f *founder) promise(ctx context.Context, r promiseRequest) error {
 			return err
 		}
 		defer f.lockPromise()()
-		if _, now, err := promised(f.stable); err != nil || !bytes.Equal(now, data) {
+		if _, now, err := foundingPromise(f.stable); err != nil || !bytes.Equal(now, data) {
 			return errors.Join(RemoteError("agrees to another founding just now: ask again"), err)
 		}
 		if len(f.members.configuration().Servers) == 0 {
@@ -188,8 +189,8 @@ func (f *founder) lockPromise() (unlock func()) {
 	return func() { <-f.promiseLock }
 }
 
-// promised returns the promise that this node holds, and its stored form; the zero value if it holds none.
-func promised(stable raft.StableStore) (held promiseRequest, data []byte, err error) {
+// foundingPromise returns the promise that this node holds, and its stored form; the zero value if it holds none.
+func foundingPromise(stable raft.StableStore) (held promiseRequest, data []byte, err error) {
 	data, err = stable.Get(promiseKey)
 	if isNotFound(err) || err == nil && len(data) == 0 {
 		return held, nil, nil

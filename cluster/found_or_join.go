@@ -38,7 +38,7 @@ type joiner struct {
 	link          *leaderLink
 	membership    *ownMembership
 	founder       *founder
-	noLeader      func(context.Context) string
+	whyNoLeader   func(context.Context) string
 	changeMembers func(context.Context, memberRequest) error
 
 	outside    atomic.Pointer[string] // why the node is in no cluster yet; nil if it has not looked for one
@@ -54,7 +54,7 @@ func (j *joiner) joinCluster() {
 	for !j.membership.removed.Load() {
 		since := j.leader.missingSince()
 		switch {
-		case j.leader.known():
+		case j.leader.takesBatches():
 			j.members.setHint("", "")
 			j.leaderless.Store(nil)
 			entered, told = true, ""
@@ -146,7 +146,7 @@ func (j *joiner) findCluster(ctx context.Context) error {
 	expect := j.cfg.BootstrapExpect
 	switch {
 	case len(members) > 0:
-		return errors.New(j.noLeader(ctx) + other)
+		return errors.New(j.whyNoLeader(ctx) + other)
 	case expect == 0:
 		if len(j.cfg.Join) == 0 {
 			return fmt.Errorf("waiting to be added by an operator; --bootstrap-expect 1 founds a cluster of one node")
@@ -171,7 +171,7 @@ func (j *joiner) findCluster(ctx context.Context) error {
 	default:
 		return j.founder.bootstrap(ctx, empty)
 	}
-	held, _, err := promised(j.stable)
+	held, _, err := foundingPromise(j.stable)
 	answers := slices.ContainsFunc(empty, func(m memberAddress) bool { return m.ServerID == held.By })
 	if err == nil && held.By != "" && !answers {
 		reason += "; " + j.founder.waitsFor(held)

@@ -68,7 +68,7 @@ func testRegression_AnInterruptedFirstStartIsFinished(t *testing.T) {
 		g.open(id)
 	}
 	<-third.asked
-	if _, held, err := promised(g.nodes["n2"].raft.Stable); err != nil || len(held) == 0 {
+	if _, held, err := foundingPromise(g.nodes["n2"].raft.Stable); err != nil || len(held) == 0 {
 		t.Fatalf("n2 has not promised anything: %v", err)
 	}
 	third.close()
@@ -155,7 +155,7 @@ func testPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
 	first = newEmptyNode(g, first.self, first.at)
 	first.holds.Store(&b1) // it goes with the second one
 	ask(second, b1, "")
-	if held, _, err := promised(n.raft.Stable); err != nil || held.By != string(second.id()) {
+	if held, _, err := foundingPromise(n.raft.Stable); err != nil || held.By != string(second.id()) {
 		t.Errorf("the node has promised %+v, %v", held, err)
 	}
 }

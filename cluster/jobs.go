@@ -11,7 +11,7 @@ import (
 )
 
 // A job gets only jobs that were made before it, so they depend on each other without a cycle. The exceptions are three
-// functions of the node: noLeader, changeMembers, and lead, which makes the leadership of each term.
+// functions of the node: whyNoLeader, changeMembers, and lead, which makes the leadership of each term.
 
 // makeHealthJobs makes the jobs that know who leads, and who is healthy. opened is when the node began to start.
 func (n *Node) makeHealthJobs(opened time.Time) {
@@ -47,7 +47,8 @@ func (n *Node) makeMembershipJobs(logged string) {
 	}
 	n.joiner = &joiner{
 		env: n.env, stable: n.raft.Stable, channel: n.channel, members: n.members, leader: n.leader, link: n.link,
-		membership: n.membership, founder: n.founder, noLeader: n.noLeader, changeMembers: n.changeMembers,
+		membership: n.membership, founder: n.founder, whyNoLeader: n.whyNoLeader,
+		changeMembers: n.changeMembers,
 	}
 	n.announcer = &announcer{
 		env: n.env, machine: n.machine, raft: n.raft, stable: n.raft.Stable, channel: n.channel, members: n.members,

@@ -69,8 +69,8 @@ type Node struct {
 	observers []*func(*fsm.Published)
 }
 
-// Open starts a node. It returns when raft runs; Ready tells whether the node serves. The caller closes the stores,
-// after Close.
+// Open starts a node. It returns when raft runs; WhyNotReady tells whether the node serves. The caller closes the
+// stores, after Close.
 func Open(cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg}
 	n.env = &env{cfg: &n.cfg, log: cfg.Logger, timeout: cfg.Timeout, deadline: cfg.Deadline}
@@ -127,6 +127,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("open the network: %w", err)
 	}
 	n.channel, n.members.channel = channel, channel
+	// Raft calls published and the functions of raftConfig, which need the jobs.
 	n.makeHealthJobs(opened)
 	n.makeMembershipJobs(logged)
 	n.makeRequestJobs()

@@ -58,7 +58,7 @@ func (n *Node) identify() error {
 	if err != nil {
 		return err
 	}
-	_, promise, err := promised(n.raft.Stable)
+	_, promise, err := foundingPromise(n.raft.Stable)
 	if err != nil {
 		return err
 	}

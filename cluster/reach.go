@@ -157,9 +157,9 @@ func (ms *memberList) reach(ctx context.Context, m *Member) (how, why string) {
 	return ReachError, err.Error()
 }
 
-// noLeader tells an operator why there is no leader: how many voters are needed, how many answer, and what is wrong
-// with the others.
-func (n *Node) noLeader(ctx context.Context) string {
+// whyNoLeader tells an operator why there is no leader: how many voters are needed, how many answer, and what is
+// wrong with the others.
+func (n *Node) whyNoLeader(ctx context.Context) string {
 	members := n.OwnStatus().Members
 	n.addReach(ctx, members)
 	voters, answering := 0, 0

@@ -93,7 +93,7 @@ func (n *Node) leaderStatus(ctx context.Context) (s Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, n.env.timeout)
 	defer cancel()
 	err = n.link.askLeader(ctx, methodStatus, struct{}{}, &s, func(l *leadership) error {
-		s = l.status(n.ownStatus())
+		s = l.status(n.statusWithoutVerdicts())
 		return nil
 	})
 	return s, err
@@ -103,12 +103,12 @@ func (n *Node) leaderStatus(ctx context.Context) (s Status, err error) {
 // leads.
 func (n *Node) OwnStatus() Status {
 	if l := n.leader.leads(); l != nil {
-		return l.status(n.ownStatus())
+		return l.status(n.statusWithoutVerdicts())
 	}
-	return n.ownStatus()
+	return n.statusWithoutVerdicts()
 }
 
-func (n *Node) ownStatus() Status {
+func (n *Node) statusWithoutVerdicts() Status {
 	view := n.machine.View()
 	leader := n.leader.id()
 	s := Status{

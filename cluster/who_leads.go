@@ -106,8 +106,8 @@ func (w *leaderWatch) id() raft.ServerID {
 	return id
 }
 
-// known reports whether batches can be sent to a leader: another node, or this one after its term's barrier.
-func (w *leaderWatch) known() bool {
+// takesBatches reports whether batches can be sent to a leader: another node, or this one after its term's barrier.
+func (w *leaderWatch) takesBatches() bool {
 	if id := w.id(); id != "" && id != w.self.ServerID() {
 		return true
 	}
