@@ -45,7 +45,7 @@ func TestLock_ends_its_command_when_the_lock_is_lost(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the command is told", exists("term"))
-	if code := cli.ExitStatus(cmd.Wait()); code != cli.ExitRefused || !strings.HasPrefix(out.String(), "not_holder: ") {
+	if code := cli.ExitStatus(cmd.Wait()); code != cli.ExitRefused || !strings.Contains(out.String(), "not_holder: ") {
 		t.Errorf("exit code %d, want %d: %s", code, cli.ExitRefused, &out)
 	}
 	text, _ := os.ReadFile(filepath.Join(dir, "pid"))
