@@ -45,7 +45,7 @@ func adjustGC(usable int) {
 	}
 	small, collected := live[0].Value.Uint64() < largeHeadroom, time.Now()
 	runtime.AddCleanup(new(*byte), func(usable int) { // the next collection frees it
-		if small && time.Since(collected) > time.Minute {
+		if small && time.Since(collected) > 15*time.Second {
 			debug.FreeOSMemory() // an idle node needs no headroom, but Go would keep it resident
 		}
 		adjustGC(usable)
