@@ -31,9 +31,11 @@ type stored struct {
 
 func (s stored) event() Event {
 	e, store := s.entry.peek() // the frame keeps all of the entry anyway
-	entry := new(e)
+	var entry *Entry
 	if w := s.entry.whole(); w != nil {
 		entry = &w.Entry
+	} else {
+		entry = new(e)
 	}
 	return Event{
 		Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: store, Key: e.Key, Entry: entry, Replaced: s.replaced,

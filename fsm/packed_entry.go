@@ -53,8 +53,7 @@ func pack(store string, e *Entry) packedEntry {
 		nameBytes += len(name)
 	}
 	if len(e.Value) == 0 || size(e.Key, e.Value) > maxPackedBytes || nameBytes > maxPackedNames {
-		w := &wholeEntry{store: store, Entry: *e}
-		return packedEntry{&w.head}
+		return keepWhole(store, e)
 	}
 	b := make([]byte, 0, packedHead+nameBytes+len(numbers)+size(e.Key, e.Value))
 	for _, length := range [...]int{cap(b), len(e.Key), len(e.Key) + nameBytes} {
@@ -66,6 +65,21 @@ func pack(store string, e *Entry) packedEntry {
 	}
 	b = append(append(b, numbers...), e.Value...)
 	return packedEntry{(*[packedHead]byte)(b)}
+}
+
+// packOver is like pack for an entry that replaces old, which may be nil. It leaves the entry of a hot key whole,
+// because that will soon be read and replaced again.
+func packOver(store string, e, old *Entry) packedEntry {
+	const hotVersion, hotMillis = 8, 1000
+	if old != nil && e.Version >= hotVersion && e.At-old.At < hotMillis {
+		return keepWhole(store, e)
+	}
+	return pack(store, e)
+}
+
+func keepWhole(store string, e *Entry) packedEntry {
+	w := &wholeEntry{store: store, Entry: *e}
+	return packedEntry{&w.head}
 }
 
 func (p packedEntry) exists() bool { return p.at != nil }

@@ -15,7 +15,7 @@ func size(key string, value []byte) int { return len(key) + len(value) }
 // put stores an entry in place of old, which is nil if the key did not exist. It also updates the sums and indices. The
 // caller has checked the limits.
 func (c *change) put(name string, e, old *Entry) packedEntry {
-	st, p := c.writeStore(name), pack(name, e)
+	st, p := c.writeStore(name), packOver(name, e, old)
 	st.entries.write(c.s.gen).Set(p.key(), p)
 	c.countPut(st, e, old)
 	return p

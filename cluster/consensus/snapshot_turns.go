@@ -16,10 +16,13 @@ const (
 	// Above thresholdBytes, SnapshotThreshold grows in proportion to the size of the last snapshot.
 	thresholdBytes = 256 << 20
 
+	// largeRound is the shortest round of turns for every thresholdBytes of a snapshot, so that each ends within its turn.
+	largeRound = 45 * time.Second
+
 	// After paceBytes, a paced snapshot pauses for paceFactor times as long as they have taken, but at most maxPause.
 	paceBytes  = 256 << 10
-	paceFactor = 4
-	maxPause   = 8 * time.Millisecond
+	paceFactor = 3
+	maxPause   = 4 * time.Millisecond
 )
 
 // BoundLog takes a snapshot whenever the log has become too large, until done is closed.
@@ -47,12 +50,26 @@ func (r *Raft) takeTurns(restored uint64) {
 		select {
 		case <-r.closing.Done():
 			return
-		case <-time.After(untilTurn(time.Now(), r.cfg.SnapshotInterval*3/2, r.transport.self, servers)):
+		case <-time.After(untilTurn(time.Now(), r.round(), r.transport.self, servers)):
 		}
 		if r.cfg.Machine.View().Index() > restored { // raft logs an error if nothing was applied yet
 			r.snapshotIf(r.wantsSnapshot)
 		}
 	}
+}
+
+// round returns the time between two turns of a node. It grows in large steps, so that the nodes agree on it.
+func (r *Raft) round() time.Duration {
+	return max(r.cfg.SnapshotInterval*3/2, time.Duration(r.snapshotSize()/thresholdBytes)*largeRound)
+}
+
+// snapshotSize returns the bytes of the newest snapshot, 0 if there is none or that is not known.
+func (r *Raft) snapshotSize() int64 {
+	metas, err := r.cfg.Snapshots.List()
+	if err != nil || len(metas) == 0 {
+		return 0
+	}
+	return metas[0].Size
 }
 
 // untilTurn returns how long a node has to wait for its next turn. The turns of the voters are spread evenly over a
@@ -69,9 +86,7 @@ func untilTurn(now time.Time, round time.Duration, self raft.ServerID, servers [
 // wantsSnapshot reports whether the log has enough new entries, or will soon be too large.
 func (r *Raft) wantsSnapshot() bool {
 	entries, bytes := r.log.sinceSnapshot()
-	if metas, _ := r.cfg.Snapshots.List(); len(metas) > 0 { // without them, the snapshot only comes earlier
-		entries = entries * thresholdBytes / uint64(max(metas[0].Size, thresholdBytes))
-	}
+	entries = entries * thresholdBytes / uint64(max(r.snapshotSize(), thresholdBytes))
 	return entries >= r.cfg.SnapshotThreshold || bytes > r.cfg.SnapshotBytes/4*3
 }
 

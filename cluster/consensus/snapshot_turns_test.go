@@ -39,6 +39,9 @@ func TestWantsSnapshot_LessOftenForALargerState(t *testing.T) {
 			cfg: Config{Snapshots: sizedSnapshots{size: size}, SnapshotThreshold: 3, SnapshotBytes: 1000},
 			log: testLog(raft.NewInmemStore(), nil, 0),
 		}
+		if long := r.round() >= 2*largeRound; long != (size > thresholdBytes) {
+			t.Errorf("a state of %d bytes has rounds of %v", size, r.round())
+		}
 		for i := uint64(1); i <= want; i++ {
 			fill(t, r.log, i, i)
 			if got := r.wantsSnapshot(); got != (i == want) {
