@@ -365,9 +365,22 @@ func (t *activeFault) move() {
 			return leader != nil && done(leader.Status(ctx))
 		})
 	}
-	ask(name+" to be added", func(ctx context.Context, n *cluster.Node) error {
+	// A leader lists a member before that is committed, and the next leader may drop it. A promotion proves the commit.
+	listed := false
+	ask(name+" to be added and promoted", func(ctx context.Context, n *cluster.Node) error {
+		if listed {
+			return nil
+		}
 		return n.AddMember(ctx, name, addr, false, 0)
-	}, func(st cluster.Status) bool { return member(st, name) })
+	}, func(st cluster.Status) bool {
+		listed = member(st, name)
+		for _, m := range st.Members {
+			if m.ID == name && m.Voter {
+				return true
+			}
+		}
+		return false
+	})
 	t.AwaitVoter(comes)
 	gone := t.name(t.victim)
 	ask(gone+" to be removed", func(ctx context.Context, n *cluster.Node) error {
