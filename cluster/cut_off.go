@@ -136,7 +136,7 @@ func (k *leaderLink) askLeader(ctx context.Context, m Method, req, answer any, s
 
 // terminal reports whether err is an answer, not a reason to ask again.
 func terminal(err error) bool {
-	switch err.(type) {
+	switch err.(type) { //nolint:errorlint // callers get exactly these types, never wrapped ones
 	case *fsm.Refusal, *UnknownError:
 		return true
 	}

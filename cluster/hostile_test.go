@@ -395,11 +395,13 @@ func testRegression_ALeaderThatStopsWhileItSendsASnapshot(t *testing.T) {
 	rest, resume := io.Pipe()
 	defer resume.Close()
 	half := io.MultiReader(bytes.NewReader(make([]byte, size/2)), told{stopped}, rest)
-	go peer.raft.InstallSnapshot(receiver.env.self.ServerID(), "", &raft.InstallSnapshotRequest{
-		RPCHeader: header(id), SnapshotVersion: 1, Term: leader.raft.CurrentTerm(),
-		LastLogIndex: 1 << 40, LastLogTerm: 1, Size: size,
-		Configuration: raft.EncodeConfiguration(leader.members.configuration()),
-	}, &raft.InstallSnapshotResponse{}, half)
+	go func() {
+		_ = peer.raft.InstallSnapshot(receiver.env.self.ServerID(), "", &raft.InstallSnapshotRequest{
+			RPCHeader: header(id), SnapshotVersion: 1, Term: leader.raft.CurrentTerm(),
+			LastLogIndex: 1 << 40, LastLogTerm: 1, Size: size,
+			Configuration: raft.EncodeConfiguration(leader.members.configuration()),
+		}, &raft.InstallSnapshotResponse{}, half)
+	}()
 	<-stopped
 	time.Sleep(200 * time.Millisecond) // the receiver has read what there is
 	leader.net.Close()

@@ -74,7 +74,7 @@ func TestLock_no_process_outlives_the_lock(t *testing.T) {
 				` -- sh -c 'setsid WORK daemon exit & timeout 600 WORK job; true'`)
 			worker, others := r.prints(`job (\d+)\.`), []string{r.prints(`other (\d+)\.`), r.prints(`daemon (\d+)\.`)}
 			if how == "killed" {
-				r.cmd.Process.Kill()
+				_ = r.cmd.Process.Kill()
 			} else {
 				lose(t, how)
 			}
