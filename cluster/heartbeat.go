@@ -167,6 +167,7 @@ func (l *leadership) watchNodes() {
 func (l *leadership) logHealth(all health.Verdicts, logged map[string]health.Condition) {
 	for _, v := range all.Without(string(l.self.ServerID())) {
 		switch was := logged[v.ID]; {
+		case v.Joining && v.Reachable && !v.Responds(): // it cannot report before it has its first snapshot
 		case v.Quiet >= deadAfter*l.timeout && was != health.Silent:
 			logged[v.ID] = health.Silent
 			s, _ := l.members.byID(raft.ServerID(v.ID))

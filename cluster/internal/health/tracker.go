@@ -165,6 +165,9 @@ func (t *Tracker) judgeAlone(now time.Time, member Member) Verdict {
 		if v.Condition = Silent; !m.report.LosesPackets { // a lost packet holds up the reports behind it
 			v.Reason = ""
 		}
+		if m.at.IsZero() && v.Joining && member.Reachable {
+			v.Reason = "it is receiving its first snapshot from the leader"
+		}
 	case m.at.IsZero():
 		v.Condition = Unknown
 	case m.notAt != "" && m.notAt == m.report.Addr:
