@@ -43,6 +43,10 @@ type joiner struct {
 
 	outside    atomic.Pointer[string] // why the node is in no cluster yet; nil if it has not looked for one
 	leaderless atomic.Pointer[string] // why there is no leader; nil if there is one, or it is not known
+
+	// joinInDoubt is set while the node's request to be added has had no response that says it was committed. Only
+	// joinCluster uses it.
+	joinInDoubt bool
 }
 
 // joinCluster runs until the node closes or has been removed. It looks for a cluster until the node has a leader, and
@@ -129,6 +133,10 @@ func (j *joiner) findCluster(ctx context.Context) error {
 				addrs = append(addrs, m.Addr)
 			}
 			if err := j.membership.checkStillMember(addr, answer); err != nil {
+				// A leader sends its log to a new member before that member is committed, and the next leader may drop it.
+				if j.joinInDoubt && !j.membership.removed.Load() {
+					return j.askToBeAdded(ctx, addr)
+				}
 				return err
 			}
 			self, ok := j.members.byID(j.self.ServerID())
@@ -136,7 +144,7 @@ func (j *joiner) findCluster(ctx context.Context) error {
 				return j.askToJoin(ctx, addr) // this node has moved, and the others do not know its address
 			}
 		case answer.Cluster != "" || len(answer.Members) > 0:
-			return j.askToJoin(ctx, addr)
+			return j.askToBeAdded(ctx, addr)
 		default:
 			// The others will reach it at the address that it advertises. If that is wrong, the founding fails, and
 			// says so.
@@ -179,7 +187,14 @@ func (j *joiner) findCluster(ctx context.Context) error {
 	return errors.Join(errors.New(reason), err)
 }
 
-// askToJoin asks the member at addr to add this node. That member asks its leader.
+// askToBeAdded is askToJoin for a node that has never been a member.
+func (j *joiner) askToBeAdded(ctx context.Context, addr string) error {
+	err := j.askToJoin(ctx, addr)
+	j.joinInDoubt = err != nil
+	return err
+}
+
+// askToJoin asks the member at addr to add this node, or to change its address. That member asks its leader.
 func (j *joiner) askToJoin(ctx context.Context, addr string) error {
 	request := joinRequest{PeerAddr: j.cfg.PeerAddr, Replica: j.cfg.Replica}
 	_, data, err := j.channel.Dial(ctx, addr, methodJoin, encode(request))

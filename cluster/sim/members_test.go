@@ -107,6 +107,44 @@ func TestJoin_WithoutAQuorumNamesTheDeadVoters(t *testing.T) {
 	})
 }
 
+// The leader appends the new member to its log, and sends that log to the new node only. The next leader lacks the entry.
+func TestJoin_AsksAgainIfAChangeOfLeaderDropsTheRequest(t *testing.T) {
+	var join []string
+	opts := ordinary(214)
+	opts.Configure = func(cfg *cluster.Config) { cfg.Join = append(cfg.Join, join...) }
+	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+		leader := c.settled()
+		join = []string{c.Net.Addr(c.Server(leader).Name)}
+		c.Isolate(leader)
+		next := c.Add()
+		c.Await("the uncommitted entry", func() bool { return len(c.Node(next).OwnStatus().Members) == 4 })
+		c.Kill(leader)
+		if members := c.Node(c.Leader()).OwnStatus().Members; len(members) != 3 {
+			t.Fatalf("the next leader has the members %+v, want the first three", members)
+		}
+		c.AwaitVoter(next)
+		c.Mend()
+	})
+}
+
+func TestJoin_ANodeThatIsRemovedWhileItCatchesUpStaysOut(t *testing.T) {
+	opts := ordinary(215)
+	opts.Configure = func(cfg *cluster.Config) { cfg.Join = append(cfg.Join, "n1:7500") }
+	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+		leader := c.Node(c.settled())
+		next := c.Server(c.Add())
+		c.Await("the log", func() bool { return len(next.Node().OwnStatus().Members) > 0 })
+		if err := leader.RemoveMember(t.Context(), next.Name, false, 0); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(30 * time.Second)
+		if members := leader.OwnStatus().Members; len(members) != 3 {
+			t.Errorf("got the members %+v, want the first three", members)
+		}
+		c.Retire(next.number())
+	})
+}
+
 func TestG15_TwoRemovalsAtOnceKeepTheQuorum(t *testing.T) {
 	opts := ordinary(220)
 	opts.Nodes = 4
