@@ -66,7 +66,7 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 		return refuseField("peer_addr", "the address of the node's peer port is missing")
 	}
 	if r.Asker == string(l.self.ServerID()) && r.PeerAddr != l.cfg.PeerAddr {
-		return nameRefusal(reasonTaken, "%s", twinReason(r.ID, l.cfg.PeerAddr))
+		return refuseConflict(reasonTaken, "%s", twinReason(r.ID, l.cfg.PeerAddr))
 	}
 	probe, cancel := context.WithTimeout(ctx, 2*l.timeout)
 	defer cancel()
@@ -89,7 +89,7 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 		return refuseField("peer_addr", fmt.Sprintf(
 			"%s has the data of the cluster that this one has taken the place of: rename its directory", who.Node))
 	case r.Asker != "" && who.ServerID() != raft.ServerID(r.Asker): // the nodes have copies of one configuration
-		return nameRefusal(reasonTaken, "another node called %s, with another data directory, responds at %s: "+
+		return refuseConflict(reasonTaken, "another node called %s, with another data directory, responds at %s: "+
 			"give one of them another --id and another --peer-advertise", r.ID, r.PeerAddr)
 	}
 	if old, ok := l.members.named(r.ID); ok {
@@ -138,12 +138,12 @@ func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcome
 	until := since.Add(replaceAfter * l.timeout)
 	switch {
 	case at.ServerID() == old.ID:
-		return nameRefusal(reasonTaken, "%s is a member already and responds at %s, "+
+		return refuseConflict(reasonTaken, "%s is a member already and responds at %s, "+
 			"with another data directory than the node at %s: give that one another --id, or remove the member first",
 			r.ID, addr, r.PeerAddr)
 	case r.Replace:
 	case verdict.Responds(), time.Since(l.start) < deadAfter*l.timeout: // this leader is too new to know
-		return nameRefusal(reasonSilent, "%s is a member already and may still run, "+
+		return refuseConflict(reasonSilent, "%s is a member already and may still run, "+
 			"with another data directory than the node at %s: try again", r.ID, r.PeerAddr)
 	case at == newcomer && since.Before(first.Add(l.timeout)): // a later heartbeat would mean that old has moved
 	case time.Now().Before(until):
@@ -151,18 +151,18 @@ func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcome
 		if r.Asker == "" {
 			next = "replace it"
 		}
-		return nameRefusal(reasonSilent, "%s is a member already, at %s with another data directory, "+
+		return refuseConflict(reasonSilent, "%s is a member already, at %s with another data directory, "+
 			"and has been silent since %s: %s with conclave cluster join --replace %s %s",
 			r.ID, addr, formatTime(since), next, r.ID, r.PeerAddr)
 	}
-	return l.takeVote(ctx, old, false, func() error {
+	return l.keepingQuorum(ctx, old, false, func() error {
 		l.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
 			"not_heard_since", formatTime(since), "by", newcomer.ServerID(), "by_at", r.PeerAddr, "operator", r.Replace)
 		return l.configure(l.raft.RemoveServer(old.ID, 0, l.deadline))
 	})
 }
 
-func nameRefusal(reason, format string, args ...any) error {
+func refuseConflict(reason, format string, args ...any) error {
 	refusal := refuse(fsm.CodeConflict, format, args...)
 	refusal.Details.Reason = reason
 	return refusal

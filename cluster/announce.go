@@ -59,13 +59,8 @@ func (an *announcer) serveProbe(ctx context.Context, probe restoreProbe) (any, e
 	if err != nil || !probe.WantsVote {
 		return self, err
 	}
-	defer an.founder.lockPromise()()
-	vote, err := an.stable.Get(restoreVoteKey)
-	if isNotFound(err) || err == nil && len(vote) == 0 {
-		vote = []byte(probe.From)
-		err = an.stable.Set(restoreVoteKey, vote)
-	}
-	return restoreAnswer{probeAnswer: self, Vote: string(vote)}, err
+	vote, err := an.founder.voteForRestore(probe.From)
+	return restoreAnswer{probeAnswer: self, Vote: vote}, err
 }
 
 // callSilentMembers runs until the node closes. second_cluster.go says why.

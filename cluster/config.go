@@ -89,8 +89,8 @@ type Config struct {
 	// that much longer, as it does in a large state.
 	SlowTimers time.Duration
 
-	// Traced receives the steps of traced commands; nil: nothing is traced. It is called on the goroutine that applies
-	// the log, so it must not block.
+	// Traced receives the steps of traced commands; nil: nothing is traced. It is called concurrently, with locks
+	// held and on the goroutine that applies the log, so it must neither block nor call the Node.
 	Traced func(Step)
 
 	// DiskWrote is called after each write to Log or Stable, with its kind and the time that it took; nil is allowed.

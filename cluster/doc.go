@@ -4,7 +4,8 @@
 // It guarantees that a command is applied at most once, in the order of its lane, whatever happens to leaders, and that
 // it is acknowledged only after it was committed. It opens no sockets, and no files but those of arriving snapshots:
 // transports and stores are parameters (Config), so that whole clusters run in a simulation. Package cmd opens one Node
-// per process. Close waits for the loops listed below, and for all that env.spawn has started.
+// per process. Close waits for the loops listed below, and for all that env.spawn has started. Only a survey of logs
+// (joinSurvey) and a late refusal (leadership.enqueue) may outlast it, and they end by themselves.
 //
 // The way of a write: a Lane takes the command (lane.go), the node puts it into a batch (batch_commands.go), the leader
 // puts batches into log entries (leader_queue.go, leader.go), and raft replicates them. The outcome comes back with the
@@ -24,8 +25,8 @@
 //
 // Node has the exported API, and passes the requests of other nodes on (node_requests.go). It has no loop of its own.
 // The work is done by jobs, each of which guards its own state. Most embed env; their first fields name what else they
-// need, and jobs.go supplies that. They reach the Node only through three functions, named there. These loops start
-// with the node:
+// need. jobs.go supplies that, except for memberList (Open) and a leadership (Node.lead). They reach the Node only
+// through three functions, named in jobs.go. These loops start with the node:
 //
 //	leaderWatch.watchRaft                follows who leads; starts and ends a leadership
 //	failover.Detector.WatchSilence       notices a silent leader

@@ -71,8 +71,9 @@ type relayRequest struct {
 
 // Relay sends a message to the other members. Each gets it at most once, and in the order of the calls. Relay does
 // not block.
-func (n *Node) Relay(e *Ephemeral) {
-	r := n.relay
+func (n *Node) Relay(e *Ephemeral) { n.relay.enqueue(e) }
+
+func (r *relay) enqueue(e *Ephemeral) {
 	r.mu.Lock()
 	r.unsent = append(r.unsent, e)
 	r.unsentBytes += e.Size()
@@ -87,8 +88,10 @@ func (n *Node) Relay(e *Ephemeral) {
 
 // ObserveEphemeral adds a function that receives the messages of other members, in their order. f must not block.
 // remove removes it.
-func (n *Node) ObserveEphemeral(f func([]*Ephemeral)) (remove func()) {
-	r, entry := n.relay, &f
+func (n *Node) ObserveEphemeral(f func([]*Ephemeral)) (remove func()) { return n.relay.observe(f) }
+
+func (r *relay) observe(f func([]*Ephemeral)) (remove func()) {
+	entry := &f
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.observers = append(r.observers[:len(r.observers):len(r.observers)], entry)
@@ -102,16 +105,20 @@ func (n *Node) ObserveEphemeral(f func([]*Ephemeral)) (remove func()) {
 // Relayed returns how many messages did not reach a member: superseded by newer ones while the member was slow or
 // unreachable, and lost because too many waited.
 func (n *Node) Relayed() (superseded, lost uint64) {
-	n.relay.mu.Lock()
-	defer n.relay.mu.Unlock()
-	return n.relay.superseded, n.relay.lost
+	superseded, lost, _ = n.relay.counts()
+	return superseded, lost
 }
 
 // RelayFailures returns how many requests with messages a member has not confirmed. Their messages may be lost.
 func (n *Node) RelayFailures() uint64 {
-	n.relay.mu.Lock()
-	defer n.relay.mu.Unlock()
-	return n.relay.failed
+	_, _, failed := n.relay.counts()
+	return failed
+}
+
+func (r *relay) counts() (superseded, lost, failed uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.superseded, r.lost, r.failed
 }
 
 // run sends what waits, then pauses so that more messages share the next request.

@@ -321,10 +321,7 @@ func (l *leadership) requestTimeEntry() {
 	if l.untilTimeEntry() > 0 || !l.timers.pending() {
 		return
 	}
-	l.mu.Lock()
-	l.timeDue = true
-	l.mu.Unlock()
-	l.wake.send()
+	l.forceEntry()
 }
 
 func (l *leadership) untilTimeEntry() time.Duration {

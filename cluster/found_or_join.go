@@ -108,11 +108,7 @@ func (j *joiner) findCluster(ctx context.Context) error {
 		if addr == j.cfg.PeerAddr || slices.Contains(addrs[:i], addr) {
 			continue
 		}
-		var answer probeAnswer
-		who, data, err := j.members.probe(ctx, addr)
-		if err == nil {
-			err = decode(data, &answer)
-		}
+		who, answer, err := j.members.probe(ctx, addr)
 		switch {
 		case err != nil:
 			silent += fmt.Sprintf("; %v", err)

@@ -99,7 +99,7 @@ func (b heartbeat) report() health.Report {
 }
 
 func (hb *heartbeats) serve(from Identity, req []byte, reply func([]byte, error)) {
-	h, leading := hb.vitals.leading()
+	h, leading := hb.vitals.healthOfTerm()
 	server, member := hb.members.byID(from.ServerID())
 	if !leading || !member && hb.leader.leads() == nil {
 		reply(nil, errNotLeader)
@@ -123,7 +123,7 @@ func (hb *heartbeats) serve(from Identity, req []byte, reply func([]byte, error)
 	reply(encode(answer), nil)
 }
 
-// recordHeartbeat stores a member's heartbeat, and returns its verdict.
+// recordHeartbeat stores a member's heartbeat, and returns the response to it.
 func (h termHealth) recordHeartbeat(s raft.Server, beat heartbeat) (a heartbeatAnswer) {
 	if listed := string(s.Address); beat.PeerAddr != listed {
 		a.ListedAt = listed

@@ -11,9 +11,11 @@ import (
 )
 
 // A job gets only jobs that were made before it, so they depend on each other without a cycle. The exceptions are three
-// functions of the node: whyNoLeader, changeMembers, and lead, which makes the leadership of each term.
+// functions of the node: whyNoLeader, changeMembers, and lead, which makes the leadership of each term. Besides, raft
+// calls jobs through raftConfig and published, and settingsExchange wakes the batcher through a signal.
 
-// makeHealthJobs makes the jobs that know who leads, and who is healthy. opened is when the node began to start.
+// makeHealthJobs makes the jobs that know how much is applied, who leads, and who is healthy. opened is when the node
+// began to start.
 func (n *Node) makeHealthJobs(opened time.Time) {
 	n.progress = &progress{}
 	n.leader = &leaderWatch{
@@ -26,7 +28,7 @@ func (n *Node) makeHealthJobs(opened time.Time) {
 	})
 	link := health.NewLink(n.env.timeout)
 	n.vitals = &vitals{
-		env: n.env, machine: n.machine, raft: n.raft, members: n.members, leader: n.leader, link: link,
+		env: n.env, machine: n.machine, raft: n.raft, members: n.members, leader: n.leader, linkHealth: link,
 	}
 	n.link = &leaderLink{
 		env: n.env, channel: n.channel, members: n.members, progress: n.progress, leader: n.leader, vitals: n.vitals,
@@ -34,8 +36,8 @@ func (n *Node) makeHealthJobs(opened time.Time) {
 	}
 }
 
-// makeMembershipJobs makes the jobs that get the node into a cluster and keep it there. logged is the cluster that its
-// log names.
+// makeMembershipJobs makes the jobs that get the node into a cluster, and keep its rules and state equal to those of
+// the other members. logged is the cluster that its log names.
 func (n *Node) makeMembershipJobs(logged string) {
 	n.membership = &ownMembership{
 		env: n.env, machine: n.machine, stable: n.raft.Stable, channel: n.channel, members: n.members,

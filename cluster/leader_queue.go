@@ -109,7 +109,7 @@ func (l *leadership) entryDelay() (wait time.Duration, due bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	commands, size := sizeOf(l.queue)
-	switch urgent := len(l.controls) > 0 || l.timeDue || size >= fsm.MaxLogEntryBytes; {
+	switch urgent := len(l.controls) > 0 || l.entryDue || size >= fsm.MaxLogEntryBytes; {
 	case len(l.queue) == 0 && !urgent:
 		return 0, false
 	case l.delay.isFull():

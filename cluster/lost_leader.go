@@ -10,7 +10,7 @@ import (
 
 // memberLost is called by the channel when a member's process is gone.
 func (n *Node) memberLost(id raft.ServerID) {
-	if h, ok := n.vitals.leading(); ok {
+	if h, ok := n.vitals.healthOfTerm(); ok {
 		h.End(string(id))
 		return
 	}

@@ -47,8 +47,8 @@ func (ms *memberList) named(node string) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// resolve returns the address of a member for the transports. It is the one in the configuration. While this node has
-// found no leader since it started, it is where the member has just answered.
+// resolve returns the address of a member for the transports. It is the one in the configuration, unless the joiner has
+// reached the member elsewhere while it looks for a leader (setHint).
 func (ms *memberList) resolve(id raft.ServerID) (string, bool) {
 	ms.mu.Lock()
 	addr, ok := ms.addrHints[id]
@@ -75,10 +75,21 @@ func (ms *memberList) setHint(id raft.ServerID, addr string) {
 	ms.addrHints[id] = addr
 }
 
-func (ms *memberList) probe(ctx context.Context, addr string) (Identity, []byte, error) {
+// probe asks the node at addr to describe itself. It returns the zero Identity if nobody responds.
+func (ms *memberList) probe(ctx context.Context, addr string) (who Identity, answer probeAnswer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ms.timeout)
 	defer cancel()
-	return ms.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
+	who, data, err := ms.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
+	if err == nil {
+		err = decode(data, &answer)
+	}
+	return who, answer, err
+}
+
+// response is what Channel.Send passes to its callback.
+type response struct {
+	data []byte
+	err  error
 }
 
 // ask sends a request to a member and waits for the answer.
@@ -90,13 +101,9 @@ func (ms *memberList) ask(ctx context.Context, to raft.ServerID, m Method, req, 
 func (ms *memberList) askUnless(
 	ctx context.Context, changed, linkChanged <-chan struct{}, to raft.ServerID, m Method, req, answer any,
 ) error {
-	type outcome struct {
-		data []byte
-		err  error
-	}
-	ch := make(chan outcome, 1)
-	ms.channel.Send(ctx, to, m, encode(req), func(data []byte, err error) { ch <- outcome{data, err} })
-	var out outcome
+	ch := make(chan response, 1)
+	ms.channel.Send(ctx, to, m, encode(req), func(data []byte, err error) { ch <- response{data, err} })
+	var out response
 	select {
 	case out = <-ch:
 	case <-changed:
@@ -112,20 +119,16 @@ func (ms *memberList) askUnless(
 
 // askOtherVoters returns the first answer that is no error.
 func (ms *memberList) askOtherVoters(ctx context.Context, m Method) (answer []byte, ok bool) {
-	type outcome struct {
-		data []byte
-		err  error
-	}
 	servers, asked := ms.configuration().Servers, 0
-	outcomes := make(chan outcome, len(servers)) // never full: Send calls back once for each
+	responses := make(chan response, len(servers)) // never full: Send calls back once for each
 	for _, s := range servers {
 		if s.Suffrage == raft.Voter && s.ID != ms.self.ServerID() {
 			asked++
-			ms.channel.Send(ctx, s.ID, m, encode(struct{}{}), func(data []byte, err error) { outcomes <- outcome{data, err} })
+			ms.channel.Send(ctx, s.ID, m, encode(struct{}{}), func(data []byte, err error) { responses <- response{data, err} })
 		}
 	}
 	for range asked {
-		if out := <-outcomes; out.err == nil {
+		if out := <-responses; out.err == nil {
 			return out.data, true
 		}
 	}

@@ -148,7 +148,7 @@ func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
 		}
 		return l.configure(l.raft.AddVoter(server.ID, server.Address, r.IfConfig, l.deadline))
 	case memberDemote:
-		return l.takeVote(ctx, server, false, func() error {
+		return l.keepingQuorum(ctx, server, false, func() error {
 			if err := l.markReplica(ctx, r.ID, true); err != nil {
 				return err
 			}
@@ -232,7 +232,7 @@ func refuseField(field, message string) error {
 }
 
 func (l *leadership) remove(ctx context.Context, server raft.Server, r memberRequest) error {
-	return l.takeVote(ctx, server, r.Force, func() error {
+	return l.keepingQuorum(ctx, server, r.Force, func() error {
 		return l.configure(l.raft.RemoveServer(server.ID, r.IfConfig, l.deadline))
 	})
 }

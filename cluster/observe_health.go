@@ -26,7 +26,8 @@ type vitals struct {
 	raft    *consensus.Raft
 	members *memberList
 	leader  *leaderWatch
-	link    *health.Link
+
+	linkHealth *health.Link // shared with leaderLink, which announces a change at its next check
 
 	stopping atomic.Bool // see Node.WillStop
 	lateness health.Lateness
@@ -59,7 +60,7 @@ func (v *vitals) report() health.Report {
 	}
 	r.Typical, r.Pending, r.Idle = v.raft.DiskTimes()
 	r.Last, r.SlowFor = v.raft.LastDiskWrite(), new(v.raft.DiskSlowFor())
-	return v.link.Complete(v.leader.contact(), r)
+	return v.linkHealth.Complete(v.leader.contact(), r)
 }
 
 // termHealth is the health of the members during one term in which this node leads. Unlike a leadership, it exists
@@ -70,8 +71,8 @@ type termHealth struct {
 	term   uint64
 }
 
-// leading returns the health of the current term; false if this node does not lead.
-func (v *vitals) leading() (termHealth, bool) {
+// healthOfTerm returns the health of the current term; false if this node does not lead.
+func (v *vitals) healthOfTerm() (termHealth, bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	term := v.raft.CurrentTerm()

@@ -72,8 +72,8 @@ func (n *Node) addReach(ctx context.Context, members []Member) {
 	asking.Wait()
 }
 
-// withoutLost corrects what the leader says if the process of a member has ended since the leader heard of it.
-func (s *Status) withoutLost() {
+// markLost corrects what the leader says if the process of a member has ended since the leader heard of it.
+func (s *Status) markLost() {
 	lost := 0
 	for i := range s.Members {
 		m := &s.Members[i]

@@ -81,7 +81,7 @@ func testStatus_tells_who_is_down_and_who_can_be_stopped(t *testing.T) {
 			s.Members[i].Healthy, s.Members[i].Reach, s.Members[i].SafeToStop = true, "", &safe
 		}
 		leader.addReach(t.Context(), s.Members)
-		s.withoutLost()
+		s.markLost()
 		for _, m := range s.Members {
 			if lost := m.ID == first; m.Healthy == lost || (m.Reach == ReachRefused) != lost || *m.SafeToStop != lost {
 				return false

@@ -17,9 +17,9 @@ const removeDeadAfter = 60
 // removeAdvice ends the refusals that a dead member may have caused.
 const removeAdvice = "Remove each member that is gone for good with conclave cluster remove NAME"
 
-// takeVote runs a change that removes or demotes a member, if the quorum allows it. Such changes take turns, because
-// two at once would each count on the other's voter. The leader leaves a change of itself to its successor.
-func (l *leadership) takeVote(ctx context.Context, server raft.Server, force bool, change func() error) error {
+// keepingQuorum runs a change that removes or demotes a member, if the quorum allows it. Such changes take turns,
+// because two at once would each count on the other's voter. The leader leaves a change of itself to its successor.
+func (l *leadership) keepingQuorum(ctx context.Context, server raft.Server, force bool, change func() error) error {
 	select {
 	case l.removing <- struct{}{}:
 		defer func() { <-l.removing }()
@@ -48,7 +48,7 @@ func (l *leadership) checkQuorumWithout(ctx context.Context, server raft.Server,
 	}
 	left := l.health.all().Without(string(server.ID)).Voters()
 	if len(left) == 0 {
-		return nameRefusal("quorum", "%s is the last voter", nodeOf(server.ID))
+		return refuseConflict("quorum", "%s is the last voter", nodeOf(server.ID))
 	}
 	if force {
 		return nil
@@ -77,7 +77,7 @@ func (l *leadership) checkQuorumWithout(ctx context.Context, server raft.Server,
 			why += fmt.Sprintf(". %s: %s", nameOf(v), cmp.Or(v.Reason, "it has not written the latest log entry"))
 		}
 	}
-	return nameRefusal("quorum", "only %d of the %d voters left would be alive: quorum would be lost%s%s",
+	return refuseConflict("quorum", "only %d of the %d voters left would be alive: quorum would be lost%s%s",
 		left.Current(proof), len(left), why, advice)
 }
 
@@ -87,11 +87,16 @@ func (l *leadership) requestEntry() uint64 {
 	if last > l.raft.CommitIndex() {
 		return last
 	}
+	l.forceEntry()
+	return last + 1
+}
+
+// forceEntry has a log entry made, even if it is empty.
+func (l *leadership) forceEntry() {
 	l.mu.Lock()
-	l.timeDue = true
+	l.entryDue = true
 	l.mu.Unlock()
 	l.wake.send()
-	return last + 1
 }
 
 // removeReplaced removes one dead voter if there are more voters than Config.KeepVoters.

@@ -74,8 +74,8 @@ func (n *Node) SplitBrain() string {
 		"directories, and let them join the other", r.cluster, r.leader, r.addr)
 }
 
-// refuseSecondCluster returns an error if serveCall has stopped the node before. Otherwise it would serve after each
-// restart until the next call.
+// refuseSecondCluster returns an error if serveCall or stopAsTwin has stopped the node before. Otherwise it would serve
+// after each restart until the next call.
 func refuseSecondCluster(stable raft.StableStore) error {
 	why, err := stable.Get(keySecondCluster)
 	if len(why) > 0 {

@@ -16,7 +16,7 @@ import (
 func (v *vitals) relieveSickLeader() {
 	self, step := string(v.self.ServerID()), v.timeout/4
 	for v.sleep(step) {
-		h, ok := v.leading()
+		h, ok := v.healthOfTerm()
 		if !ok || !v.leader.contact().Leads {
 			continue
 		}
@@ -59,9 +59,9 @@ func (v *vitals) yield(term uint64, own, successor health.Verdict) error {
 		}
 		v.log.Warn("this node's disk hangs: another node is to lead", "successor", nodeOf(to.ID))
 	default:
-		v.link.Yield(time.Now())
+		v.linkHealth.Yield(time.Now())
 		if own.Condition != health.SlowDisk {
-			v.link.LosePackets() // until a large message proves otherwise
+			v.linkHealth.LosePackets() // until a large message proves otherwise
 		}
 		v.log.Warn("this node holds up all writes: another node is to lead",
 			"reason", own.Reason, "successor", nodeOf(to.ID))

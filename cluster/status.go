@@ -84,7 +84,7 @@ func (n *Node) Status(ctx context.Context) Status {
 	}
 	n.settings.addTo(s.Members)
 	n.addReach(ctx, s.Members)
-	s.withoutLost()
+	s.markLost()
 	return s
 }
 

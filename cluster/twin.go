@@ -29,14 +29,13 @@ func (l *leadership) refuseTwin(s raft.Server, addr string) error {
 	if addr == old || s.ID == l.self.ServerID() && addr == l.cfg.PeerAddr {
 		return nil
 	}
-	var a probeAnswer
-	who, data, err := l.members.probe(l.ctx, old)
+	who, a, err := l.members.probe(l.ctx, old)
 	// One process may respond at both addresses. Then it advertises the new one.
-	if err == nil && who.ServerID() == s.ID && decode(data, &a) == nil && a.Addr != "" && a.Addr != addr {
-		return nameRefusal(reasonTaken, "%s", twinReason(who.Node, old))
+	if err == nil && who.ServerID() == s.ID && a.Addr != "" && a.Addr != addr {
+		return refuseConflict(reasonTaken, "%s", twinReason(who.Node, old))
 	}
 	if v := l.health.of(s.ID); v.Responds() && v.Report.Addr == old {
-		return nameRefusal(reasonSilent, "%s may still run at %s: try again", nodeOf(s.ID), old)
+		return refuseConflict(reasonSilent, "%s may still run at %s: try again", nodeOf(s.ID), old)
 	}
 	return nil
 }

@@ -93,7 +93,8 @@ func (up *upgrader) upgradedMembers() (starts map[raft.ServerID]uint64, waiting 
 	return starts, waiting
 }
 
-// pending returns the upgrade that is under way, nil if there is none.
+// pending returns the upgrade that is under way, nil if there is none. It also starts the countdown when all members
+// know the new rules, and starts it again when one of them has restarted.
 func (up *upgrader) pending() *Upgrade {
 	if rules := up.machine.View().Rules(); rules == fsm.FirstRules || rules >= up.cfg.Rules {
 		return nil
@@ -197,7 +198,7 @@ func (l *leadership) finishUpgrade(ctx context.Context) error {
 // beginRules has a log entry made. It and all after it have the rules of this program.
 func (l *leadership) beginRules() {
 	l.mu.Lock()
-	l.rules, l.timeDue = l.cfg.Rules, true
+	l.rules, l.entryDue = l.cfg.Rules, true
 	l.mu.Unlock()
 	l.wake.send()
 }

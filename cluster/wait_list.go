@@ -4,7 +4,15 @@ import (
 	"container/heap"
 	"context"
 	"sync"
+	"sync/atomic"
 )
+
+// progress says how much of the log this node has applied.
+type progress struct {
+	indexes  waitList    // waits for a raft index
+	revs     waitList    // waits for a revision
+	caughtUp atomic.Bool // the node has made one linearizable read
+}
 
 // waitList lets goroutines wait until a growing number has reached a target. advance only looks at waiters whose
 // target is reached.

@@ -14,7 +14,7 @@ import (
 // A dead leader is replaced at once, without waiting for raft's election timeout.
 //
 //  1. The leader's process dies. The kernel of its machine closes its connections and refuses new ones. The channel
-//     of each other node reports this (Channel.Lost).
+//     of each other node reports this (cluster.Channel.Lost, which leads to Detector.ProcessEnded).
 //  2. A voter that follows this leader asks the other voters whether they have lost it too.
 //  3. If a majority has, this node included, the voter with the best log stands for election. If it does not, the
 //     voter with the next best log stands candidateDelay later. It asks again before: a candidate asks for votes only
@@ -87,8 +87,8 @@ func (s *lossRecord) record(l leaderLoss) {
 	}
 }
 
-// supports notes that this node helps to replace a lost leader.
-func (s *lossRecord) supports(l leaderLoss) {
+// noteSupport notes that this node helps to replace a lost leader.
+func (s *lossRecord) noteSupport(l leaderLoss) {
 	if l.isSilence() {
 		s.support.Store(&support{l.term, time.Now()})
 	}
@@ -141,7 +141,7 @@ func (d *Detector) Serve(ctx context.Context, r Request) Answer {
 		a := Answer{Lost: string(l.leader) == r.Leader && l.term == r.Term && d.stillLost(l)}
 		a.Stands = d.losses.standing.Load() == r.Term
 		if a.Lost {
-			d.losses.supports(l)
+			d.losses.noteSupport(l)
 		}
 		if a.Lost || a.Stands || d.Raft.CurrentTerm() > r.Term {
 			a.LogTerm, a.LogLast = d.lastEntry()
@@ -207,7 +207,7 @@ func (d *Detector) standForElection(ctx context.Context, l leaderLoss) bool {
 	message := "the leader's process is gone: standing for election"
 	if l.isSilence() {
 		message = "the leader is silent: standing for election"
-		d.losses.supports(l)
+		d.losses.noteSupport(l)
 		d.losses.silentElections.Add(1)
 	}
 	d.Log.Info(message,

@@ -17,8 +17,6 @@ import (
 //     Both limits grow with the round trip.
 //  3. The rest is as for a leader whose process has ended (replace_dead_leader.go): a majority must confirm the loss.
 //  4. Each such election makes the voters that took part more patient: see health.Silence.
-//
-// The clock only chooses when raft holds an election, so no guarantee depends on it.
 
 // support says that this node has stood for election in a silent leader's place, or has confirmed that leader's
 // silence to another voter.

@@ -24,7 +24,7 @@ type founder struct {
 	channel Channel
 	members *memberList
 
-	promiseLock chan struct{} // holds one while the promise is read or changed: see lockPromise
+	promiseLock chan struct{} // holds one while the promise or the restore vote is changed: see lockPromise
 }
 
 // bootstrap collects the promises of all members and founds the cluster.
@@ -204,17 +204,23 @@ func foundingPromise(stable raft.StableStore) (held promiseRequest, data []byte,
 	return held, data, err
 }
 
+// voteForRestore votes for the candidate unless this node has voted before, and returns the node that has its vote.
+func (f *founder) voteForRestore(candidate string) (string, error) {
+	defer f.lockPromise()()
+	vote, err := f.stable.Get(restoreVoteKey)
+	if isNotFound(err) || err == nil && len(vote) == 0 {
+		return candidate, f.stable.Set(restoreVoteKey, []byte(candidate))
+	}
+	return string(vote), err
+}
+
 // promiseOf asks the founder of r which promise it holds itself.
 func (f *founder) promiseOf(ctx context.Context, r promiseRequest) ([]byte, error) {
 	addr := r.founderAddr()
 	if addr == "" {
 		return nil, errors.New("it is not among the members")
 	}
-	var answer probeAnswer
-	who, data, err := f.members.probe(ctx, addr)
-	if err == nil {
-		err = decode(data, &answer)
-	}
+	who, answer, err := f.members.probe(ctx, addr)
 	if err == nil && string(who.ServerID()) != r.By {
 		err = fmt.Errorf("%s responds at %s", who.ServerID(), addr)
 	}
