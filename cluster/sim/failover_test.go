@@ -261,3 +261,19 @@ func TestRegression_TimeoutNowAtANonVoter(t *testing.T) {
 		c.Restart(leader)
 	})
 }
+
+// Raft alone waits one to two timeouts before its first election.
+func TestFailover_NodesThatStartTogetherElectALeaderEarly(t *testing.T) {
+	inBubble(t, ordinary(166), func(t *testing.T, c *Cluster, h *History) {
+		c.settled()
+		for i := range 3 {
+			c.Kill(i)
+		}
+		start := h.Now()
+		c.Mend()
+		c.Await("a leader", func() bool { return c.Node(0).OwnStatus().Leader != "" })
+		if took := h.Now() - start; took > 500*time.Millisecond {
+			t.Errorf("the election took %v", took)
+		}
+	})
+}
