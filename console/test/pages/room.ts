@@ -242,7 +242,7 @@ test('a hidden tab asks nothing, and has missed nothing when it is seen again', 
   expect(await asked()).not.toMatch(/hidden http/)
 
   await setHidden(page, false)
-  await sees(part(page, 'Timeline'), /Ada created meanwhile.*olga got the lock.*Ada joined/)
+  await sees(part(page, 'Timeline'), /Ada created meanwhile.*olga h:\S{6} got the lock.*Ada joined/)
 })
 
 test('a room lists its kept messages, and an operator finds one and deletes it', async () => {
@@ -282,10 +282,13 @@ test('an empty room says when it will be deleted', async () => {
   await stage.api('DELETE', '/v1/rooms/emptied')
 })
 
-for (const [name, body] of Object.entries({ opened: {}, persistent: { lasting: true } })) {
+for (const [name, body, text] of [
+  ['opened', {}, /deleted in .* unless it is used/],
+  ['persistent', { lasting: true }, /deleted on .*, in .*, unless somebody writes or joins/],
+] as const) {
   test(`a room that a write keeps alive says so: ${name}`, async () => {
     await stage.api('PUT', `/v1/rooms/${name}`, body)
-    await sees((await open(`rooms/${name}`)).locator('.facts'), /deleted in .* unless it is used/)
+    await sees((await open(`rooms/${name}`)).locator('.facts'), text)
     await stage.api('DELETE', `/v1/rooms/${name}`)
   })
 }
