@@ -47,8 +47,8 @@ type faultPace struct {
 	calm, fault time.Duration // at most
 }
 
-// diskLimit is Config.DiskLimit of the nodes. It is longer than any pause, so that only a disk that is broken on
-// purpose stops a node.
+// diskLimit is Config.DiskLimit of the nodes. No pause holds a write that long, so only a disk that is broken on purpose
+// stops a node.
 func (p faultPace) diskLimit() time.Duration { return 2*p.fault + time.Second }
 
 // activeFault is a fault that has begun.
@@ -59,6 +59,8 @@ type activeFault struct {
 	others []int // all other nodes, in random order
 	rng    *rand.Rand
 	limit  time.Duration // Config.DiskLimit of the nodes
+
+	freeDisk *time.Timer // see pause
 }
 
 // faultKinds are all kinds of faults. begin starts the fault, and end, if there is one, ends it before Cluster.Mend
@@ -72,7 +74,7 @@ var faultKinds = []struct {
 	{"killed", 2, func(t *activeFault) { t.Kill(t.victim) }, nil},
 	{"power cut for all", 1, (*activeFault).killAll, nil},
 	{"stopped", 1, func(t *activeFault) { t.Stop(t.victim) }, nil},
-	{"paused", 1, func(t *activeFault) { t.Pause(t.victim) }, nil},
+	{"paused", 1, (*activeFault).pause, func(t *activeFault) { t.freeDisk.Stop() }},
 	{"isolated", 1, func(t *activeFault) { t.Isolate(t.victim) }, nil},
 	{"isolated for long", 1, func(t *activeFault) { t.Isolate(t.victim); time.Sleep(2 * t.Lasts) }, nil},
 	{"split in two", 1, (*activeFault).split, nil},
@@ -219,6 +221,13 @@ func (t *activeFault) killAll() {
 	for _, s := range t.Servers() {
 		t.Kill(s.number())
 	}
+}
+
+// pause pauses the victim. checkLive may prolong that beyond the disk limit, which a stopped process would not notice
+// but a simulated one does, because its timers run. So its disk works again before then, and only its messages wait.
+func (t *activeFault) pause() {
+	t.Pause(t.victim)
+	t.freeDisk = time.AfterFunc(t.limit-time.Second, t.Server(t.victim).Disk.Work)
 }
 
 // stopInTurn stops each node cleanly and starts it again, one after the other.

@@ -50,6 +50,15 @@ func TestSim_Folders_Both(t *testing.T) {
 	manyStorms(t, FolderStorm, ordinary)
 }
 
+// The liveness checker may keep a pause in place for longer than the nodes' DiskLimit.
+func TestSim_ALongPauseStopsNoNode(t *testing.T) {
+	s, opts := CompactStorm(8)
+	lasts := s.pace().diskLimit() + time.Second
+	s.Schedule = Schedule{{Kind: "paused", Victim: -1, Calm: 300 * time.Millisecond, Lasts: lasts}}
+	_, wrong := Trial(t, s, opts)
+	complain(t, s.Seed, wrong)
+}
+
 // manyStorms runs the storms of many seeds.
 func manyStorms(t *testing.T, storm func(seed uint64) (Storm, Options), ordinary int) {
 	t.Helper()
