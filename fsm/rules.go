@@ -9,13 +9,14 @@ import (
 // program. So the state has a number for its rules, and only a log entry raises it. CONTRIBUTING.md says how to change
 // a rule.
 const (
-	FirstRules  = 1 // of the release 3b41128
-	SecondRules = 2 // of the release 41fff5e
-	ThirdRules  = 3 // of the release bc2f171
-	FourthRules = 4 // of the release 08240aa
-	FifthRules  = 5 // of the release ca49010
-	SixthRules  = 6 // of the release e2a427a
-	NewestRules = 7 // of this program, which knows all earlier ones, too
+	FirstRules   = 1 // of the release 3b41128
+	SecondRules  = 2 // of the release 41fff5e
+	ThirdRules   = 3 // of the release bc2f171
+	FourthRules  = 4 // of the release 08240aa
+	FifthRules   = 5 // of the release ca49010
+	SixthRules   = 6 // of the release e2a427a
+	SeventhRules = 7 // of the release 6364b94
+	NewestRules  = 8 // of this program, which knows all earlier ones, too
 )
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.
@@ -105,6 +106,14 @@ const (
 
 	snapshotsHaveACRC = 7 // see View.WriteRaftSnapshot
 	moreBytesFit      = 7 // see memoryPerByte
+
+	backendRoomsGrow = 8 // see backend_limits.go
+
+	oldMessagesGiveWay = 8 // unless one topic has most of its rule's bytes
+
+	lastingIsForGood = 8 // when a backend makes a temporary room persistent
+
+	oneRuleAllowsAll = 8 // a request needs one rule of the policy whose conditions all hold
 )
 
 // has reports whether a rule is in force.
