@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -63,6 +64,8 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	var secure *tls.Config
 	if cfg.TLS != nil {
 		secure = cfg.TLS.Clone()
+		// The app may share its settings with net/http, which adds HTTP/2. A WebSocket needs HTTP/1.1.
+		secure.NextProtos = slices.DeleteFunc(slices.Clone(secure.NextProtos), func(p string) bool { return p == "h2" })
 	}
 	return &Client{
 		cfg: cfg, bases: h.bases, rooms: map[*Room]struct{}{},

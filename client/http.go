@@ -76,7 +76,7 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 	transport := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         dial,
-		TLSClientConfig:     cfg.TLS,
+		TLSClientConfig:     cfg.TLS.Clone(), // net/http adds HTTP/2 to it
 		TLSHandshakeTimeout: 5 * time.Second,
 		MaxIdleConnsPerHost: 64,
 		IdleConnTimeout:     60 * time.Second,

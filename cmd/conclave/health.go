@@ -71,7 +71,7 @@ func newProber(c *cli.Connection) (*prober, error) {
 		return nil, err
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = cfg.TLS
+	transport.TLSClientConfig = cfg.TLS.Clone()
 	probe := &http.Client{Transport: transport, Timeout: 5 * time.Second}
 	return &prober{strings.TrimSuffix(cfg.Servers[0], "/"), cfg.Token, probe}, nil
 }

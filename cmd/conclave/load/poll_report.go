@@ -97,7 +97,7 @@ func watchUsage(nodes []func() (Usage, error)) (stop func() *Usage) {
 // usageFromMetrics returns a function for each server that reads its usage from /metrics.
 func usageFromMetrics(ctx context.Context, cfg client.Config) (nodes []func() (Usage, error)) {
 	web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
-		TLSClientConfig: cfg.TLS, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
+		TLSClientConfig: cfg.TLS.Clone(), Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
 	}}
 	for _, server := range cfg.Servers {
 		nodes = append(nodes, func() (Usage, error) {
