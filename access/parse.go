@@ -61,11 +61,13 @@ func Parse(text []byte) (*Policy, error) {
 		case "profile":
 			p.appRule = cmp.Or(p.appRule, m.name)
 			p.profile, err = parseProfile(m.value)
+		case "grace":
+			p.grace, err = parseGrace(m.value)
 		case "reserve":
 			p.appRule = cmp.Or(p.appRule, m.name)
 			p.reserve, err = parseReserve(m.value)
 		default:
-			err = errorAt(m.name, "no such member; there are version, roles, limits, keep, profile and reserve")
+			err = errorAt(m.name, "no such member; there are version, roles, limits, keep, profile, grace and reserve")
 		}
 		if err != nil {
 			return nil, err
@@ -135,6 +137,7 @@ func (p *Policy) parseRole(at string, n node, r *role) error {
 		if err != nil {
 			return err
 		}
+		p.hasSteps = p.hasSteps || slices.ContainsFunc(rules, func(r rule) bool { return r.step != nil })
 		r.all = r.all || m.name == "all"
 		if lines += len(rules); lines > maxLines {
 			return errorAt(at, "the role has more than %d lines", maxLines)

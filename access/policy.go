@@ -60,10 +60,11 @@ type Policy struct {
 
 	keep    []Keep
 	profile string
-	reserve int // percent
+	reserve int   // percent
+	grace   int64 // ms
 
 	// These spare a room the checks for members that its policy does not have.
-	hasExists, hasMaxKeys, checksMessages bool
+	hasExists, hasMaxKeys, hasSteps, checksMessages bool
 
 	claimOrValue string // see ClaimOrValue
 	keptMessages string // see KeptMessages

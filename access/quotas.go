@@ -47,13 +47,36 @@ func (p *Policy) allowsStep(r *rule, who *Who, store, key string, given *lazyVal
 	return given.step != nil && (given.step.text == "0" || r.step.fits(who, given.step))
 }
 
+// HasSteps reports whether any line has the member "step".
+func (p *Policy) HasSteps() bool { return p != nil && p.hasSteps }
+
+// LimitsOfCreation returns the limits of all lines that allow a request to create an entry with the value first, and to
+// leave it with the value last. It is empty if there is no such line, and sorted like KeyLimits.
+func (p *Policy) LimitsOfCreation(who Who, store, key string, first, last []byte, state State) []KeyLimit {
+	given, result := lazyValue{data: first}, lazyValue{data: last}
+	return p.limitsOf(&who, Create, key, func(r *rule) bool {
+		return r.allowsValue(&who, store, key, &given, state) && p.allowsStep(r, &who, store, key, &result, state)
+	})
+}
+
+// LimitsOfSomeValue returns the limits of all lines that allow a caller to create or claim a key with a suitable value.
+func (p *Policy) LimitsOfSomeValue(who Who, do Action, store, key string, state State) []KeyLimit {
+	return p.limitsOf(&who, do, key, func(r *rule) bool {
+		return r.allows(&who, store, key, state) && r.counterpartExists(&who, store, key, state)
+	})
+}
+
 // ClaimLimits returns the limits of all lines that allow a caller to claim a key with this value, sorted like KeyLimits.
 func (p *Policy) ClaimLimits(who Who, store, key string, data []byte, state State) (limits []KeyLimit) {
 	given := lazyValue{data: data}
-	for i, rules := 0, p.rulesFor(who.Role, Claim); i < len(rules); i++ {
-		if r := &rules[i]; r.allowsValue(&who, store, key, &given, state) {
-			limit := r.keyLimit(&who, key)
-			limit.Claims = true
+	return p.limitsOf(&who, Claim, key, func(r *rule) bool { return r.allowsValue(&who, store, key, &given, state) })
+}
+
+func (p *Policy) limitsOf(who *Who, do Action, key string, allows func(*rule) bool) (limits []KeyLimit) {
+	for i, rules := 0, p.rulesFor(who.Role, do); i < len(rules); i++ {
+		if r := &rules[i]; allows(r) {
+			limit := r.keyLimit(who, key)
+			limit.Claims = do == Claim
 			limits = append(limits, limit)
 		}
 	}
@@ -83,10 +106,8 @@ func parseMaxTTL(at string, do Action, n node) (ms int64, err error) {
 	if do != Claim {
 		return 0, errorAt(at, "%s takes no max_ttl; only claim does", do)
 	}
-	for i, seconds := range [...]int{1, 60, 3600} {
-		if count, ok := n.countOf("smh"[i:i+1], maxMaxTTL/seconds); ok {
-			return int64(count*seconds) * 1000, nil
-		}
+	if ms, ok := n.duration(maxMaxTTL); ok {
+		return ms, nil
 	}
 	return 0, errorAt(at, "want whole seconds, minutes or hours from 1s to 24h, such as 10m")
 }

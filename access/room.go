@@ -5,7 +5,10 @@ import (
 	"strings"
 )
 
-const maxReserve = 50 // percent
+const (
+	maxReserve = 50  // percent
+	maxGrace   = 600 // seconds
+)
 
 // Profile returns the name of the limits that new sessions get, "" if the policy leaves the choice to others.
 func (p *Policy) Profile() string {
@@ -13,6 +16,14 @@ func (p *Policy) Profile() string {
 		return ""
 	}
 	return p.profile
+}
+
+// Grace returns the grace period of new sessions in ms, 0 if the policy leaves the choice to others.
+func (p *Policy) Grace() int64 {
+	if p == nil {
+		return 0
+	}
+	return p.grace
 }
 
 // Reserve returns the percentage of a session's keys, stores, bytes and peers that a role may not take. It is 0 for the
@@ -49,6 +60,24 @@ func parseReserve(n node) (int, error) {
 		return 0, errorAt("reserve", "want a percentage from 1%% to %d%%, such as 10%%", maxReserve)
 	}
 	return percent, nil
+}
+
+func parseGrace(n node) (int64, error) {
+	ms, ok := n.duration(maxGrace)
+	if !ok {
+		return 0, errorAt("grace", "want whole seconds or minutes from 1s to 10m")
+	}
+	return ms, nil
+}
+
+// duration reads a string such as 30s, 10m or 2h.
+func (n node) duration(maxSeconds int) (ms int64, ok bool) {
+	for i, seconds := range [...]int{1, 60, 3600} {
+		if count, ok := n.countOf("smh"[i:i+1], maxSeconds/seconds); ok {
+			return int64(count*seconds) * 1000, true
+		}
+	}
+	return 0, false
 }
 
 // countOf reads a string that is a whole number from 1 to most, followed by a unit.

@@ -2044,7 +2044,8 @@ components:
           items: {type: string}
           description: >-
             The features that the cluster supports beyond version 1. Policies: `claims_and_values`, `tally`, `app_rules`,
-            `quota_rules`. Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
+            `quota_rules`, `policy_grace`.
+            Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
             `conflict_skips` (`stop_on_conflict` costs no extra log entry), `stop_unless_bound`, `sums_only`,
             `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch; also `tests` in a condition),
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,

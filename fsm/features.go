@@ -47,6 +47,7 @@ var features = []feature{
 	{"stop_unless_bound", boundsNeedNotSkip, passesBoundsIn},
 	{"sums_only", valuesCanBeOmitted, sumsOnlyIn},
 	{"quota_rules", quotaRules, quotaRuleIn},
+	{"policy_grace", policiesSetGrace, policyGraceIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.
@@ -91,6 +92,16 @@ func appRuleIn(cmd *Command) string {
 	}
 	policy, _ := access.Parse(cmd.Policy.Text)
 	return policy.AppRule()
+}
+
+func policyGraceIn(cmd *Command) string {
+	if cmd.Policy == nil {
+		return ""
+	}
+	if policy, _ := access.Parse(cmd.Policy.Text); policy.Grace() == 0 {
+		return ""
+	}
+	return "grace"
 }
 
 func lifetimeIn(cmd *Command) string {

@@ -13,6 +13,9 @@ func (c *change) open(o *Open, byJoin bool) *Refusal {
 	if c.opensWithoutTimeout(o, byJoin) {
 		s.Idle = 0
 	}
+	if grace := c.policy.policyOrNil().Grace(); grace != 0 {
+		s.Grace = grace
+	}
 	if no := c.checkProfile(o); no != nil {
 		return no
 	}

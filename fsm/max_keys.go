@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -15,6 +16,9 @@ type createdKey struct {
 	limits     []access.KeyLimit
 	operation  int    // its index in the transaction
 	peer       string // to which a claim is bound
+	// first is the value with which it was created, if the limits of the right to create depend on its last value too.
+	// They are then not among limits.
+	first []byte
 }
 
 // withinMaxKeys checks the policy's max_keys for the keys that one operation creates. The edits are sorted. In a
@@ -28,8 +32,9 @@ func (c *change) withinMaxKeys(store string, edits []edit) *Refusal {
 	for i := range edits {
 		if e := &edits[i]; e.old == nil && e.value != nil {
 			c.touched += len(e.value)
-			if limits := r.policy.KeyLimits(r.Who, store, e.key, e.value, c); limits != nil {
-				created = append(created, createdKey{store, e.key, limits, c.operationAt, ""})
+			k := createdKey{store: store, key: e.key, operation: c.operationAt}
+			if c.limitCreation(&k, e.value) {
+				created = append(created, k)
 			}
 		}
 	}
@@ -39,6 +44,18 @@ func (c *change) withinMaxKeys(store string, edits []edit) *Refusal {
 	}
 	_, no := c.judgeCreated(created, edits)
 	return no
+}
+
+// limitCreation adds the limits of the right to create a key. It returns false if that right has none.
+func (c *change) limitCreation(k *createdKey, value []byte) bool {
+	r := &c.rights
+	if r.policy.HasSteps() && c.has(oneRuleAllowsAll) && !r.policy.Everywhere(r.Who, access.Create) {
+		k.first = bytes.Clone(value) // which lines allow its step is known only after the last operation
+		return true
+	}
+	limits := r.policy.KeyLimits(r.Who, k.store, k.key, value, c)
+	k.limits = append(k.limits, limits...)
+	return limits != nil
 }
 
 // resultWithinMaxKeys checks max_keys after the last operation of a transaction. It returns the one that is at fault.

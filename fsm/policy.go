@@ -69,6 +69,9 @@ func (c *change) setPolicy(set *SetPolicy) *Refusal {
 		if line := policy.AppRule(); line != "" && !c.has(appsHaveRules) {
 			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
 		}
+		if policy.Grace() != 0 && !c.has(policiesSetGrace) {
+			err = &access.Error{Line: "grace", Problem: "is not known to the rules of this cluster"}
+		}
 		if line := policy.QuotaRule(); line != "" && !c.has(quotaRules) {
 			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
 		}

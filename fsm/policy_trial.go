@@ -62,15 +62,33 @@ func (r *Rights) tryWrite(ses *Session, do access.Action, store, key string, val
 			return other
 		}
 	}
-	if !verdict.OK() || do == access.Change || ses == nil {
+	if do == access.Change || ses == nil {
 		return verdict
 	}
-	limits := r.policy.KeyLimits(r.Who, store, key, value, now)
-	if do == access.Claim {
-		limits = r.policy.ClaimLimits(r.Who, store, key, value, now)
+	switch {
+	case verdict.OK() && do == access.Claim:
+		verdict = r.tryLimits(ses, store, key, r.policy.ClaimLimits(r.Who, store, key, value, now), verdict)
+	case verdict.OK():
+		verdict = r.tryLimits(ses, store, key, r.policy.KeyLimits(r.Who, store, key, value, now), verdict)
 	}
+	if verdict.OK() || value != nil {
+		return verdict
+	}
+	some := r.tryLimits(ses, store, key, r.policy.LimitsOfSomeValue(r.Who, do, store, key, now), verdict)
+	if some.OK() {
+		some.Member = access.MemberValue
+		if verdict.Member == access.MemberStep {
+			some.Member = access.MemberStep
+		}
+	}
+	return some
+}
+
+// tryLimits returns the verdict of the first limit that has room for a key, or else of the last one. Without limits, it
+// returns the given verdict.
+func (r *Rights) tryLimits(ses *Session, store, key string, limits []access.KeyLimit, verdict access.Verdict) access.Verdict {
 	q := quotaCounts{ses: ses, user: r.Who.User, work: new(work(math.MaxInt32)), counts: map[quotaRange]int{}}
-	if !now.Exists(store, key) {
+	if ses.Entry(store, key) == nil {
 		q.adds = 1
 	}
 	for _, limit := range limits {

@@ -92,14 +92,11 @@ func (c *change) limitClaim(op *Operation, e, old *Entry) *Refusal {
 	limits = slices.DeleteFunc(limits, func(limit access.KeyLimit) bool {
 		return limit.TTL > 0 && earlier(e.Expires, earlier(c.s.now+limit.TTL, deadline)) != e.Expires
 	})
-	if writes {
-		creates := r.policy.KeyLimits(r.Who, op.Store, op.Key, op.Value, c)
-		if old != nil || creates == nil {
-			return nil
-		}
-		limits = append(limits, creates...)
+	k := createdKey{store: op.Store, key: op.Key, limits: limits, operation: c.operationAt, peer: op.Bind}
+	if writes && (!c.limitCreation(&k, op.Value) || old != nil) {
+		return nil
 	}
-	c.created = append(c.created, createdKey{op.Store, op.Key, limits, c.operationAt, op.Bind})
+	c.created = append(c.created, k)
 	return nil
 }
 
@@ -225,8 +222,16 @@ func (q *quotaCounts) userPeers(known string) []string {
 func (c *change) resultWithinQuotas() (operation int, _ *Refusal) {
 	q := quotaCounts{ses: c.ses, user: c.rights.Who.User, work: &c.work, counts: map[quotaRange]int{}}
 	for _, k := range c.created {
-		if c.ses.Entry(k.store, k.key) == nil {
+		e := c.ses.Entry(k.store, k.key)
+		if e == nil {
 			continue
+		}
+		if k.first != nil {
+			c.touched += len(e.Value)
+			k.limits = append(k.limits, c.rights.policy.LimitsOfCreation(c.rights.Who, k.store, k.key, k.first, e.Value, c)...)
+		}
+		if len(k.limits) == 0 {
+			return k.operation, forbiddenBy(access.MemberStep, access.Create, k.store, k.key)
 		}
 		allowed := slices.ContainsFunc(k.limits, func(l access.KeyLimit) bool { return q.exceeded(k.store, k.peer, l) == nil })
 		if c.work < 0 {

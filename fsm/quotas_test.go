@@ -201,3 +201,25 @@ func TestCost_CountsTheSearchOfEachStep(t *testing.T) {
 		}
 	}
 }
+
+func TestPolicy_SetsTheGraceOfNewSessions(t *testing.T) {
+	policy := func(grace string) Command {
+		text := `{"grace":` + grace + `,"roles":{"guest":{"join":true}}}`
+		return Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: []byte(text)}}
+	}
+	w, cmd := newWorldAt(t, SeventhRules), policy(`"10m"`)
+	if w.s.Publish().TooNew(&cmd) == nil || code(w.one(cmd)) != CodeBadRequest {
+		t.Error("rules 7 accept a grace")
+	}
+	w.rules = NewestRules
+	w.must(cmd)
+	for _, bad := range []string{`"601s"`, `"1h"`, `"0s"`, `600`} {
+		if code(w.one(policy(bad))) != CodeBadRequest {
+			t.Errorf("the grace %s is accepted", bad)
+		}
+	}
+	w.joinedAs("r", "ada", "guest")
+	if got := w.s.Publish().Session("r").Grace; got != 600_000 {
+		t.Errorf("the session that a guest has started has a grace of %d ms", got)
+	}
+}

@@ -114,6 +114,7 @@ const (
 	lastingIsForGood = 8 // when a backend makes a temporary room persistent
 
 	oneRuleAllowsAll = 8 // a request needs one rule of the policy whose conditions all hold
+	policiesSetGrace = 8 // see access.Policy.Grace
 )
 
 // has reports whether a rule is in force.
