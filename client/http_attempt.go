@@ -94,7 +94,7 @@ func (h *HTTP) send(ctx context.Context, c *call, base serverURL, token string) 
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.name(), err)
 	}
-	if c.lock != nil && h.patience >= 0 {
+	if c.wait > 0 && h.patience >= 0 {
 		req.GetBody = nil // otherwise net/http may repeat the request itself, with the whole wait
 	}
 	req.Header = c.header.Clone()

@@ -28,13 +28,16 @@ type call struct {
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take
 	err          error         // the body cannot be encoded
-	lock         *lockWait     // nil unless the call waits for a lock
 
 	firstSent time.Time // when the first attempt began that had a connection; zero if there is none
 	unsure    bool      // an attempt may have been applied
 	slow      bool      // an attempt has reached responseLimit, so the cluster may just need longer
 	refusal   error     // the last response that was not a success
 	session   string    // that the last response has named
+
+	giveUp     time.Time // no attempt begins after it
+	failures   int       // attempts in a row that have failed
+	unverified int       // servers in a row whose certificates this client does not accept
 }
 
 // newCall makes a call; body is encoded as JSON unless it is nil. If that fails, do returns the error.
@@ -74,7 +77,7 @@ func (c *call) doubt(sent time.Time) {
 
 // mayBeForgotten reports whether the servers could take a repeat for a new write. A repeated wait for a lock does no harm.
 func (c *call) mayBeForgotten(sent time.Time) bool {
-	return c.method != http.MethodGet && c.lock == nil && !sent.IsZero() && requestAge(sent) >= repeatLimit
+	return c.method != http.MethodGet && c.wait == 0 && !sent.IsZero() && requestAge(sent) >= repeatLimit
 }
 
 // do sends a call until a server gives a final answer, and decodes that into out, unless out is
@@ -83,71 +86,60 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	if c.err != nil {
 		return c.err
 	}
-	var keys *sequence
 	if c.ownKey {
-		keys = h.sequences.take()
+		keys := h.sequences.take()
 		defer h.sequences.give(keys)
 		keys.number(c.header)
 	}
-	giveUp := time.Now().Add(h.patience)
-	if c.lock != nil && c.lock.giveUp().After(giveUp) {
-		giveUp = c.lock.giveUp()
-	}
-	unverified := 0 // servers in a row whose certificates this client does not accept
-	for n := 0; ; n++ {
+	c.giveUp = time.Now().Add(h.patience)
+	for {
 		server := h.current.Load()
-		err := h.cfg.withToken(ctx, func(token string) error { return h.attemptOneRound(ctx, c, server, token, out) })
+		err := h.cfg.withToken(ctx, func(token string) error { return h.attemptUnlessSilent(ctx, c, server, token, out) })
 		if err == nil {
 			return nil
 		}
-		if errors.Is(err, errRoundOver) {
-			c.prepareWait(keys)
-			n = -1
-			continue
-		}
-		if ended(ctx, err) {
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the server may be silent, so the next call avoids it
-				h.leave(server)
-			}
-			return &InterruptedError{Do: c.name(), MayHaveApplied: c.method != http.MethodGet, Err: ctx.Err()}
-		}
-		if c.method == http.MethodGet {
-			err = readError(err)
-		}
-		if errors.As(err, new(*certificateError)) {
-			unverified++
-		} else {
-			unverified = 0
-		}
-		pause, again := pauseFor(err, n), c.mayRetry(err)
-		if !again || h.patience < 0 || time.Now().Add(pause).After(giveUp) || unverified >= len(h.bases) {
-			return c.verdict(c.mostTelling(err))
-		}
-		if !errors.Is(err, ErrRateLimited) {
-			h.leave(server)
-		}
-		h.log.Debug("trying again", "call", c.name(), "server", h.base(server).url, "err", err)
-		if sleep(ctx, pause) != nil {
-			return &InterruptedError{Do: c.name(), MayHaveApplied: c.unsure || c.isQueued(), Err: ctx.Err(), Last: err}
-		}
-		if c.mayBeForgotten(c.firstSent) {
-			return c.verdict(c.mostTelling(err))
-		}
-		if c.lock != nil {
-			c.prepareWait(keys)
+		if err := h.backOff(ctx, c, server, err, c.mayRetry); err != nil {
+			return err
 		}
 	}
 }
 
+// backOff follows a failed attempt. It returns nil when the next one is due, or else the error of the whole call.
+func (h *HTTP) backOff(ctx context.Context, c *call, server uint32, err error, mayRetry func(error) bool) error {
+	if ended(ctx, err) {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the server may be silent, so the next call avoids it
+			h.leave(server)
+		}
+		return &InterruptedError{Do: c.name(), MayHaveApplied: c.method != http.MethodGet, Err: ctx.Err()}
+	}
+	if c.method == http.MethodGet {
+		err = readError(err)
+	}
+	if errors.As(err, new(*certificateError)) {
+		c.unverified++
+	} else {
+		c.unverified = 0
+	}
+	pause := pauseFor(err, c.failures)
+	c.failures++
+	if !mayRetry(err) || h.patience < 0 || time.Now().Add(pause).After(c.giveUp) || c.unverified >= len(h.bases) {
+		return c.verdict(c.mostTelling(err))
+	}
+	if !errors.Is(err, ErrRateLimited) {
+		h.leave(server)
+	}
+	h.log.Debug("trying again", "call", c.name(), "server", h.base(server).url, "err", err)
+	if sleep(ctx, pause) != nil {
+		return &InterruptedError{Do: c.name(), MayHaveApplied: c.unsure, Err: ctx.Err(), Last: err}
+	}
+	if c.mayBeForgotten(c.firstSent) {
+		return c.verdict(c.mostTelling(err))
+	}
+	return nil
+}
+
 // mayRetry reports whether another attempt is harmless, and may have another result.
 func (c *call) mayRetry(err error) bool {
-	if c.lock != nil && errors.As(err, new(silentError)) {
-		return false // see HTTP.acquire
-	}
-	// A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
-	if c.lock != nil && (c.unsure || c.isQueued()) && (!isFinalRefusal(err) || errors.Is(err, ErrLimitExceeded)) {
-		return true
-	}
 	e, ok := errors.AsType[*wire.Error](err)
 	return ok && (e.Retry == wire.RetrySafe || e.Code == wire.UnknownOutcome && e.Retry == wire.RetryUnknown && c.repeat)
 }

@@ -47,7 +47,7 @@ func (s *serverHealth) silence() time.Duration {
 }
 
 // mayMoveEarly reports whether it does no harm if a silent server wakes up, and runs a call after its retry. Without an
-// idempotency key, a late copy could undo a later change. A wait for a lock needs a new key: see HTTP.acquire.
+// idempotency key, a late copy could undo a later change. A wait for a lock needs a new key: see lockWait.run.
 func (c *call) mayMoveEarly() bool {
 	if c.wait > 0 {
 		return c.ownKey

@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
 	"time"
 
 	"conclave/client/wire"
@@ -18,85 +20,184 @@ const (
 	lastAttempt = time.Second
 )
 
-var errRoundOver = errors.New("it is time to ask again")
-
-// lockWait is what a call needs to wait for a lock.
+// lockWait acquires one lock over HTTP, with as many requests as that takes.
 type lockWait struct {
-	until   time.Time
-	request acquireBody
-	queued  bool   // a round has passed, so an earlier request may still get the lock
-	onRetry func() // only with a key that the caller has chosen
+	h         *HTTP
+	room, key string
+	o         lockOptions
+	until     time.Time
+	confirms  bool // a late grant is renewed before it is returned
+
+	call      *call
+	keys      *sequence // each request needs a new key, because the servers remember how the last one ended
+	pending   bool      // a request that was left unanswered may still be granted
+	leaseFrom time.Time // the lease has not begun before this
 }
 
-func (w *lockWait) giveUp() time.Time { return w.until.Add(lastAttempt) }
+func (h *HTTP) newLockWait(room, key string, o lockOptions) *lockWait {
+	now := time.Now()
+	return &lockWait{h: h, room: room, key: key, o: o, until: now.Add(o.wait), leaseFrom: now}
+}
 
-func (c *call) isQueued() bool { return c.lock != nil && c.lock.queued }
-
-// waitForLock runs the call of an acquire that waits.
-func (h *HTTP) waitForLock(ctx context.Context, c *call, request acquireBody, wait time.Duration) (*Grant, error) {
-	waiting, hangUp := context.WithCancel(ctx)
-	defer hangUp() // also on the request of the previous round
-	c.lock = &lockWait{until: time.Now().Add(wait), request: request}
-	if c.ownKey {
-		c.askToWait(min(wait, waitRound+waitOverlap))
-		return answer[Grant](waiting, h, c)
+// run returns a grant together with an error if it could not confirm it.
+func (w *lockWait) run(ctx context.Context) (*Grant, error) {
+	ctx, hangUp := context.WithCancel(ctx)
+	defer hangUp() // on the request of the previous round
+	if w.o.wait > 0 {
+		w.keys = w.h.sequences.take()
+		defer w.h.sequences.give(w.keys)
 	}
+	w.newCall()
+	timeouts := 0
+	for left := w.o.wait; ; left = max(time.Until(w.until), time.Millisecond) { // 0 would turn a timeout into ErrLocked
+		server := w.h.current.Load()
+		g, err := w.ask(ctx, server, left)
+		switch {
+		case g != nil:
+			err = w.confirm(ctx, g)
+			if !errors.Is(err, ErrNotHolder) || !w.mayQueueAgain() {
+				return g, err
+			}
+			w.queueAgain()
+		case err == nil: // the round is over
+			w.pending, w.call.failures = true, 0
+		case errors.Is(err, ErrLockTimeout): // it comes early if the connection that held the place in the queue broke
+			if !w.mayQueueAgain() || sleep(ctx, min(backoff(timeouts), time.Until(w.until))) != nil {
+				return nil, err
+			}
+			timeouts++
+			w.queueAgain()
+		case errors.Is(err, ErrNotHolder) && w.call.ownKey: // a response was lost, and its grant has ended
+			w.newCall()
+		case w.o.wait <= 0: // HTTP.do has made the retries
+			return nil, err
+		case errors.As(err, new(silentError)):
+			w.pending = true
+			w.newCall()
+		default:
+			if err := w.h.backOff(ctx, w.call, server, err, w.mayRetry); err != nil {
+				return nil, w.verdict(err)
+			}
+		}
+	}
+}
 
-	// Under the caller's key, retries must be identical, so they ask for the whole time again. Hanging up ends that wait.
-	c.askToWait(min(wait, longestWait))
-	timer := time.AfterFunc(noLimit, hangUp)
-	defer timer.Stop()
-	c.lock.onRetry = func() { timer.Reset(max(time.Until(c.lock.giveUp()), 2*lastAttempt)) }
-	g, err := answer[Grant](waiting, h, c)
-	if ended(waiting, err) && ctx.Err() == nil {
+// newCall forgets the failed attempts so far.
+func (w *lockWait) newCall() {
+	w.call = newCall(http.MethodPost, roomPath(w.room, "locks", storeName(w.o.store), w.key), nil)
+	request := w.o.request
+	request.owner = "" // it is in the body
+	request.set(w.call)
+	w.call.settledBy = settleLocks
+	w.call.giveUp = time.Now().Add(max(w.h.patience, time.Until(w.until)+lastAttempt))
+}
+
+// mayQueueAgain is false under a key that the caller chose, because the servers would repeat their response.
+func (w *lockWait) mayQueueAgain() bool {
+	return w.call.ownKey && time.Until(w.until) >= time.Millisecond
+}
+
+func (w *lockWait) queueAgain() {
+	w.pending, w.leaseFrom = false, time.Now()
+	w.newCall()
+}
+
+// ask sends the next request. It returns neither a grant nor an error if that is still waiting at the end of its round.
+func (w *lockWait) ask(ctx context.Context, server uint32, left time.Duration) (g *Grant, err error) {
+	limited := ctx
+	switch {
+	case w.o.wait <= 0:
+		w.setWait(0)
+		return answer[Grant](ctx, w.h, w.call)
+	case w.call.ownKey:
+		w.setWait(min(left, waitRound+waitOverlap))
+		w.keys.number(w.call.header)
+	case w.call.failures == 0:
+		w.setWait(min(left, longestWait))
+	default: // a retry under the caller's key must be identical, so only hanging up ends it in time
+		var hangUp func()
+		limited, hangUp = context.WithTimeout(ctx, max(left, lastAttempt)+lastAttempt)
+		defer hangUp()
+	}
+	if w.call.err != nil {
+		return nil, w.call.err
+	}
+	err = w.h.cfg.withToken(limited, func(token string) error {
+		g, err = w.round(limited, server, token, !w.call.ownKey || left <= w.call.wait)
+		return err
+	})
+	if ended(limited, err) && ctx.Err() == nil {
 		return nil, wire.Errorf(wire.LockTimeout, "the wait for the lock is over")
 	}
 	return g, err
 }
 
-func (c *call) askToWait(d time.Duration) {
-	c.wait, c.lock.request.WaitMs = d, d.Milliseconds()
-	c.setBody(c.lock.request)
+func (w *lockWait) setWait(d time.Duration) {
+	w.call.wait = d
+	w.call.setBody(acquireBody{
+		Owner: w.o.request.owner, TTLMs: w.o.ttl.Milliseconds(), WaitMs: d.Milliseconds(), Data: w.o.data,
+		Mode: w.o.mode(), Permits: w.o.permits, DelayMs: w.o.delay.Milliseconds(), Instance: w.o.instance,
+	})
 }
 
-// prepareWait makes the next request of a wait. It needs a new key, because the servers remember how the last one ended.
-func (c *call) prepareWait(keys *sequence) {
-	if !c.ownKey {
-		c.lock.onRetry()
-		return
-	}
-	c.askToWait(min(max(time.Until(c.lock.until), time.Millisecond), waitRound+waitOverlap))
-	keys.number(c.header)
-}
-
-// attemptOneRound is like attemptUnlessSilent, but returns errRoundOver if a wait has to ask again. The request then stays
-// open until it ends by itself, or ctx does. If it still gets the lock, so does the next one.
-func (h *HTTP) attemptOneRound(ctx context.Context, c *call, server uint32, token string, out any) error {
-	if c.lock == nil || !c.ownKey || time.Until(c.lock.until) <= waitRound+waitOverlap {
-		return h.attemptUnlessSilent(ctx, c, server, token, out)
-	}
-	own, grant := *c, new(Grant)
-	own.header = c.header.Clone()
+// round makes one attempt. Unless it is the last, it returns after waitRound, and leaves the request open until that
+// ends by itself, or ctx does. If it still gets the lock, so does the next one.
+func (w *lockWait) round(ctx context.Context, server uint32, token string, last bool) (*Grant, error) {
+	own, grant := *w.call, new(Grant)
+	own.header = own.header.Clone()
 	done, over := make(chan error), make(chan struct{})
 	defer close(over)
 	go func() {
-		err := h.attemptUnlessSilent(ctx, &own, server, token, grant)
+		err := w.h.attemptUnlessSilent(ctx, &own, server, token, grant)
 		select {
 		case done <- err:
 		case <-over:
 			if errors.Is(err, ErrUnknownOutcome) {
-				h.leave(server)
+				w.h.leave(server)
 			}
 		}
 	}()
-	timer := time.NewTimer(waitRound)
-	defer timer.Stop()
+	var next <-chan time.Time
+	if !last {
+		next = time.After(waitRound)
+	}
 	select {
 	case err := <-done:
-		*c, *out.(*Grant) = own, *grant
-		return err
-	case <-timer.C:
-		c.lock.queued = true
-		return errRoundOver
+		w.call = &own
+		if err != nil {
+			return nil, err
+		}
+		return grant, nil
+	case <-next:
+		return nil, nil
 	}
+}
+
+// confirm renews a lease that began with the grant, which may be as old as the first request.
+func (w *lockWait) confirm(ctx context.Context, g *Grant) error {
+	for done := 0; w.confirms && needsConfirmation(w.leaseFrom, w.o.ttl, done); done++ {
+		w.leaseFrom = time.Now()
+		if _, err := w.h.Renew(ctx, w.room, w.key, g.Fence, w.o.request.owner, InStore(w.o.store)); err != nil {
+			return fmt.Errorf("confirm lock %q: %w", w.key, err)
+		}
+	}
+	return nil
+}
+
+// mayRetry lets a waiter outlast a restart of its proxy. Its own earlier request may be what has filled the queue.
+func (w *lockWait) mayRetry(err error) bool {
+	queued := w.pending || w.call.unsure
+	return queued && (!isFinalRefusal(err) || errors.Is(err, ErrLimitExceeded)) || w.call.mayRetry(err)
+}
+
+// verdict turns "not applied" into "unknown" while an earlier request may still be granted.
+func (w *lockWait) verdict(err error) error {
+	if interrupted, ok := errors.AsType[*InterruptedError](err); ok && w.pending {
+		interrupted.MayHaveApplied = true
+	}
+	if w.pending && !isFinalRefusal(err) {
+		w.call.unsure = true
+		return w.call.verdict(err)
+	}
+	return err
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -58,11 +56,14 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(h.ctx, cancel)()
-	g, sent, err := h.acquireConfirmed(ctx, room, key, o)
-	if h.ctx.Err() != nil { // nobody would renew the lock
-		if err == nil {
-			h.undo(ctx, room, key, o)
-		}
+	w := h.newLockWait(room, key, o)
+	w.confirms = true
+	g, err := w.run(ctx)
+	closed := h.ctx.Err() != nil // nobody would renew the lock
+	if MayHaveApplied(err) || g != nil && (err != nil || closed) {
+		h.undo(ctx, room, key, o)
+	}
+	if closed {
 		return nil, ErrClosed
 	}
 	if err != nil {
@@ -72,7 +73,7 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 		store: storeName(o.store), key: key, owner: o.request.owner, holder: g.Holder, fence: g.Fence,
 		lease: o.ttl, onStatus: o.onStatus, overHTTP: true, named: o.named, instance: o.instance,
 	}
-	return l.begin(h.ctx, &h.work, httpKeeper{h, room, o.request.session}, sent), nil
+	return l.begin(h.ctx, &h.work, httpKeeper{h, room, o.request.session}, w.leaseFrom), nil
 }
 
 // newHTTPLockOptions completes the options: a lock over HTTP always has a lease and an owner. The
@@ -91,52 +92,6 @@ func newHTTPLockOptions(wait time.Duration, opts []LockOption) (lockOptions, err
 	return o, err
 }
 
-// acquireConfirmed acquires a lock, and returns the time from which its lease counts. If a late grant
-// turns out to have ended, it asks again for the rest of the wait.
-func (h *HTTP) acquireConfirmed(ctx context.Context, room, key string, o lockOptions) (*Grant, time.Time, error) {
-	until := time.Now().Add(o.wait)
-	for {
-		g, sent, err := h.acquireInTime(ctx, room, key, o)
-		if err != nil {
-			if MayHaveApplied(err) {
-				h.undo(ctx, room, key, o)
-			}
-			return nil, sent, err
-		}
-		// The lease began with the grant, which may be as old as the request.
-		for done := 0; err == nil && needsConfirmation(sent, o.ttl, done); done++ {
-			sent = time.Now()
-			_, err = h.Renew(ctx, room, key, g.Fence, o.request.owner, InStore(o.store))
-		}
-		if err == nil {
-			return g, sent, nil
-		}
-		o.wait = time.Until(until)
-		if !errors.Is(err, ErrNotHolder) || o.request.idempotencyKey != "" || o.wait < time.Millisecond {
-			h.undo(ctx, room, key, o)
-			return nil, sent, fmt.Errorf("confirm lock %q: %w", key, err)
-		}
-	}
-}
-
-// acquireInTime acquires a lock, and says when the request that was granted was sent. A place in
-// the queue ends with the connection that holds it. Then the servers answer lock_timeout early, and
-// the call waits for the rest of the time at the end of the queue.
-func (h *HTTP) acquireInTime(
-	ctx context.Context, room, key string, o lockOptions,
-) (g *Grant, sent time.Time, err error) {
-	until := time.Now().Add(o.wait)
-	for n := 0; ; n++ {
-		sent = time.Now()
-		if g, err = h.acquire(ctx, room, key, o); !errors.Is(err, ErrLockTimeout) || o.request.idempotencyKey != "" {
-			return g, sent, err
-		}
-		if o.wait = time.Until(until); o.wait < time.Millisecond || sleep(ctx, min(backoff(n), o.wait)) != nil {
-			return nil, sent, err
-		}
-	}
-}
-
 // Acquire takes a lock as Lock does, but does not renew it: the caller calls Renew and Release. Use
 // it where one process takes a lock and another one goes on with it.
 func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption) (*Grant, error) {
@@ -145,32 +100,7 @@ func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption
 		return nil, err
 	}
 	o.request = h.opening(room, o.request)
-	g, _, err := h.acquireInTime(ctx, room, key, o)
-	return g, err
-}
-
-// acquire asks for a lock. If a response was lost and its grant has ended, the servers refuse the
-// repeat. Only a new idempotency key can then get the lock, so a key that the caller chose ends the call.
-//
-// A wait on a silent server also moves under a new key. If that server woke up later, its copy
-// would otherwise take over the place in the queue, and then cancel it.
-func (h *HTTP) acquire(ctx context.Context, room, key string, o lockOptions) (*Grant, error) {
-	until := time.Now().Add(o.wait)
-	var left error // why an earlier request was left, which may still be granted
-	for {
-		g, err := h.acquireOnce(ctx, room, key, o)
-		switch {
-		case o.wait > 0 && errors.As(err, new(silentError)):
-			left = err
-		case left != nil && err != nil && !MayHaveApplied(err) && !isFinalRefusal(err):
-			return nil, left
-		case !errors.Is(err, ErrNotHolder) || o.request.idempotencyKey != "":
-			return g, err
-		}
-		if o.wait > 0 { // without any wait, the error would be ErrLocked instead of ErrLockTimeout
-			o.wait = max(time.Until(until), time.Millisecond)
-		}
-	}
+	return h.newLockWait(room, key, o).run(ctx)
 }
 
 // acquireBody is the request of an acquire over HTTP.
@@ -185,23 +115,6 @@ type acquireBody struct {
 	DelayMs int64  `json:"delay_ms,omitempty"`
 
 	Instance string `json:"instance,omitempty"`
-}
-
-func (h *HTTP) acquireOnce(ctx context.Context, room, key string, o lockOptions) (*Grant, error) {
-	body := acquireBody{
-		Owner: o.request.owner, TTLMs: o.ttl.Milliseconds(), Data: o.data,
-		Mode: o.mode(), Permits: o.permits, DelayMs: o.delay.Milliseconds(), Instance: o.instance,
-	}
-	c := newCall(http.MethodPost, roomPath(room, "locks", storeName(o.store), key), nil)
-	request := o.request
-	request.owner = "" // it is in the body
-	request.set(c)
-	c.settledBy = settleLocks
-	if o.wait <= 0 {
-		c.setBody(body)
-		return answer[Grant](ctx, h, c)
-	}
-	return h.waitForLock(ctx, c, body, o.wait)
 }
 
 // Renew renews the lease of a lock and returns how long it lasts from now. If the lock is not held
@@ -275,7 +188,7 @@ func (h *HTTP) undo(ctx context.Context, room, key string, o lockOptions) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lateRelease)
 	defer cancel()
 	o.wait, o.request.idempotencyKey, o.request.open, o.request.lasting = 0, "", 0, false
-	g, err := h.acquire(ctx, room, key, o)
+	g, err := h.newLockWait(room, key, o).run(ctx)
 	if err == nil && g.Fence != o.inherited {
 		err = h.Release(ctx, room, key, g.Fence, g.Owner, InStore(o.store))
 	}

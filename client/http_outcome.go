@@ -35,7 +35,7 @@ func (c *call) verdict(err error) error {
 		return err
 	case isFinalRefusal(err) && (!c.unsure || slices.Contains(c.settledBy, e.Code)):
 		return err
-	case c.unsure || c.isQueued():
+	case c.unsure:
 		return wire.Errorf(wire.UnknownOutcome, "%s may have been applied by an earlier attempt; the last one: %v",
 			c.name(), err)
 	}
