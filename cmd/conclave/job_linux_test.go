@@ -50,10 +50,12 @@ func (r *lockRun) prints(pattern string) string {
 // processEnds waits until a process runs no more. Its parent need not have collected it.
 func processEnds(t *testing.T, pid any) {
 	t.Helper()
-	eventually(t, fmt.Sprint("the end of process ", pid), func() bool {
-		stat, err := os.ReadFile(fmt.Sprint("/proc/", pid, "/stat"))
-		return err != nil || strings.Contains(string(stat), ") Z ")
-	})
+	eventually(t, fmt.Sprint("the end of process ", pid), func() bool { return !processRuns(pid) })
+}
+
+func processRuns(pid any) bool {
+	stat, err := os.ReadFile(fmt.Sprint("/proc/", pid, "/stat"))
+	return err == nil && !strings.Contains(string(stat), ") Z ")
 }
 
 func TestLock_the_whole_job(t *testing.T) {
@@ -104,7 +106,7 @@ func TestLock_the_whole_job(t *testing.T) {
 	})
 	t.Run("names what it stops when the command has ended", func(t *testing.T) {
 		t.Parallel()
-		r := &lockRun{t: t, cmd: exec.CommandContext(t.Context(), binary, "lock", "jobs", "left", "--",
+		r := &lockRun{t: t, cmd: exec.CommandContext(t.Context(), binary, "lock", "jobs", "left", "--grace=0", "--",
 			"sh", "-c", "nohup sleep 600 >/dev/null 2>&1 & echo worker $!.")}
 		r.cmd.Stdout, r.cmd.Stderr, r.cmd.SysProcAttr = &r.out, &r.out, &syscall.SysProcAttr{Setsid: true}
 		r.start(n)
@@ -143,8 +145,8 @@ func TestLock_the_whole_job(t *testing.T) {
 	}
 }
 
-// interactiveShell starts bash on a terminal of its own, and returns the keyboard.
-func interactiveShell(t *testing.T, n *testNode) (*lockRun, io.Writer) {
+// openTerminal returns both ends of a new pseudo-terminal. The caller closes the second.
+func openTerminal(t *testing.T) (keys, terminal *os.File) {
 	keys, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if _, noBash := exec.LookPath("bash"); err != nil || noBash != nil {
 		t.Skip("this test needs bash and pseudo-terminals")
@@ -154,10 +156,16 @@ func interactiveShell(t *testing.T, n *testNode) (*lockRun, io.Writer) {
 	if err := errors.Join(err, unix.IoctlSetPointerInt(int(keys.Fd()), unix.TIOCSPTLCK, 0)); err != nil {
 		t.Fatal(err)
 	}
-	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	terminal, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return keys, terminal
+}
+
+// interactiveShell starts bash on a terminal of its own, and returns the keyboard.
+func interactiveShell(t *testing.T, n *testNode) (*lockRun, io.Writer) {
+	keys, terminal := openTerminal(t)
 	defer terminal.Close()
 	r := &lockRun{t: t, cmd: exec.Command("env", "LC_ALL=C", "PS1=prompt:", "bash", "--norc", "--noediting", "-i")}
 	r.cmd.Stdin, r.cmd.Stdout, r.cmd.Stderr = terminal, terminal, terminal

@@ -4,7 +4,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,9 +79,8 @@ func TestLock_no_process_outlives_the_lock(t *testing.T) {
 			}
 			processEnds(t, worker)
 			for _, other := range others {
-				pid, _ := strconv.Atoi(other)
-				if _, running := readProcess(pid); !running {
-					t.Errorf("process %d was ended too: %s", pid, &r.out)
+				if !processRuns(other) {
+					t.Errorf("process %s was ended too: %s", other, &r.out)
 				}
 			}
 		})

@@ -3,23 +3,21 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"os/signal"
-	"sync"
+	"runtime"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"conclave/client"
-	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/cmd/conclave/internal/job"
 )
 
 // lockOptions are the flags of lock.
@@ -52,29 +50,31 @@ write the key as the lock's holder:
 
   conclave lock demo stage -- conclave put demo stage '"me"'
 
-Other programs find the fencing token in CONCLAVE_LOCK_FENCE and the owner's name in
-CONCLAVE_LOCK_OWNER. Two commands with the same --owner wait for each other, unless one
-runs inside the other.
+COMMAND does not inherit --server or --ca, so set CONCLAVE_SERVER and CONCLAVE_CA. It
+finds the fencing token in CONCLAVE_LOCK_FENCE and the owner in CONCLAVE_LOCK_OWNER. Two
+commands with the same --owner wait for each other, unless one runs inside the other.
 
-The lock is lost if somebody breaks it, or if no node confirms it within --ttl. When the
-lock is lost or COMMAND exits, whatever remains of the job receives SIGTERM, and SIGKILL
-after --grace. The lock is released once the job has ended. To keep a background process
-running, start it with setsid; nohup is not enough.
+It differs from flock(1) in three ways:
+  - The lock is lost if somebody breaks it, or if no node confirms it within --ttl. The
+    job then receives SIGTERM, and SIGKILL after --grace.
+  - What COMMAND leaves running may finish under the lock for --grace (250ms to 5s), and
+    is then stopped likewise. Start a daemon with setsid; nohup is not enough.
+  - Signals are forwarded: SIGTERM to the job, SIGUSR1 and SIGUSR2 to COMMAND, and others
+    to its process group.
 
-On Linux, the job is COMMAND and all its descendants in the same session. On other Unix
-systems, it is only COMMAND's process group, which timeout leaves unless it is given
---foreground. On Windows, a lost lock kills COMMAND's process tree at once, and processes
-that outlive COMMAND keep running.
+On Linux, the job is COMMAND and its descendants in the same session or under a running
+su. To stop other users' processes, put sudo before conclave lock. On other Unix systems,
+the job is COMMAND's process group, which timeout leaves unless given --foreground. On
+Windows, a lost lock kills the process tree at once, and what outlives COMMAND runs on.
 
-SIGTERM is forwarded to the job, and other signals to COMMAND's process group. The exit
-code is that of COMMAND, or 128 + N if signal N ended it. It is 124 if the lock did not
+The exit code is COMMAND's, or 128 + N after signal N. It is 124 if the lock did not
 become free within --wait, 1 if a node refused it or reported it lost, and 3 if no node
 could be reached or the lease ran out without a renewal. With --wait 0, a busy lock is
 refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 		Example: `  conclave lock cron backup --lasting --wait 0 --conflict-exit-code 0 -- ./backup.sh`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 2 || len(args) < 3 {
-				return fmt.Errorf("want ROOM KEY -- COMMAND")
+				return errors.New("want ROOM KEY -- COMMAND")
 			}
 			return nil
 		},
@@ -96,6 +96,9 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 				return err
 			}
 			child := exec.Command(path, args[3:]...)
+			if runtime.GOOS != "windows" { // there, cmd.exe finds a batch file by it
+				child.Args[0] = args[2] // programs name themselves by it
+			}
 			child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 			o.asJSON = conn.AsJSON
 			return underLock(cmd.Context(), h, args[0], args[1], &o, child, cmd.ErrOrStderr())
@@ -143,27 +146,23 @@ func underLock(
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	defer signal.Stop(signals)
+	var interrupt job.Interrupt
+	defer func() {
+		if len(signals) > 0 && <-signals == os.Interrupt { // it came before or after the job
+			interrupt = job.InterruptedHere
+		}
+		interrupt.Raise()
+	}()
 
-	name := lockName(room, o.store, key)
-	outer := inheritedGrant(name)
-	if outer.fence != 0 && outer.owner == o.owner { // another TTL would change the lease that the outer command counts on
-		o.instance, o.ttl, o.inherited = outer.instance, cmp.Or(outer.ttl, o.ttl), outer.fence
-	} else if o.owner != "" {
-		o.instance = rand.Text()
-	}
-	if outer.fence != 0 && o.inherited == 0 && o.wait > 0 && !o.shared && o.permits <= 1 {
-		cli.PrintLine(stderr, `warning: this command waits for the lock under which it runs; `+
-			`to share that lock, pass --owner "$CONCLAVE_LOCK_OWNER"`)
-	}
-	lock, err := acquire(ctx, h, room, key, o, signals, stderr)
+	waiting, stop := untilSignal(ctx, signals)
+	lock, err := o.inheritOrAcquire(waiting, h, room, key, stderr)
+	stop()
 	if o.busyCode >= 0 && (errors.Is(err, client.ErrLocked) || errors.Is(err, client.ErrLockTimeout)) {
 		return &exitcode.Error{Code: o.busyCode}
 	}
 	if err != nil {
 		return err
 	}
-	mark := newJobMark()
-	child.Env = lockEnvironment(name, grant{lock.Fence(), lock.Owner(), o.instance, o.ttl}, mark)
 	var lost error
 	lose := func(why error) {
 		if lost == nil && why != nil {
@@ -172,23 +171,14 @@ func underLock(
 		}
 	}
 	ctx = context.WithoutCancel(ctx)
-	held, stop := o.whileHeld(ctx, h, room, lock)
-	dog, err := startWatchdog(held, lock, o.grace)
-	if err != nil {
-		cli.PrintLine(stderr, "warning: if this process is stopped, its command outlives the lease: %v", err)
-	}
-	err = supervise(held, child, mark, dog, signals, o.grace, func() { lose(context.Cause(held)) })
-	if dog.stop() { // also if a last renewal has succeeded, of which the watchdog heard too late
-		lose(cmp.Or(context.Cause(held), lock.Err(), client.ErrExpired))
-	}
-	stop()
+	interrupt, err = o.runJob(ctx, h, room, lock, job.Config{Command: child, Signals: signals, Warnings: stderr}, lose)
 
 	// After the length of the lease, the lock has ended by itself.
 	ctx, cancel := context.WithTimeout(ctx, o.ttl)
 	defer cancel()
 	inLease := lock.Err() == nil
 	var lastErr error
-	if lock.Fence() == outer.fence { // the outer command releases it
+	if lock.Fence() == o.inherited { // the outer command releases it
 		_, lastErr = h.Renew(ctx, room, key, lock.Fence(), lock.Owner(), client.InStore(o.store))
 	} else {
 		lastErr = lock.Unlock(ctx)
@@ -205,109 +195,25 @@ func underLock(
 	return err
 }
 
-// errNoInstances is the refusal of servers that do not know instances, or whose rules do not yet.
-var errNoInstances error = &wire.Error{Code: wire.BadRequest, Details: map[string]any{"field": "instance"}}
-
-// acquire waits for the lock, until a signal comes. If the node fails, it asks another one with the same owner. If the
-// lock was granted before, the repeated request gets that grant.
-func acquire(
-	ctx context.Context, h *client.HTTP, room, key string, o *lockOptions, signals <-chan os.Signal, stderr io.Writer,
-) (*client.Lock, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stopped := make(chan struct{})
-	defer close(stopped)
-	go func() {
-		select {
-		case sig := <-signals:
-			cancel(&exitcode.Error{Code: 128 + int(sig.(syscall.Signal))})
-		case <-stopped:
-		}
-	}()
-
-	owner, wait, until := o.owner, o.wait, time.Now().Add(o.wait)
-	if owner == "" {
-		owner = "cli-" + rand.Text()
+// runJob runs the child while the lock is held, and calls lose if it is lost.
+func (o *lockOptions) runJob(
+	ctx context.Context, h *client.HTTP, room string, lock *client.Lock, cfg job.Config, lose func(error),
+) (job.Interrupt, error) {
+	held, stop := o.whileHeld(ctx, h, room, lock)
+	defer stop()
+	cfg.Mark, cfg.Grace, cfg.Nested = job.NewMark(), o.grace, len(heldLocks()) > 0
+	cfg.Left = func() time.Duration { return lock.Status().Left }
+	cfg.OnCancel = func() { lose(context.Cause(held)) }
+	name := lockName(room, o.store, lock.Key())
+	cfg.Command.Env = lockEnvironment(name, grant{lock.Fence(), lock.Owner(), o.instance, o.ttl}, cfg.Mark)
+	result, err := job.Run(held, cfg)
+	if result.Expired { // also if a last renewal has succeeded, of which the watchdog heard too late
+		lose(cmp.Or(context.Cause(held), lock.Err(), client.ErrExpired))
 	}
-	opts := []client.LockOption{
-		client.InStore(o.store), client.LockOwner(owner), client.TTL(o.ttl), client.Permits(o.permits),
-		client.LockDelay(o.delay), client.LockInherited(o.inherited), openOption(o.lasting, o.open),
+	if errors.As(err, new(job.StartError)) {
+		err = startError(cfg.Command.Path, err)
+	} else if err == nil && result.Code != 0 {
+		err = &exitcode.Error{Code: result.Code}
 	}
-	if o.shared {
-		opts = append(opts, client.Shared())
-	}
-	for {
-		lock, err := h.Lock(ctx, room, key, append(opts, client.Wait(wait), client.LockInstance(o.instance))...)
-		if err == nil {
-			return lock, nil
-		}
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		wait = max(time.Until(until).Truncate(time.Millisecond), min(o.wait, time.Millisecond))
-		if o.instance != "" && errors.Is(err, errNoInstances) {
-			cli.PrintLine(stderr, "warning: until the cluster's upgrade is finished, "+
-				"commands with the same --owner do not wait for each other")
-			o.instance = ""
-			continue
-		}
-		if !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) || wait <= time.Millisecond {
-			return nil, err
-		}
-	}
-}
-
-// supervise runs the child, and returns when none of its processes is left. If the lock is lost first, it calls lost
-// and stops them. The error has the child's exit code.
-func supervise(
-	held context.Context, child *exec.Cmd, mark jobMark, dog *watchdog,
-	signals <-chan os.Signal, grace time.Duration, lost func(),
-) error {
-	if held.Err() != nil {
-		lost()
-		return context.Cause(held)
-	}
-	job, err := startJob(child, mark, dog)
-	if err != nil {
-		return startError(child.Path, err)
-	}
-	var messages sync.WaitGroup // stderr may be a full pipe, and no signal may wait for that
-	defer messages.Wait()
-	var kill, settled <-chan time.Time
-	terminated := false // many programs take a second SIGTERM to mean "at once"
-	end := func() {
-		if !terminated && dog.claimSIGTERM() {
-			job.signal(syscall.SIGTERM)
-		}
-		if terminated = true; kill == nil {
-			kill = time.After(grace)
-		}
-	}
-	for done := held.Done(); ; {
-		select {
-		case sig := <-signals:
-			job.signal(sig)
-			if sig == syscall.SIGTERM {
-				terminated = true
-				dog.claimSIGTERM()
-			}
-		case <-done:
-			done = nil
-			messages.Go(lost)
-			end()
-		case err = <-job.exited:
-			settled = time.After(settleTime)
-		case <-settled:
-			if !terminated {
-				rest := job.rest()
-				messages.Go(func() { warnOfRest(child.Stderr, rest) })
-			}
-			end()
-		case <-kill:
-			job.signal(syscall.SIGKILL)
-			kill = time.After(time.Second) // in case a process was missed
-		case <-job.gone:
-			return err
-		}
-	}
+	return result.Interrupt, err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/job"
 )
 
 // runLock runs a shell command under the lock of a scripted node, which grants the fence 7 unless refuse has an error for
@@ -63,7 +64,7 @@ func TestLock_a_loss_names_an_expired_token(t *testing.T) {
 
 func TestLock_a_nested_command_that_fails_keeps_the_outer_grant(t *testing.T) {
 	outer := grant{7, "web1", "outer", time.Hour}
-	for _, variable := range lockEnvironment(lockName("jobs", "", "a"), outer, newJobMark()) {
+	for _, variable := range lockEnvironment(lockName("jobs", "", "a"), outer, job.NewMark()) {
 		if held, ok := strings.CutPrefix(variable, cli.HeldVariable+"="); ok {
 			t.Setenv(cli.HeldVariable, held)
 		}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"crypto/rand"
 	"fmt"
 	"net/url"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/job"
 )
 
 // grant is what a nested command inherits of a lock.
@@ -22,13 +22,8 @@ type grant struct {
 	ttl             time.Duration
 }
 
-// jobMark is random text in a job's environment. It identifies the job's processes after their ancestors have died.
-type jobMark [26]byte
-
-func newJobMark() jobMark { return jobMark([]byte(rand.Text())) }
-
 // lockEnvironment returns the environment of a command that runs under one more lock.
-func lockEnvironment(name string, g grant, mark jobMark) []string {
+func lockEnvironment(name string, g grant, mark job.Mark) []string {
 	held := heldLocks()
 	held.Set(name, fmt.Sprintf("%d %s", g.fence, g.owner))
 	held.Set(name+"*lease", fmt.Sprintf("%v %s", g.ttl, g.instance))

@@ -5,6 +5,8 @@ package main
 import (
 	"bufio"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -52,6 +54,16 @@ func TestBackends(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+body), 0o700); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if err := command("./conclave", "put", "cron", "report-eu", `"done-2030-01-01"`, "--lasting").Run(); err != nil {
+		t.Fatal(err)
+	}
+	outage := strings.Replace(scripts[0], "conclave get", "conclave get --patience 0 --server "+unavailable(t), 1)
+	if command("sh", "-c", outage).Run() == nil {
+		t.Error("the script succeeds although it cannot read its key")
+	}
+	if _, err := os.Stat(filepath.Join(dir, "runs")); err == nil {
+		t.Error("the script takes an outage for a missing key")
 	}
 	var machines sync.WaitGroup
 	for range 3 {
@@ -103,4 +115,13 @@ print(*(db.execute(sys.argv[1], dict(id=1, body="", fence=int(fence))).rowcount 
 	if string(changed) != "1 1 1 0\n" {
 		t.Errorf("the statement has changed %q rows, %v", changed, err)
 	}
+}
+
+// unavailable returns the URL of a proxy that reaches no node.
+func unavailable(t *testing.T) string {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusBadGateway)
+	}))
+	t.Cleanup(proxy.Close)
+	return proxy.URL
 }

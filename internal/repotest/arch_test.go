@@ -86,7 +86,7 @@ var allowed = map[string][]string{
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
 		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
-		"conclave/cmd/conclave/internal/setup", "conclave", "conclave/docs/site",
+		"conclave/cmd/conclave/internal/job", "conclave/cmd/conclave/internal/setup", "conclave", "conclave/docs/site",
 	},
 	// Only this package runs a node.
 	"conclave/cmd/conclave/internal/node": {
@@ -107,6 +107,7 @@ var allowed = map[string][]string{
 	},
 	"conclave/cmd/conclave/internal/balancer": {},
 	"conclave/cmd/conclave/internal/logqueue": {},
+	"conclave/cmd/conclave/internal/job":      {"conclave/cmd/conclave/cli"},
 	"conclave/cmd/conclave/internal/declared": {
 		"conclave/access", "conclave/access/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/cli",
 	},

@@ -1,16 +1,16 @@
-package main
+package job
 
 import (
 	"context"
 	"time"
-
-	"conclave/client"
 )
 
 // watchdog does nothing on Windows, which has neither SIGSTOP nor Ctrl-Z.
 type watchdog struct{}
 
-func startWatchdog(context.Context, *client.Lock, time.Duration) (*watchdog, error) { return nil, nil }
+func startWatchdog(context.Context, func() time.Duration, time.Duration) (*watchdog, error) {
+	return nil, nil
+}
 
 func (*watchdog) claimSIGTERM() bool { return true }
 

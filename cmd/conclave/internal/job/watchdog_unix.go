@@ -1,6 +1,6 @@
 //go:build unix
 
-package main
+package job
 
 import (
 	"bytes"
@@ -16,9 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"conclave/client"
 	"conclave/cmd/conclave/cli"
-	"conclave/cmd/conclave/internal/node"
 )
 
 // watchdogArg makes this binary a watchdog. It is checked in init, so that a test's binary can be one too.
@@ -38,7 +36,7 @@ func init() {
 // watchdog is a process that ends a job when its lease does. `conclave lock` cannot do that itself while it is stopped,
 // by SIGSTOP, Ctrl-Z or a debugger. A nil watchdog does nothing.
 type watchdog struct {
-	lock     *client.Lock
+	left     func() time.Duration
 	lost     <-chan struct{}
 	grace    time.Duration
 	process  *exec.Cmd
@@ -54,8 +52,8 @@ type jobLease struct {
 	End, Grace time.Duration
 }
 
-// startWatchdog takes a context that ends when the lock is lost.
-func startWatchdog(held context.Context, lock *client.Lock, grace time.Duration) (*watchdog, error) {
+// startWatchdog takes a context that ends when the job must stop.
+func startWatchdog(held context.Context, left func() time.Duration, grace time.Duration) (*watchdog, error) {
 	self, err := ownBinary()
 	if err != nil {
 		return nil, err
@@ -68,7 +66,7 @@ func startWatchdog(held context.Context, lock *client.Lock, grace time.Duration)
 	_, _ = fill.Write([]byte{0}) // a new pipe has room for it
 
 	process := exec.CommandContext(context.WithoutCancel(held), self, watchdogArg)
-	w := &watchdog{lock: lock, lost: held.Done(), grace: grace, process: process, sigterm: sigterm, stopFeed: func() {}}
+	w := &watchdog{left: left, lost: held.Done(), grace: grace, process: process, sigterm: sigterm, stopFeed: func() {}}
 	process.SysProcAttr, process.Stdout, process.ExtraFiles = cli.ChildAttr(), &w.output, []*os.File{sigterm}
 	w.input, err = process.StdinPipe()
 	if err == nil {
@@ -81,14 +79,14 @@ func startWatchdog(held context.Context, lock *client.Lock, grace time.Duration)
 	return w, nil
 }
 
-func (w *watchdog) pid() int {
+func (w *watchdog) running() *os.Process {
 	if w == nil {
-		return 0
+		return nil
 	}
-	return w.process.Process.Pid
+	return w.process.Process
 }
 
-// watch describes the job, and then passes on each renewal and the lock's loss, until the next watch or stop.
+// watch describes the job, and then passes on each renewal and the context's end, until the next watch or stop.
 func (w *watchdog) watch(scope jobScope) {
 	if w == nil {
 		return
@@ -97,9 +95,9 @@ func (w *watchdog) watch(scope jobScope) {
 	send := func(end time.Duration) {
 		_ = bin.Write(w.input, bin.NativeEndian, jobLease{scope, end, w.grace}) // somebody may have killed it
 	}
-	now, left := systemClock(), w.lock.Status().Left // in this order, a pause between them cannot extend the lease
+	now, left := systemClock(), w.left() // in this order, a pause between them cannot extend the lease
 	send(now + left)
-	w.stopFeed = node.InBackground(func(ctx context.Context) {
+	w.stopFeed = inBackground(func(ctx context.Context) {
 		for {
 			select {
 			case <-ctx.Done():
@@ -109,7 +107,7 @@ func (w *watchdog) watch(scope jobScope) {
 				return
 			case <-time.After(min(left/8+time.Millisecond, time.Second)):
 			}
-			now, left = systemClock(), w.lock.Status().Left
+			now, left = systemClock(), w.left()
 			if left <= 0 {
 				send(0)
 				return

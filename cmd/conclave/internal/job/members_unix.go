@@ -1,6 +1,6 @@
 //go:build unix
 
-package main
+package job
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // jobScope identifies the processes of a job. It has a fixed size, because it is sent to the watchdog.
@@ -16,29 +18,37 @@ type jobScope struct {
 	Group   int64    // the command's process group; 0 before it has started, and once it is empty
 	Reaper  int64    // `conclave lock`, which adopts the job's orphans; 0 if it has unrelated children
 	Helpers [2]int64 // the guard and the watchdog
-	Mark    jobMark
+	Mark    Mark
 }
 
-// sessionProcess is a running process in this process's session.
+// sessionProcess is a running process.
 type sessionProcess struct {
-	pid, parent, group int
-	name               string
-	started            string // distinguishes it from a later process with the same pid
+	pid, parent, group, session int
+	name                        string
+	started                     string // distinguishes it from a later process with the same pid
 }
+
+func (p sessionProcess) is(q sessionProcess) bool { return p.pid == q.pid && p.started == q.started }
 
 // jobMembers finds and signals the processes of a job: its process group and, on Linux, all its other descendants in
-// the session.
+// the session, and in those that su has opened.
 type jobMembers struct {
-	mu    sync.Mutex
-	scope jobScope
-	known map[int]sessionProcess // from the last scan: a process stays a member when its parent dies
+	mu       sync.Mutex
+	scope    jobScope
+	known    map[int]sessionProcess // from the last scan: a process stays a member when its parent dies
+	sessions suSessions
 }
 
 // newJobScope must be called before the command starts. This process may have inherited children, as after
 // `tee log & exec conclave lock`. It then adopts their orphans too, so being its child proves nothing.
-func newJobScope(mark jobMark, guard, dog int) jobScope {
-	scope := jobScope{Reaper: int64(os.Getpid()), Helpers: [2]int64{int64(guard), int64(dog)}, Mark: mark}
-	if slices.ContainsFunc(sessionProcesses(), scope.adopted) {
+func newJobScope(mark Mark, helpers [2]*os.Process) jobScope {
+	scope := jobScope{Reaper: int64(os.Getpid()), Mark: mark}
+	for i, helper := range helpers {
+		if helper != nil {
+			scope.Helpers[i] = int64(helper.Pid)
+		}
+	}
+	if slices.ContainsFunc(sessionProcesses(nil), scope.adopted) {
 		scope.Reaper = 0
 	}
 	return scope
@@ -60,23 +70,37 @@ func (m *jobMembers) scan() (group int, members map[int]sessionProcess) {
 	if m.scope.Group != 0 && errors.Is(syscall.Kill(-int(m.scope.Group), 0), syscall.ESRCH) {
 		m.scope.Group = 0 // the number may be reused
 	}
-	all := sessionProcesses()
-	members = map[int]sessionProcess{}
+	if m.sessions == nil {
+		m.sessions = suSessions{}
+	}
+	for {
+		all := sessionProcesses(m.sessions)
+		m.sessions.dropFinished(all)
+		m.known = m.among(all)
+		if !m.sessions.add(all, m.known) {
+			return int(m.scope.Group), m.known
+		}
+	}
+}
+
+// among selects the job's processes.
+func (m *jobMembers) among(all []sessionProcess) map[int]sessionProcess {
+	own, _ := unix.Getsid(0)
+	members := map[int]sessionProcess{}
 	for _, p := range all {
-		if m.known[p.pid].started == p.started || m.scope.includes(p) {
+		if m.sessions[p.session] != nil || p.session == own && (m.known[p.pid].is(p) || m.scope.includes(p)) {
 			members[p.pid] = p
 		}
 	}
 	for before := 0; before != len(members); {
 		before = len(members)
 		for _, p := range all {
-			if _, ok := members[p.parent]; ok {
+			if _, ok := members[p.parent]; ok && p.session == own {
 				members[p.pid] = p
 			}
 		}
 	}
-	m.known = members
-	return int(m.scope.Group), members
+	return members
 }
 
 // running scans twice before it returns false, because one scan can miss a process that forks and exits.
@@ -92,6 +116,7 @@ func (m *jobMembers) running() bool {
 // signal sends SIGTERM and SIGKILL to the whole job, and other signals to its group, as a terminal does.
 func (m *jobMembers) signal(sig os.Signal) {
 	group, members := m.scan() // first, while the parents are alive
+	m.keepSessions()
 	if group != 0 {
 		signalAndContinue(-group, sig.(syscall.Signal))
 	}
@@ -114,6 +139,7 @@ func (m *jobMembers) killAll() {
 	for before := -1; before != len(killed); {
 		before = len(killed)
 		_, members := m.scan()
+		m.keepSessions()
 		for pid := range members {
 			if syscall.Kill(pid, syscall.SIGKILL) == nil {
 				killed[pid] = true

@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"os"
@@ -12,6 +12,8 @@ import (
 // leaseClock also runs while the machine sleeps.
 const leaseClock = unix.CLOCK_BOOTTIME
 
+const getModes, setModes = unix.TCGETS, unix.TCSETS
+
 // ownBinary returns a path that works even after an upgrade has replaced the file.
 func ownBinary() (string, error) { return "/proc/self/exe", nil }
 
@@ -22,8 +24,12 @@ func jobAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// sessionProcesses returns nothing if /proc is missing, or belongs to another PID namespace.
-func sessionProcesses() (found []sessionProcess) {
+// collectable selects the children to wait for: all, because the adopted ones may be in any group.
+func collectable(int) int { return -1 }
+
+// sessionProcesses returns the processes of this session and of others, and the leaders of all sessions. It returns
+// nothing if /proc is missing, or belongs to another PID namespace.
+func sessionProcesses(others suSessions) (found []sessionProcess) {
 	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
 		return nil
 	}
@@ -34,7 +40,8 @@ func sessionProcesses() (found []sessionProcess) {
 		if err != nil {
 			continue
 		}
-		if session, err := unix.Getsid(pid); err != nil || session != own {
+		session, err := unix.Getsid(pid)
+		if err != nil || session != own && session != pid && others[session] == nil {
 			continue
 		}
 		if p, running := readProcess(pid); running {
@@ -46,7 +53,7 @@ func sessionProcesses() (found []sessionProcess) {
 
 // readProcess parses "pid (name) state parent group …". The name may contain any character.
 func readProcess(pid int) (p sessionProcess, running bool) {
-	const state, parent, group, threads, started = 0, 1, 2, 17, 19
+	const state, parent, group, session, threads, started = 0, 1, 2, 3, 17, 19
 	stat := string(processFile(pid, "stat"))
 	begin, end := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')
 	fields := strings.Fields(stat[end+1:])
@@ -56,6 +63,7 @@ func readProcess(pid int) (p sessionProcess, running bool) {
 	p = sessionProcess{pid: pid, name: stat[begin+1 : end], started: fields[started]}
 	p.parent, _ = strconv.Atoi(fields[parent])
 	p.group, _ = strconv.Atoi(fields[group])
+	p.session, _ = strconv.Atoi(fields[session])
 	count, _ := strconv.Atoi(fields[threads])
 	return p, fields[state] != "Z" || count > 1 // the state is only that of the main thread
 }

@@ -1,9 +1,10 @@
 //go:build unix
 
-package main
+package job
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os/exec"
@@ -11,15 +12,32 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
+
+func (p sessionProcess) String() string { return fmt.Sprintf("%s (pid %d)", p.name, p.pid) }
+
+// denied lists the processes of the job that this one may not signal.
+func (j *job) denied() (found []string) {
+	group, members := j.scan()
+	if len(members) == 0 && group != 0 && errors.Is(syscall.Kill(-group, 0), syscall.EPERM) {
+		return j.rest()
+	}
+	for _, pid := range slices.Sorted(maps.Keys(members)) {
+		if errors.Is(syscall.Kill(pid, 0), syscall.EPERM) {
+			found = append(found, members[pid].String())
+		}
+	}
+	return found
+}
 
 // rest lists the running processes of the job as "name (pid N)".
 func (j *job) rest() (found []string) {
 	if runtime.GOOS == "linux" {
 		_, members := j.scan()
 		for _, pid := range slices.Sorted(maps.Keys(members)) {
-			found = append(found, fmt.Sprintf("%s (pid %d)", members[pid].name, pid))
+			found = append(found, members[pid].String())
 		}
 		return found
 	}

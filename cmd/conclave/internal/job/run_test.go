@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"context"
@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-func TestSupervise_starts_no_child_under_a_lost_lock(t *testing.T) {
+func TestRun_starts_no_command_after_its_context_has_ended(t *testing.T) {
 	held, lose := context.WithCancel(t.Context())
 	lose()
 	child, reported := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^$"), false
-	err := supervise(held, child, newJobMark(), nil, nil, 0, func() { reported = true })
+	_, err := Run(held, Config{Command: child, Warnings: t.Output(), OnCancel: func() { reported = true }})
 	if child.Process != nil || !reported || err == nil {
 		t.Errorf("got process %v, reported %t, error %v; want only the loss", child.Process, reported, err)
 	}

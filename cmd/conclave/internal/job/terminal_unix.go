@@ -1,39 +1,44 @@
 //go:build unix
 
-package main
+package job
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"conclave/cmd/conclave/cli"
-	"conclave/cmd/conclave/internal/node"
 )
 
 // jobTerminal shares this process's terminal with a job, as a shell does. Only one process group can read a terminal.
 // The job gets it at once if a person has typed the command alone. In a script or a pipeline others may need it, so the
 // job gets it when it first uses it. The methods of a nil jobTerminal do nothing.
 type jobTerminal struct {
-	fd, own int  // the terminal; this process's group
-	job     int  // the job's group; 0 before it has started
-	wanted  bool // the job should have the terminal while this process is in the foreground
+	fd, own int           // the terminal; this process's group
+	job     int           // the job's group; 0 before it has started
+	wanted  bool          // the job should have the terminal while this process is in the foreground
+	nested  bool          // this process belongs to another job
+	modes   *unix.Termios // from before the job first had the terminal
+	restore bool          // the command was killed, so it could not restore them
 	stops   chan syscall.Signal
 	end     func()
 }
 
 // openJobTerminal returns nil if this process has no terminal. attr is that of the command that is about to start.
-func openJobTerminal(attr *syscall.SysProcAttr) *jobTerminal {
+func openJobTerminal(attr *syscall.SysProcAttr, nested bool) *jobTerminal {
 	fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil
 	}
-	t := &jobTerminal{fd: fd, own: syscall.Getpgrp(), stops: make(chan syscall.Signal), end: func() {}}
+	t := &jobTerminal{fd: fd, own: syscall.Getpgrp(), nested: nested, stops: make(chan syscall.Signal), end: func() {}}
 	t.wanted = t.own == os.Getpid() && t.heldBy(t.own) && cli.IsTerminal(os.Stdin) && cli.IsTerminal(os.Stdout)
 	attr.Foreground, attr.Ctty = t.wanted, fd
+	t.saveModes()
 	return t
 }
 
@@ -46,12 +51,14 @@ func (t *jobTerminal) share(j *job) {
 	signal.Ignore(syscall.SIGTTOU) // it would stop this process in the background. The job must not inherit this
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGTSTP, syscall.SIGCONT, syscall.SIGWINCH)
-	t.end = node.InBackground(func(ctx context.Context) {
+	t.end = inBackground(func(ctx context.Context) {
 		defer signal.Stop(signals)
 		for {
 			select {
 			case <-ctx.Done():
 				return
+			case <-time.After(scanEvery): // after Ctrl-C it is too late to find the session of a su
+				j.scan()
 			case sig := <-t.stops:
 				t.followStop(sig)
 			case sig := <-signals:
@@ -84,6 +91,8 @@ func (t *jobTerminal) followStop(by syscall.Signal) {
 	case inFront && (waits || noShell && by == syscall.SIGTSTP):
 		t.resume()
 	case noShell:
+	case waits && t.nested: // this asks the outer job for the terminal
+		_ = syscall.Kill(-t.own, syscall.SIGTTIN)
 	case waits || by == syscall.SIGTSTP || t.heldBy(t.job):
 		t.move(t.job, t.own)
 		_ = syscall.Kill(-t.own, syscall.SIGSTOP)
@@ -91,10 +100,60 @@ func (t *jobTerminal) followStop(by syscall.Signal) {
 }
 
 func (t *jobTerminal) resume() {
+	t.saveModes()
 	if t.wanted {
 		t.move(t.own, t.job)
 	}
 	_ = syscall.Kill(-t.job, syscall.SIGCONT)
+}
+
+func (t *jobTerminal) saveModes() {
+	if t.modes == nil && t.wanted && t.heldBy(t.own) {
+		if modes, err := unix.IoctlGetTermios(t.fd, getModes); err == nil {
+			t.modes = modes
+		}
+	}
+}
+
+// exited takes the terminal back, so that Ctrl-C reaches this process. What a shell leaves in the background ignores it.
+func (t *jobTerminal) exited() {
+	if t != nil {
+		t.move(t.job, t.own)
+	}
+}
+
+// killed reports that a signal has ended the command. Like a shell, it takes SIGINT in the foreground for Ctrl-C.
+func (t *jobTerminal) killed(by syscall.Signal) Interrupt {
+	if t == nil {
+		return 0
+	}
+	t.restore = true
+	if by == syscall.SIGINT && t.heldBy(t.job) {
+		return interruptedJob
+	}
+	return 0
+}
+
+// Raise ends this process by SIGINT, if there was one and the process has a terminal. A shell takes any exit code, even
+// 130, to mean that Ctrl-C was handled, and continues its loop or script.
+func (i Interrupt) Raise() {
+	if i == 0 {
+		return
+	}
+	terminal, err := os.Open("/dev/tty")
+	if err != nil {
+		return
+	}
+	terminal.Close()
+	whom := os.Getpid()
+	if i == interruptedJob {
+		whom = 0 // this process's group, which the terminal would have signalled
+	}
+	signal.Reset(os.Interrupt)
+	_ = syscall.Kill(whom, syscall.SIGINT)
+	if !signal.Ignored(os.Interrupt) {
+		time.Sleep(time.Second) // another thread may get the signal
+	}
 }
 
 // close takes the terminal back.
@@ -104,6 +163,15 @@ func (t *jobTerminal) close() {
 	}
 	t.end()
 	t.move(t.job, t.own)
+	if t.restore && t.modes != nil {
+		holder, err := unix.IoctlGetInt(t.fd, unix.TIOCGPGRP)
+		if err == nil && errors.Is(syscall.Kill(-holder, 0), syscall.ESRCH) { // an interactive shell has passed it on
+			t.move(holder, t.own)
+		}
+		if t.heldBy(t.own) {
+			_ = unix.IoctlSetTermios(t.fd, setModes, t.modes) // the terminal may be gone
+		}
+	}
 	unix.Close(t.fd)
 }
 

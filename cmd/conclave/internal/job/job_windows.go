@@ -1,35 +1,34 @@
-package main
+package job
 
 import (
 	"errors"
 	"os"
 	"os/exec"
 	"strconv"
-
-	"conclave/cmd/conclave/internal/exitcode"
 )
 
-// job is the command of `conclave lock` with the processes that it has started.
+// job is a command with the processes that it has started.
 type job struct {
 	process *os.Process
-	exited  chan error    // receives the command's end, as the error with which lock ends
+	exited  chan exit     // receives the command's end
 	gone    chan struct{} // closed after that
 	ended   chan struct{} // closed before that: from then on, another process may get the command's id
 }
 
-func startJob(child *exec.Cmd, _ jobMark, _ *watchdog) (*job, error) {
+func startJob(cfg Config, _ *watchdog) (*job, error) {
+	child := cfg.Command
 	if err := child.Start(); err != nil {
 		return nil, err
 	}
-	j := &job{child.Process, make(chan error), make(chan struct{}), make(chan struct{})}
+	j := &job{child.Process, make(chan exit), make(chan struct{}), make(chan struct{})}
 	go func() {
 		defer close(j.gone)
 		err := child.Wait()
 		close(j.ended)
-		if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-			err = &exitcode.Error{Code: exit.ExitCode()}
+		if errors.As(err, new(*exec.ExitError)) {
+			err = nil
 		}
-		j.exited <- err
+		j.exited <- exit{Result{Code: child.ProcessState.ExitCode()}, err}
 	}()
 	return j, nil
 }
@@ -47,3 +46,8 @@ func (j *job) signal(sig os.Signal) {
 
 // rest returns nothing: on Windows, the processes that outlive the command are not stopped.
 func (j *job) rest() []string { return nil }
+
+func (j *job) denied() []string { return nil }
+
+// Raise does nothing: the console sends Ctrl-C to the shell itself.
+func (Interrupt) Raise() {}
