@@ -21,7 +21,7 @@ from ._socket import Connect, Socket, SocketClosed, is_misconfigured
 from ._tasks import Signal, finishes
 from ._time import backoff, now
 
-VERSION = "0.7.0"
+VERSION = "0.8.0"
 AGENT = f"python/{VERSION}"
 
 _ATTEMPT_TIMEOUT = 10

@@ -13,7 +13,7 @@ import 'replica.dart';
 import 'requests.dart';
 import 'socket.dart';
 
-const _agent = 'dart/0.7.0';
+const _agent = 'dart/0.8.0';
 const _attemptTimeout = 10000;
 
 /// Shorter, so that a join has time for a second server.
