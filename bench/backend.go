@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"conclave/client"
@@ -23,12 +22,6 @@ func backendPuts(ctx context.Context, r *running, p timing) (figures, error) {
 	})(ctx, r.backends(), p)
 }
 
-func backendLocks(ctx context.Context, r *running, p timing) (figures, error) {
-	return closedLoop(64, func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
-		return true, lockUnlock(ctx, s, fmt.Sprintf("order-%d", i))
-	})(ctx, r.backends(), p)
-}
-
 // conclaveHTTP is a backend that uses one node.
 type conclaveHTTP struct {
 	session // nil: the workloads use no other method
@@ -37,7 +30,6 @@ type conclaveHTTP struct {
 
 func dialConclaveHTTP(cfg client.Config, i int) (session, error) {
 	cfg.Servers = []string{cfg.Servers[i%len(cfg.Servers)]}
-	cfg.TLS = cfg.TLS.Clone() // net/http changes it
 	h, err := client.NewHTTP(cfg)
 	if err != nil {
 		return nil, err
@@ -50,14 +42,6 @@ func (s conclaveHTTP) put(ctx context.Context, path string, value []byte) error 
 	room, key, _ := strings.Cut(path, "/")
 	_, err := s.h.Put(ctx, room, key, string(value))
 	return err
-}
-
-func (s conclaveHTTP) lock(ctx context.Context, key string) (func() error, error) {
-	l, err := s.h.Lock(ctx, roomName(0), key)
-	if err != nil {
-		return nil, err
-	}
-	return func() error { return l.Unlock(ctx) }, nil
 }
 
 func (s conclaveHTTP) close() { _ = s.h.Close() }

@@ -29,6 +29,7 @@ type conclaveShape struct {
 	flags            []string
 	token            client.TokenSource // of an operator, if the flags ask for tokens
 	secure           bool               // with TLS and tokens; only for dialBackend
+	defaults         bool               // with tokens, and no lifted limits; only for dialApp
 }
 
 // newConclave builds Conclave from the source around this module.
@@ -55,23 +56,27 @@ func buildConclave(bin string) (path string, err error) {
 func conclaveSystem(path string, shape conclaveShape) *system {
 	s := &system{name: "Conclave", version: gitVersion(), nodes: shape.voters + shape.replicas}
 	s.learnsDistance = 4500 * time.Millisecond // the least of eight heartbeats
-	if !shape.secure {
+	if !shape.secure && !shape.defaults {
 		secure := shape
 		secure.secure = true
 		s.secure = conclaveSystem(path, secure)
+		s.defaults = conclaveSystem(path, conclaveShape{voters: shape.voters, flags: shape.flags, defaults: true})
 	}
 	s.plan = func(dir string, clients, peers []int) (*running, error) {
 		r := &running{}
 		r.fill = r.fillRooms
 		scheme, cfg := "http", client.Config{Token: shape.token}
+		var certErr, keyErr error
 		if shape.secure {
-			var certErr, keyErr error
 			scheme = "https"
 			cfg.TLS, certErr = writeCertificates(dir)
+		}
+		hasTokens := shape.secure || shape.defaults
+		if hasTokens {
 			cfg.Token, keyErr = writeKeys(dir)
-			if err := errors.Join(certErr, keyErr); err != nil {
-				return nil, err
-			}
+		}
+		if err := errors.Join(certErr, keyErr); err != nil {
+			return nil, err
 		}
 		var join []string
 		for i := range s.nodes {
@@ -82,9 +87,11 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			id := fmt.Sprintf("n%d", i)
 			p := &process{path: path, log: filepath.Join(dir, id+".log"), data: filepath.Join(dir, id), args: []string{
 				"serve", "--id", id, "--data", filepath.Join(dir, id),
-				"--http", strings.TrimPrefix(r.servers[i], scheme+"://"), "--peer", join[i], "--log-level", "warn",
-				"--profiles", unlimited, "--address-share", "100",
+				"--http", strings.TrimPrefix(r.servers[i], scheme+"://"), "--peer", join[i],
 			}}
+			if !shape.defaults {
+				p.args = append(p.args, "--log-level", "warn", "--profiles", unlimited, "--address-share", "100")
+			}
 			if i < shape.voters {
 				voters := strings.Join(join[:shape.voters], ",")
 				p.args = append(p.args, "--bootstrap-expect", strconv.Itoa(shape.voters), "--join", voters)
@@ -92,13 +99,15 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 				p.args = append(p.args, "--replica", "--join", strings.Join(join, ","))
 			}
 			if shape.secure {
-				p.args = append(p.args, "--cert", certFile(dir, i), "--auth", "jwt", "--keys", keysFile(dir))
+				p.args = append(p.args, "--cert", certFile(dir, i))
+			}
+			if hasTokens {
+				p.args = append(p.args, "--auth", "jwt", "--keys", keysFile(dir))
 			}
 			p.args = append(p.args, shape.flags...)
 			r.procs = append(r.procs, p)
 		}
 		cfg.Servers = r.servers
-		trust := cfg.TLS.Clone() // without the protocols that the client adds
 		admin, err := client.NewHTTP(cfg)
 		if err != nil {
 			return nil, err
@@ -116,9 +125,10 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			return &conclaveSession{conn: c, name: roomName(i % r.share), seen: map[string]uint64{}}, nil
 		}
 		r.dialBackend = func(_ context.Context, i int) (session, error) { return dialConclaveHTTP(cfg, i) }
+		r.dialApp = func(i int) (app, error) { return dialConclaveApp(cfg, i) }
 		r.ready = func(ctx context.Context) error {
 			for i := range r.servers {
-				if err := serves(ctx, r.servers[i], trust); err != nil {
+				if err := serves(ctx, r.servers[i], cfg.TLS); err != nil {
 					return err
 				}
 			}

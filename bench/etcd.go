@@ -26,6 +26,7 @@ func newEtcd(bin string) (*system, error) {
 	}
 	s := etcdSystem(path, "http")
 	s.version, s.secure = version, etcdSystem(path, "https")
+	s.defaults = s
 	return s, nil
 }
 
@@ -65,6 +66,7 @@ func etcdSystem(path, scheme string) *system {
 		r.dial = func(_ context.Context, i int) (session, error) {
 			return &etcdSession{pool: shared, i: i, at: i % r.share, seen: map[string]int64{}}, nil
 		}
+		r.dialApp = func(int) (app, error) { return dialEtcdApp(endpoints) }
 		r.ready = func(ctx context.Context) error {
 			c, err := shared.get(0)
 			if err != nil {

@@ -68,7 +68,8 @@ func main() {
 func bench(ctx context.Context) error {
 	var (
 		only = flag.String("workloads", "",
-			"run only the workloads with these comma-separated `names` or prefixes (put-1$: only that); empty: all but far-*")
+			"run only the workloads with these comma-separated `names` or prefixes (put-1$: only that); empty: all but far-* and "+
+				"defaults-*")
 		against = flag.String("systems", "conclave,etcd,nats",
 			"comma-separated `systems` to run, in this order; NAME=PATH is another build of Conclave")
 		rounds = flag.Int("rounds", 3, "how often each workload runs on each system")
@@ -153,6 +154,9 @@ func (r *results) measure(
 			if w.secure {
 				variant = s.secure
 			}
+			if w.defaults {
+				variant = s.defaults
+			}
 			if variant == nil {
 				continue
 			}
@@ -235,7 +239,7 @@ func build(work string, names, conclaveFlags []string) ([]*system, error) {
 }
 
 func wanted(name, only string) bool {
-	return only == "" && !strings.HasPrefix(name, "far-") ||
+	return only == "" && tableOf(name) == mainTable ||
 		only != "" &&
 			slices.ContainsFunc(strings.Split(only, ","), func(o string) bool { return strings.HasPrefix(name+"$", o) })
 }
@@ -281,6 +285,9 @@ func save(results any, path string) error {
 // String returns the figures on one line.
 func (f figures) String() string {
 	s := fmt.Sprintf("p50 %.2f ms, p99 %.2f ms, max %.1f ms", f.P50, f.P99, f.Max)
+	if f.P50 == 0 && f.Seconds > 0 {
+		s = fmt.Sprintf("%.2f s", f.Seconds)
+	}
 	if f.Rate > 0 {
 		s = fmt.Sprintf("%.0f/s, %s", f.Rate, s)
 	}

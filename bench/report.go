@@ -22,13 +22,15 @@ import (
 // product is the system that the others are compared with.
 const product = "Conclave"
 
-// The markers of the parts of a page that this program writes.
-const (
-	pageBegin = "<!-- bench: begin -->"
-	pageEnd   = "<!-- bench: end -->"
-	farBegin  = "<!-- far: begin -->" // for results that have only workloads with distance
-	farEnd    = "<!-- far: end -->"
-)
+const mainTable = "bench"
+
+// tableOf returns the table of a workload, as the markers of the page name it.
+func tableOf(workload string) string {
+	if kind, _, _ := strings.Cut(workload, "-"); kind == "far" || kind == "defaults" {
+		return kind
+	}
+	return mainTable
+}
 
 // machine describes this machine.
 func machine() string {
@@ -150,7 +152,7 @@ func (r *results) table() string {
 		head = append(head, "against "+peer)
 	}
 	b.WriteString(r.origin() + tableHead(head...))
-	for _, w := range workloads() {
+	for _, w := range rows() {
 		if len(r.of(w, names[0])) == 0 {
 			continue
 		}
@@ -170,6 +172,18 @@ func (r *results) table() string {
 		}
 	}
 	return b.String()
+}
+
+// rows returns the workloads, and after each rate with default flags the p99 of the same runs.
+func rows() (list []workload) {
+	for _, w := range workloads() {
+		list = append(list, w)
+		if w.defaults && w.better == byRate {
+			w.detail, w.better = "the same runs", byP99
+			list = append(list, w)
+		}
+	}
+	return list
 }
 
 // costs returns the CPU time and the tail latency of the same runs as Markdown.
@@ -242,10 +256,8 @@ func (r *results) publish(raw, page, plotFile string) error {
 	if err := os.WriteFile(strings.TrimSuffix(raw, ".json")+".md", []byte(costs), 0o644); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(r.Runs, func(r run) bool { return !strings.HasPrefix(r.Workload, "far-") }) {
-		return writePage(page, pageBegin, pageEnd, r.table())
-	}
-	return writePage(page, farBegin, farEnd, r.table())
+	table := tableOf(r.Runs[len(r.Runs)-1].Workload)
+	return writePage(page, "<!-- "+table+": begin -->", "<!-- "+table+": end -->", r.table())
 }
 
 // writePage puts a text between two markers of a page, or on stdout without a page.

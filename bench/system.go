@@ -33,6 +33,7 @@ type system struct {
 
 	learnsDistance time.Duration // how long its nodes need to notice a longer round trip
 	secure         *system       // the same with TLS on all connections; nil if that is not compared
+	defaults       *system       // the same with default flags, except for tokens; likewise
 }
 
 // start starts the nodes with their data under dir, and returns once the cluster
@@ -67,9 +68,10 @@ type running struct {
 	share int
 	// dial makes client number i. Subscribers have a connection of their own.
 	dial func(ctx context.Context, i int) (session, error)
-	// dialBackend is nil unless the system has another client for backends, which need only be able to put and
-	// to lock.
+	// dialBackend is nil unless the system has another client for backends, which need only be able to put.
 	dialBackend func(ctx context.Context, i int) (session, error)
+	// dialApp makes the client of backend number i, on a cluster of system.defaults.
+	dialApp func(i int) (app, error)
 	// fill writes the entries that filledKey names, as fast as the system allows.
 	fill func(ctx context.Context, rooms, keys int) error
 	// leader is the index of the node that leads.

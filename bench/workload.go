@@ -50,6 +50,7 @@ type workload struct {
 
 	roundTrip time.Duration // between the nodes
 	secure    bool          // it runs on system.secure
+	defaults  bool          // it runs on system.defaults
 }
 
 // judged is the figure that the ratio between two systems compares.
@@ -61,24 +62,25 @@ const (
 	byP99
 	byMax
 	bySlowestNode
+	bySeconds
 )
 
 func (j judged) value(f figures) float64 {
 	return map[judged]float64{
-		byRate: f.Rate, byP50: f.P50, byP99: f.P99, byMax: f.Max, bySlowestNode: f.SlowestNode,
+		byRate: f.Rate, byP50: f.P50, byP99: f.P99, byMax: f.Max, bySlowestNode: f.SlowestNode, bySeconds: f.Seconds,
 	}[j]
 }
 
 func (j judged) unit() string {
 	return map[judged]string{
 		byRate: "per second", byP50: "p50, ms", byP99: "p99, ms", byMax: "longest, ms",
-		bySlowestNode: "p50 of the slowest node, ms",
+		bySlowestNode: "p50 of the slowest node, ms", bySeconds: "seconds",
 	}[j]
 }
 
 // workloads returns all rows, in the order of the report.
 func workloads() []workload {
-	list := farWorkloads()
+	list := append(defaultWorkloads(), farWorkloads()...)
 	add := func(name, detail string, better judged, run func(context.Context, *running, timing) (figures, error)) {
 		list = append(list, workload{name: name, detail: detail, better: better, run: run})
 	}
@@ -116,7 +118,6 @@ func workloads() []workload {
 		func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
 			return true, lockUnlock(ctx, s, fmt.Sprintf("lock-%d", i))
 		}))
-	add("lock-http", "lock and unlock, 64 clients in one room, through the HTTP client", byRate, backendLocks)
 	add("lock-hot", "lock and unlock, 16 clients on one key", byRate, contendedLock)
 	for _, n := range []int{100, 1000, 5000} {
 		add(fmt.Sprintf("watch-%d", n), fmt.Sprintf("events delivered to %d subscribers, as fast as they take them", n),
