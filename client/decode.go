@@ -238,7 +238,7 @@ func (s *scan) plain() (from, end int, ok bool) {
 		case c == '"':
 			s.at++
 			return from, s.at - 1, true
-		case c == '\\' || c >= 0x80:
+		case c == '\\' || c < ' ' || c >= 0x80:
 			return 0, 0, false
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -77,12 +78,17 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 		c.refusal = answerError(resp)
 		return c.refusal
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	if err != nil {
+	body := responseBuffers.Get().(*bytes.Buffer)
+	defer responseBuffers.Put(body)
+	body.Reset()
+	if _, err := body.ReadFrom(io.LimitReader(resp.Body, maxAnswer)); err != nil {
 		return notAnswered(ctx, c, base, err, true)
 	}
-	return c.decodeSuccess(resp, body, out)
+	return c.decodeSuccess(resp, body.Bytes(), out)
 }
+
+// responseBuffers hold the bodies of responses until they are decoded.
+var responseBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // send sends a call to a server, and returns its answer without the body.
 func (h *HTTP) send(ctx context.Context, c *call, base serverURL, token string) (*http.Response, error) {

@@ -138,6 +138,9 @@ func (c *call) decodeSuccess(resp *http.Response, body []byte, out any) error {
 			return nil
 		}
 	}
+	if decodeRead(body, out) {
+		return nil
+	}
 	if out == nil {
 		out = new(struct{ Rev, Members, Used, Level any }) // of a write, and of changes to members, limits and the log level
 	}

@@ -37,6 +37,17 @@ func Compact(data []byte, depth int) ([]byte, error) {
 	return append(c.out, data[c.mark:end]...), nil
 }
 
+// First returns the value with which data begins, or nil unless that is valid and compact.
+func First(data []byte) []byte {
+	const depth = 256
+	var names [listedNames][]byte
+	c := compactor{scanner: scanner{text: data}, limit: depth}
+	if c.value(1, names[:0]) != nil || c.out != nil {
+		return nil
+	}
+	return data[:c.at]
+}
+
 // compactor reads one JSON text. text[mark:at] is read but not copied yet.
 type compactor struct {
 	scanner
