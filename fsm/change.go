@@ -42,6 +42,7 @@ type change struct {
 	several    bool           // the transaction runs more than one operation
 	blindFault bool           // one of them has failed on a value that the caller may not read
 
+	swept       int          // keys of large stores that the command has deleted by prefix: see maySweep
 	operationAt int          // the index of the operation that runs
 	created     []createdKey // by the operations so far, if there are several
 	stepped     []steppedKey
@@ -51,7 +52,7 @@ type change struct {
 func (c *change) begin(room string, caller Caller) {
 	c.rev, c.room, c.caller = c.s.rev+1, room, caller
 	c.ended, c.changed, c.rejoins = nil, false, ""
-	c.most, c.work, c.touched, c.keptSends = 0, 0, 0, 0
+	c.most, c.work, c.touched, c.keptSends, c.swept = 0, 0, 0, 0, 0
 	c.events, c.acquired = c.events[:0], c.acquired[:0]
 	c.forgetFences()
 	clear(c.indices)

@@ -15,7 +15,7 @@ const (
 	MaxTotal      = 1 << 53
 	MaxStoreBytes = 64
 	MaxKeyBytes   = 256    // of a room's name, too
-	MaxStoreKeys  = 20_000 // that one operation names, and that a store may have; see manyKeysIn
+	MaxStoreKeys  = 20_000 // that one operation names, and that a profile allows in a store; see manyKeysIn
 	MaxRecipients = 10_000 // peers, refs, roles and users of a message
 	maxVars       = 16     // of a token
 )

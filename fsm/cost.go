@@ -91,7 +91,7 @@ func (s *Session) writes(ops []Operation) (n int) {
 			n += len(op.Set) + len(op.Delete)
 			if s != nil && op.Kind != OpMerge {
 				if st, ok := s.stores.get(op.Store); ok {
-					n += st.entries.len()
+					n += st.sweeps(op)
 				}
 			}
 		default:
@@ -147,7 +147,8 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 			}
 		case op.Kind == OpReplace || op.Kind == OpDeletePrefix:
 			if st != nil {
-				n += st.entries.len()*entryCost + st.bytes
+				keys := st.sweeps(op)
+				n += keys*entryCost + st.bytes*keys/st.entries.len()
 			}
 			continue
 		default:

@@ -44,6 +44,9 @@ func (c *change) editsOf(op *Operation) ([]edit, *Refusal) {
 	if no := c.rights.mayTouch(op.Store, op.Key, c); no != nil {
 		return nil, no
 	}
+	if no := c.maySweep(op.Store, op.Key); no != nil {
+		return nil, no
+	}
 	return c.deletesPrefix(op), nil
 }
 
@@ -65,6 +68,9 @@ func (c *change) merges(op *Operation) []edit {
 // caller may not read it: otherwise the unchanged revision would confirm a guessed value.
 func (c *change) replaces(op *Operation) (edits []edit, no *Refusal) {
 	if no := c.rights.mayTouch(op.Store, "", c); no != nil {
+		return nil, no
+	}
+	if no := c.maySweep(op.Store, ""); no != nil {
 		return nil, no
 	}
 	for i := range op.Set {

@@ -89,7 +89,7 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	case lock.Refused:
 		return a, c.refuseAcquire(store, key, l, &w)
 	case lock.Granted, lock.Queued:
-		if no := c.withinShare("locks", c.ses.Limits.Locks, c.ses.locks.len()+1); old == nil && no != nil {
+		if no := c.withinShare("locks", c.limits().Locks, c.ses.locks.len()+1); old == nil && no != nil {
 			return a, no
 		}
 		if no := c.withinLock("lock_waiters", l.Waiting()); a.Outcome == lock.Queued && no != nil {

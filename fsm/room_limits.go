@@ -33,6 +33,13 @@ func (c *change) raiseLimits(o *Open) *Refusal {
 			}
 		}
 	}
+	if s := c.ses; c.s.mayOutgrow(was, s.Lasting, c.policy) && !c.s.mayOutgrow(next, true, c.policy) && !s.FitsIn(*next) {
+		return &Refusal{
+			Code:    CodeConflict,
+			Message: fmt.Sprintf("a backend has stored more in this room than the profile %q allows", o.Profile),
+			Details: Details{Reason: "lower_limit"},
+		}
+	}
 	if *was != *next || c.ses.Profile != o.Profile {
 		s := c.write()
 		s.Profile, s.Limits = o.Profile, o.Limits

@@ -107,7 +107,10 @@ func (c *change) fits(op *Operation, value []byte, old *Entry) *Refusal {
 // grows checks the limits of a store that gets more keys and bytes, or fewer. A change that makes the store smaller is
 // always allowed.
 func (c *change) grows(name string, keys, bytes int) *Refusal {
-	lim := &c.ses.Limits
+	if no := c.withinBackendKeys(name, keys, bytes); no != nil {
+		return no
+	}
+	lim := c.limits()
 	if keys > 0 {
 		total := keys
 		if st, ok := c.ses.stores.get(name); ok {

@@ -137,6 +137,9 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 	case !replace:
 		r.Kept = append(r.Kept, s.Room)
 		return nil
+	case present.Lasting && !s.FitsIn(s.Limits) && !s.FitsIn(fsm.Limits(present.Limits)):
+		return fmt.Errorf("%s was not replaced: the backup has more than this room may hold. A backend's limits need "+
+			"rules 8, the built-in profile standard or large, and a policy that names no profile", s.Room)
 	default:
 		if err := h.EndRoom(ctx, s.Room, client.InSession(present.Session)); err != nil {
 			return err

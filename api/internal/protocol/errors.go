@@ -66,7 +66,11 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 	case r.Details.Limit == "request_memory":
 		message += ": each Idempotency-Key is kept for ten minutes; let a current client choose the keys, " +
 			"or number them and send Idempotency-Floor"
-	case code == wire.LimitExceeded && r.Details.Reason == "" && isOfProfile(r.Details.Limit):
+	case r.Details.Limit == "command_keys":
+		message += fmt.Sprintf(": one request changes at most %d keys of a store; delete by longer prefixes, "+
+			"or set and delete the keys in several merges", r.Details.Max)
+	case code == wire.LimitExceeded && r.Details.Reason == "" &&
+		(isOfProfile(r.Details.Limit) || r.Details.Limit == "session_keys"):
 		message += howToRaise(&r.Details)
 	}
 	e := wire.Errorf(code, "%s", message)
@@ -120,6 +124,10 @@ func howToRaise(d *fsm.Details) string {
 	numbers := fmt.Sprintf(": %d is more than %d", d.Actual, d.Max)
 	if d.Actual == 0 { // the caller may not know it
 		numbers = fmt.Sprintf(": at most %d", d.Max)
+	}
+	if d.Limit == "session_keys" || d.Limit == "session_bytes" && d.Max >= fsm.BackendBytes ||
+		d.Limit == "locks" && d.Max >= fsm.BackendLocks { // no built-in profile allows more
+		return numbers + "; spread the data over several rooms"
 	}
 	return numbers +
 		"; a backend can give the room a larger profile, as in: conclave room open ROOM --profile large --raise"

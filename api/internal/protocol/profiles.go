@@ -6,7 +6,6 @@ import (
 	"maps"
 	"time"
 
-	"conclave/access"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -132,12 +131,8 @@ const StandardProfile = "standard"
 // that an app that moves to Conclave keeps them.
 var Builtin = map[string]Profile{
 	StandardProfile: {
-		Limits: wire.Limits{
-			ValueBytes: 64 << 10, KeysPerStore: 1_000, Stores: 32, SessionBytes: access.StandardSessionBytes,
-			Peers: 2_500, PeerDataBytes: 4 << 10, MessageBytes: 4 << 10,
-			Locks: 1_000, LockWaiters: 1_000, WritesPerS: 100, WritesBurst: 200,
-		},
-		Grace: 15 * time.Second, Linger: defaultLinger,
+		Limits: wire.Limits(fsm.StandardLimits()),
+		Grace:  15 * time.Second, Linger: defaultLinger,
 	},
 	"100ms": {
 		Limits: wire.Limits{
@@ -164,12 +159,8 @@ var Builtin = map[string]Profile{
 		Grace: 15 * time.Second,
 	},
 	"large": {
-		Limits: wire.Limits{
-			ValueBytes: 512 << 10, KeysPerStore: 20_000, Stores: 256, SessionBytes: 16 << 20,
-			Peers: 20_000, PeerDataBytes: 16 << 10, MessageBytes: 64 << 10,
-			Locks: 10_000, LockWaiters: 10_000, WritesPerS: 1_000, WritesBurst: 2_000,
-		},
-		Grace: 15 * time.Second, lingersByDefault: true,
+		Limits: wire.Limits(fsm.LargeLimits()),
+		Grace:  15 * time.Second, lingersByDefault: true,
 	},
 }
 

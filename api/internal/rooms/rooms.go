@@ -19,21 +19,29 @@ func (s *Handlers) GetRoom(c *gin.Context, in *web.Input) error {
 	if err != nil {
 		return err
 	}
-	room := wireRoom(x.Session, x.View.Rev(), x.Counts())
+	room := s.wireRoom(in, x.Session, x.View.Rev(), x.Counts())
 	if at := x.View.EndsAt(x.Session); at != 0 && x.SeesPeer("") { // it tells that nobody is there
 		room.EndsAt = protocol.FormatTime(at)
 	}
 	return web.Answer(c, http.StatusOK, x.View.Rev(), protocol.Marshal(room))
 }
 
-func wireRoom(sess *fsm.Session, rev uint64, n fsm.Counts) wire.Room {
+// limitsFor returns the limits that apply to the sender of a request, in a session with these settings.
+func (s *Handlers) limitsFor(in *web.Input, profile fsm.Limits, lasting bool) fsm.Limits {
+	if who := s.front.SenderOf(in.Request()); who.IsBackend() && !who.IsPeer() {
+		return s.node.View().BackendLimits(in.Room(), profile, lasting)
+	}
+	return profile
+}
+
+func (s *Handlers) wireRoom(in *web.Input, sess *fsm.Session, rev uint64, n fsm.Counts) wire.Room {
 	idle := sess.Idle
 	if sess.Lasting {
 		idle = 0 // it is shown as the silence
 	}
 	return wire.Room{
 		Room: sess.Room, Session: sess.ID, StartedAt: protocol.FormatTime(sess.StartedAt), Rev: rev,
-		Profile: sess.Profile, Limits: wire.Limits(sess.Limits),
+		Profile: sess.Profile, Limits: wire.Limits(s.limitsFor(in, sess.Limits, sess.Lasting)),
 		GraceMs: sess.Grace, LingerMs: sess.Linger, IdleMs: idle, Counts: wire.RoomCounts(n),
 		LastingRoom: protocol.LastingOf(sess),
 	}
@@ -63,7 +71,8 @@ func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 		in.Fault.Err = bad
 	}
 	cmd.Open, open.Keep = open, o.Keep()
-	if cmd.Txn = initialStores(o, &open.Limits); cmd.Txn != nil || open.Raise {
+	cmd.Txn = initialStores(o, s.limitsFor(in, open.Limits, open.Lasting))
+	if cmd.Txn != nil || open.Raise {
 		s.svc.KeepData(open, s.front.SenderOf(c.Request))
 	}
 	o.Done()
@@ -78,9 +87,10 @@ func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 	status := http.StatusOK
 	switch {
 	case r.Created && live: // answer with the session as it was opened, so that a repeat gets the same answer
-		return web.Answer(c, http.StatusCreated, r.Rev, protocol.Marshal(wireRoom(sess, r.Rev, initialCounts(cmd.Txn))))
+		room := s.wireRoom(in, sess, r.Rev, initialCounts(cmd.Txn))
+		return web.Answer(c, http.StatusCreated, r.Rev, protocol.Marshal(room))
 	case live:
-		return web.Answer(c, status, v.Rev(), protocol.Marshal(wireRoom(sess, v.Rev(), sess.Counts())))
+		return web.Answer(c, status, v.Rev(), protocol.Marshal(s.wireRoom(in, sess, v.Rev(), sess.Counts())))
 	case r.Created:
 		status = http.StatusCreated
 	}
@@ -109,7 +119,7 @@ func (s *Handlers) raiseTo(in *web.Input, profile string) *fsm.Open {
 
 // initialStores takes `stores`: the initial entries of a new session, nil if it is absent. It refuses at once what the
 // limits of the session could not hold.
-func initialStores(o *protocol.Object, limits *fsm.Limits) *fsm.Txn {
+func initialStores(o *protocol.Object, limits fsm.Limits) *fsm.Txn {
 	// A list of thousands of stores would take longer than the rest of the request. The state machine checks exactly.
 	if n := o.Count("stores", fsm.DefaultStore); n > limits.Stores {
 		o.AtMost("stores", limits.Stores, o.Count("stores", ""))
@@ -130,6 +140,9 @@ func initialStores(o *protocol.Object, limits *fsm.Limits) *fsm.Txn {
 		entries := stores.Object(store)
 		if entries == nil {
 			return nil
+		}
+		if limits.KeysPerStore > fsm.MaxStoreKeys {
+			entries.AtMost("command_keys", fsm.MaxStoreKeys, len(entries.Members))
 		}
 		if entries.AtMost("keys_per_store", limits.KeysPerStore, len(entries.Members)); o.Fault.Err != nil {
 			return nil
