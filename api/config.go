@@ -58,7 +58,7 @@ type Config struct {
 	Profile  string
 	Profiles map[string]Profile
 	// TokenWritesPerS and TokenWritesBurst limit the writes of one token's subject in a room through this node; 0
-	// means 1,000 and 2,000.
+	// means 1,000 and 2,000. If both are 0, the logged writes of backends (the roles server and operator) do not count.
 	TokenWritesPerS, TokenWritesBurst int
 	// MaxConnections bounds the connections that Listener accepts; 0 means 15,000. MaxSockets bounds those that stay
 	// open, WebSocket and events; 0 means two thirds of MaxConnections, which leaves some for other requests.
@@ -70,6 +70,7 @@ type Config struct {
 	RequestBytes int
 	// BytesOutPerS bounds how many bytes of answers and snapshots one client address may read; 0 means 64 MiB. The
 	// bytes of 16 seconds may be read at once.
+	// With 0, HTTP requests with a backend's token do not count.
 	BytesOutPerS int
 	// Backlog is how many bytes of events one watcher may be behind before it gets a snapshot instead; 0 means 1 MiB.
 	// If the session is larger than that, its size is the bound.

@@ -50,6 +50,8 @@ func New(cfg Config, node Node) *Server {
 	if err := cfg.Check(); err != nil {
 		panic("api: " + err.Error())
 	}
+	limitsBackends := cfg.TokenWritesPerS != 0 || cfg.TokenWritesBurst != 0
+	metersBackends := cfg.BytesOutPerS != 0
 	cfg = cfg.withDefaults()
 	m := metrics.New(cfg.Certificates)
 	m.Registry.MustRegister(cfg.Metrics...)
@@ -62,7 +64,7 @@ func New(cfg Config, node Node) *Server {
 		NodeID: node.ID(),
 		Auth:   cfg.Auth, Profile: cfg.Profile, Profiles: protocol.Profiles(cfg.Profiles), AddressShare: cfg.AddressShare,
 		TokenQuota: limit.Quota{PerS: cfg.TokenWritesPerS, Burst: cfg.TokenWritesBurst}, Log: cfg.Logger,
-		Wall: cfg.wall, NeedsPolicy: cfg.NeedsPolicy,
+		Wall: cfg.wall, NeedsPolicy: cfg.NeedsPolicy, LimitsBackends: limitsBackends,
 	}, node, limits)
 	hub := watch.NewHub(watch.Config{
 		MaxSockets: cfg.MaxSockets, AddressShare: cfg.AddressShare, Backlog: cfg.Backlog, Pace: cfg.Pace,
@@ -70,7 +72,7 @@ func New(cfg Config, node Node) *Server {
 	}, node, svc, limits, m)
 	front := web.New(web.Config{
 		Origins: cfg.Origins, Hosts: cfg.Hosts, Dev: cfg.Dev, MonitorSecrets: cfg.MonitorSecrets, Exposed: cfg.Exposed,
-		Tracer: cfg.Tracer,
+		Tracer: cfg.Tracer, MetersBackends: metersBackends,
 	}, node, svc, limits, m)
 	s := &Server{cfg: cfg, node: node, metrics: m, limits: limits, svc: svc, hub: hub, front: front, Closing: svc.Closing}
 	s.sockets = socket.New(socket.Config{Tracer: cfg.Tracer, Clock: cfg.clock}, node, front, hub, svc, limits, m)

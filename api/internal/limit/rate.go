@@ -262,7 +262,7 @@ func AppendWrites(draws []Draw, by *fsm.Caller, room, session string, q, token Q
 	if by.Kind == fsm.CallerPeer && q.PerS > 0 {
 		draws = append(draws, Draw{From: Bucket{countPeer, session, by.Peer, ephemeral}, Quota: q})
 	}
-	if by.User != "" {
+	if by.User != "" && token.PerS > 0 {
 		draws = append(draws, Draw{From: Bucket{countToken, room, by.User, ephemeral}, Quota: token})
 	}
 	return draws

@@ -15,12 +15,15 @@ import (
 //
 // An answer stays in memory until the client has read it. So a large one takes a place in the node's budget.
 type Remote struct {
-	limits *Limits
-	Addr   netip.Addr
+	limits    *Limits
+	Addr      netip.Addr
+	Unmetered bool // the rate limit does not apply, but the budget does
 }
 
 // RemoteOf returns the client of a request.
-func (s *Limits) RemoteOf(r *http.Request) Remote { return Remote{s, s.ClientAddress(r)} }
+func (s *Limits) RemoteOf(r *http.Request) Remote {
+	return Remote{limits: s, Addr: s.ClientAddress(r)}
+}
 
 // The default of Config.BytesOutPerS, and for how many seconds' worth may be read at once. So a thousand people behind
 // one address can load a room of the standard profile at the same time.
@@ -39,11 +42,16 @@ const smallAnswer = 1 << 10
 const MetricsBytes = 1 << 20
 
 // MayRead refuses a read if the caller has been sent too much.
-func (r Remote) MayRead() *wire.Error { return r.limits.Meter.Take(0, r.draw(1)) }
+func (r Remote) MayRead() *wire.Error {
+	if r.Unmetered {
+		return nil
+	}
+	return r.limits.Meter.Take(0, r.draw(1))
+}
 
 // Charge counts bytes that the caller is sent.
 func (r Remote) Charge(bytes int) {
-	if bytes > smallAnswer {
+	if bytes > smallAnswer && !r.Unmetered {
 		r.limits.Meter.Correct(r.draw(bytes))
 	}
 }

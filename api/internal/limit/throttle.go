@@ -87,6 +87,14 @@ func (t *Throttle) Arrived(addr netip.Addr, least time.Duration) time.Duration {
 	return wait
 }
 
+// Excuse takes back what Arrived has charged, once a token has shown that the request is a backend's. So a backend has
+// the share of its address only while the node is saturated.
+func (t *Throttle) Excuse(addr netip.Addr, least time.Duration) {
+	if !t.Saturated() {
+		t.requests.add(addr, -least, false)
+	}
+}
+
 // Request charges a request whose work has taken so long. least is 0 if Arrived has charged that. It returns how long the
 // next request must wait.
 func (t *Throttle) Request(addr netip.Addr, caller string, took, least time.Duration) (wait time.Duration) {

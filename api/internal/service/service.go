@@ -16,15 +16,16 @@ import (
 
 // Config has the settings of a Service. api.Config documents them; here only Auth may be zero.
 type Config struct {
-	NodeID       string
-	Auth         Authenticator
-	NeedsPolicy  bool
-	Profile      string
-	Profiles     map[string]protocol.Profile // all of them, also the built-in ones
-	TokenQuota   limit.Quota
-	AddressShare int
-	Log          *slog.Logger
-	Wall         func() int64 // Unix ms
+	NodeID         string
+	Auth           Authenticator
+	NeedsPolicy    bool
+	Profile        string
+	Profiles       map[string]protocol.Profile // all of them, also the built-in ones
+	TokenQuota     limit.Quota
+	LimitsBackends bool // TokenQuota also applies to the logged writes of backends
+	AddressShare   int
+	Log            *slog.Logger
+	Wall           func() int64 // Unix ms
 }
 
 // Service serves the requests of one node. Its methods may be called from any goroutine.

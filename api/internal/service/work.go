@@ -51,7 +51,7 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		if sess != nil { // as it is now, because a backend may have raised it
 			quota = limit.QuotaOf(sess)
 		}
-		list = limit.AppendWrites(list, by, c.Room, a.Session, quota, s.TokenQuota, false)
+		list = limit.AppendWrites(list, by, c.Room, a.Session, quota, s.tokenQuotaOf(by), false)
 	}
 	list = s.AppendWork(list, by, c.Room, a.Session, t.used, t.used+t.work)
 	if bad := s.limits.Meter.Take(slack, list...); bad != nil {
@@ -61,6 +61,14 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		s.limits.Meter.TrackPending(c.Room, c.Txn, 1)
 	}
 	return nil
+}
+
+// tokenQuotaOf returns the rate limit for the logged writes of a token's user. The zero Quota is no limit.
+func (s *Service) tokenQuotaOf(by *fsm.Caller) limit.Quota {
+	if by.IsBackend() && !s.cfg.LimitsBackends {
+		return limit.Quota{}
+	}
+	return s.TokenQuota
 }
 
 // Settle corrects what a command was charged when its result r is known; r is nil if the outcome is
@@ -101,7 +109,7 @@ func (s *Service) refund(c *fsm.Command, session string) {
 	if sess := s.node.View().Session(c.Room); sess != nil && sess.ID == session {
 		q = limit.QuotaOf(sess)
 	}
-	draws := limit.AppendWrites(nil, &c.Caller, c.Room, session, q, s.TokenQuota, false)
+	draws := limit.AppendWrites(nil, &c.Caller, c.Room, session, q, s.tokenQuotaOf(&c.Caller), false)
 	for i := range draws {
 		draws[i].Work = -1
 	}

@@ -91,6 +91,10 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 		defer in.release()
 		sender, throttle := s.SenderOf(c.Request), s.limits.Throttle
 		user := limit.User{Addr: in.Remote.Addr, Caller: sender.Share(in.Remote.Addr), Name: c.Request.RemoteAddr}
+		if sender.HasToken() && sender.IsBackend() && !sender.IsPeer() { // without tokens, it could be any guest
+			throttle.Excuse(user.Addr, limit.HttpRequestTime)
+			in.Remote.Unmetered = !s.cfg.MetersBackends
+		}
 		debtor := user
 		if peer := sender.PeerID(); peer != "" { // the work that its writes cause is charged under that name
 			debtor.Room, debtor.Name = roomOf(c), peer

@@ -19,6 +19,7 @@ type Config struct {
 	MonitorSecrets []string
 	Exposed        func() string
 	Tracer         service.Tracer
+	MetersBackends bool // the rate limit for reads also applies to backends
 }
 
 // Front serves the HTTP requests of one node. Its methods may be called from any goroutine.

@@ -22,24 +22,28 @@ type LimitOptions struct {
 	tokenPerS, tokenMost int
 	connections, share   int
 	bytesOut, requestMiB int
+	cmd                  *cobra.Command // that has the flags
 }
 
 // Flags adds the flags to a command.
 func (o *LimitOptions) Flags(cmd *cobra.Command) {
+	o.cmd = cmd
 	f := cmd.Flags()
 	f.StringVar(&o.Profile, "profile", "standard", "`name` of the default limits profile for new sessions")
 	f.Var(&o.Profiles, "profiles",
 		"custom limits profiles as `YAML`, usually in the --config file: {name: {base: standard, peers: 500, grace: "+
 			"30s}}")
 	f.IntVar(&o.tokenPerS, "token-writes-per-s", 1_000,
-		"rate limit for the writes of one user (the subject of a token) to one room, on this node")
+		"rate limit for the writes of one user (the subject of a token) to one room, on this node; it applies to "+
+			"backends only if you set it or its burst")
 	f.IntVar(&o.tokenMost, "token-writes-burst", 2_000, "burst size of the --token-writes-per-s rate limit")
 	f.IntVar(&o.connections, "max-connections", 15_000,
 		"maximum number of client connections to this node; two thirds of them may be WebSockets and event streams")
 	f.IntVar(&o.share, "address-share", 25,
 		"`percentage` of this node's connections, WebSockets and CPUs that one client address may use")
 	f.IntVar(&o.bytesOut, "bytes-out-per-s", 64<<20,
-		"rate limit for the bytes of responses and snapshots that one client address reads from this node")
+		"rate limit for the bytes of responses and snapshots that one client address reads from this node; it "+
+			"applies to HTTP requests with a backend's token only if you set it")
 	f.IntVar(&o.requestMiB, "request-memory", 128,
 		"`MiB` for large requests in flight, and the same again for large responses; one client address may use a "+
 			"quarter")
@@ -48,9 +52,20 @@ func (o *LimitOptions) Flags(cmd *cobra.Command) {
 // Apply sets the limits in the server's configuration. api.Config.Check checks the ranges.
 func (o *LimitOptions) Apply(cfg *api.Config) {
 	cfg.Profile, cfg.Profiles = o.Profile, o.Profiles
-	cfg.TokenWritesPerS, cfg.TokenWritesBurst = o.tokenPerS, o.tokenMost
+	if o.isSet("token-writes-per-s", "token-writes-burst") {
+		cfg.TokenWritesPerS, cfg.TokenWritesBurst = o.tokenPerS, o.tokenMost
+	}
 	cfg.MaxConnections, cfg.AddressShare = o.connections, o.share
-	cfg.BytesOutPerS, cfg.RequestBytes = o.bytesOut, o.requestMiB<<20
+	cfg.RequestBytes = o.requestMiB << 20
+	if o.isSet("bytes-out-per-s") {
+		cfg.BytesOutPerS = o.bytesOut
+	}
+}
+
+// isSet reports whether the operator has set one of the flags, even to its default. Only then does a rate limit apply
+// to backends.
+func (o *LimitOptions) isSet(flags ...string) bool {
+	return o.cmd != nil && slices.ContainsFunc(flags, o.cmd.Flags().Changed)
 }
 
 func (o *LimitOptions) Check() error {
@@ -80,9 +95,14 @@ func (o *LimitOptions) Check() error {
 func (o *LimitOptions) Args() []string {
 	args := []string{
 		"--profile", o.Profile,
-		"--token-writes-per-s", fmt.Sprint(o.tokenPerS), "--token-writes-burst", fmt.Sprint(o.tokenMost),
 		"--max-connections", fmt.Sprint(o.connections), "--address-share", fmt.Sprint(o.share),
-		"--bytes-out-per-s", fmt.Sprint(o.bytesOut), "--request-memory", fmt.Sprint(o.requestMiB),
+		"--request-memory", fmt.Sprint(o.requestMiB),
+	}
+	if o.isSet("token-writes-per-s", "token-writes-burst") {
+		args = append(args, "--token-writes-per-s", fmt.Sprint(o.tokenPerS), "--token-writes-burst", fmt.Sprint(o.tokenMost))
+	}
+	if o.isSet("bytes-out-per-s") {
+		args = append(args, "--bytes-out-per-s", fmt.Sprint(o.bytesOut))
 	}
 	if len(o.Profiles) > 0 {
 		args = append(args, "--profiles", o.Profiles.String())
