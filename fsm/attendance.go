@@ -87,7 +87,7 @@ func (a *attendance) add(gen uint64, p *Peer, wall int64, replaces bool) {
 }
 
 func (a *attendance) set(gen uint64, v Visit) {
-	if old, ok := a.users.write(gen).Set(v.User, v); ok {
+	if old, ok := writable(&a.users, gen).Set(v.User, v); ok {
 		a.bytes -= old.bytes()
 	}
 	a.bytes += v.bytes()
@@ -105,7 +105,7 @@ func (a *attendance) forgetEarliest(gen uint64) {
 }
 
 func (a *attendance) forget(gen uint64, user string) {
-	if old, ok := a.users.write(gen).Delete(user); ok {
+	if old, ok := writable(&a.users, gen).Delete(user); ok {
 		a.bytes -= old.bytes()
 	}
 }

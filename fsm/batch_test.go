@@ -105,7 +105,7 @@ func TestState_APanicIsARefusal(t *testing.T) {
 	w.must(single("r", ada, putOp("a", "0")))
 	c := &change{s: w.s, out: new(Outcome)}
 	c.begin("r", ada)
-	c.write().stores.write(w.s.gen).Set("broken", nil)
+	writable(&c.write().stores, w.s.gen).Set("broken", nil)
 	w.seq++
 	rev, index := w.s.rev, w.s.index
 	broken := single("r", ada, Operation{Kind: OpPut, Store: "broken", Key: "k", Value: []byte("1")})

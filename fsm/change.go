@@ -105,7 +105,7 @@ func (c *change) write() *Session {
 		clone := *c.ses
 		clone.gen = c.s.gen
 		c.ses = &clone
-		c.s.rooms.write(c.s.gen).Set(c.room, c.ses)
+		writable(&c.s.rooms, c.s.gen).Set(c.room, c.ses)
 	}
 	return c.ses
 }
@@ -163,7 +163,7 @@ func (c *change) mark() mark {
 // rollback undoes everything since a mark: the session, totals, events, wait ends and deadlines. Records of nodes and
 // of ended sessions are written only after a command has succeeded.
 func (c *change) rollback(m mark) {
-	rooms := c.s.rooms.write(c.s.gen)
+	rooms := writable(&c.s.rooms, c.s.gen)
 	if m.ses == nil {
 		rooms.Delete(c.room)
 	} else {

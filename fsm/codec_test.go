@@ -262,7 +262,7 @@ func TestSnapshot_HasEverything(t *testing.T) {
 	c.begin("a", Caller{})
 	c.setLock(DefaultStore, "k", l.Lock())
 	c.put("full", e, nil)
-	c.write().peers.write(s.gen).Set(p.ID, p)
+	writable(&c.write().peers, s.gen).Set(p.ID, p)
 	view := s.Publish()
 	var file bytes.Buffer
 	if err := view.WriteSnapshot(&file); err != nil {

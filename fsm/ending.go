@@ -55,7 +55,7 @@ func (s *State) rememberEnding(cmd *Command, r Result) {
 	s.addEnding(&ending{
 		rev: s.rev, request: cmd.endingKey(), hash: cmd.Hash, result: r, expires: s.now + rememberFor,
 	})
-	order := s.endings.order.write(s.gen)
+	order := writable(&s.endings.order, s.gen)
 	for {
 		_, oldest, ok := order.Min()
 		if !ok || oldest.expires > s.now && order.Len() <= maxEndings {
@@ -63,12 +63,12 @@ func (s *State) rememberEnding(cmd *Command, r Result) {
 		}
 		order.Delete(oldest.orderKey())
 		if now, _ := s.endings.byRequest.get(oldest.request); now == oldest {
-			s.endings.byRequest.write(s.gen).Delete(oldest.request)
+			writable(&s.endings.byRequest, s.gen).Delete(oldest.request)
 		}
 	}
 }
 
 func (s *State) addEnding(e *ending) {
-	s.endings.order.write(s.gen).Set(e.orderKey(), e)
-	s.endings.byRequest.write(s.gen).Set(e.request, e)
+	writable(&s.endings.order, s.gen).Set(e.orderKey(), e)
+	writable(&s.endings.byRequest, s.gen).Set(e.request, e)
 }

@@ -17,15 +17,15 @@ func (c *change) control(ctl *Control) {
 		}
 		return
 	case ControlReplica:
-		if replicas := c.s.replicas.write(c.s.gen); ctl.Off {
+		if replicas := writable(&c.s.replicas, c.s.gen); ctl.Off {
 			replicas.Delete(ctl.Node)
 		} else {
 			replicas.Set(ctl.Node, struct{}{})
 		}
 		return
 	case ControlForget:
-		c.s.nodes.write(c.s.gen).Delete(ctl.Node)
-		c.s.replicas.write(c.s.gen).Delete(ctl.Node)
+		writable(&c.s.nodes, c.s.gen).Delete(ctl.Node)
+		writable(&c.s.replicas, c.s.gen).Delete(ctl.Node)
 		c.s.updateTotals()
 		return
 	case ControlHash:

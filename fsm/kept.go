@@ -199,9 +199,9 @@ func (s *Session) oldestKept(topic string) (oldest *KeptMessage) {
 func (c *change) countKept(m *KeptMessage, n int) {
 	k, gen := &c.write().kept, c.s.gen
 	if n > 0 {
-		k.messages.write(gen).Set(keptKey(m.Topic, m.ID), m)
+		writable(&k.messages, gen).Set(keptKey(m.Topic, m.ID), m)
 	} else {
-		k.messages.write(gen).Delete(keptKey(m.Topic, m.ID))
+		writable(&k.messages, gen).Delete(keptKey(m.Topic, m.ID))
 	}
 	addCount(&k.counts, gen, m.Topic, n)
 	addCount(&k.sizes, gen, m.Topic, n*m.bytes())

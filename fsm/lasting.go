@@ -97,7 +97,7 @@ func (c *change) moveToLasting(hasToken bool) *Refusal {
 	for _, user := range s.usersUntil(0) {
 		u, _ := s.users.get(user)
 		u.Until = c.s.now + userRecordFor
-		s.users.write(c.s.gen).Set(user, u)
+		writable(&s.users, c.s.gen).Set(user, u)
 	}
 	return nil
 }

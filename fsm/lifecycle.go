@@ -37,7 +37,7 @@ func (c *change) open(o *Open, byJoin bool) *Refusal {
 	if no := c.within(Totals{Rooms: 1}); no != nil {
 		return no
 	}
-	c.s.rooms.write(c.s.gen).Set(c.room, s)
+	writable(&c.s.rooms, c.s.gen).Set(c.room, s)
 	c.ses, c.floor = s, c.rev-1
 	c.charge(s.charge())
 	c.emit(&Event{Type: EventSession, State: "started", Session: s.ID})
@@ -89,7 +89,7 @@ func (c *change) end(reason string) {
 		}
 		return true
 	})
-	c.s.rooms.write(c.s.gen).Delete(c.room)
+	writable(&c.s.rooms, c.s.gen).Delete(c.room)
 	c.ses, c.ended = nil, ses
 	c.chargeEnd(ses)
 	c.emit(&Event{Type: EventSession, State: "ended", Session: ses.ID, Reason: reason})

@@ -26,7 +26,7 @@ func (c *change) breakBarredLeases() {
 	if !c.has(bansEndLeases) || c.ses.users.len() == 0 {
 		return
 	}
-	for at := range c.ses.locks.all() {
+	for at := range itemsOf(&c.ses.locks) {
 		store, key := splitPlace(at)
 		c.touched += scanCost
 		holders := slices.Collect(c.ses.Lock(store, key).Holders())

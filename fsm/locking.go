@@ -228,7 +228,7 @@ func (c *change) endPeerLocks(peer, reason string, onDetach bool) {
 func (c *change) setLock(store, key string, l *lock.Lock) {
 	s := c.write()
 	var old *lock.Lock
-	if locks := s.locks.write(c.s.gen); l == nil {
+	if locks := writable(&s.locks, c.s.gen); l == nil {
 		old, _ = locks.Delete(place(store, key))
 	} else {
 		old, _ = locks.Set(place(store, key), l)
@@ -245,7 +245,7 @@ func (c *change) setLock(store, key string, l *lock.Lock) {
 func (c *change) indexLock(o lock.Owner, address, store, key string) {
 	c.countPlace(o, address, 1)
 	if o.Peer != "" {
-		c.write().peerLocks.write(c.s.gen).Set(place(o.Peer, place(store, key)), struct{}{})
+		writable(&c.write().peerLocks, c.s.gen).Set(place(o.Peer, place(store, key)), struct{}{})
 	}
 }
 
@@ -260,7 +260,7 @@ func (c *change) unindexLock(o lock.Owner, address, store, key string) {
 	if l.Holder(o) != nil || l.Waits(o) {
 		return
 	}
-	c.write().peerLocks.write(c.s.gen).Delete(place(o.Peer, place(store, key)))
+	writable(&c.write().peerLocks, c.s.gen).Delete(place(o.Peer, place(store, key)))
 }
 
 // cancel ends a wait of the caller. If the lock was granted before, it returns the fence. Otherwise it returns

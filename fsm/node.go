@@ -54,7 +54,7 @@ func (c *change) batch(b *Batch, careful bool) BatchOutcome {
 		}
 		skips = c.skips(&b.Commands[i], &out.Results[i])
 	}
-	c.s.nodes.write(c.s.gen).Set(b.Node, n.next(out.Results))
+	writable(&c.s.nodes, c.s.gen).Set(b.Node, n.next(out.Results))
 	return out
 }
 
@@ -79,7 +79,7 @@ func (c *change) register(b *Batch, n *node) BatchStatus {
 	case b.Incarnation < n.Incarnation && b.Incarnation>>StartBits == n.Incarnation>>StartBits:
 		return BatchStale
 	}
-	c.s.nodes.write(c.s.gen).Set(b.Node, &node{
+	writable(&c.s.nodes, c.s.gen).Set(b.Node, &node{
 		NodeInfo: NodeInfo{ID: b.Node, Incarnation: b.Incarnation, Register: *b.Register},
 	})
 	c.s.updateTotals()

@@ -113,15 +113,15 @@ func (o *outbox) indexChanged(gen uint64, n *Notice, added bool) {
 	}
 	switch {
 	case !added:
-		o.changes.write(gen).Delete(key)
+		writable(&o.changes, gen).Delete(key)
 		if n.KeptAt == 0 {
-			o.changeOf.write(gen).Delete(n.Session)
+			writable(&o.changeOf, gen).Delete(n.Session)
 		}
 	case n.KeptAt == 0:
-		o.changeOf.write(gen).Set(n.Session, n)
+		writable(&o.changeOf, gen).Set(n.Session, n)
 		fallthrough
 	default:
-		o.changes.write(gen).Set(key, n)
+		writable(&o.changes, gen).Set(key, n)
 	}
 }
 

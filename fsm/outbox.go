@@ -54,8 +54,8 @@ func (o *outbox) add(gen uint64, n *Notice) {
 	if n.KeptAt != 0 {
 		to = &o.kept
 	}
-	to.write(gen).Set(requestKey(n.Number), n)
-	o.byHolder.write(gen).Set(n.holderKey(), n)
+	writable(to, gen).Set(requestKey(n.Number), n)
+	writable(&o.byHolder, gen).Set(n.holderKey(), n)
 	o.countNotice(gen, n, 1)
 	if n.Type == NoticeChanged {
 		o.indexChanged(gen, n, true)
@@ -64,9 +64,9 @@ func (o *outbox) add(gen uint64, n *Notice) {
 
 // remove removes a notice from one of the two trees. It returns nil if that does not have it.
 func (o *outbox) remove(gen uint64, from *tree[*Notice], number uint64) *Notice {
-	n, ok := from.write(gen).Delete(requestKey(number))
+	n, ok := writable(from, gen).Delete(requestKey(number))
 	if ok {
-		o.byHolder.write(gen).Delete(n.holderKey())
+		writable(&o.byHolder, gen).Delete(n.holderKey())
 		o.countNotice(gen, n, -1)
 		if n.Type == NoticeChanged {
 			o.indexChanged(gen, n, false)

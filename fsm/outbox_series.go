@@ -64,7 +64,7 @@ func (o *outbox) countNotice(gen uint64, n *Notice, sign int) {
 		o.count(gen, n, sign*n.bytes())
 		return
 	}
-	series, byAuthor := o.series.write(gen), o.byAuthor.write(gen)
+	series, byAuthor := writable(&o.series, gen), writable(&o.byAuthor, gen)
 	series.Delete(n.seriesKey())
 	byAuthor.Delete(place(n.Session, n.holderKey()))
 	before, after := o.neighbours(n)

@@ -201,7 +201,7 @@ func rankKey(group, name string, sum int) string { return place(group, requestKe
 
 func (r *ranking) add(gen uint64, group, name string, more int) {
 	sum, _ := r.sums.get(place(group, name))
-	order := r.order.write(gen)
+	order := writable(&r.order, gen)
 	order.Delete(rankKey(group, name, sum))
 	if sum += more; sum != 0 {
 		order.Set(rankKey(group, name, sum), struct{}{})

@@ -162,7 +162,7 @@ func (c *change) setPeerState(p *Peer, state string) {
 func (c *change) putPeer(p *Peer) {
 	s := c.write()
 	s.peerBytes += p.bytes()
-	old, ok := s.peers.write(c.s.gen).Set(p.ID, p)
+	old, ok := writable(&s.peers, c.s.gen).Set(p.ID, p)
 	if ok {
 		s.peerBytes -= old.bytes()
 	} else if p.User != "" {
@@ -232,7 +232,7 @@ func (c *change) leave(p *Peer, reason string) {
 		c.endPeerLocks(p.ID, reason, false)
 	}
 	s := c.write()
-	if old, ok := s.peers.write(c.s.gen).Delete(p.ID); ok {
+	if old, ok := writable(&s.peers, c.s.gen).Delete(p.ID); ok {
 		s.peerBytes -= old.bytes()
 		c.replaceCharge(old.charge(), charge{})
 		if old.User != "" {

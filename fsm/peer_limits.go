@@ -57,7 +57,7 @@ func (c *change) countPlace(o lock.Owner, address string, n int) {
 
 // addCount adds n to a count. A count of 0 is not kept.
 func addCount(counts *tree[int], gen uint64, name string, n int) {
-	m := counts.write(gen)
+	m := writable(counts, gen)
 	if old, _ := m.Get(name); old+n > 0 {
 		m.Set(name, old+n)
 	} else {

@@ -54,7 +54,7 @@ func (c *change) setPolicy(set *SetPolicy) *Refusal {
 		if old == nil {
 			return refuse(CodeNotFound, "no policy is set for these rooms")
 		}
-		s.policies.write(s.gen).Delete(set.Rooms)
+		writable(&s.policies, s.gen).Delete(set.Rooms)
 	} else {
 		policy, err := access.Parse(set.Text)
 		if line := policy.ClaimOrValue(); line != "" && !c.has(claimsAndValues) {
@@ -85,7 +85,7 @@ func (c *change) setPolicy(set *SetPolicy) *Refusal {
 		if bytes += len(policy.JSON()); bytes > maxPolicyBytes {
 			return overLimit("policy_bytes", maxPolicyBytes, bytes)
 		}
-		s.policies.write(s.gen).Set(set.Rooms, &policyRecord{set.Rooms, c.rev, policy})
+		writable(&s.policies, s.gen).Set(set.Rooms, &policyRecord{set.Rooms, c.rev, policy})
 	}
 	s.policyBytes, s.policiesRev, c.changed = bytes, c.rev, true
 	s.countPolicies()
@@ -132,7 +132,7 @@ func (s *State) countPolicies() {
 }
 
 func (s *State) addUnder(r *policyRecord, more Totals) {
-	under := s.under.write(s.gen)
+	under := writable(&s.under, s.gen)
 	sum, _ := under.Get(r.rooms)
 	under.Set(r.rooms, sum.plus(1, more))
 }

@@ -22,14 +22,14 @@ func (s *State) raise(to int) {
 	if from > SecondRules || to <= SecondRules {
 		return
 	}
-	for room, ses := range s.rooms.all() {
+	for room, ses := range itemsOf(&s.rooms) {
 		c := change{s: s, room: room, ses: ses}
 		c.unifyContents(from)
 		c.unifyMemory(from)
 	}
 	if from == FirstRules { // all nodes were stopped, so nobody asks for these results
-		for id, n := range s.nodes.all() {
-			s.nodes.write(s.gen).Set(id, &node{NodeInfo: n.NodeInfo, last: n.last})
+		for id, n := range itemsOf(&s.nodes) {
+			writable(&s.nodes, s.gen).Set(id, &node{NodeInfo: n.NodeInfo, last: n.last})
 		}
 	}
 }
@@ -40,15 +40,15 @@ func (c *change) unifyContents(from int) {
 	before := s.charge()
 	s.Opener = ""
 	c.replaceCharge(before, s.charge())
-	for _, old := range s.peers.all() {
+	for _, old := range itemsOf(&s.peers) {
 		p := *old
 		if p.Address = ""; from == FirstRules {
 			p.Since = 0
 		}
 		c.putPeer(&p)
 	}
-	for name, st := range s.stores.all() {
-		for _, p := range st.entries.all() {
+	for name, st := range itemsOf(&s.stores) {
+		for _, p := range itemsOf(&st.entries) {
 			old := p.entry()
 			if old.Address != "" {
 				e := *old
@@ -62,7 +62,7 @@ func (c *change) unifyContents(from int) {
 		*address = ""
 		c.countPlace(o, "", 1)
 	}
-	for at, l := range s.locks.all() {
+	for at, l := range itemsOf(&s.locks) {
 		r := l.Record()
 		for i := range r.Holders {
 			h := &r.Holders[i]
@@ -86,10 +86,10 @@ func (c *change) unifyMemory(from int) {
 	c.dropExpiredIdems()
 	mem := &c.write().remembered
 	mem.sweepAt = 0
-	for key, m := range mem.idems.all() {
+	for key, m := range itemsOf(&mem.idems) {
 		c.setIdem(key, &idem{m.unified(), m.hash, m.expires, earlierPayer})
 	}
-	for key := range mem.clients.all() {
+	for key := range itemsOf(&mem.clients) {
 		m := c.writeClient(key, 0, "")
 		before, bytes := m.charge(), m.bytes
 		m.answers, m.bytes = slices.Clone(m.answers), 0

@@ -73,7 +73,7 @@ func (c *change) writeClient(key string, hello uint64, address string) *client {
 		return m
 	}
 	m.address = address
-	s.remembered.clients.write(c.s.gen).Set(key, m)
+	writable(&s.remembered.clients, c.s.gen).Set(key, m)
 	c.replaceCharge(before, m.charge())
 	return m
 }
@@ -116,7 +116,7 @@ func (c *change) dropAnswer(m *client, id uint64) {
 
 func (m *client) addWait(gen uint64, w *wait) {
 	m.newest = max(m.newest, w.id)
-	m.waits.write(gen).Set(requestKey(w.id), w)
+	writable(&m.waits, gen).Set(requestKey(w.id), w)
 }
 
 // add adds an answer in the place of an older one with its id.
@@ -125,7 +125,7 @@ func (m *client) add(gen uint64, a answer) {
 	switch old := m.find(a.id); {
 	case old == nil:
 	case old.waiting():
-		m.waits.write(gen).Delete(requestKey(a.id))
+		writable(&m.waits, gen).Delete(requestKey(a.id))
 	default: // a join that was repeated
 		m.bytes -= old.size()
 		m.answers = slices.Clone(m.answers)
@@ -199,7 +199,7 @@ func (c *change) dropUnusedClients() {
 
 func (c *change) dropClient(key string, m *client) {
 	mem := &c.write().remembered
-	mem.clients.write(c.s.gen).Delete(key)
+	writable(&mem.clients, c.s.gen).Delete(key)
 	mem.bytes -= m.bytes
 	c.replaceCharge(m.charge(), charge{})
 }

@@ -35,8 +35,8 @@ func (c *change) roomForIdem(payer string) *Refusal {
 // setIdem keeps an answer under an idempotency key.
 func (c *change) setIdem(key string, m *idem) {
 	mem := &c.write().remembered
-	old, replaced := mem.idems.write(c.s.gen).Set(key, m)
-	expiring := mem.expiring.write(c.s.gen)
+	old, replaced := writable(&mem.idems, c.s.gen).Set(key, m)
+	expiring := writable(&mem.expiring, c.s.gen)
 	if replaced {
 		expiring.Delete(expiryKey(old, key))
 	}
@@ -85,8 +85,8 @@ func (c *change) dropExpiredIdems() {
 func (c *change) dropIdem(key string) {
 	if m, ok := c.ses.remembered.idems.get(key); ok {
 		mem := &c.write().remembered
-		mem.idems.write(c.s.gen).Delete(key)
-		mem.expiring.write(c.s.gen).Delete(expiryKey(m, key))
+		writable(&mem.idems, c.s.gen).Delete(key)
+		writable(&mem.expiring, c.s.gen).Delete(expiryKey(m, key))
 		c.pay(m.payer, -m.size(key))
 	}
 }

@@ -35,7 +35,7 @@ func ReadBackup(source io.Reader, as Continuation) (*View, error) {
 		return nil, fmt.Errorf("read backup: %w", err)
 	}
 	for _, key := range as.Leaked {
-		r.state.revocations.write(r.state.gen).Set(revokedKey(key), revocation{At: forever, Until: forever})
+		writable(&r.state.revocations, r.state.gen).Set(revokedKey(key), revocation{At: forever, Until: forever})
 		r.state.revokedRev = r.state.rev
 	}
 	r.state.returnPeers(nil)

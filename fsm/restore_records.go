@@ -30,7 +30,7 @@ func (r *recordReader) record(kind byte, data []byte) error {
 			return err
 		}
 		x.Revocation.Until = r.backup.later(x.Revocation.Until)
-		r.state.revocations.write(r.state.gen).Set(x.Name, x.Revocation)
+		writable(&r.state.revocations, r.state.gen).Set(x.Name, x.Revocation)
 		return nil
 	case recordWebhook:
 		return r.webhook(data)
@@ -71,7 +71,7 @@ func (r *recordReader) record(kind byte, data []byte) error {
 			return err
 		}
 		x.Record.Until = r.backup.later(x.Record.Until)
-		r.in.ses.users.write(r.state.gen).Set(x.User, x.Record)
+		writable(&r.in.ses.users, r.state.gen).Set(x.User, x.Record)
 		r.in.charge(usersCharge(1))
 		return nil
 	}
@@ -101,7 +101,7 @@ func (r *recordReader) header(data []byte) error {
 	s.policiesRev, s.revokedRev = h.PoliciesRev, h.RevokedRev
 	s.deletedWebhooks, s.inheritedOutboxes = h.DeletedWebhooks, h.InheritedOutboxes
 	for _, id := range h.Replicas {
-		s.replicas.write(s.gen).Set(id, struct{}{})
+		writable(&s.replicas, s.gen).Set(id, struct{}{})
 	}
 	if r.backup != nil {
 		return r.backup.header(s)
@@ -118,7 +118,7 @@ func (r *recordReader) policy(data []byte) error {
 	if err != nil {
 		return err
 	}
-	r.state.policies.write(r.state.gen).Set(x.Rooms, &policyRecord{x.Rooms, x.Rev, policy})
+	writable(&r.state.policies, r.state.gen).Set(x.Rooms, &policyRecord{x.Rooms, x.Rev, policy})
 	r.state.policyBytes += len(policy.JSON())
 	return nil
 }
@@ -132,7 +132,7 @@ func (r *recordReader) nodeRecord(data []byte) error {
 		r.state.rules = max(r.state.rules, SecondRules)
 	}
 	r.node = &node{NodeInfo: NodeInfo{ID: x.ID, Incarnation: x.Incarnation, Register: x.Register}, last: x.Last}
-	r.state.nodes.write(r.state.gen).Set(x.ID, r.node)
+	writable(&r.state.nodes, r.state.gen).Set(x.ID, r.node)
 	return nil
 }
 
@@ -169,7 +169,7 @@ func (r *recordReader) session(data []byte) error {
 	if r.backup != nil {
 		r.backup.session(s, r.state.rev)
 	}
-	if _, double := r.state.rooms.write(r.state.gen).Set(s.Room, s); double {
+	if _, double := writable(&r.state.rooms, r.state.gen).Set(s.Room, s); double {
 		return errOrder
 	}
 	r.in, r.waits = change{s: r.state, room: s.Room, ses: s}, make(map[requestID]string)
@@ -230,7 +230,7 @@ func (r *recordReader) addEntry(x *entryRecord, p packedEntry) error {
 	}
 	p = r.hooks.shared(p)
 	st := r.in.writeStore(x.Store)
-	if _, double := st.entries.write(r.state.gen).Load(p.key(), p); double {
+	if _, double := writable(&st.entries, r.state.gen).Load(p.key(), p); double {
 		return errOrder
 	}
 	r.in.countPut(st, &x.Entry, nil)
@@ -283,7 +283,7 @@ func (r *recordReader) client(data []byte) error {
 		}
 	}
 	mem := &r.in.ses.remembered
-	if _, double := mem.clients.write(r.state.gen).Set(x.Key, m); double {
+	if _, double := writable(&mem.clients, r.state.gen).Set(x.Key, m); double {
 		return errOrder
 	}
 	mem.bytes += m.bytes

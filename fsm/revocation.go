@@ -55,12 +55,12 @@ func (c *change) revoke(r *Revoke) *Refusal {
 	}
 	if r.Lift {
 		if c.s.refuses(name, 0) {
-			c.s.revocations.write(c.s.gen).Delete(name)
+			writable(&c.s.revocations, c.s.gen).Delete(name)
 			c.s.revokedRev, c.changed = c.rev, true
 		}
 		return nil
 	}
-	all := c.s.revocations.write(c.s.gen)
+	all := writable(&c.s.revocations, c.s.gen)
 	var over []string
 	all.Scan(func(name string, r revocation) bool {
 		if r.Until <= c.s.now {

@@ -32,7 +32,7 @@ func (c *change) dropClientsByTime() {
 	}
 	mem := &c.write().remembered
 	mem.sweepAt = c.s.now + 10_000
-	for key, m := range mem.clients.all() {
+	for key, m := range itemsOf(&mem.clients) {
 		if m.used+rememberFor <= c.s.now && c.ses.Peer(m.peer) == nil {
 			c.dropClient(key, m)
 		}

@@ -84,16 +84,16 @@ func (c *change) noteSend(topic string, pace access.Pace) {
 func (c *change) setLastSend(name string, x lastSend) {
 	c.deleteLastSend(name)
 	all, key := &c.write().lastSends, x.timeKey(name)
-	all.byTime.write(c.s.gen).Set(key, struct{}{})
-	all.byName.write(c.s.gen).Set(key[timeBytes:], x) // the keys share their memory
+	writable(&all.byTime, c.s.gen).Set(key, struct{}{})
+	writable(&all.byName, c.s.gen).Set(key[timeBytes:], x) // the keys share their memory
 	all.bytes += lastSendBytes(name)
 	c.charge(charge{x.Address, Totals{Bytes: lastSendBytes(name)}})
 }
 
 func (c *change) deleteLastSend(name string) {
 	all := &c.write().lastSends
-	if x, ok := all.byName.write(c.s.gen).Delete(name); ok {
-		all.byTime.write(c.s.gen).Delete(x.timeKey(name))
+	if x, ok := writable(&all.byName, c.s.gen).Delete(name); ok {
+		writable(&all.byTime, c.s.gen).Delete(x.timeKey(name))
 		all.bytes -= lastSendBytes(name)
 		c.charge(charge{x.Address, Totals{Bytes: -lastSendBytes(name)}})
 	}

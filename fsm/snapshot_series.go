@@ -10,11 +10,11 @@ type goneRecord struct {
 }
 
 // differences calls put for the items of t that old lacks or has otherwise, and gone for the keys that only old has.
-func (t *tree[V]) differences(old *tree[V], same func(a, b V) bool, put func(V), gone func(key string)) {
+func differences[V any](t, old *tree[V], same func(a, b V) bool, put func(V), gone func(key string)) {
 	if t.m == old.m {
 		return
 	}
-	a, b := old.m.Iter(), t.m.Iter()
+	a, b := mapOf(old).Iter(), mapOf(t).Iter()
 	inOld, inNew := old.len() > 0 && a.First(), t.len() > 0 && b.First()
 	for inOld || inNew {
 		switch {
@@ -50,12 +50,12 @@ func (w *recordWriter) continuedNotice(n, before *Notice) {
 	x := &noticeRecord{
 		Notice: *n, Attendance: attendanceRecord{Peers: n.attendance.peers, Cut: n.attendance.cut}, Continues: true,
 	}
-	n.attendance.users.differences(&before.attendance.users, func(a, b Visit) bool { return a == b },
+	differences(&n.attendance.users, &before.attendance.users, func(a, b Visit) bool { return a == b },
 		func(v Visit) { x.Attendance.Users = append(x.Attendance.Users, v) },
 		func(user string) { x.GoneUsers = append(x.GoneUsers, user) })
 	w.noticeHead(n, x)
 	for i, st := range n.stores {
-		st.entries.differences(&before.stores[i].entries, func(a, b packedEntry) bool { return a == b || a.id() == b.id() },
+		differences(&st.entries, &before.stores[i].entries, func(a, b packedEntry) bool { return a == b || a.id() == b.id() },
 			func(e packedEntry) { w.entry(recordNoticeEntry, e) },
 			func(key string) { w.record(recordNoticeGone, &goneRecord{st.name, key}) })
 	}
@@ -83,7 +83,7 @@ func (r *recordReader) noticeGone(data []byte) error {
 	if st == nil || !r.hooks.continues {
 		return errOrder
 	}
-	p, had := st.entries.write(r.state.gen).Delete(x.Key)
+	p, had := writable(&st.entries, r.state.gen).Delete(x.Key)
 	if !had {
 		return errOrder
 	}

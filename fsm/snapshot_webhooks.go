@@ -156,7 +156,7 @@ func (r *recordReader) noticeEntry(data []byte) error {
 		h.entries[e.id()] = e
 	}
 	st.bytes += size(x.Entry.Key, x.Entry.Value)
-	if p, had := st.entries.write(r.state.gen).Set(e.key(), e); had {
+	if p, had := writable(&st.entries, r.state.gen).Set(e.key(), e); had {
 		if !h.continues {
 			return errOrder
 		}

@@ -16,7 +16,7 @@ func size(key string, value []byte) int { return len(key) + len(value) }
 // caller has checked the limits.
 func (c *change) put(name string, e, old *Entry) packedEntry {
 	st, p := c.writeStore(name), packOver(name, e, old)
-	st.entries.write(c.s.gen).Set(p.key(), p)
+	writable(&st.entries, c.s.gen).Set(p.key(), p)
 	c.countPut(st, e, old)
 	return p
 }
@@ -36,10 +36,10 @@ func (c *change) countPut(st *store, e, old *Entry) {
 	s.bytes += delta
 	c.replaceCharge(old.charge(), e.charge())
 	if e.Expires != 0 {
-		s.timed.write(c.s.gen).Set(place(name, e.Key), struct{}{})
+		writable(&s.timed, c.s.gen).Set(place(name, e.Key), struct{}{})
 	}
 	if e.Bound != "" {
-		s.bound.write(c.s.gen).Set(place(e.Bound, place(name, e.Key)), struct{}{})
+		writable(&s.bound, c.s.gen).Set(place(e.Bound, place(name, e.Key)), struct{}{})
 		addCount(&s.boundTo, c.s.gen, e.Bound, 1)
 	}
 }
@@ -48,7 +48,7 @@ func (c *change) countPut(st *store, e, old *Entry) {
 func (c *change) remove(name string, e *Entry) {
 	c.touched += entryCost
 	s, st := c.write(), c.writeStore(name)
-	st.entries.write(c.s.gen).Delete(e.Key)
+	writable(&st.entries, c.s.gen).Delete(e.Key)
 	n := size(e.Key, e.Value)
 	st.bytes -= n
 	s.bytes -= n
@@ -56,17 +56,17 @@ func (c *change) remove(name string, e *Entry) {
 	c.replaceCharge(e.charge(), charge{})
 	c.unindex(name, e)
 	if st.entries.len() == 0 {
-		s.stores.write(c.s.gen).Delete(name)
+		writable(&s.stores, c.s.gen).Delete(name)
 	}
 }
 
 // unindex removes an entry from the indices.
 func (c *change) unindex(name string, e *Entry) {
 	if e.Expires != 0 {
-		c.ses.timed.write(c.s.gen).Delete(place(name, e.Key))
+		writable(&c.ses.timed, c.s.gen).Delete(place(name, e.Key))
 	}
 	if e.Bound != "" {
-		c.ses.bound.write(c.s.gen).Delete(place(e.Bound, place(name, e.Key)))
+		writable(&c.ses.bound, c.s.gen).Delete(place(e.Bound, place(name, e.Key)))
 		addCount(&c.ses.boundTo, c.s.gen, e.Bound, -1)
 	}
 }
@@ -85,7 +85,7 @@ func (c *change) writeStore(name string) *store {
 	default:
 		return st
 	}
-	s.stores.write(c.s.gen).Set(name, st)
+	writable(&s.stores, c.s.gen).Set(name, st)
 	return st
 }
 

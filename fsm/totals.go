@@ -142,7 +142,7 @@ func addTotals(sums *tree[Totals], gen uint64, x charge) {
 	if x.address == "" {
 		return
 	}
-	m := sums.write(gen)
+	m := writable(sums, gen)
 	sum, _ := m.Get(x.address)
 	if sum = sum.plus(1, x.Totals); sum == (Totals{}) {
 		m.Delete(x.address)

@@ -68,7 +68,7 @@ func (c *change) setUser(user string, u userRecord) *Refusal {
 		u.Until = c.s.now + userRecordFor
 	}
 	before := c.ses.users.len()
-	if users := c.write().users.write(c.s.gen); u.Role == "" && !u.Barred && u.Connection == 0 {
+	if users := writable(&c.write().users, c.s.gen); u.Role == "" && !u.Barred && u.Connection == 0 {
 		users.Delete(user)
 	} else {
 		users.Set(user, u)

@@ -182,7 +182,7 @@ func (c *change) changeWebhook(x *WebhookChange) *Refusal {
 	switch x.Do {
 	case WebhookDelete:
 		c.s.countOutbox(w.outbox.outboxSize, outboxSize{})
-		c.s.webhooks.write(c.s.gen).Delete(x.Name)
+		writable(&c.s.webhooks, c.s.gen).Delete(x.Name)
 		c.noteDeleted(x.Name, true)
 		c.changed = true
 		return nil
@@ -204,7 +204,7 @@ func NoWebhook() *Refusal { return refuse(CodeNotFound, "no webhook has this nam
 // putWebhook stores a webhook, and counts its outbox towards the cluster's totals.
 func (s *State) putWebhook(w *Webhook) {
 	var before outboxSize
-	if old, ok := s.webhooks.write(s.gen).Set(w.Name, w); ok {
+	if old, ok := writable(&s.webhooks, s.gen).Set(w.Name, w); ok {
 		before = old.outbox.outboxSize
 	}
 	s.countOutbox(before, w.outbox.outboxSize)
