@@ -27,7 +27,7 @@ import (
 //	start-N    an empty file, the marker of the last start; see RefuseCopy
 //	next       the content that replaces all of this while it is being made; see Next
 //
-// Log, snapshots and values have checksums. Open verifies all of them, and each read verifies again.
+// Log, snapshots and values have checksums. Open verifies all but the older snapshot, and each read verifies again.
 //
 // Log and stable store are one file on purpose. A node that has lost its log must lose its identity too. Otherwise it
 // would vote as if it still had the entries that it has acknowledged.

@@ -4,16 +4,15 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/hashicorp/raft"
 )
@@ -27,6 +26,7 @@ type checksummedSnapshots struct {
 
 const (
 	stateFile        = "state.bin"
+	metaFile         = "meta.json"
 	metaChecksumFile = "meta.sum" // beside raft's meta.json and state.bin
 	draftSuffix      = ".tmp"     // of the folder of a snapshot that is being written
 )
@@ -46,6 +46,10 @@ func metaChecksum(version raft.SnapshotVersion, index, term uint64, c raft.Confi
 func (s *checksummedSnapshots) Create(
 	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, t raft.Transport,
 ) (raft.SnapshotSink, error) {
+	// Raft would recreate a data directory that has been renamed, and no node starts from a snapshot without its log.
+	if _, err := os.Stat(filepath.Join(filepath.Dir(s.dir), dbName)); err != nil {
+		return nil, err
+	}
 	inner, err := s.FileSnapshotStore.Create(version, index, term, c, configIndex, t)
 	if err != nil {
 		return nil, err
@@ -114,23 +118,34 @@ func writeSynced(path string, data []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// Open verifies a whole snapshot before it returns it. A snapshot that was deleted because newer ones exist is not
-// damaged.
-func (s *checksummedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	path := filepath.Join(s.dir, id)
-	meta, state, err := s.FileSnapshotStore.Open(id)
-	if errors.Is(err, fs.ErrNotExist) {
-		if _, gone := os.Stat(path); errors.Is(gone, fs.ErrNotExist) {
-			return nil, nil, err
+// List returns the snapshots whose metadata are intact and whose state has its size, the newest first. Raft's own list
+// trusts the metadata, so one flipped bit could make an old snapshot the newest.
+func (s *checksummedSnapshots) List() ([]*raft.SnapshotMeta, error) {
+	names, _, err := s.names()
+	var metas []*raft.SnapshotMeta
+	for _, name := range names {
+		if meta, err := s.readMeta(name.id); err == nil {
+			metas = append(metas, meta)
 		}
 	}
-	if err != nil {
-		return nil, nil, &DamagedError{path, err}
+	return metas, err
+}
+
+// Open verifies a whole snapshot before it returns it. Only the newest one counts as damaged: raft may be deleting any
+// other, file by file.
+func (s *checksummedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	var state io.ReadCloser
+	meta, err := s.readMeta(id)
+	if err == nil {
+		_, state, err = s.FileSnapshotStore.Open(id)
 	}
-	if err := s.verify(path, id, meta); err != nil {
-		return nil, nil, &DamagedError{path, errors.Join(err, state.Close())}
+	if err == nil {
+		return meta, state, nil
 	}
-	return meta, state, nil
+	if names, _, _ := s.names(); len(names) > 0 && names[0].id == id {
+		err = &DamagedError{filepath.Join(s.dir, id), err}
+	}
+	return nil, nil, err
 }
 
 // OpenAtStart returns the state of a snapshot that was verified when the folder was opened, and does not verify it
@@ -139,67 +154,61 @@ func (s *checksummedSnapshots) OpenAtStart(id string) (io.ReadCloser, error) {
 	return os.Open(filepath.Join(s.dir, id, stateFile))
 }
 
-// verify compares a snapshot's metadata with their checksum and its files.
-func (s *checksummedSnapshots) verify(path, id string, m *raft.SnapshotMeta) error {
-	stored, err := os.ReadFile(filepath.Join(path, metaChecksumFile))
-	if err != nil {
-		return err
-	}
-	info, err := os.Stat(filepath.Join(path, stateFile))
-	if err != nil {
-		return err
+// readMeta returns a snapshot's metadata, if they match their checksum and its files.
+func (s *checksummedSnapshots) readMeta(id string) (*raft.SnapshotMeta, error) {
+	text, err1 := os.ReadFile(filepath.Join(s.dir, id, metaFile))
+	stored, err2 := os.ReadFile(filepath.Join(s.dir, id, metaChecksumFile))
+	info, err3 := os.Stat(filepath.Join(s.dir, id, stateFile))
+	m := new(raft.SnapshotMeta)
+	if err := cmp.Or(err1, err2, err3, json.Unmarshal(text, m)); err != nil {
+		return nil, err
 	}
 	want := metaChecksum(m.Version, m.Index, m.Term, m.Configuration, m.ConfigurationIndex)
 	if string(stored) != want || m.ID != id || m.Size != info.Size() {
-		return errors.New("its metadata do not match their checksum or its files")
+		return nil, errors.New("its metadata do not match their checksum or its files")
 	}
-	return nil
+	return m, nil
 }
 
-// verifyLatest verifies the latest snapshots, then deletes what a crash has left: drafts, and older snapshots, which
-// raft deletes file by file. It reads the names of the folders, since raft silently skips snapshots whose metadata it
-// cannot read.
-//
-// Raft deletes a snapshot only when newer ones are on the disk. So if one of the latest lacks a file, it is damaged.
-func (s *checksummedSnapshots) verifyLatest() error {
+// names returns the finished snapshots, the newest first, and the other directories beside them.
+func (s *checksummedSnapshots) names() (names []snapshotName, others []string, err error) {
 	entries, err := os.ReadDir(s.dir)
-	if err != nil {
-		return err
-	}
-	var names []snapshotName
-	var left []string
 	for _, e := range entries {
+		name, ok := parseSnapshotName(e.Name())
 		switch {
 		case !e.IsDir():
-		case strings.HasSuffix(e.Name(), draftSuffix):
-			left = append(left, e.Name())
-		default:
-			name, err := parseSnapshotName(e.Name())
-			if err != nil {
-				return &DamagedError{filepath.Join(s.dir, e.Name()), err}
-			}
+		case ok && !strings.HasSuffix(e.Name(), draftSuffix):
 			names = append(names, name)
+		default:
+			others = append(others, e.Name())
 		}
 	}
 	slices.SortFunc(names, func(a, b snapshotName) int { return b.compare(a) })
-	var checks sync.WaitGroup
-	errs := make([]error, len(names))
-	for i, name := range names {
-		if i >= keptSnapshots && !verifyOldSnapshots {
-			left = append(left, name.id)
-			continue
-		}
-		checks.Go(func() {
-			_, state, err := s.Open(name.id)
-			if err == nil {
-				err = state.Close()
-			}
-			errs[i] = err
-		})
-	}
-	checks.Wait()
-	if err := cmp.Or(errs...); err != nil {
+	return names, others, err
+}
+
+// verifyLatest verifies the newest snapshot, from which the node starts. Then it deletes what a crash has left, and
+// older snapshots with damaged metadata, which raft would never delete.
+func (s *checksummedSnapshots) verifyLatest() error {
+	names, left, err := s.names()
+	if err != nil {
 		return err
+	}
+	for _, name := range left {
+		if !strings.HasSuffix(name, draftSuffix) {
+			return damaged(filepath.Join(s.dir, name), "a snapshot's name is its term, index and time, separated by -")
+		}
+	}
+	for i, name := range names {
+		if i == 0 || verifyOldSnapshots {
+			_, state, err := s.Open(name.id)
+			if err != nil {
+				return err
+			}
+			_ = state.Close() // it was only read
+		} else if _, err := s.readMeta(name.id); err != nil || i >= keptSnapshots {
+			left = append(left, name.id)
+		}
 	}
 	for _, name := range left {
 		if err := os.RemoveAll(filepath.Join(s.dir, name)); err != nil {
@@ -215,16 +224,16 @@ type snapshotName struct {
 	term, index uint64
 }
 
-func parseSnapshotName(id string) (snapshotName, error) {
+func parseSnapshotName(id string) (snapshotName, bool) {
 	parts := strings.Split(id, "-")
 	if len(parts) == 3 {
 		term, err1 := strconv.ParseUint(parts[0], 10, 64)
 		index, err2 := strconv.ParseUint(parts[1], 10, 64)
 		if err1 == nil && err2 == nil {
-			return snapshotName{id, term, index}, nil
+			return snapshotName{id, term, index}, true
 		}
 	}
-	return snapshotName{}, errors.New("a snapshot's name is its term, index and time, separated by -")
+	return snapshotName{}, false
 }
 
 // compare orders snapshots like raft: the latest is the last.

@@ -102,27 +102,65 @@ func TestSnapshots_OneThatFailsLeavesNothing(t *testing.T) {
 	}
 }
 
-// The newest two must be whole, whichever file they lack: no crash leaves them so.
-func TestSnapshots_TheNewestTwoAreVerified(t *testing.T) {
-	for i, index := range []uint64{30, 40} {
-		for _, file := range []string{"meta.json", "meta.sum", "state.bin"} {
+// Only the newest snapshot must be whole. The older one is never used, and raft may be deleting it.
+func TestSnapshots_OnlyTheNewestCountsAsDamaged(t *testing.T) {
+	replace := func(old, with string) func(string) error {
+		return func(path string) error {
+			data, err := os.ReadFile(path)
+			return errors.Join(err, os.WriteFile(path, []byte(strings.Replace(string(data), old, with, 1)), 0o600))
+		}
+	}
+	for _, harm := range []struct {
+		file string
+		do   func(path string) error
+	}{
+		{metaFile, os.Remove},
+		{metaChecksumFile, os.Remove},
+		{stateFile, os.Remove},
+		{stateFile, replace("t", "u")},
+		{metaFile, replace(`"Term":1`, `"Term":9`)}, // raft would sort it first
+	} {
+		for i, newest := range []bool{false, true} {
 			dir := t.TempDir()
 			d := mustOpen(t, dir)
 			fill(t, d, 1, 50)
 			snapshotAt(t, d, 30)
 			snapshotAt(t, d, 40)
-			d.Close()
 			names := snapshotNames(t, dir)
-			if err := os.Remove(filepath.Join(dir, snapshotsDir, names[i], file)); err != nil {
+			if err := harm.do(filepath.Join(dir, snapshotsDir, names[i], harm.file)); err != nil {
 				t.Fatal(err)
 			}
-			_, err := Open(dir, Options{})
-			if damage := new(DamagedError); !errors.As(err, &damage) || !strings.HasSuffix(damage.Path, names[i]) {
-				t.Errorf("the snapshot at %d without %s: got %v, want that it is damaged", index, file, err)
+			damage := new(DamagedError)
+			if _, _, err := d.Snapshots.Open(names[i]); err == nil || errors.As(err, &damage) != newest {
+				t.Errorf("%s of %s, while the node runs: got %v", harm.file, names[i], err)
+			}
+			d.Close()
+			if !newest {
+				if metas, err := mustOpen(t, dir).Snapshots.List(); err != nil || metas[0].ID != names[1] {
+					t.Errorf("%s: got %v, %v; want %s first", harm.file, metas, err, names[1])
+				}
+				continue
+			}
+			if _, err := Open(dir, Options{}); !errors.As(err, &damage) || !strings.HasSuffix(damage.Path, names[i]) {
+				t.Errorf("%s of the newest: got %v, want that it is damaged", harm.file, err)
 			}
 			if left := snapshotNames(t, dir); !slices.Equal(left, names) {
 				t.Errorf("%v are left of %v", left, names)
 			}
 		}
 	}
+}
+
+func TestSnapshots_DoNotRecreateARenamedDirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "data")
+	d := mustOpen(t, dir)
+	d.Close() // Windows renames no directory with open files
+	if err := os.Rename(dir, dir+".old"); err != nil {
+		t.Fatal(err)
+	}
+	_, trans := raft.NewInmemTransport("x")
+	if _, err := d.Snapshots.Create(1, 45, 1, raft.Configuration{}, 1, trans); err == nil {
+		t.Error("a snapshot was begun")
+	}
+	mustOpen(t, dir)
 }
