@@ -1,11 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"container/heap"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
+	"unique"
 
 	"conclave/fsm"
 )
@@ -30,8 +33,8 @@ type timers struct {
 	wake signal
 
 	// Only run uses these.
-	expired     []fsm.Control // keys whose end is still to be proposed, in the order of their deadlines
-	nextPortion int64         // when to propose the next of them, in cluster time
+	expired     []timerKey // keys whose end is still to be proposed, in the order of their deadlines
+	nextPortion int64      // when to propose the next of them, in cluster time
 
 	mu        sync.Mutex
 	heap      deadlineHeap
@@ -81,8 +84,9 @@ func (t *timers) schedule(d fsm.Deadline) {
 	if at, ok := t.scheduled[k]; ok && at <= d.At {
 		return // that check schedules the next one
 	}
+	k.name = strings.Clone(k.name) // or it could keep a deleted entry's value in memory
 	t.scheduled[k] = d.At
-	heap.Push(&t.heap, scheduledCheck{at: d.At, timer: d.Timer})
+	heap.Push(&t.heap, scheduledCheck{at: d.At, timer: k})
 	if t.heap[0].at == d.At || len(t.heap) >= t.cleanAt {
 		t.wake.send()
 	}
@@ -157,7 +161,7 @@ func (t *timers) endExpired() {
 	}
 	portion := min(len(t.expired), max(minPortion, len(t.expired)/minPortion), t.l.roomForControls())
 	for _, timer := range t.expired[:portion] {
-		if d, ok := view.Pending(timer); ok {
+		if d, ok := timer.pendingIn(view); ok {
 			t.proposeEnd(d, now)
 		}
 	}
@@ -170,8 +174,8 @@ func (t *timers) endExpired() {
 // minCleanAt is the smallest length of the heap that is worth a cleaning.
 const minCleanAt = 4096
 
-// dropNeedless removes the checks of what has ended or has an earlier check, once the heap has doubled since the last
-// time. Without it, keys that are deleted long before the end of their TTL would stay in the heap until then.
+// dropNeedless removes the checks of what has ended or has an earlier check, whenever the heap has grown by a quarter.
+// Without it, keys that are deleted long before the end of their TTL would stay in the heap until then.
 func (t *timers) dropNeedless() {
 	t.mu.Lock()
 	if len(t.heap) < t.cleanAt {
@@ -186,11 +190,11 @@ func (t *timers) dropNeedless() {
 		t.mu.Lock()
 		view := t.l.machine.View() // observe comes after the view, and schedules what this one does not have yet
 		for _, c := range some {
-			k := timerKeyOf(c.timer)
+			k := c.timer
 			if t.scheduled[k] != c.at {
 				continue
 			}
-			if _, ok := view.Pending(c.timer); ok {
+			if _, ok := k.pendingIn(view); ok {
 				kept = append(kept, c)
 				continue
 			}
@@ -201,10 +205,10 @@ func (t *timers) dropNeedless() {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.heap = append(slices.Clone(kept), t.heap...)
+	t.heap = slices.Concat(kept, t.heap)
 	heap.Init(&t.heap)
 	// The checks that have arrived meanwhile may be needless too.
-	if t.cleanAt = max(minCleanAt, 2*len(kept)); len(t.heap) >= t.cleanAt {
+	if t.cleanAt = max(minCleanAt, len(kept)+len(kept)/4); len(t.heap) >= t.cleanAt {
 		t.wake.send()
 	}
 }
@@ -246,19 +250,19 @@ func (t *timers) endDue() {
 			break
 		}
 		due := heap.Pop(&t.heap).(scheduledCheck)
-		k := timerKeyOf(due.timer)
+		k := due.timer
 		if t.scheduled[k] == due.at {
 			delete(t.scheduled, k)
 		}
 		// Look at the state only now: schedule has relied on this check for all that was published before.
-		d, ok := t.l.machine.View().Pending(due.timer)
+		d, ok := k.pendingIn(t.l.machine.View())
 		if !ok {
 			delete(t.renewed, k)
 		}
 		t.mu.Unlock()
 		switch {
 		case !ok:
-		case due.timer.Kind == fsm.ControlEntryEnd && d.At <= now:
+		case d.Timer.Kind == fsm.ControlEntryEnd && d.At <= now:
 			t.expired = append(t.expired, due.timer)
 		default:
 			t.proposeEnd(d, now)
@@ -337,10 +341,10 @@ func (t *timers) pending() bool {
 	defer t.mu.Unlock()
 	view := t.l.machine.View() // see dropNeedless
 	for len(t.heap) > 0 {
-		if _, ok := view.Pending(t.heap[0].timer); ok {
+		if _, ok := t.heap[0].timer.pendingIn(view); ok {
 			return true
 		}
-		k := timerKeyOf(heap.Pop(&t.heap).(scheduledCheck).timer)
+		k := heap.Pop(&t.heap).(scheduledCheck).timer
 		delete(t.scheduled, k)
 		delete(t.renewed, k)
 	}
@@ -348,28 +352,43 @@ func (t *timers) pending() bool {
 }
 
 // timerKey identifies what a timer ends: a lease by its fence, a wait by its number, everything else by its place in
-// the state.
+// the state. It is small, because the leader has two for each key with a TTL.
 type timerKey struct {
-	kind                            fsm.ControlKind
-	room, session, store, key, peer string
-	number                          uint64
+	scope  unique.Handle[timerScope]
+	name   string // of the key or the peer
+	number uint64
+}
+
+// timerScope is what many timers have in common.
+type timerScope struct {
+	kind                 fsm.ControlKind
+	room, session, store string
 }
 
 func timerKeyOf(c fsm.Control) timerKey {
-	t := timerKey{kind: c.Kind, room: c.Room, session: c.Session, store: c.Store, key: c.Key, peer: c.Peer}
+	k := timerKey{scope: unique.Make(timerScope{c.Kind, c.Room, c.Session, c.Store}), name: cmp.Or(c.Key, c.Peer)}
 	switch c.Kind {
 	case fsm.ControlLeaseEnd:
-		t.number = c.Fence
+		k.number = c.Fence
 	case fsm.ControlWaitEnd:
-		t.number = c.Rev
+		k.number = c.Rev
 	}
-	return t
+	return k
+}
+
+// pendingIn returns the timer's present deadline. View.Pending reads only the fields that apply to its kind.
+func (k timerKey) pendingIn(v *fsm.View) (fsm.Deadline, bool) {
+	s := k.scope.Value()
+	return v.Pending(fsm.Control{
+		Kind: s.kind, Room: s.room, Session: s.session, Store: s.store,
+		Key: k.name, Peer: k.name, Fence: k.number, Rev: k.number,
+	})
 }
 
 // scheduledCheck is a time at which to check a deadline.
 type scheduledCheck struct {
 	at    int64
-	timer fsm.Control
+	timer timerKey
 }
 
 type deadlineHeap []scheduledCheck

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"reflect"
 	"runtime"
 	"slices"
 	"testing"
@@ -48,9 +49,9 @@ func testRegression_TimersOfDeletedKeysAreDropped(t *testing.T) {
 	})
 	timers.mu.Lock()
 	defer timers.mu.Unlock()
-	if _, ok := timers.scheduled[timerKey{
-		kind: fsm.ControlEntryEnd, room: "room", session: leader.View().Session("room").ID, store: "default", key: "kept",
-	}]; !ok {
+	if _, ok := timers.scheduled[timerKeyOf(fsm.Control{
+		Kind: fsm.ControlEntryEnd, Room: "room", Session: leader.View().Session("room").ID, Store: "default", Key: "kept",
+	})]; !ok {
 		t.Error("the check of a key that is still there was dropped")
 	}
 }
@@ -209,5 +210,39 @@ func TestRegression_EndsDoNotPileUp(t *testing.T) {
 	}
 	if len(ended) != many+1 { // and the idle session
 		t.Errorf("%d of %d leases end", len(ended), many)
+	}
+}
+
+// A tiny key counts about 200 bytes, and the leader's timers must not take several times as much.
+func TestTimers_AreSmallAndLeaveNothingBehind(t *testing.T) {
+	const live = 8000
+	timers, apply := timersOf(t)
+	apply(locks("lock"))
+	write := func(ops ...fsm.Operation) {
+		apply(fsm.Command{Kind: fsm.CommandTxn, Room: "room", Txn: &fsm.Txn{Then: ops}})
+		timers.dropNeedless()
+	}
+	most := 0
+	for i := range 3 * live / 100 {
+		store, prefix := fmt.Sprint(i%10), fmt.Sprint(i%(live/100), "/")
+		ops := []fsm.Operation{{Kind: fsm.OpDeletePrefix, Store: store, Key: prefix}}
+		for j := range 100 {
+			key := fmt.Sprint(prefix, i, "-", j)
+			ops = append(ops, fsm.Operation{Kind: fsm.OpPut, Store: store, Key: key, Value: []byte("1"), TTL: 3_600_000})
+		}
+		write(ops...)
+		most = max(most, len(timers.heap))
+	}
+	if most < live || most > live*4/3 {
+		t.Errorf("up to %d checks for %d keys", most, live)
+	}
+	if size := reflect.TypeFor[scheduledCheck]().Size(); size > 40 {
+		t.Errorf("a check has %d bytes", size)
+	}
+	timers.scheduleAll(timers.l.machine.View(), 0) // as a renewal would, this notes the lease
+	timers.endDue()
+	apply(fsm.Command{Kind: fsm.CommandEnd, Room: "room"})
+	if timers.pending() || len(timers.heap)+len(timers.scheduled)+len(timers.renewed)+len(timers.ending) > 0 {
+		t.Error("timers remain after the end of their room")
 	}
 }
