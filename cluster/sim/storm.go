@@ -19,6 +19,7 @@ type Storm struct {
 	Calm     bool          // no faults, only the workload
 	Wipes    bool          // the faults include wiped disks, one at a time
 	Moves    bool          // the faults include nodes that replace others, one at a time
+	Replica  bool          // Run adds a node that never votes
 	Upgrades bool          // see withUpgrade
 	Compact  bool          // short faults, and only a part of the workload: for runs with many seeds
 	Think    time.Duration // about the time between two requests of a client; 0: the default
@@ -116,6 +117,9 @@ func (s Storm) chooseRoles() []role {
 // the same state.
 func (s Storm) Run(c *Cluster, h *History) {
 	c.t.Helper()
+	if s.Replica {
+		c.addReplica()
+	}
 	stop := make(chan struct{})
 	think := 100 * time.Millisecond
 	if s.Compact {
@@ -176,6 +180,18 @@ func (s Storm) Run(c *Cluster, h *History) {
 	whole = true
 	c.Settle()
 	c.compare(h)
+}
+
+// addReplica starts a node, and asks until it is a permanent non-voter.
+func (c *Cluster) addReplica() {
+	name := c.Server(c.Add()).Name
+	c.Await(name+" to be a replica", func() bool {
+		ctx, leader := context.Background(), c.Node(c.Leader())
+		// A repeated request succeeds before the change is committed. A later write proves the commit.
+		return leader.AddMember(ctx, name, c.Net.Addr(name), true, 0) == nil &&
+			c.writesLarge(c.Leader()) && member(c.Node(c.Leader()).OwnStatus(), name)
+	})
+	c.AwaitReady()
 }
 
 // compare records the states of all nodes at the same index, for checkReplicas.

@@ -135,8 +135,8 @@ func shrink(full Schedule, fails func(Schedule) bool) Schedule {
 }
 
 // CompactStorm returns the short storm of a seed, and the options of its cluster, for runs with many seeds. The seeds
-// differ in the network, the number of nodes, the length of the logs, and in whether disks are wiped and nodes
-// replaced or upgraded.
+// differ in the network, the number of voters and replicas, the length of the logs, and in whether disks are wiped and
+// nodes replaced or upgraded.
 func CompactStorm(seed uint64) (Storm, Options) {
 	s := Storm{Seed: seed, Duration: 4500 * time.Millisecond, Compact: true, Wipes: seed%7 == 3, Moves: seed%9 == 4}
 	opts := Options{
@@ -161,6 +161,7 @@ func CompactStorm(seed uint64) (Storm, Options) {
 	if seed%5 == 2 {
 		return withUpgrade(s, opts)
 	}
+	s.Replica = seed%5 == 1 && !s.Wipes && !s.Moves // those wait for their victim to vote
 	return s, opts
 }
 
