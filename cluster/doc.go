@@ -44,7 +44,7 @@
 //	batcher.run                          sends commands to the leader
 //	reader.catchUp                       makes the first linearizable read, and then ends
 //	relay.run                            sends ephemeral messages
-//	consensus.Raft.BoundLog              limits the size of the log; consensus starts its other loops itself
+//	consensus.Raft                       starts its own loops, which take snapshots and limit the size of the log
 //
 // reader.run asks for read indexes while reads wait. A leadership owns the loops that end with its term:
 //

@@ -109,7 +109,6 @@ func (n *Node) startLoops(events <-chan raft.Observation, old oldLog) {
 	n.env.spawn(n.vitals.relieveSickLeader)
 	n.env.spawn(n.divergence.run)
 	n.env.spawn(n.announcer.callSilentMembers)
-	n.env.spawn(func() { n.raft.BoundLog(n.env.done) })
 	n.env.spawn(func() { n.upgrader.watchUpgrade(old) })
 	n.env.spawn(n.vitals.measureLateness)
 }

@@ -45,6 +45,7 @@ type raftLog struct {
 	leads   func() bool
 	synced  func()        // called after each write in the background, with mu held; may be nil
 	applied func() uint64 // the index up to which the log was applied
+	stopped func() bool   // whether raft has been shut down; may be nil
 
 	mu      sync.Mutex
 	changed *sync.Cond // a write in the background has ended
@@ -300,8 +301,18 @@ func (l *raftLog) DeleteRange(first, last uint64) error {
 	if !l.awaitDurable(last) {
 		return l.err()
 	}
+	if l.isCompaction(first, last) {
+		return l.compact(first, last)
+	}
+	l.unlist(first, last)
+	return l.dog.write("delete from the log", func() error { return l.store.DeleteRange(first, last) })
+}
+
+// unlist removes entries from the list.
+func (l *raftLog) unlist(first, last uint64) {
 	applied := l.applied()
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	from, _ := l.find(first)
 	to := max(from, l.after(last))
 	for _, e := range l.entries[from:to] {
@@ -311,8 +322,6 @@ func (l *raftLog) DeleteRange(first, last uint64) error {
 	}
 	l.entries = slices.Delete(l.entries, from, to)
 	l.findConfig()
-	l.mu.Unlock()
-	return l.dog.write("delete from the log", func() error { return l.store.DeleteRange(first, last) })
 }
 
 // restored notes the configuration of a snapshot that raft has restored. It replaces all configurations up to the

@@ -78,6 +78,13 @@ func (l *raftLog) isDue() bool {
 	return l.written > l.max || l.dropping
 }
 
+// snapshotIndex returns the index at which the newest snapshot ends, 0 if there is none.
+func (l *raftLog) snapshotIndex() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.covered
+}
+
 // sinceSnapshot returns how much was written after the newest snapshot.
 func (l *raftLog) sinceSnapshot() (entries uint64, bytes int64) {
 	l.mu.Lock()

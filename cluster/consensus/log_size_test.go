@@ -122,7 +122,7 @@ func TestLogSize_KeepsAnyNumberOfEntriesForAReceiver(t *testing.T) {
 	s.sends("b.2", 5)()
 	for _, want := range []uint64{26, 3} {
 		var got uint64
-		store := observedSnapshots{raft.NewDiscardSnapshotStore(), func(index uint64) { got = s.noteSnapshot(index) }}
+		store := observedSnapshots{raft.NewDiscardSnapshotStore(), func(index uint64) { got = s.noteSnapshot(index) }, nil}
 		sink, err := store.Create(1, 30, 1, raft.Configuration{}, 1, nil)
 		if err != nil || sink.Close() != nil {
 			t.Fatal("cannot write a snapshot:", err)

@@ -9,7 +9,7 @@
 //	raft ─► transport ────────────────────► the network
 //	     ─► raftLog ──────────► watchdog ─► the log store
 //	     ─► termStore ────────► watchdog ─► the stable store
-//	     ─► observedSnapshots ► watchdog ─► the snapshot store
+//	     ─► observedSnapshots ────────────► the snapshot store
 //	     ─► durableMachine ───────────────► fsm.Machine
 package consensus
 
@@ -63,6 +63,8 @@ type Raft struct {
 	stopped   chan struct{}
 
 	snapshotting chan struct{} // holds one while a snapshot is taken
+	damaged      atomic.Value  // the id of the last snapshot that was found to be damaged
+	guarded      chan struct{} // closed when guardSnapshot has ended
 	closing      context.Context
 	cancel       context.CancelFunc
 	running      sync.WaitGroup
@@ -72,6 +74,7 @@ type Raft struct {
 func Open(cfg Config) (*Raft, error) {
 	r := &Raft{cfg: cfg, watchdog: newWatchdog(cfg.DiskLimit, cfg.Fatal), stopped: make(chan struct{})}
 	r.snapshotting = make(chan struct{}, 1)
+	r.guarded = make(chan struct{})
 	r.closing, r.cancel = context.WithCancel(context.Background())
 	r.watchdog.stalls.timeout = cfg.Timeout
 	r.watchdog.wrote = cfg.DiskWrote
@@ -112,6 +115,7 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	}
 	r.transport.log, r.transport.oneAtATime, r.transport.abstains = r.log, r.cfg.OneAtATime, r.cfg.Abstains
 	r.log.synced = r.transport.notifier.synced
+	r.log.stopped = r.transport.isShutDown
 	if err := r.restoreNewest(); err != nil {
 		return errors.Join(err, r.transport.Close())
 	}
@@ -129,7 +133,7 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 		durableMachine{r.cfg.Machine, r.log, r.committed, new(atomic.Uint64), r.mayPause},
 		r.log,
 		termStore{r.Stable, r.stopped},
-		observedSnapshots{r.watchdog.snapshotStore(r.cfg.Snapshots), r.snapshotTaken},
+		observedSnapshots{r.cfg.Snapshots, r.snapshotTaken, &r.damaged},
 		r.transport,
 	)
 	if err != nil {
@@ -137,6 +141,8 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	}
 	r.transport.serve(r.Raft)
 	r.running.Go(func() { r.takeTurns(restored) })
+	r.running.Go(func() { r.BoundLog(r.closing.Done()) })
+	r.running.Go(r.guardSnapshot)
 	servers := r.GetConfiguration().Configuration().Servers
 	r.running.Go(func() { r.standEarly(servers) })
 	return nil
@@ -145,6 +151,10 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 // Close stops raft, and returns when all entries are on the disk.
 func (r *Raft) Close() error {
 	r.cancel()
+	select {
+	case <-r.guarded:
+	case <-r.stopped:
+	}
 	err := r.Shutdown().Error()
 	r.running.Wait()
 	_ = r.log.flush() // a failure has stopped the node already

@@ -25,7 +25,7 @@ const (
 	maxPause   = 4 * time.Millisecond
 )
 
-// BoundLog takes a snapshot whenever the log has become too large, until done is closed.
+// BoundLog takes a snapshot whenever the log has become too large, until done is closed. Start runs it.
 func (r *Raft) BoundLog(done <-chan struct{}) {
 	for {
 		select {
@@ -99,7 +99,7 @@ func (r *Raft) snapshotIf(wanted func() bool) {
 	}
 	err := r.Snapshot().Error()
 	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && r.closing.Err() == nil {
-		r.cfg.Logger.Warn("take a snapshot to bound the raft log", "error", err)
+		r.cfg.Logger.Warn("take a snapshot", "error", err)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
@@ -11,7 +12,17 @@ import (
 // observedSnapshots calls taken after each snapshot, so that raft keeps fewer entries if they are large.
 type observedSnapshots struct {
 	raft.SnapshotStore
-	taken func(index uint64)
+	taken   func(index uint64)
+	damaged *atomic.Value // see Raft.damaged
+}
+
+// Open notes damage, so that the snapshot is written again. Raft logs the error, and retries.
+func (s observedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, state, err := s.SnapshotStore.Open(id)
+	if isDamage(err) {
+		s.damaged.Store(id)
+	}
+	return meta, state, err
 }
 
 func (s observedSnapshots) Create(
@@ -63,7 +74,7 @@ func (r *Raft) restoreNewest() error {
 	if s, ok := r.cfg.Snapshots.(verifiedSnapshots); ok {
 		state, err = s.OpenAtStart(id)
 	} else {
-		_, state, err = r.watchdog.snapshotStore(r.cfg.Snapshots).Open(id)
+		_, state, err = r.cfg.Snapshots.Open(id)
 	}
 	if err == nil {
 		err = r.cfg.Machine.Restore(state)

@@ -233,6 +233,11 @@ func (t *transport) leads() bool {
 	return r != nil && r.State() == raft.Leader
 }
 
+func (t *transport) isShutDown() bool {
+	r := t.raft.Load()
+	return r != nil && r.State() == raft.Shutdown
+}
+
 // leadsTerm reports whether this node's raft leads in that term.
 func (t *transport) leadsTerm(term uint64) bool {
 	r := t.raft.Load()

@@ -3,7 +3,6 @@ package consensus
 import (
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -13,7 +12,7 @@ import (
 )
 
 // watchdog measures every write to the log and the stable store. It stops the node when a write fails or takes longer
-// than the limit, and when a store reports damage.
+// than the limit, and when the log reports damage.
 //
 // Raft alone would go on. It keeps a leader whose disk no longer answers (hashicorp/raft#503). After a failed fsync,
 // another attempt may seem to succeed although the data is lost; so after the first failure all further writes fail.
@@ -177,35 +176,23 @@ func (w *watchdog) fail(err error) {
 
 // read returns the error of a read, and stops the node if it says that a file is damaged.
 func (w *watchdog) read(err error) error {
-	var damage interface {
-		error
-		Damaged() string
-	}
-	if errors.As(err, &damage) {
+	if isDamage(err) {
 		w.fail(fmt.Errorf("disk: %w", err))
 	}
 	return err
 }
 
+func isDamage(err error) bool {
+	var damage interface {
+		error
+		Damaged() string
+	}
+	return errors.As(err, &damage)
+}
+
 // stableStore wraps a stable store.
 func (w *watchdog) stableStore(inner raft.StableStore) raft.StableStore {
 	return &watchedStable{inner, w}
-}
-
-// snapshotStore wraps the reading of snapshots. A snapshot that cannot be written does no harm: the log is kept
-// instead.
-func (w *watchdog) snapshotStore(inner raft.SnapshotStore) raft.SnapshotStore {
-	return &watchedSnapshots{inner, w}
-}
-
-type watchedSnapshots struct {
-	raft.SnapshotStore
-	dog *watchdog
-}
-
-func (s *watchedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	meta, state, err := s.SnapshotStore.Open(id)
-	return meta, state, s.dog.read(err)
 }
 
 type watchedStable struct {

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"errors"
-	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -207,33 +206,18 @@ type brokenStable struct{ raft.StableStore }
 
 func (brokenStable) SetUint64([]byte, uint64) error { return errors.New("input/output error") }
 
-// damagedStore is a store whose files the disk has changed.
-type damagedStore struct {
-	raft.LogStore
-	raft.SnapshotStore
-}
+// damagedStore is a store whose file the disk has changed.
+type damagedStore struct{ raft.LogStore }
 
 func (damagedStore) GetLog(uint64, *raft.Log) error {
 	return &disk.DamagedError{Path: "raft.db", Err: errors.New("another checksum")}
 }
 
-func (damagedStore) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	return nil, nil, &disk.DamagedError{Path: "snapshots/1", Err: errors.New("another checksum")}
-}
-
-func TestG1_DamageWhileRunningIsFatal(t *testing.T) {
-	damaged := damagedStore{LogStore: raft.NewInmemStore()}
-	for path, read := range map[string]func(*watchdog) error{
-		"raft.db": func(w *watchdog) error { return testLog(damaged, w, 0).GetLog(1, new(raft.Log)) },
-		"snapshots/1": func(w *watchdog) error {
-			_, _, err := w.snapshotStore(damagedStore{}).Open("1")
-			return err
-		},
-	} {
-		var fatal []error
-		w := newWatchdog(time.Minute, func(err error) { fatal = append(fatal, err) })
-		if err := read(w); err == nil || len(fatal) != 1 || !strings.Contains(fatal[0].Error(), path) {
-			t.Errorf("%s: read %v, fatal %v, want one that names it", path, err, fatal)
-		}
+func TestG1_DamageOfTheLogWhileRunningIsFatal(t *testing.T) {
+	var fatal []error
+	w := newWatchdog(time.Minute, func(err error) { fatal = append(fatal, err) })
+	err := testLog(damagedStore{raft.NewInmemStore()}, w, 0).GetLog(1, new(raft.Log))
+	if err == nil || len(fatal) != 1 || !strings.Contains(fatal[0].Error(), "raft.db") {
+		t.Errorf("read %v, fatal %v, want one that names the file", err, fatal)
 	}
 }
