@@ -73,10 +73,11 @@ type kept struct {
 	messages tree[*KeptMessage] // by keptKey
 
 	// These are computed from the messages.
-	counts   tree[int] // of each topic
-	sizes    tree[int] // of each topic
-	families ranking   // by bytes, in the group ""; a family is the start that the topics of one rule share
-	topics   ranking   // by bytes, in the group of their family and named by what follows it
+	counts   tree[int]          // of each topic
+	sizes    tree[int]          // of each topic
+	families ranking            // by bytes, in the group ""; a family is the start that the topics of one rule share
+	topics   ranking            // by bytes, in the group of their family and named by what follows it
+	byAge    tree[*KeptMessage] // by the keptKey of their family
 	bytes    int
 }
 
@@ -129,17 +130,26 @@ func (c *change) sendAndKeep(sent *Message) *Refusal {
 		c.dropKept(c.ses.oldestKept(sent.Topic), "dropped")
 	}
 	for c.ses.kept.bytes > c.ses.Limits.SessionBytes/keptShare {
-		c.dropKept(c.ses.oldestKept(c.ses.kept.largest()), "dropped")
+		c.dropKept(c.nextToDrop(), "dropped")
 	}
 	return nil
 }
 
-// largest returns the largest topic of the largest family. If only topics were compared, a sender could empty any
-// topic by filling many small ones.
-func (k *kept) largest() string {
-	family, _ := k.families.top("")
-	rest, _ := k.topics.top(family)
-	return family + rest
+// nextToDrop returns the message that gives way when the session keeps too much. It is of the largest family: if only
+// topics were compared, a sender could empty any topic by filling many small ones. There a topic with over half of the
+// bytes loses its oldest message. Otherwise the family does, because its largest topic is usually the one in use.
+func (c *change) nextToDrop() (oldest *KeptMessage) {
+	k := &c.ses.kept
+	family, familyBytes := k.families.top("")
+	rest, topicBytes := k.topics.top(family)
+	if 2*topicBytes > familyBytes || !c.has(oldMessagesGiveWay) {
+		return c.ses.oldestKept(family + rest)
+	}
+	k.byAge.scan(place(family, ""), "", func(_ string, m *KeptMessage) bool {
+		oldest = m
+		return false
+	})
+	return oldest
 }
 
 // mayKeep checks the limits for a new kept message. If the topic is full, the oldest message makes room for it.
@@ -200,8 +210,10 @@ func (c *change) countKept(m *KeptMessage, n int) {
 	k, gen := &c.write().kept, c.s.gen
 	if n > 0 {
 		writable(&k.messages, gen).Set(keptKey(m.Topic, m.ID), m)
+		writable(&k.byAge, gen).Set(keptKey(m.Topic[:m.Family], m.ID), m)
 	} else {
 		writable(&k.messages, gen).Delete(keptKey(m.Topic, m.ID))
+		writable(&k.byAge, gen).Delete(keptKey(m.Topic[:m.Family], m.ID))
 	}
 	addCount(&k.counts, gen, m.Topic, n)
 	addCount(&k.sizes, gen, m.Topic, n*m.bytes())

@@ -246,3 +246,29 @@ func TestKept_AMessageInPlaceOfAnothersCountsForItsSender(t *testing.T) {
 		w.must(single("r", Caller{Address: "mallory"}, sayOp("0", text))) // in place of its own
 	}
 }
+
+func TestKept_OldThreadsGiveWayToANewOne(t *testing.T) {
+	for rules, want := range map[int]int{oldMessagesGiveWay - 1: 0, oldMessagesGiveWay: 5} {
+		w := newWorldAt(t, rules)
+		w.setPolicy("*", `{"keep":{"chat":10,"qa/*":1000},"roles":{}}`)
+		w.joined("r")
+		say := func(topic, text string) { w.must(single("r", Caller{}, sayOp(topic, text))) }
+		say("chat", "the oldest of all")
+		for i := range 700 {
+			say(fmt.Sprint("qa/", 999-i), "old")
+		}
+		w.restart()
+		for range 5 {
+			say("qa/new", strings.Repeat("x", 600))
+		}
+		if got := len(w.kept("qa/new")); got != want {
+			t.Errorf("rules %d: the new thread keeps %d messages, want %d", rules, got, want)
+		}
+		for range 200 {
+			say("qa/loud", strings.Repeat("x", 4000))
+		}
+		if len(w.kept("qa/new")) != want || len(w.kept("qa/500")) != 1 || len(w.kept("chat")) != 1 {
+			t.Errorf("rules %d: a loud topic has flushed others", rules)
+		}
+	}
+}
