@@ -94,3 +94,19 @@ func TestRecords_OneCallerDoesNotPushOutThoseOfOtherRooms(t *testing.T) {
 		t.Error("the records of whoever holds the most must give way, and only those")
 	}
 }
+
+func TestSessions_ASearchFindsTheLatestOfManyVisitors(t *testing.T) {
+	const visitors = usersOfSession + 2*unlistedUsers + 1
+	s := &session{room: "r", id: "s", reason: "ended", touchedAt: KeptFor, users: map[string]fsm.Visit{}}
+	for i := range visitors {
+		s.visit(&fsm.Peer{User: fmt.Sprint(i)}, KeptFor)
+	}
+	r := newRecords()
+	r.sessions.set(s.id, "", s)
+	for user, want := range map[int]int{0: 1, usersOfSession: 0, visitors - unlistedUsers: 1, visitors - 1: 1, visitors: 0} {
+		q := Search{User: fmt.Sprint(user), Limit: 1, Covers: func(string) bool { return true }}
+		if found, _ := r.Sessions(fsm.NewState().Publish(), q); len(found.Sessions) != want {
+			t.Errorf("visitor %d is found in %d sessions, want %d", user, len(found.Sessions), want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package recent
 
 import (
 	"cmp"
+	"hash/maphash"
 	"maps"
 	"slices"
 	"strings"
@@ -11,8 +12,15 @@ import (
 	"conclave/fsm"
 )
 
-// usersOfSession is how many users of one session are remembered.
-const usersOfSession = 1000
+const (
+	// usersOfSession is how many users of one session are listed.
+	usersOfSession = 1000
+
+	// unlistedUsers is how many further users a search finds at least: those who have left last.
+	unlistedUsers = 20_000
+)
+
+var userSeed = maphash.MakeSeed()
 
 // session is a session from which somebody has left, or that has ended.
 type session struct {
@@ -21,8 +29,10 @@ type session struct {
 	startedAt int64
 	touchedAt int64                // of its last departure, or of its end
 	users     map[string]fsm.Visit // by userOf
-	moreUsers bool
 	userBytes int
+
+	// The hashes of further users. When unlisted is full, it replaces older.
+	unlisted, older map[uint64]bool
 
 	reason  string // of its end; "" while it is live
 	endRev  uint64
@@ -30,7 +40,9 @@ type session struct {
 	results map[string]fsm.ResultFate // by webhook
 }
 
-func (s *session) bytes() int { return 600 + len(s.room) + s.userBytes + 300*len(s.results) }
+func (s *session) bytes() int {
+	return 600 + len(s.room) + s.userBytes + 40*(len(s.unlisted)+len(s.older)) + 300*len(s.results)
+}
 
 // userOf returns the name under which a peer is listed and found.
 func userOf(p *fsm.Peer) string { return cmp.Or(p.User, p.Ref, p.Name, p.ID) }
@@ -40,7 +52,10 @@ func (s *session) visit(p *fsm.Peer, until int64) {
 	switch {
 	case known:
 	case len(s.users) >= usersOfSession:
-		s.moreUsers = true
+		if s.unlisted == nil || len(s.unlisted) >= unlistedUsers {
+			s.unlisted, s.older = map[uint64]bool{}, s.unlisted
+		}
+		s.unlisted[maphash.String(userSeed, userOf(p))] = true
 		return
 	default:
 		v = fsm.Visit{User: userOf(p), Name: p.Name, First: p.JoinedAt}
@@ -48,6 +63,12 @@ func (s *session) visit(p *fsm.Peer, until int64) {
 	}
 	v.First, v.Last = min(v.First, p.JoinedAt), until
 	s.users[v.User] = v
+}
+
+func (s *session) hadUser(user string) bool {
+	_, listed := s.users[user]
+	hash := maphash.String(userSeed, user)
+	return listed || s.unlisted[hash] || s.older[hash]
 }
 
 func (r *Records) noteDepartures(f *fsm.RoomFrame) {
@@ -63,7 +84,7 @@ func (r *Records) noteDepartures(f *fsm.RoomFrame) {
 			s.startedAt, s.reason, s.endRev, s.by = f.Last.StartedAt, e.Reason, e.Rev, e.By
 			f.Last.Peers(func(p *fsm.Peer) bool {
 				s.visit(p, e.At)
-				return !s.moreUsers
+				return true
 			})
 		}
 	}
@@ -116,7 +137,7 @@ func (r *Records) Sessions(v *fsm.View, q Search) (found wire.Sessions, scanned 
 	var ended []*session
 	for s := range r.sessions.all {
 		scanned++
-		if _, was := s.users[q.User]; q.User != "" && !was || s.touchedAt <= v.Wall()-KeptFor || !q.matches(s.room) {
+		if q.User != "" && !s.hadUser(q.User) || s.touchedAt <= v.Wall()-KeptFor || !q.matches(s.room) {
 			continue
 		}
 		if live := v.Session(s.room); s.reason != "" {
@@ -142,7 +163,8 @@ func liveRecord(s *fsm.Session, present bool) wire.SessionRecord {
 func (s *session) record(v *fsm.View, withUsers bool) wire.SessionRecord {
 	out := wire.SessionRecord{
 		Room: s.room, Session: s.id, StartedAt: protocol.FormatTime(s.startedAt), EndedAt: protocol.FormatTime(s.touchedAt),
-		Reason: s.reason, EndedBy: cmp.Or(s.by.User, s.by.Ref, s.by.Peer), UserCount: len(s.users), MoreUsers: s.moreUsers,
+		Reason: s.reason, EndedBy: cmp.Or(s.by.User, s.by.Ref, s.by.Peer), UserCount: len(s.users),
+		MoreUsers: s.unlisted != nil,
 	}
 	if withUsers {
 		for _, user := range slices.Sorted(maps.Keys(s.users)) {
