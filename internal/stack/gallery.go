@@ -33,7 +33,7 @@ func (s *spectator) mayRead(key string) bool {
 func (h *host) openGallery() {
 	_, err := h.operator.SetPolicy(h.ctx, gallery, json.RawMessage(galleryPolicy), nil)
 	if err == nil {
-		_, err = h.backend.OpenRoom(h.ctx, gallery, client.Lasting())
+		_, err = h.backend.OpenRoom(h.ctx, gallery, client.Lasting(), client.Grace(time.Second))
 	}
 	if err == nil {
 		_, err = h.backend.Put(h.ctx, gallery, "canvas", map[string]string{"ground": strings.Repeat("white ", 80)})

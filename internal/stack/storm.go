@@ -88,13 +88,13 @@ func (w *world) start(t testing.TB, opts Options) {
 	}
 	t.Cleanup(verifier.Close)
 	brief, _ := api.BuiltinProfile("standard")
-	brief.Grace = lobbyGrace
+	brief.Grace, brief.Linger = lobbyGrace, time.Second
 	opts.API.Auth, opts.API.Profile, opts.API.Profiles = verifier, "brief", map[string]api.Profile{"brief": brief}
 	opts.API.WebhookSecret = anyWebhookKey
 	w.Stack = Start(t, opts)
 }
 
-// run lets the clients work during the faults, and then waits until they agree.
+// run lets the clients work during the faults, waits until they agree, and looks at what they leave behind.
 func (w *world) run(s sim.Storm) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.ctx, w.calm = ctx, make(chan struct{})
@@ -118,6 +118,7 @@ func (w *world) run(s sim.Storm) {
 	}
 	for i := range 2 {
 		w.working.Go(w.newVisitor(fmt.Sprint("visitor", i)).live)
+		w.working.Go(w.newDevice(fmt.Sprint("guest", i), guest).dropIn)
 	}
 	w.watching.Go(w.newDevice("observer", guest).observe)
 	s.Inject(w.Cluster)
@@ -135,6 +136,10 @@ func (w *world) run(s sim.Storm) {
 	h.finish()
 	w.settle(people)
 	h.closeGallery()
+	h.peekIntoLobby()
+	cancel()
+	w.watching.Wait()
+	h.checkRemains()
 }
 
 // rng returns the random numbers of one goroutine.

@@ -312,7 +312,7 @@ func (k *Socket) leave(r *request) {
 	k.window.AwaitEarlier(k.reader.ctx)
 	if k.caller.Kind != fsm.CallerPeer {
 		k.answer(r, emptyBody)
-		k.closeWith(websocket.CloseNormalClosure, "left")
+		k.closeAfterAnswers(websocket.CloseNormalClosure, "left")
 		return
 	}
 	// From now on the writer must not close the socket when the peer is gone. If the connection ends before the
@@ -320,16 +320,24 @@ func (k *Socket) leave(r *request) {
 	k.attachment.setLeaving(true, false)
 	c := k.command(r, fsm.CommandLeave)
 	c.Target, c.Reason = k.caller.Peer, "left"
+	// The response is not remembered. A client that has lost it joins as a new peer, which its repeat must remove.
+	c.Client, c.Request, c.Hash, c.Hello = "", 0, nil, 0
 	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
-		if err := protocol.Outcome(res, err); err != nil {
+		if err := protocol.Outcome(res, err); err != nil && (!r.repeat || k.hasPeer()) {
 			k.attachment.setLeaving(false, false)
 			k.refuse(r, k.clientError(r, err))
 			return
 		}
 		k.attachment.setLeaving(true, true)
 		k.answer(r, emptyBody)
-		k.closeWith(websocket.CloseNormalClosure, "left")
+		k.closeAfterAnswers(websocket.CloseNormalClosure, "left")
 	})
+}
+
+// hasPeer reports whether the caller's peer is still in the room.
+func (k *Socket) hasPeer() bool {
+	session := k.handler.node.View().Session(k.room)
+	return session != nil && session.Peer(k.caller.Peer) != nil
 }
 
 func (k *Socket) pingVerb(r *request) {

@@ -56,7 +56,7 @@ func (k *Socket) end(r *request) {
 		}
 		k.answerAudited(r, c, res)
 		if c.Caller.Kind == fsm.CallerPeer {
-			k.closeWith(wire.CloseSessionEnded, "the session has ended")
+			k.closeAfterAnswers(wire.CloseSessionEnded, "the session has ended")
 		}
 	})
 }
