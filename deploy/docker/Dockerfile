@@ -12,11 +12,12 @@ COPY . .
 ARG VERSION=
 RUN CGO_ENABLED=0 go build -trimpath -tags nomsgpack \
     -ldflags "-s -w -X main.version=${VERSION}" -o /out/conclave ./cmd/conclave \
- && mkdir -p /out/data
+ && mkdir -p /out/data /out/root/tmp && chmod 1777 /out/root/tmp
 
-# The image has only the binary, a data folder that belongs to its user, and the root certificates by which a node knows
-# login services.
+# The image has only the binary, a data folder that belongs to its user, /tmp for commands such as drill, and the root
+# certificates by which a node knows login services.
 FROM scratch
+COPY --from=build /out/root/ /
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out/conclave /conclave
 COPY --from=build --chown=65532:65532 /out/data /data

@@ -4,16 +4,15 @@
 name: conclave
 
 x-node: &node
-  build:
-    context: ../..
-    dockerfile: deploy/docker/Dockerfile
   image: conclave
+  pull_policy: never # n1 builds it for all three
   restart: unless-stopped # on-failure would leave the nodes stopped when the Docker daemon restarts
   healthcheck:
     test: [CMD, /conclave, health]
     start_period: 30s
   stop_grace_period: 30s
   read_only: true
+  tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   ulimits:
@@ -36,6 +35,9 @@ x-env: &env
 services:
   n1:
     <<: *node
+    build:
+      context: ../..
+      dockerfile: deploy/docker/Dockerfile
     environment: { <<: *env, CONCLAVE_ID: n1, CONCLAVE_PEER_ADVERTISE: "n1:7500", CONCLAVE_HTTP_ADVERTISE: "127.0.0.1:7400" }
     ports: ["127.0.0.1:7400:7400"]
     volumes: ["n1:/data", "./access:/access:ro"]

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -20,12 +21,23 @@ func usableMemory() int {
 	if unix.Sysinfo(&machine) == nil {
 		least = min(least, int64(uint64(machine.Totalram)*uint64(machine.Unit)))
 	}
+	info, _ := os.ReadFile("/proc/meminfo") // in an LXC container, only this may show the limit
+	least = min(least, memTotal(string(info)))
 	groups, _ := os.ReadFile("/proc/self/cgroup")
 	least = min(least, groupsLimit("/sys/fs/cgroup", string(groups)))
 	if least == math.MaxInt64 {
 		return 0
 	}
 	return int(least)
+}
+
+// memTotal returns the bytes of memory that the text of /proc/meminfo begins with.
+func memTotal(info string) int64 {
+	var kB int64
+	if _, err := fmt.Sscanf(info, "MemTotal: %d kB", &kB); err != nil || kB <= 0 {
+		return math.MaxInt64
+	}
+	return kB << 10
 }
 
 // groupsLimit returns the lowest memory limit of the groups in the text of /proc/self/cgroup, and of those above them.

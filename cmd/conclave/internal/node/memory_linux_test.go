@@ -39,3 +39,15 @@ func TestGroupsLimit_AGroupHasTheLimitsOfThoseAboveIt(t *testing.T) {
 		}
 	}
 }
+
+func TestMemTotal(t *testing.T) {
+	for info, want := range map[string]int64{
+		"MemTotal:         524288 kB\nMemFree:  1024 kB\n": 512 << 20,
+		"MemTotal: 0 kB\n": math.MaxInt64,
+		"":                 math.MaxInt64,
+	} {
+		if got := memTotal(info); got != want {
+			t.Errorf("%q: got %d, want %d", info, got, want)
+		}
+	}
+}

@@ -18,6 +18,7 @@ services:
       start_period: 30s
     stop_grace_period: 30s
     read_only: true
+    tmpfs: [/tmp]
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     ulimits: {nofile: 262144}
