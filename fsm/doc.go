@@ -6,17 +6,28 @@
 // goroutine. The exception is Machine, the adapter to raft, which reads and writes snapshots. Package cluster owns the
 // one goroutine that applies log entries. Any goroutine may read a View.
 //
-// Where to find what:
+// The files, by subject:
 //
-//   - command.go has the commands and log entries, result.go their results, event.go what watchers get. check.go checks
-//     the form of a command, size.go its size.
-//   - apply.go applies a log entry, node.go a batch, dispatch.go a command, change.go collects what the command
-//     changes. remembered*.go keep the answers, for repeated requests.
-//   - txn.go has the writes, edit.go those of several keys. compute.go computes values. message.go sends messages.
-//   - locking.go grants locks, with the rules of package lock, and lock_queue.go hands them over. expiry.go decides what
-//     has expired: leases, waits, entries, peers and sessions. deadlines.go tells the leader when to ask.
-//   - lifecycle.go begins and ends sessions, peer.go has their peers. totals.go limits what all of them hold.
-//   - machine.go connects the state with raft. ring.go has the recent events of a session,
-//     idle_rings.go drops old ones.
-//   - view.go, session.go and state.go have the state. snapshot.go writes it, restore*.go read it.
+//   - Commands and results: command.go, verbs.go, result.go, refusal.go. check.go checks a command's form; size.go and
+//     cost.go measure it.
+//   - Their encoding in the log: codec*.go, encode*.go, decode.go.
+//   - Applying, from the outside in: machine.go (raft), apply.go (a log entry), node.go and skips.go (a batch),
+//     dispatch.go (a command), change.go (what it changes).
+//   - The state: state.go, session*.go, store.go, packed_entry.go, tree.go. Readers use view.go, of_room.go and
+//     tally.go.
+//   - Writes: txn.go, edit.go (several keys), field_condition.go, prefix_condition.go. Computed values: compute*.go,
+//     add.go, patch*.go.
+//   - Responses kept for retries: remembered*.go, answer*.go, request_floor.go, ending.go.
+//   - Locks, with the rules of package lock: locking.go, lock_*.go, short_grace.go.
+//   - Sessions and peers: lifecycle.go, lasting*.go, linger.go, peer.go, user.go, call.go (a call server's events).
+//   - Time: expiry.go ends what is due, and deadlines.go tells the leader when to ask.
+//   - Messages: message.go, kept*.go, slow_mode.go.
+//   - Rights: policy*.go, rights.go, revocation.go, claim.go, max_keys.go, quotas.go. never.go, rehearse.go,
+//     condition.go and why_not.go decide what a refusal reveals.
+//   - Limits: *_limits.go, reserve.go, totals.go (of the cluster).
+//   - Events for watchers: event.go, frame.go, replaced.go, ring*.go, idle_rings.go.
+//   - Webhooks: webhook.go, notice*.go, outbox*.go, attendance.go.
+//   - Snapshots and backups: snapshot*.go, restore*.go, continuation.go. hash.go compares replicas.
+//   - Versions: rules*.go, features.go, raise.go (new rules begin), deprecated.go.
+//   - Planted faults, which test the checkers: defect*.go.
 package fsm

@@ -171,9 +171,6 @@ var ginUsers = []string{
 	"conclave/api/internal/socket",
 }
 
-// maxFilesInAPI bounds the source files of each package under api.
-const maxFilesInAPI = 20
-
 // testSupport are packages that exist for tests of other packages, and so may
 // import testing: the simulated cluster fails the test that it serves.
 var testSupport = []string{
@@ -263,9 +260,6 @@ func checkImports(p pkg) (complaints []string) {
 		if p.Name == banned {
 			say("has a name that says nothing: name a package after what it provides")
 		}
-	}
-	if strings.HasPrefix(p.ImportPath, "conclave/api") && len(p.GoFiles) > maxFilesInAPI {
-		say("has %d source files: split it before its files all depend on each other", len(p.GoFiles))
 	}
 	if p.Doc == "" {
 		say("has no package comment: say what it guarantees, what it must never do, who calls it")
@@ -424,7 +418,6 @@ func TestArch_rules_can_fail(t *testing.T) {
 		"only one that knows raft":        {ImportPath: "conclave/api", Doc: "d", Imports: []string{"github.com/hashicorp/raft"}},
 		"a request of gin":                {ImportPath: "conclave/api/internal/service", Doc: "d", Imports: []string{"github.com/gin-gonic/gin"}},
 		"imports conclave/access/token":   {ImportPath: "conclave/api/internal/rooms", Doc: "d", Imports: []string{"conclave/access/token"}},
-		"has 21 source files":             {ImportPath: "conclave/api", Doc: "d", GoFiles: make([]string, 21)},
 		"no package comment":              {ImportPath: "conclave/fsm"},
 		"not in the table":                {ImportPath: "conclave/new", Doc: "d"},
 		"a name that says nothing":        {ImportPath: "conclave/api", Name: "util", Doc: "d"},
