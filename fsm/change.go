@@ -36,6 +36,7 @@ type change struct {
 	touched  int                            // the bytes that it has read or written besides; see cost
 	indices  map[string]*jsontext.ItemIndex // of the arrays that this transaction has computed with, by place
 	request  string                         // the memoryKey of the command
+	client   clientFloor
 
 	answers    access.Answers // of the conditions of the policy, for this caller
 	keptSends  uint64         // how many messages the transaction has kept
@@ -56,7 +57,7 @@ func (c *change) begin(room string, caller Caller) {
 	c.events, c.acquired = c.events[:0], c.acquired[:0]
 	c.forgetFences()
 	clear(c.indices)
-	c.answers = nil
+	c.answers, c.client = nil, clientFloor{}
 	c.ses, _ = c.s.rooms.get(room)
 	c.policy = c.s.policyFor(room, c.ses)
 	c.rights, c.before = Rights{}, c.ses

@@ -20,6 +20,7 @@ type decoder struct {
 
 	// These are used again for the next entry: see reuse.
 	commands slab[Command]
+	opens    slab[Open]
 	txns     slab[Txn]
 	ops      slab[Operation]
 }
@@ -29,6 +30,7 @@ type decoder struct {
 func (d *decoder) reuse(in []byte) {
 	d.in, d.pos, d.bad = in, 0, false
 	d.commands.reuse()
+	d.opens.reuse()
 	d.txns.reuse()
 	d.ops.reuse()
 }
@@ -151,11 +153,11 @@ func (d *decoder) command(c *Command) {
 		case 6:
 			c.Request = d.uint()
 		case 7:
-			c.Idem = d.string()
+			c.Idem = d.uniqueString()
 		case 8:
 			c.Hash = d.bytes()
 		case 9:
-			d.rest(&c.Open)
+			c.Open = d.open()
 		case 10:
 			c.Txn = d.txn()
 		case 11:
@@ -211,7 +213,7 @@ func (d *decoder) caller(c *Caller) {
 		case 6:
 			c.Address = d.string()
 		case 7:
-			d.rest(&c.Token)
+			c.Token = d.token()
 		default:
 			d.bad = true
 		}
@@ -417,6 +419,13 @@ func (d *decoder) string() string {
 		return ""
 	}
 	return d.seen.add(b)
+}
+
+// uniqueString reads a string that will not come again, so it would only push others out of names.
+func (d *decoder) uniqueString() string {
+	b := d.inside(cborText)
+	d.bad = d.bad || !utf8.Valid(b)
+	return string(b)
 }
 
 // names has strings of recent log entries, because the same rooms, peers and keys come again and again. So the state

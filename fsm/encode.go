@@ -15,7 +15,7 @@ func EncodeCommand(cmd *Command) ([]byte, error) {
 	var e writeEncoder
 	if cmd.encodesByHand() {
 		// A guess: few members are set, so what Size allows for the heads of an operation is enough for all heads.
-		e.out = make([]byte, 0, cmd.Size()-commandHeads-txnHeads)
+		e.out = make([]byte, 0, max(0, cmd.Size()-commandHeads-txnHeads))
 		e.command(cmd)
 	} else {
 		e.out, e.err = encMode.Marshal(cmd)

@@ -11,7 +11,7 @@ type writeEncoder struct {
 
 // encodesByHand reports whether a command has only members that writeEncoder knows.
 func (cmd *Command) encodesByHand() bool {
-	return cmd.Txn != nil && cmd.Acquire == nil && cmd.Join == nil && cmd.Attach == nil && cmd.SetPeer == nil &&
+	return cmd.Join == nil && cmd.Attach == nil && cmd.SetPeer == nil &&
 		cmd.Cancel == nil && cmd.Target == "" && cmd.Reason == "" && cmd.Limits == nil && cmd.Policy == nil &&
 		cmd.Revoke == nil && !cmd.Bar && cmd.Webhook == nil && cmd.Call == nil
 }
@@ -27,9 +27,14 @@ func (e *writeEncoder) command(cmd *Command) {
 	e.string(7, cmd.Idem)
 	e.bytes(8, cmd.Hash)
 	if cmd.Open != nil {
-		e.rest(9, cmd.Open)
+		e.key(9).open(cmd.Open)
 	}
-	e.key(10).txn(cmd.Txn)
+	if cmd.Txn != nil {
+		e.key(10).txn(cmd.Txn)
+	}
+	if cmd.Acquire != nil {
+		e.rest(11, cmd.Acquire)
+	}
 	e.uint(18, cmd.Hello)
 	e.uint(25, cmd.Floor)
 }
@@ -43,7 +48,7 @@ func (e *writeEncoder) caller(c *Caller) {
 	e.string(5, c.Owner)
 	e.string(6, c.Address)
 	if c.Token != nil {
-		e.rest(7, c.Token)
+		e.key(7).token(c.Token)
 	}
 }
 
@@ -117,10 +122,24 @@ func (e *writeEncoder) key(key byte) *writeEncoder {
 
 func (e *writeEncoder) put(major byte, n uint64) { e.out = appendHead(e.out, major, n) }
 
-// uint, string, bytes and bool add a member, unless it is empty.
+func (e *writeEncoder) signed(n int64) {
+	if n < 0 {
+		e.library(n)
+	} else {
+		e.put(cborUint, uint64(n))
+	}
+}
+
+// uint, int, string, bytes and bool add a member, unless it is empty.
 func (e *writeEncoder) uint(key byte, n uint64) {
 	if n != 0 {
 		e.key(key).put(cborUint, n)
+	}
+}
+
+func (e *writeEncoder) int(key byte, n int64) {
+	if n != 0 {
+		e.key(key).signed(n)
 	}
 }
 

@@ -69,7 +69,7 @@ func (c *change) recallInSession(cmd *Command) (*Result, *Refusal) {
 	}
 	m, _ := s.remembered.idems.get(key)
 	if m == nil || m.expires <= now {
-		if floor, number := c.knownFloor(cmd); number < floor {
+		if c.recallFloor(cmd) {
 			return nil, forgotten()
 		}
 		return nil, nil

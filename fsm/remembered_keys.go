@@ -1,5 +1,7 @@
 package fsm
 
+import "encoding/binary"
+
 // idem is the memory of a request with an idempotency key. Immutable.
 type idem struct {
 	answer
@@ -13,7 +15,11 @@ type idem struct {
 func (c *Caller) payer() string { return place(c.Address, c.Peer) }
 
 // expiryKey sorts idempotency keys by the time at which they expire.
-func expiryKey(m *idem, key string) string { return requestKey(uint64(m.expires)) + key }
+func expiryKey(m *idem, key string) string {
+	var at [8]byte
+	binary.BigEndian.PutUint64(at[:], uint64(m.expires))
+	return string(at[:]) + key
+}
 
 // roomForIdem refuses a payer that has no room for another idempotency key.
 func (c *change) roomForIdem(payer string) *Refusal {
@@ -68,16 +74,13 @@ func (m *idem) size(key string) int {
 
 // dropExpiredIdems drops the idempotency keys whose time is over.
 func (c *change) dropExpiredIdems() {
-	var expired []string
 	later := requestKey(uint64(c.s.now) + 1)
-	c.ses.remembered.expiring.scan("", "", func(at string, _ struct{}) bool {
-		if at < later {
-			expired = append(expired, at)
+	for range c.ses.remembered.expiring.len() {
+		at, _, _ := c.ses.remembered.expiring.m.Min()
+		if at >= later {
+			return
 		}
-		return at < later
-	})
-	for _, at := range expired {
-		c.dropIdem(at[len(requestKey(0)):])
+		c.dropIdem(at[len(later):])
 	}
 }
 

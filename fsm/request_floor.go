@@ -38,19 +38,26 @@ func IsFloorOf(floor uint64, key string) bool {
 func (v *View) HasFloors() bool { return v.s.has(requestsHaveAFloor) }
 
 // floorKey is the key of a client's floor among the remembered responses. No idempotency key ends with NUL.
-func floorKey(user, name string) string { return place(place(user, name), "") }
+func floorKey(user, name string) string { return user + "\x00" + name + "\x00" }
 
-// knownFloor returns the remembered floor of a command's client, and the command's number. Both are 0 if its key is not
-// numbered. Command.Floor does not matter: a node that has not yet seen the rules begin leaves it out.
-func (c *change) knownFloor(cmd *Command) (floor, number uint64) {
+// clientFloor is what the session remembers of the client of a numbered key. recall looks it up once for each command.
+type clientFloor struct {
+	key   string // see floorKey
+	known uint64 // 0 if there is none
+}
+
+// recallFloor looks up the floor of a command's client, and reports whether the command is below it. Command.Floor does
+// not matter: a node that has not yet seen the rules begin leaves it out.
+func (c *change) recallFloor(cmd *Command) (below bool) {
 	name, number, ok := splitNumbered(cmd.Idem)
 	if !ok {
-		return 0, 0
+		return false
 	}
-	if m, ok := c.ses.remembered.idems.get(floorKey(cmd.Caller.User, name)); ok && m.expires > c.s.now {
-		floor = m.rev
+	c.client = clientFloor{key: floorKey(cmd.Caller.User, name)}
+	if m, ok := c.ses.remembered.idems.get(c.client.key); ok && m.expires > c.s.now {
+		c.client.known = m.rev
 	}
-	return floor, number
+	return number < c.client.known
 }
 
 // raiseFloor remembers a command's floor in place of the responses below it. A client's first floor takes memory, so it
@@ -59,12 +66,16 @@ func (c *change) raiseFloor(cmd *Command, admitted bool) {
 	if cmd.Floor == 0 || !c.has(requestsHaveAFloor) {
 		return
 	}
-	if known, _ := c.knownFloor(cmd); cmd.Floor <= known || known == 0 && !admitted {
+	if c.client.key == "" { // the command has opened the session, or runs again
+		c.recallFloor(cmd)
+	}
+	if cmd.Floor <= c.client.known || c.client.known == 0 && !admitted {
 		return
 	}
-	name, _, _ := splitNumbered(cmd.Idem)
-	prefix := place(cmd.Caller.User, name) + "."
-	first := fmt.Sprintf("%s%0*d", prefix, numberDigits, cmd.Floor)
+	prefix, first := c.request[:len(c.request)-numberDigits], c.request
+	if _, number, _ := splitNumbered(cmd.Idem); number != cmd.Floor {
+		first = fmt.Sprintf("%s%0*d", prefix, numberDigits, cmd.Floor)
+	}
 	var below []string
 	c.ses.remembered.idems.scan(prefix, "", func(key string, _ *idem) bool {
 		if key < first {
@@ -75,7 +86,8 @@ func (c *change) raiseFloor(cmd *Command, admitted bool) {
 	for _, key := range below {
 		c.dropIdem(key)
 	}
-	c.setIdem(floorKey(cmd.Caller.User, name), &idem{
+	c.client.known = cmd.Floor
+	c.setIdem(c.client.key, &idem{
 		answer: answer{rev: cmd.Floor}, expires: c.s.now + rememberFor, payer: cmd.Caller.payer(),
 	})
 }

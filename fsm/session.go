@@ -152,6 +152,15 @@ func (s *Session) Entries(store, prefix, after string, f func(*Entry) bool) {
 	s.scan(store, prefix, after, func(_ string, p packedEntry) bool { return f(p.entry()) })
 }
 
+// PeekEntries is like Entries, but allocates nothing for each entry. f must not keep the entry or its strings.
+func (s *Session) PeekEntries(store, prefix, after string, f func(*Entry) bool) {
+	var e Entry
+	s.scan(store, prefix, after, func(_ string, p packedEntry) bool {
+		e, _ = p.peek()
+		return f(&e)
+	})
+}
+
 // scan is like Entries, but unpacks nothing.
 func (s *Session) scan(store, prefix, after string, f func(key string, p packedEntry) bool) {
 	if st, ok := s.stores.get(store); ok {

@@ -18,9 +18,10 @@ const timeFormat = "2006-01-02T15:04:05.000Z"
 
 // AppendTime appends a wall time in Unix ms as a JSON string.
 func AppendTime(b []byte, ms int64) []byte {
-	b = append(b, '"')
-	b = time.UnixMilli(ms).UTC().AppendFormat(b, timeFormat)
-	return append(b, '"')
+	t := time.UnixMilli(ms).UTC()
+	b = t.AppendFormat(append(b, '"'), time.RFC3339) // several times faster than timeFormat
+	n := t.Nanosecond() / int(time.Millisecond)
+	return append(b[:len(b)-len("Z")], '.', byte('0'+n/100), byte('0'+n/10%10), byte('0'+n%10), 'Z', '"')
 }
 
 // FormatTime formats a wall time in Unix ms like AppendTime, without quotation marks.

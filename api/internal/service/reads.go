@@ -47,7 +47,7 @@ func PagePeers(b []byte, sess *fsm.Session, x *Sight, p protocol.Page, who bool)
 // AppendEntries appends a page of those entries of a store that the caller sees.
 func AppendEntries(b []byte, sess *fsm.Session, x *Sight, store string, p protocol.Page) []byte {
 	g := p.Begin(b)
-	sess.Entries(store, p.Prefix, p.After, func(e *fsm.Entry) bool {
+	sess.PeekEntries(store, p.Prefix, p.After, func(e *fsm.Entry) bool {
 		e = x.SeenEntry(store, e)
 		return e == nil || g.Add(e.Key, func(b []byte) []byte { return protocol.AppendEntry(b, e) })
 	})
