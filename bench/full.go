@@ -41,8 +41,8 @@ func (b *fullBench) allParts() []fullPart {
 		{"paced", false, b.measurePaced},
 		{"throughput", false, b.measureThroughput},
 		{"restart", false, b.measureRestart},
-		{"join", true, b.measureJoin},
 		{"backup", true, b.measureBackup},
+		{"join", true, b.measureJoin}, // a restored cluster lacks the beginning of its log, as an old one does
 	}
 }
 
@@ -64,7 +64,7 @@ func benchFull(ctx context.Context, args []string) error {
 	f.DurationVar(&b.duration, "paced", 100*time.Second, "how long a paced run lasts")
 	f.DurationVar(&b.flatOut.measure, "duration", 10*time.Second, "how long throughput is measured")
 	f.StringVar(&b.parts, "parts", "",
-		"comma-separated `names` of paced, throughput, restart, join, backup (with the run with snapshots); empty: all")
+		"comma-separated `names` of paced, throughput, restart, backup (with the run with snapshots), join; empty: all")
 	_ = f.Parse(args) // it exits
 	if b.entries < 1 || b.entries%fullPerRoom != 0 || b.rate < 1 {
 		return errors.New("want a positive -rate, and a positive multiple of 1,000 for -entries")
@@ -117,6 +117,7 @@ func benchFull(ctx context.Context, args []string) error {
 }
 
 func (b *fullBench) measure(ctx context.Context, r *running, f *fullFigures) error {
+	defer f.sampleAnonymous(ctx, r.procs)()
 	begun := time.Now()
 	if err := r.fill(ctx, b.entries/fullPerRoom, fullPerRoom); err != nil {
 		return err
@@ -136,6 +137,29 @@ func (b *fullBench) measure(ctx context.Context, r *running, f *fullFigures) err
 		}
 	}
 	return nil
+}
+
+// sampleAnonymous notes the peak of the memory that the kernel cannot reclaim, until stop is called. Linux keeps a peak
+// only for the whole resident set, which includes the pages of mapped files.
+func (f *fullFigures) sampleAnonymous(ctx context.Context, procs []*process) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var sampler sync.WaitGroup
+	sampler.Go(func() {
+		for pause(ctx, 100*time.Millisecond) == nil {
+			for _, p := range procs {
+				status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.pid.Load())) // the node may be down
+				_, rest, _ := strings.Cut(string(status), "RssAnon:")
+				var kb float64
+				if _, err := fmt.Sscan(rest, &kb); err == nil {
+					f.AnonymousMB = max(f.AnonymousMB, kb*1024/1e6)
+				}
+			}
+		}
+	})
+	return func() {
+		cancel()
+		sampler.Wait()
+	}
 }
 
 // notePeak must be called before nodes are killed.

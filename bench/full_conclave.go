@@ -33,7 +33,17 @@ var (
 const afterJoin = 4 * time.Second
 
 func (b *fullBench) measureJoin(ctx context.Context, r *running, f *fullFigures) error {
-	if err := eventually(ctx, "wait for all nodes", r.ready); err != nil {
+	if f.RestoreS == 0 {
+		return errors.New("it needs the part backup before it")
+	}
+	for _, p := range r.procs { // without the flags of the restore
+		p.kill()
+		p.args = p.args[:slices.Index(p.args, "--restore")]
+	}
+	if _, err := b.startUntilWrite(ctx, r); err != nil {
+		return err
+	}
+	if err := awaitVoters(ctx, r); err != nil {
 		return err
 	}
 	admin, err := client.NewHTTP(client.Config{Servers: r.servers})
@@ -77,6 +87,9 @@ func (b *fullBench) measureJoin(ctx context.Context, r *running, f *fullFigures)
 	sick, sickErr := logged(sickMessages, append([]*process{fresh}, r.procs...)...)
 	if err := errors.Join(err, receivedErr, sickErr); err != nil {
 		return err
+	}
+	if len(received) == 0 {
+		return errors.New("the new node has received no snapshot")
 	}
 	sick = slices.DeleteFunc(sick, func(line string) bool { return slices.Contains(sickBefore, line) })
 	f.Join = &joinFigures{VoterS: voter.Seconds(), Snapshots: len(received), Sick: sick, Load: run}

@@ -29,12 +29,13 @@ type fullFigures struct {
 	Version string `json:"version"`
 	Failure string `json:"failure,omitempty"`
 
-	FillS      float64   `json:"fill_s"`
-	PeakMB     float64   `json:"peak_rss_mb"`      // of any node, in any part
-	LoadPeakMB float64   `json:"load_peak_rss_mb"` // before the restart
-	Paced      *pacedRun `json:"paced,omitempty"`
-	Throughput figures   `json:"throughput,omitzero"`
-	RestartS   float64   `json:"restart_s,omitempty"`
+	FillS       float64   `json:"fill_s"`
+	PeakMB      float64   `json:"peak_rss_mb"`       // of any node, in any part
+	LoadPeakMB  float64   `json:"load_peak_rss_mb"`  // before the restart
+	AnonymousMB float64   `json:"peak_anonymous_mb"` // like PeakMB, without mapped files
+	Paced       *pacedRun `json:"paced,omitempty"`
+	Throughput  figures   `json:"throughput,omitzero"`
+	RestartS    float64   `json:"restart_s,omitempty"`
 
 	Join         *joinFigures `json:"join,omitempty"`
 	BackupS      float64      `json:"backup_s,omitempty"`
@@ -92,6 +93,7 @@ func (r *fullResults) table() string {
 	row("restore: first write, three voters after, s",
 		func(f *fullFigures) string { return pair(f.RestoreS, f.RestoreAllS) })
 	row("peak memory of a node in any row, MB", func(f *fullFigures) string { return measured(f.PeakMB) })
+	row("the same without mapped files, MB", func(f *fullFigures) string { return measured(f.AnonymousMB) })
 	for _, f := range r.Systems {
 		if f.Failure != "" {
 			fmt.Fprintf(&b, "\n%s did not finish: %s\n", f.System, f.Failure)

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -112,6 +113,7 @@ type process struct {
 	log  string
 	data string // only of Conclave: its data folder
 	cmd  *exec.Cmd
+	pid  atomic.Int64 // of cmd, for other goroutines
 	done chan struct{}
 }
 
@@ -129,6 +131,7 @@ func (p *process) start() error {
 	}
 	done := make(chan struct{})
 	p.done = done
+	p.pid.Store(int64(p.cmd.Process.Pid))
 	go func(cmd *exec.Cmd) {
 		defer close(done)
 		_ = cmd.Wait() // ignore how it ended
