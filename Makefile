@@ -19,11 +19,14 @@ FROM     ?= 0.7.0
 MAKEFLAGS += --no-print-directory
 
 # All tests and linters, and all clones, share one compilation. Like the releases, it leaves out gin's MessagePack, which
-# is never called. Only what is built for use keeps its debugging information.
+# is never called. Only what is built for use keeps its debugging information. On its own, `make test` keeps the
+# caller's flags, so that it finds what the README's `go run` has compiled.
 SHARED_FLAGS = -trimpath -tags=nomsgpack -gcflags=all=-dwarf=false
-OWN_FLAGS   := $(filter-out $(SHARED_FLAGS),$(shell go env GOFLAGS))
+GIVEN_FLAGS := $(shell go env GOFLAGS)
+OWN_FLAGS   := $(filter-out $(SHARED_FLAGS),$(GIVEN_FLAGS))
 export GOFLAGS := $(OWN_FLAGS) $(SHARED_FLAGS)
 build archives: export GOFLAGS := $(OWN_FLAGS)
+test dev: export GOFLAGS := $(GIVEN_FLAGS)
 
 build: ## bin/conclave, a static binary
 	CGO_ENABLED=0 go build -trimpath -tags nomsgpack -ldflags '-X main.version=$(VERSION)' -o bin/conclave ./cmd/conclave
@@ -35,8 +38,11 @@ help: ## this list
 	@sed 's/^$$(CLIENTS)/test-LANGUAGE/' $(MAKEFILE_LIST) | \
 	  awk -F ':.* ## ' '/^[a-z].* ## / { printf "%-21s %s\n", $$1, $$2 }'
 
+# Go starts packages in the order given.
+SLOWEST = ./sdk/scenarios ./cmd/conclave ./cluster/sim ./api ./fsm ./internal/stack ./client/integration
+
 test: ## every guarantee, with short storms and three real processes; needs only Go
-	@$(SHORT_TEST) -p 4 $(TESTFLAGS) ./...
+	@$(SHORT_TEST) -timeout 5m -p 4 $(TESTFLAGS) $(SLOWEST) ./...
 
 quick: test
 
