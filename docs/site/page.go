@@ -124,7 +124,7 @@ func keepMovedAnchors(document ast.Node, markup []byte) {
 }
 
 // resolveLinks points relative links at the site. A link to a file of the source tree that the site does not have
-// becomes plain text.
+// becomes plain text, followed by the path of that file.
 func (p *page) resolveLinks(manual fs.FS, document ast.Node) {
 	resolve := func(destination *[]byte) (found bool) {
 		target, anchor, _ := strings.Cut(string(*destination), "#")
@@ -135,11 +135,14 @@ func (p *page) resolveLinks(manual fs.FS, document ast.Node) {
 		if info, err := fs.Stat(manual, target); err == nil && info.IsDir() {
 			target = path.Join(target, "README.md")
 		}
-		*destination = []byte(strings.TrimSuffix(rootOf(p.URL)+urlOf(target)+"#"+anchor, "#"))
 		_, err := fs.Stat(manual, target)
+		if err == nil {
+			target = rootOf(p.URL) + urlOf(target)
+		}
+		*destination = []byte(strings.TrimSuffix(target+"#"+anchor, "#"))
 		return err == nil
 	}
-	var missing []ast.Node
+	var missing []*ast.Link
 	_ = ast.Walk(document, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
 		if l, ok := n.(*ast.Link); ok && entering && !resolve(&l.Destination) {
 			missing = append(missing, l)
@@ -152,7 +155,7 @@ func (p *page) resolveLinks(manual fs.FS, document ast.Node) {
 		for parent := l.Parent(); l.HasChildren(); {
 			parent.InsertBefore(parent, l, l.FirstChild())
 		}
-		l.Parent().RemoveChild(l.Parent(), l)
+		l.Parent().ReplaceChild(l.Parent(), l, ast.NewString([]byte(" [in the source: "+string(l.Destination)+"]")))
 	}
 }
 
