@@ -57,15 +57,16 @@ func TestBackend_OpensAndSeesARoomWithItsOwnLimits(t *testing.T) {
 		file := newKeyFile(t)
 		s := newTestServer(t, Config{Auth: file.Verifier})
 		s.setPolicy(file, `{"roles":{"host":{"open":true,"read":true,"write":true,"peers":true}}}`)
+		s.do("DELETE", "/v1/rooms/r", "", file.as("u", "server")...)
 		var entries []string
 		for i := range 1001 {
 			entries = append(entries, fmt.Sprintf(`"%d":1`, i))
 		}
 		body := `{"lasting":true,"stores":{"default":{` + strings.Join(entries, ",") + `}}}`
-		s.do("PUT", "/v1/rooms/big", body, file.as("ada", "host")...).refused("limit_exceeded")
-		s.do("PUT", "/v1/rooms/big", body, file.as("u", "server")...).want(201)
+		s.do("PUT", "/v1/rooms/r", body, file.as("ada", "host")...).refused("limit_exceeded")
+		s.do("PUT", "/v1/rooms/r", body, file.as("u", "server")...).want(201)
 		for role, want := range map[string]string{"host": `"keys_per_store":1000,`, "server": `"keys_per_store":150000,`} {
-			if got := s.do("GET", "/v1/rooms/big", "", file.as("u", role)...).want(200).body; !strings.Contains(got, want) {
+			if got := s.do("GET", "/v1/rooms/r", "", file.as("u", role)...).want(200).body; !strings.Contains(got, want) {
 				t.Errorf("a %s gets %s", role, got)
 			}
 		}

@@ -2319,6 +2319,9 @@ components:
         rev: {$ref: "#/components/schemas/Rev"}
       required: [room, session, rev]
     Limits:
+      description: >-
+        The limits of the session's profile. In the description of a room, a backend gets its own; a `keys_per_store`
+        of 150,000 is then for all stores together.
       type: object
       properties:
         value_bytes: {type: integer, format: int64}

@@ -39,6 +39,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 		u.roll(binary)
 	}
 	c.finishUpgrade()
+	c.keepsBackendRoom(old)
 	u.verify(c.nodes[0])
 	u.replace(binary, c.nodes...)
 }

@@ -169,6 +169,8 @@ function Fullness({ seen: { entries, peers }, info }: { seen: Seen; info?: RoomI
     for (const { store } of entries) keys.set(store, (keys.get(store) ?? 0) + 1)
     return [keys.size, Math.max(0, ...keys.values())]
   }, [entries])
+  // No profile allows more in a store, so a higher limit is a backend's, which is for all stores together.
+  const perStore = !info || info.limits.keys_per_store <= 20_000
   return (
     <div className="card meters">
       {info && (
@@ -176,8 +178,8 @@ function Fullness({ seen: { entries, peers }, info }: { seen: Seen; info?: RoomI
           <Meter label="People" used={peers.length} limit={info.limits.peers} />
           <Meter label="Size" used={info.counts.bytes} limit={info.limits.session_bytes} format={bytes} />
           <Meter
-            label={stores > 1 ? 'Keys in the fullest store' : 'Keys'}
-            used={mostKeys}
+            label={stores > 1 && perStore ? 'Keys in the fullest store' : 'Keys'}
+            used={perStore ? mostKeys : info.counts.keys}
             limit={info.limits.keys_per_store}
           />
           <Meter label="Locks" used={info.counts.locks} limit={info.limits.locks} />
