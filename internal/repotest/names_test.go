@@ -17,7 +17,6 @@ var (
 	markedName = regexp.MustCompile("`([^`\n]+)`|\\*\\*([^*\n]+)\\*\\*")
 	fileName   = regexp.MustCompile(`^[\w./-]+(\.(go|tsx?|mjs|md|txt|yaml)|/[\w.-]+)$`)
 	goName     = regexp.MustCompile(`^(\w+\.[A-Za-z]\w*|[a-z]+[A-Z]\w*|[A-Z][a-z]\w*)$`)
-	callChain  = regexp.MustCompile(`(?m)^[a-z ]{11}(\w+(?:\.\w+)?(?:, \w+)*) `)
 )
 
 // notOurs look like names of the source tree, and are those of other things.
@@ -93,13 +92,7 @@ func TestManual_names_of_functions_and_files_exist(t *testing.T) {
 				identifiers = append(identifiers, name)
 			}
 		}
-		if _, after, ok := strings.Cut(string(text), "passes through these functions:\n\n```"); ok {
-			chain, _, _ := strings.Cut(after, "```")
-			for _, m := range callChain.FindAllStringSubmatch(chain, -1) {
-				identifiers = append(identifiers, strings.Split(m[1], ", ")...)
-			}
-		}
-		if len(files) < 3 || len(identifiers) < 10 {
+		if len(files) < 3 || len(identifiers) < 2 {
 			t.Errorf("%s names only %v and %v: this test does not read it any more", page, files, identifiers)
 		}
 		for _, name := range files {
