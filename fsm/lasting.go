@@ -41,7 +41,7 @@ func (s *Session) SilentSince() int64 {
 }
 
 // opensWithoutTimeout reports whether a command opens a lasting session that no silence ends: a backend's data may be
-// only read for years. Idle then applies only if the command finds a live session, and makes that last. Earlier rules
+// only read for years. Idle then applies only if the command makes a call last that peers have joined. Earlier rules
 // ignore Chosen outside of a join, so a node need not know which rules will apply its command.
 func (c *change) opensWithoutTimeout(o *Open, byJoin bool) bool {
 	return o.Lasting && o.Chosen && !o.NewIdle && !byJoin && c.has(backendDataStays)
@@ -63,13 +63,17 @@ func (c *change) makeLasting(o *Open, peer string) *Refusal {
 	if no := rights.mayChoose(); no != nil {
 		return no
 	}
+	idle := o.Idle
 	if !c.ses.Lasting {
+		if c.has(lastingIsForGood) && !c.ses.joined && c.opensWithoutTimeout(o, peer != "") {
+			idle = 0
+		}
 		if no := c.moveToLasting(rights.bound); no != nil {
 			return no
 		}
 	}
 	s := c.write()
-	s.Idle = o.Idle
+	s.Idle = idle
 	if c.changed = true; s.peers.len() == 0 {
 		c.beginSilence()
 	}

@@ -50,6 +50,22 @@ func TestLasting_EarlierRulesEndABackendsRoom(t *testing.T) {
 	}
 }
 
+func TestLasting_ABackendKeepsATemporaryRoomForGood(t *testing.T) {
+	for rules, kept := range map[int]bool{lastingIsForGood - 1: false, lastingIsForGood: true} {
+		for _, chosenSilence := range []bool{false, true} {
+			w := newWorldAt(t, rules)
+			first, second := backendWrite("r"), backendWrite("r")
+			first.Open = &Open{Limits: first.Open.Limits, Idle: 300_000}
+			second.Open.NewIdle = chosenSilence
+			w.must(first)
+			w.must(second)
+			if got := w.restartAfter(91*oneDay) != nil; got != (kept && !chosenSilence) {
+				t.Errorf("rules %d, a chosen silence %t: the room exists: %t", rules, chosenSilence, got)
+			}
+		}
+	}
+}
+
 func raiseTo(profile string, limits Limits) Command {
 	return Command{Kind: CommandOpen, Room: "r", Open: &Open{Profile: profile, Limits: limits, Idle: 1000, Raise: true}}
 }

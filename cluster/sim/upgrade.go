@@ -57,14 +57,16 @@ func (p *programs) upgraded() bool {
 }
 
 // Upgrades keeps making a request that the last release's rules and the newest ones apply differently: only the newest
-// open a backend's persistent session without an inactivity timeout. Once the last nodes are
+// drop the inactivity timeout when a backend makes a temporary room persistent. Once the last nodes are
 // being upgraded, it also tries to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	k.caller.Token = &fsm.Token{Role: "server", Opens: true}
 	for i := 0; !stopped(stop); i++ {
-		write := single(fmt.Sprint("annex", i), fsm.Operation{Kind: fsm.OpPut, Key: "flag", Value: k.value()})
-		write.Open.Lasting, write.Open.Chosen = true, true
-		k.Do(write)
+		for _, lasting := range []bool{false, true} {
+			write := single(fmt.Sprint("annex", i), fsm.Operation{Kind: fsm.OpPut, Key: "flag", Value: k.value()})
+			write.Open.Lasting, write.Open.AlsoLive, write.Open.Chosen = lasting, lasting, lasting
+			k.Do(write)
+		}
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			_ = p.node.FinishUpgrade(ctx) // refused while a member is old
