@@ -48,7 +48,7 @@ func (s *Server) engine(first ...gin.HandlerFunc) *gin.Engine {
 		if path := c.Request.URL.Path; path != "/" && strings.HasSuffix(path, "/") {
 			return protocol.BadRequest("path", "must not end with a slash: the name after it is missing")
 		}
-		where := web.RouteHint(c.Request.URL.Path)
+		where := web.RouteHint(c.Request.URL.EscapedPath())
 		if where == "" && s.cfg.Admin {
 			where = "; this node serves those for operators at its --admin address"
 		}

@@ -1,6 +1,8 @@
 package socket
 
 import (
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -100,7 +102,7 @@ func (rd *reader) answerHello(r *request) {
 	}
 	h, bad := parseHello(r)
 	if bad != nil {
-		rd.refuseHello(r, bad)
+		rd.refuseHello(r, rd.withExample(bad))
 		return
 	}
 	if cutOff, _ := k.handler.svc.CutOff(); cutOff {
@@ -126,6 +128,19 @@ func (rd *reader) answerHello(r *request) {
 		rd.refuseHello(r, k.clientError(r, err))
 		k.helloTimer.pause(false)
 	}
+}
+
+// withExample adds a whole hello to the error of a malformed first request. It is an observer's, because a peer that
+// only looks would end a temporary room by leaving.
+func (rd *reader) withExample(bad *wire.Error) *wire.Error {
+	field, _ := bad.Details["field"].(string)
+	inExample := slices.Contains([]string{"message", "id", "do", "v"}, field) || strings.HasPrefix(field, "watch")
+	if rd.helloDone || !inExample {
+		return bad
+	}
+	shown := *bad
+	shown.Message += `; to watch, send {"id":1,"do":"hello","v":1,"observe":true,"watch":[{}]}`
+	return &shown
 }
 
 // refuseHello answers hello with an error. The client may send another hello, unless the error is final: then the

@@ -198,15 +198,19 @@ func (rd *reader) receive(data []byte) {
 	if bad != nil {
 		id, ok := findID(data)
 		if !ok {
-			k.closeWith(wire.CloseProtocol, bad.Message)
+			if !rd.helloDone { // a close frame has no room for both the details and the example
+				bad = protocol.BadRequest("message", "must be a JSON object")
+			}
+			k.closeWith(wire.CloseProtocol, rd.withExample(bad).Message)
 			return
 		}
-		k.refuse(rd.open(&request{ID: id, at: time.Now()}), bad)
+		k.refuse(rd.open(&request{ID: id, at: time.Now()}), rd.withExample(bad))
 		return
 	}
 	id, ok := o.Number("id", 1, protocol.MaxNumber-1)
 	if !ok {
-		k.closeWith(wire.CloseProtocol, "id: must be an integer from 1 on; every request needs one")
+		bad = protocol.BadRequest("id", "every request needs an integer from 1 on")
+		k.closeWith(wire.CloseProtocol, rd.withExample(bad).Message)
 		return
 	}
 	r := &request{ID: uint64(id), O: o, weight: len(data), sum: crc32.Checksum(data, castagnoli), at: time.Now()}
@@ -263,7 +267,7 @@ func (rd *reader) dispatch(r *request) {
 	}
 	rd.lastID = max(rd.lastID, r.ID)
 	if bad := r.O.Fault.Err; bad != nil {
-		k.refuse(r, bad)
+		k.refuse(r, rd.withExample(bad))
 		return
 	}
 	k.ids.Begin(r.ID, r.sum)

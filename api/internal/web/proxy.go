@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/gorilla/websocket"
@@ -10,12 +11,25 @@ import (
 	"conclave/client/wire"
 )
 
-// RouteHint says what a proxy may have done to a path that has no route, as the end of a message.
+var (
+	// splitName matches the paths that would have a route if some of their slashes were escaped.
+	splitName = regexp.MustCompile(`^/v1/rooms/(.+/(stores/[^/]+/keys|locks/[^/]+|messages|barred)/.+|` +
+		`.+/.+/(stores(/[^/]+)?|locks|txn|peers(/.+)?|messages|events|socket|history|refusals))$`)
+	// withoutStore matches the path of a key or lock that lacks its store.
+	withoutStore = regexp.MustCompile(`^(/v1/rooms/[^/]+)/(keys|locks)/([^/]+)$`)
+)
+
+// RouteHint says what may be wrong with an escaped path that has no route, as the end of a message.
 func RouteHint(path string) string {
-	switch {
+	switch short := withoutStore.FindStringSubmatch(path); {
+	case short != nil && short[2] == "keys":
+		return "; the store is missing: use " + short[1] + "/stores/default/keys/" + short[3]
+	case short != nil:
+		return "; the store is missing: use " + short[1] + "/locks/default/" + short[3]
+	case splitName.MatchString(path):
+		return "; a slash in a name must arrive as %2F; if you sent it so, a proxy has decoded it (docs/proxy.md)"
 	case strings.HasPrefix(path, "/v1/rooms/"):
-		return "; a slash in a name must arrive as %2F, and a proxy may have decoded it, " +
-			"as nginx does if proxy_pass ends with / (docs/proxy.md)"
+		return "; a key is at /v1/rooms/ROOM/stores/default/keys/KEY, and a slash in a name must arrive as %2F"
 	case strings.LastIndex(path+"/", "/v1/") > 0, strings.HasPrefix(path, "/rooms/"):
 		return "; the path must arrive with one /v1 at its start: check the server's URL, " +
 			"and that a proxy removes exactly its own prefix (docs/proxy.md)"
