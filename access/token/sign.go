@@ -38,6 +38,20 @@ func Sign(keysFile, id, privateFile string, c Claims, opts Options) (string, err
 	if err != nil {
 		return "", err
 	}
+	return signWith(ring, keysFile, id, privateFile, c, opts)
+}
+
+// SignWithSecret is like Sign for a caller who has a key's secret, but not the keys file. So the token has no audience,
+// and is not checked against the key's rooms and roles.
+func SignWithSecret(id, secret string, c Claims, opts Options) (string, error) {
+	k := &key{ID: id}
+	if err := k.useSecret([]byte(secret), opts.ShortSecrets); err != nil {
+		return "", err
+	}
+	return signWith(&keyring{keys: []*key{k}}, "", id, "", c, opts)
+}
+
+func signWith(ring *keyring, keysFile, id, privateFile string, c Claims, opts Options) (_ string, err error) {
 	v := newVerifier(keysFile, opts) // it only checks the result, so it fetches no key sets
 	defer v.Close()
 	k := ring.find("", id)

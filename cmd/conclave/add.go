@@ -52,7 +52,7 @@ and prints "conflict".`,
 			if err != nil {
 				return err
 			}
-			p.warnOfShortSession(cmd, h, args[0])
+			p.warnAfterWrite(cmd, h, args[0], done.Rev)
 			if raw {
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s\n", done.Value)
 				return err

@@ -33,7 +33,7 @@ keys is locked.`,
 			case many && len(args) == 2:
 				return cli.Usagef("want KEY or --prefix, not both")
 			case !many && len(args) == 1:
-				return cli.Usagef("want KEY or --prefix")
+				return cli.Usagef("want KEY or --prefix, as in: conclave delete demo pinned")
 			case many && prefix == "":
 				// In a script this may be an empty variable.
 				return cli.Usagef("--prefix is empty: that would delete all keys of the store")
@@ -49,6 +49,7 @@ keys is locked.`,
 			if err != nil {
 				return err
 			}
+			p.warnAfterWrite(cmd, h, args[0], done.Rev)
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "existed", done.Existed)
 				cli.Row(w, "rev", done.Rev)

@@ -47,7 +47,12 @@ every node, unless you pass --stale.`,
 			}
 			return nil
 		},
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) (err error) {
+			defer func() {
+				if err == nil && lasting {
+					warnOfDeletion(cmd, h, args[0])
+				}
+			}()
 			read := []client.ReadOption{client.InStore(store), client.MinRev(minRev)}
 			if stale {
 				read = append(read, client.Stale())
@@ -79,12 +84,11 @@ every node, unless you pass --stale.`,
 	return cmd
 }
 
-// bareValue returns a value for --raw, or with unquote for --string. A terminal gets no control characters from the
-// latter, which the escapes of JSON would have hidden.
+// bareValue returns a value for --raw, or with unquote for --string. A terminal gets no control characters.
 func bareValue(value json.RawMessage, unquote bool, out io.Writer) string {
 	var text *string
 	if !unquote || json.Unmarshal(value, &text) != nil || text == nil {
-		return string(value)
+		text = new(string(value))
 	}
 	if cli.IsTerminal(out) {
 		return cli.Printable(*text)
@@ -242,7 +246,7 @@ others exit with 1, and print "conflict" with the current version and revision.`
 			if err != nil {
 				return err
 			}
-			p.warnOfShortSession(cmd, h, args[0])
+			p.warnAfterWrite(cmd, h, args[0], done.Rev)
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "version", done.Version)
 				cli.Row(w, "rev", done.Rev)

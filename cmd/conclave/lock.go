@@ -74,7 +74,7 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 		Example: `  conclave lock cron backup --lasting --wait 0 --conflict-exit-code 0 -- ./backup.sh`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 2 || len(args) < 3 {
-				return errors.New("want ROOM KEY -- COMMAND")
+				return errors.New("want ROOM KEY -- COMMAND, as in: conclave lock cron backup --lasting -- ./backup.sh")
 			}
 			return nil
 		},
@@ -101,7 +101,11 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 			}
 			child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 			o.asJSON = conn.AsJSON
-			return underLock(cmd.Context(), h, args[0], args[1], &o, child, cmd.ErrOrStderr())
+			err = underLock(cmd.Context(), h, args[0], args[1], &o, child, cmd.ErrOrStderr())
+			if err == nil && o.lasting {
+				warnOfDeletion(cmd, h, args[0])
+			}
+			return err
 		}),
 	}
 	conn.Flags(cmd)

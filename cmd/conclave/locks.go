@@ -60,7 +60,7 @@ KEY lose the lock, and the next waiter acquires it.`,
 
 func printLocks(w io.Writer, locks []wire.Lock) {
 	if len(locks) > 0 {
-		cli.Row(w, "KEY", "STATE", "USER", "OWNER", "SINCE", "UNTIL", "FENCE")
+		cli.Row(w, "KEY", "STATE", "USER", "OWNER", "SINCE", "UNTIL", "FENCE", "DATA")
 	}
 	in := func(ms int64) string { return time.Now().Add(millis(ms)).UTC().Format(time.RFC3339) }
 	for _, l := range locks {
@@ -74,13 +74,13 @@ func printLocks(w io.Writer, locks []wire.Lock) {
 			if h.ExpiresInMs != nil {
 				until = in(*h.ExpiresInMs)
 			}
-			line("holds", h.Owner, h.Who, h.Since, until, h.Fence)
+			line("holds", h.Owner, h.Who, h.Since, until, h.Fence, cli.Cell(shorten(h.Data)))
 		}
 		if len(l.Holders) == 0 {
-			line("delayed", "-", wire.Who{}, "-", known(l.DelayEndsInMs > 0, in(l.DelayEndsInMs)), "-")
+			line("delayed", "-", wire.Who{}, "-", known(l.DelayEndsInMs > 0, in(l.DelayEndsInMs)), "-", "-")
 		}
 		for _, waiter := range l.Queue {
-			line("waits", waiter.Owner, waiter.Who, waiter.Since, "-", "-")
+			line("waits", waiter.Owner, waiter.Who, waiter.Since, "-", "-", "-")
 		}
 	}
 }

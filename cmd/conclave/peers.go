@@ -33,7 +33,8 @@ message sends JSON to one peer, like conclave send.`,
 		Example: `  conclave peers demo`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 1 && len(args) != peerActions[args[1]] {
-				return errors.New("want ROOM, alone or before remove PEER, unbar USER, or message PEER TOPIC DATA")
+				return errors.New("want ROOM, alone or before remove PEER, unbar USER, or message PEER TOPIC DATA, " +
+					"as in: conclave peers demo")
 			}
 			return nil
 		},

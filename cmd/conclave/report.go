@@ -46,7 +46,7 @@ func report(w io.Writer, err error, asJSON bool) {
 	}
 	if asJSON {
 		line, _ := marshalPlain(refused) // of strings and decoded JSON: cannot fail
-		fmt.Fprintf(w, "%s\n", line)
+		fmt.Fprintf(cli.ForJSON(w), "%s\n", line)
 		return
 	}
 	if errors.As(err, new(*wire.Error)) { // the text of a server

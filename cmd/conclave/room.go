@@ -94,6 +94,9 @@ refused if a limit would shrink, or if the room's policy names another profile.`
 			if err != nil {
 				return err
 			}
+			if !conn.AsJSON && deletion(room) != "" { // the response lacks the date
+				room.EndsAt = cmp.Or(lookUp(cmd, h, args[0]), room).EndsAt
+			}
 			return conn.Print(cmd.OutOrStdout(), room, func(w io.Writer) { printRoom(w, room) })
 		}),
 	}
@@ -107,7 +110,7 @@ refused if a limit would shrink, or if the room's policy names another profile.`
 	f.BoolVar(&lasting, "lasting", false, "make the room persistent: keep the session after its last peer has left")
 	f.StringVar(&silence, "silence", "",
 		"like --lasting, but end the session after this `time` of inactivity: 30d, 12h or never; default: 90d, "+
-			"or never for a session that is opened with --stores or --raise")
+			"or never with --stores or --raise")
 	f.StringVar(&stores, "stores", "", "initial content as `JSON`: {store: {key: value}}; -: read it from standard input")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
@@ -132,9 +135,10 @@ func decodeStores(content []byte) (map[string]map[string]any, error) {
 // newRoomShow makes `room show`.
 func newRoomShow(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "show ROOM",
-		Short: "Show a room's session, with its usage and limits",
-		Args:  cobra.ExactArgs(1),
+		Use:     "show ROOM",
+		Short:   "Show a room's session, with its usage and limits",
+		Example: `  conclave room show demo`,
+		Args:    cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			room, err := h.Room(cmd.Context(), args[0])
 			if err != nil {
@@ -165,14 +169,20 @@ func printRoom(w io.Writer, r *client.RoomInfo) {
 	if r.IdleMs != 0 {
 		cli.Row(w, "idle", millis(r.IdleMs))
 	}
-	if r.Lasting && r.EndsAt != "" {
-		cli.Row(w, "deleted at", r.EndsAt+" unless it is written to; room open --silence never keeps it")
+	if when := deletion(r); r.Lasting && r.EndsAt != "" {
+		cli.Row(w, "deleted at", when)
+	} else if when != "" {
+		cli.Row(w, "deleted", when)
 	}
 	cli.Row(w)
 	cli.Row(w, "", "NOW", "LIMIT")
 	cli.Row(w, "peers", r.Counts.Peers, r.Limits.Peers)
 	cli.Row(w, "stores", r.Counts.Stores, r.Limits.Stores)
-	cli.Row(w, "keys", r.Counts.Keys, fmt.Sprintf("%d a store", r.Limits.KeysPerStore))
+	if hasBackendLimits(r.Limits) {
+		cli.Row(w, "keys", r.Counts.Keys, fmt.Sprintf("%d in all, for a backend", r.Limits.KeysPerStore))
+	} else {
+		cli.Row(w, "keys", r.Counts.Keys, fmt.Sprintf("%d a store", r.Limits.KeysPerStore))
+	}
 	cli.Row(w, "bytes", r.Counts.Bytes, r.Limits.SessionBytes)
 	cli.Row(w, "locks", r.Counts.Locks, r.Limits.Locks)
 	cli.Row(w, "writes", "", fmt.Sprintf("%d a second and peer, %d at once", r.Limits.WritesPerS, r.Limits.WritesBurst))

@@ -13,14 +13,8 @@ import (
 	"conclave/cmd/conclave/cli"
 )
 
-// roomFile is what `room export` writes and `room import` reads. It has no revisions or times, so that it changes only
-// with the room's content.
-type roomFile struct {
-	Profile string                                `json:"profile,omitempty"`
-	Lasting bool                                  `json:"lasting,omitempty"`
-	Stores  map[string]map[string]json.RawMessage `json:"stores"`           // as in `room open --stores`
-	TTLMs   map[string]map[string]int64           `json:"ttl_ms,omitempty"` // the time left, by store and key
-}
+// defaultSilence is not exported to the file, so that an imported room stays.
+const defaultSilence = 90 * 24 * time.Hour
 
 // snapshotLimit bounds the time for a room's snapshot, in addition to --patience.
 const snapshotLimit = 2 * time.Minute
@@ -31,8 +25,8 @@ func newRoomExport(conn *cli.Connection) *cobra.Command {
 		Use:   "export ROOM",
 		Short: "Print a room's entries as JSON, for room import",
 		Long: `Print all entries of a room at one revision, sorted by key, with exact numbers and the time
-left on each TTL. The JSON also has the room's profile, and whether it is persistent.
-Locks, peers and the entries bound to peers are left out.`,
+left on each TTL. The JSON also has the room's profile, whether it is persistent, and a
+chosen --silence. Locks, peers and the entries bound to peers are left out.`,
 		Example: `  conclave room export flags > flags.json`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -50,10 +44,7 @@ Locks, peers and the entries bound to peers are left out.`,
 			if bound > 0 {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: entries that are bound to peers are left out: %d", bound)
 			}
-			out := json.NewEncoder(cmd.OutOrStdout())
-			out.SetEscapeHTML(false)
-			out.SetIndent("", "  ")
-			return out.Encode(file)
+			return file.write(cli.ForJSON(cmd.OutOrStdout()))
 		},
 	}
 	conn.Completes(cmd, cli.CompleteRooms)
@@ -82,6 +73,9 @@ func exportRoom(ctx context.Context, cfg client.Config, room string) (_ *roomFil
 		Profile: info.Profile, Lasting: info.Lasting,
 		Stores: map[string]map[string]json.RawMessage{}, TTLMs: map[string]map[string]int64{},
 	}
+	if millis(info.SilenceMs) != defaultSilence {
+		file.SilenceMs = info.SilenceMs
+	}
 	for store, entries := range snapshot.Stores {
 		for _, e := range entries {
 			if e.BoundTo != "" {
@@ -96,7 +90,7 @@ func exportRoom(ctx context.Context, cfg client.Config, room string) (_ *roomFil
 			if err != nil {
 				return nil, 0, fmt.Errorf("the expiry of %q: %w", e.Key, err)
 			}
-			setIn(file.TTLMs, store, e.Key, max(1, expires.Sub(now).Milliseconds()))
+			setIn(file.TTLMs, store, e.Key, min(max(1, expires.Sub(now).Milliseconds()), maxTTLMs))
 		}
 	}
 	return file, bound, nil

@@ -7,17 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
-	"maps"
-	"slices"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/cmd/conclave/internal/job"
 	"conclave/fsm"
 )
 
@@ -43,9 +44,14 @@ room in one transaction. If a larger import is interrupted, repeat it.`,
 				return cli.Usagef("%s: %w", args[1], err)
 			}
 			file.Lasting = file.Lasting || lasting
-			room, done, err := importRoom(cmd.Context(), h, args[0], file, prune)
+			signals := make(chan os.Signal, 1)
+			signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+			ctx, stop := untilSignal(cmd.Context(), signals)
+			room, done, err := importRoom(ctx, h, args[0], file, prune)
+			stop()
+			signal.Stop(signals)
 			if err != nil {
-				return err
+				return unfinishedImport(cmd, err, done, signals)
 			}
 			if file.Profile != "" && file.Profile != room.Profile {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room keeps the profile %s (not %s)%s",
@@ -53,6 +59,8 @@ room in one transaction. If a larger import is interrupted, repeat it.`,
 			}
 			if !room.Lasting {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room is temporary; add --lasting to keep its entries")
+			} else if file.Lasting {
+				warnOfDeletion(cmd, h, args[0])
 			}
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "entries", done.Entries)
@@ -66,163 +74,180 @@ room in one transaction. If a larger import is interrupted, repeat it.`,
 	return cmd
 }
 
-func readRoomFile(path string, stdin io.Reader) (*roomFile, error) {
-	read := func() ([]byte, error) { return usertext.ReadFile(path) }
-	if path == "-" {
-		read = func() ([]byte, error) { return usertext.Read(stdin) }
-	}
-	text, err := read()
-	if err != nil {
-		return nil, err
-	}
-	const want = `want JSON like {"stores": {"default": {"key": "value"}}}`
-	if wrong, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage))); ok {
-		return nil, fmt.Errorf("line %d: %w; %s", 1+bytes.Count(text[:wrong.Offset], []byte("\n")), wrong, want)
-	}
-	var file roomFile
-	strict := json.NewDecoder(bytes.NewReader(text))
-	strict.DisallowUnknownFields()
-	if err := strict.Decode(&file); err != nil {
-		return nil, fmt.Errorf("%w; %s", err, want)
-	}
-	if file.Stores == nil {
-		return nil, errors.New(want)
-	}
-	for store, ttls := range file.TTLMs {
-		for key, ms := range ttls {
-			if file.Stores[store][key] == nil || ms < 1 {
-				return nil, fmt.Errorf(`ttl_ms of %q in %q: want at least 1, for a key that "stores" has`, key, store)
-			}
-		}
-	}
-	return &file, nil
-}
-
 // imported counts the entries of the file, and the other keys that --prune has deleted.
 type imported struct {
 	Entries int `json:"entries"`
 	Deleted int `json:"deleted"`
+	written int // by transactions
 }
 
-// importRoom opens a new room with as much as one request holds, and then writes what still differs from the file.
+// unfinishedImport reports an error, and what the import has changed before it.
+func unfinishedImport(cmd *cobra.Command, err error, done imported, signals <-chan os.Signal) error {
+	progress := ""
+	if done.written+done.Deleted > 0 || client.MayHaveApplied(err) {
+		progress = fmt.Sprintf("; the import has written at least %d keys and deleted at least %d: repeat it to finish",
+			done.written, done.Deleted)
+	}
+	if len(signals) == 0 {
+		if refusal, ok := errors.AsType[*wire.Error](err); ok { // only its message is shown
+			refusal.Message += progress
+		}
+		return fmt.Errorf("%w%s", err, progress)
+	}
+	asJSON, _ := cmd.Flags().GetBool("json")
+	report(cmd.ErrOrStderr(), &wire.Error{Code: "interrupted", Message: "stopped by a signal" + progress}, asJSON)
+	sig := <-signals
+	if sig == os.Interrupt {
+		job.InterruptedHere.Raise()
+	}
+	return &exitcode.Error{Code: job.SignalCode(sig)}
+}
+
+// importRoom writes what differs from the file. It refuses a file that the room cannot hold before it changes an entry.
 func importRoom(
 	ctx context.Context, h *client.HTTP, name string, file *roomFile, prune bool,
 ) (room *client.RoomInfo, done imported, err error) {
-	if room, err = file.open(ctx, h, name); err != nil {
+	if err := file.check(); err != nil {
 		return nil, done, err
 	}
-	stores, err := h.Stores(ctx, name)
+	room, err = h.Room(ctx, name)
+	if errors.Is(err, client.ErrNoSession) {
+		return file.intoNewRoom(ctx, h, name, prune)
+	}
 	if err != nil {
 		return nil, done, err
 	}
-	plan, after := importPlan{present: map[string]map[string]client.Entry{}}, map[string]map[string]json.RawMessage{}
-	for _, s := range stores {
-		for e, err := range h.AllEntries(ctx, name, client.InStore(s.Store), client.InSession(room.Session)) {
-			if err != nil {
-				return nil, done, err
-			}
-			switch {
-			case file.Stores[s.Store][e.Key] != nil:
-				setIn(plan.present, s.Store, e.Key, e)
-			case prune && e.BoundTo == "":
-				plan.merge(s.Store, e.Key, nil)
-				done.Deleted++
-			default:
-				setIn(after, s.Store, e.Key, e.Value)
-			}
+	return file.into(ctx, h, room, prune)
+}
+
+// intoNewRoom opens a room with a small file atomically. For a larger one only the open room can tell its limits, so it
+// is opened empty, and ended again if the file is refused.
+func (f *roomFile) intoNewRoom(
+	ctx context.Context, h *client.HTTP, name string, prune bool,
+) (room *client.RoomInfo, done imported, err error) {
+	opts := append(f.lifetime(), client.Profile(f.Profile))
+	opened, err := h.OpenRoom(ctx, name, append(opts, f.content()...)...)
+	if err == nil {
+		room, done, err = f.into(ctx, h, opened, prune)
+	}
+	if opened != nil && exitcode.Of(err) == cli.ExitRefused {
+		if now, _ := h.Room(ctx, name); now != nil && now.Counts.Keys+now.Counts.Locks+now.Counts.Peers == 0 {
+			_ = h.EndRoom(ctx, name, client.InSession(opened.Session)) // otherwise it stays empty
 		}
 	}
-	for store, key := range file.keys() {
-		plan.write(store, key, file.Stores[store][key], file.TTLMs[store][key])
-		setIn(after, store, key, file.Stores[store][key])
-		done.Entries++
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.LimitExceeded && done.written == 0 {
+		refusal.Message, _, _ = strings.Cut(refusal.Message, ";") // the advice is for a live room
+		if f.Profile == "" && newRoomSize(f.Stores).fitsLarge(f.Lasting) {
+			refusal.Message += `; for higher limits, add "profile": "large" to the file`
+		}
 	}
-	if len(plan.steps) > 1 { // the servers would refuse only the step that exceeds a limit
-		if err := checkFits(after, room.Limits); err != nil {
+	return room, done, err
+}
+
+// into imports the file into a live session.
+func (f *roomFile) into(
+	ctx context.Context, h *client.HTTP, room *client.RoomInfo, prune bool,
+) (_ *client.RoomInfo, done imported, _ error) {
+	present, err := allEntries(ctx, h, room)
+	if err != nil {
+		return nil, done, err
+	}
+	plan, after, done := f.plan(present, prune)
+	size := newRoomSize(after)
+	if f.Lasting && !room.Lasting {
+		if err := size.check(limitsIfLasting(room.Limits)); err != nil {
+			return nil, done, err
+		}
+		if room, err = h.OpenRoom(ctx, room.Room, f.lifetime()...); err != nil {
 			return nil, done, err
 		}
 	}
-	return room, done, plan.run(ctx, h, room)
+	if len(plan.steps) > 1 { // the servers would refuse only the step that exceeds a limit
+		if err := size.check(room.Limits); err != nil {
+			return nil, done, err
+		}
+	}
+	err = plan.run(ctx, h, room)
+	done.written, done.Deleted = plan.written, plan.deleted
+	return room, done, err
 }
 
-// keys yields the stores and keys of the file in order.
-func (f *roomFile) keys() iter.Seq2[string, string] {
-	return func(yield func(store, key string) bool) {
-		for _, store := range slices.Sorted(maps.Keys(f.Stores)) {
-			for _, key := range slices.Sorted(maps.Keys(f.Stores[store])) {
-				if !yield(store, key) {
-					return
-				}
+func allEntries(ctx context.Context, h *client.HTTP, room *client.RoomInfo) (map[string]map[string]client.Entry, error) {
+	stores, err := h.Stores(ctx, room.Room)
+	entries := map[string]map[string]client.Entry{}
+	for _, s := range stores {
+		for e, err := range h.AllEntries(ctx, room.Room, client.InStore(s.Store), client.InSession(room.Session)) {
+			if err != nil {
+				return nil, err
+			}
+			setIn(entries, s.Store, e.Key, e)
+		}
+	}
+	return entries, err
+}
+
+// plan also returns the room's content after the import. Changes that free space come first, so that the room exceeds no
+// limit on the way.
+func (f *roomFile) plan(
+	present map[string]map[string]client.Entry, prune bool,
+) (plan *importPlan, after map[string]map[string]json.RawMessage, done imported) {
+	plan, after = &importPlan{present: present}, map[string]map[string]json.RawMessage{}
+	for store, entries := range present {
+		for key, e := range entries {
+			if prune && e.BoundTo == "" && f.Stores[store][key] == nil {
+				plan.merge(store, key, nil)
+			} else {
+				setIn(after, store, key, e.Value)
 			}
 		}
 	}
-}
-
-// open returns the room's session, which it opens if there is none.
-func (f *roomFile) open(ctx context.Context, h *client.HTTP, name string) (*client.RoomInfo, error) {
-	switch live, err := h.Room(ctx, name); {
-	case errors.Is(err, client.ErrNoSession):
-	case err != nil:
-		return nil, err
-	case live.Lasting || !f.Lasting:
-		return live, nil
-	default: // without content, which the servers would hold against the limits of a new session
-		return h.OpenRoom(ctx, name, (&roomFile{Lasting: true}).opening()...)
-	}
-	room, err := h.OpenRoom(ctx, name, f.opening()...)
-	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.LimitExceeded && f.Profile == "" {
-		problem, _, _ := strings.Cut(refusal.Message, ";") // the servers' advice is for a live room
-		refusal.Message = problem + `; for higher limits, add "profile": "large" to the file`
-	}
-	return room, err
-}
-
-// opening returns the options of a new session. They always have content, which makes the request an import for the
-// servers: a persistent room then has no inactivity timeout.
-func (f *roomFile) opening() []client.OpenOption {
-	first, size := map[string]map[string]any{fsm.DefaultStore: {}}, 0
+	var growing [][2]string
 	for store, key := range f.keys() {
-		value := f.Stores[store][key]
-		if more := openingEntryBytes + len(key) + len(value); f.TTLMs[store][key] == 0 && size+more < openingBytes {
-			setIn(first, store, key, any(value))
-			size += more
+		value := compactJSON(f.Stores[store][key])
+		setIn(after, store, key, value)
+		done.Entries++
+		if len(value) > len(present[store][key].Value) {
+			growing = append(growing, [2]string{store, key})
+		} else {
+			plan.write(store, key, value, f.TTLMs[store][key])
 		}
 	}
-	opts := []client.OpenOption{client.Profile(f.Profile)}
-	for store, entries := range first {
-		opts = append(opts, client.Content(store, entries))
+	plan.keepOrder()
+	for _, name := range growing {
+		store, key := name[0], name[1]
+		plan.write(store, key, after[store][key], f.TTLMs[store][key])
 	}
-	if f.Lasting {
-		opts = append(opts, client.Lasting())
+	return plan, after, done
+}
+
+// lifetime always has content, which makes the request an import for the servers: a persistent room then has no default
+// inactivity timeout.
+func (f *roomFile) lifetime() []client.OpenOption {
+	opts := []client.OpenOption{client.Content(fsm.DefaultStore, map[string]any{})}
+	switch {
+	case f.Lasting && f.SilenceMs != 0:
+		return append(opts, client.LastingFor(millis(f.SilenceMs)))
+	case f.Lasting:
+		return append(opts, client.Lasting())
 	}
 	return opts
 }
 
-// checkFits refuses content that a room cannot hold.
-func checkFits(stores map[string]map[string]json.RawMessage, limits wire.Limits) error {
-	var keys, largest, total int
-	for _, entries := range stores {
-		keys = max(keys, len(entries))
-		for key, value := range entries {
-			size := len(compactJSON(value))
-			largest, total = max(largest, size), total+len(key)+size
+// content returns nothing unless one request can open a room with the whole file.
+func (f *roomFile) content() (opts []client.OpenOption) {
+	stores, size := map[string]map[string]any{}, 0
+	for store, key := range f.keys() {
+		value := f.Stores[store][key]
+		size += openingEntryBytes + len(key) + len(value)
+		if size >= openingBytes || f.TTLMs[store][key] != 0 || isDeep(value) {
+			return nil
 		}
+		setIn(stores, store, key, any(value))
 	}
-	for _, l := range []struct {
-		name         string
-		actual, most int
-	}{
-		{"stores", len(stores), limits.Stores},
-		{"keys_per_store", keys, limits.KeysPerStore},
-		{"value_bytes", largest, limits.ValueBytes},
-		{"session_bytes", total, limits.SessionBytes},
-	} {
-		if l.actual > l.most {
-			return wire.Errorf(wire.LimitExceeded, "over the limit %s: %d is more than %d%s", l.name, l.actual, l.most,
-				howToRaise("large")).With("limit", l.name).With("max", l.most).With("actual", l.actual)
-		}
+	for store, entries := range stores {
+		opts = append(opts, client.Content(store, entries))
 	}
-	return nil
+	return opts
 }
 
 func compactJSON(value json.RawMessage) []byte {

@@ -5,25 +5,33 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/fsm/jsontext"
 )
 
 // importPlan divides the changes of an import into transactions that the servers accept.
 type importPlan struct {
 	present map[string]map[string]client.Entry // by store and key
 	steps   []*importStep
+
+	written, deleted int // by the steps that have run
 }
 
 // importStep is one transaction: a merge for each store, and a put for each key whose TTL changes.
 type importStep struct {
+	first  []client.Op                           // see keepOrder
 	merges map[string]map[string]json.RawMessage // by store and key; nil deletes the key
 	puts   []client.Op
 	bytes  int
+	deep   bool // its only put is sent without a transaction
+
+	changes, deletes int
 }
 
 // mergedEntryBytes bounds what an entry of a merge takes in the log besides its key and value. It also keeps a step
@@ -34,34 +42,58 @@ const mergedEntryBytes = 64
 func (p *importPlan) write(store, key string, value json.RawMessage, ttlMs int64) {
 	value = compactJSON(value)
 	old, exists := p.present[store][key]
+	differs := !exists || !bytes.Equal(compactJSON(old.Value), value)
+	needsPut := ttlMs != 0 || old.ExpiresAt != "" || old.BoundTo != "" // a merge would keep the old TTL and binding
 	switch {
-	case ttlMs != 0 || old.ExpiresAt != "" || old.BoundTo != "": // a merge would keep the old TTL and binding
+	case needsPut, differs && isDeep(value):
 		put := client.Op{Do: "put", Store: store, Key: key, Value: value}
 		if ttlMs != 0 {
 			put.TTLMs = &ttlMs
 		}
 		step := p.stepFor(key, value)
 		step.puts = append(step.puts, put)
-	case !exists || !bytes.Equal(compactJSON(old.Value), value):
+	case differs:
 		p.merge(store, key, value)
 	}
 }
 
 // merge plans to set a key, or to delete it if value is nil.
 func (p *importPlan) merge(store, key string, value json.RawMessage) {
-	setIn(p.stepFor(key, value).merges, store, key, value)
+	step := p.stepFor(key, value)
+	setIn(step.merges, store, key, value)
+	if value == nil {
+		step.deletes++
+	}
+}
+
+// keepOrder puts the changes so far before all later ones, also within their transaction.
+func (p *importPlan) keepOrder() {
+	if n := len(p.steps); n > 0 {
+		last := p.steps[n-1]
+		last.first, last.puts = last.txn().Then, nil
+		clear(last.merges)
+	}
+}
+
+// isDeep reports whether the four levels of a transaction would nest a value too deeply.
+func isDeep(value json.RawMessage) bool {
+	depth, _ := jsontext.Depth(value)
+	return depth+4 > maxDepth
 }
 
 // stepFor returns the step that takes one more change.
 func (p *importPlan) stepFor(key string, value json.RawMessage) *importStep {
 	size := mergedEntryBytes + len(key) + len(value)
+	deep := isDeep(value)
 	if n := len(p.steps); n > 0 {
-		if last := p.steps[n-1]; last.bytes+size <= openingBytes && len(last.merges)+len(last.puts) < fsm.MaxOperations {
+		if last := p.steps[n-1]; !last.deep && !deep && last.bytes+size <= openingBytes &&
+			len(last.first)+len(last.merges)+len(last.puts) < fsm.MaxOperations {
 			last.bytes += size
+			last.changes++
 			return last
 		}
 	}
-	step := &importStep{merges: map[string]map[string]json.RawMessage{}, bytes: size}
+	step := &importStep{merges: map[string]map[string]json.RawMessage{}, bytes: size, deep: deep, changes: 1}
 	p.steps = append(p.steps, step)
 	return step
 }
@@ -69,19 +101,41 @@ func (p *importPlan) stepFor(key string, value json.RawMessage) *importStep {
 // run applies the steps in a session.
 func (p *importPlan) run(ctx context.Context, h *client.HTTP, room *client.RoomInfo) error {
 	for i, step := range p.steps {
-		_, err := h.Txn(ctx, room.Room, step.txn(), client.InSession(room.Session))
-		if refusal, ok := errors.AsType[*wire.Error](err); ok && i > 0 {
-			refusal.Message += "; only a part of the entries was written"
+		err := step.send(ctx, h, room)
+		if refusal, ok := errors.AsType[*wire.Error](err); ok {
+			if key, named := refusal.Details["key"].(string); named {
+				refusal.Message = fmt.Sprintf("%q in %q: %s", key, refusal.Details["store"], refusal.Message)
+			}
+			if i > 0 {
+				refusal.Message += "; only a part of the entries was written"
+			}
 		}
 		if err != nil {
 			return err
 		}
+		p.written += step.changes - step.deletes
+		p.deleted += step.deletes
 	}
 	return nil
 }
 
+func (s *importStep) send(ctx context.Context, h *client.HTTP, room *client.RoomInfo) error {
+	txn, session := s.txn(), client.InSession(room.Session)
+	if !s.deep {
+		_, err := h.Txn(ctx, room.Room, txn, session)
+		return err
+	}
+	put := txn.Then[0]
+	opts := []client.WriteOption{session, client.InStore(put.Store)}
+	if put.TTLMs != nil {
+		opts = append(opts, client.TTL(millis(*put.TTLMs)))
+	}
+	_, err := h.Put(ctx, room.Room, put.Key, put.Value, opts...)
+	return err
+}
+
 func (s *importStep) txn() client.Txn {
-	var ops []client.Op
+	ops := slices.Clone(s.first)
 	for _, store := range slices.Sorted(maps.Keys(s.merges)) {
 		set, remove := map[string]any{}, []string(nil)
 		for key, value := range s.merges[store] {

@@ -8,9 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/conclavetest"
+	"conclave/fsm"
 	"conclave/internal/tier"
 )
 
@@ -54,17 +57,39 @@ func TestRoomImport_MoreThanOneRequest(t *testing.T) {
 		t.Errorf("got %d keys and %d TTLs", keys, ttls)
 	}
 
-	_, _, err = importRoom(t.Context(), h, "small", fileOf("", 1201, "1"), false)
+	temporary := func(f *roomFile) *roomFile { f.Lasting = false; return f }
+	_, _, err = importRoom(t.Context(), h, "small", temporary(fileOf("", 1201, "1")), false)
 	if !strings.Contains(fmt.Sprint(err), `add "profile": "large"`) {
 		t.Errorf("too many keys for a new room: %v", err)
 	}
-	if _, err := h.Put(t.Context(), "small", "old", 1, client.OpenLasting()); err != nil {
+	if _, err := h.Put(t.Context(), "small", "old", 1, client.OpenSession(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	for _, file := range []*roomFile{fileOf("", 1001, "1"), fileOf("", 300, `"`+strings.Repeat("x", 60_000)+`"`)} {
-		_, _, err := importRoom(t.Context(), h, "small", file, true)
+		_, _, err := importRoom(t.Context(), h, "small", temporary(file), true)
 		if room, _ := h.Room(t.Context(), "small"); !errors.Is(err, client.ErrLimitExceeded) || room.Counts.Keys != 1 {
 			t.Errorf("an import beyond a limit: %v, and the room has %+v", err, room.Counts)
+		}
+	}
+	if _, _, err := importRoom(t.Context(), h, "small", fileOf("", 1201, "1"), true); err != nil {
+		t.Errorf("an import that makes the room persistent gets a backend's limits: %v", err)
+	}
+}
+
+func TestRoomSize_counts_a_backends_keys_in_all_stores(t *testing.T) {
+	for _, c := range []struct {
+		profile            fsm.Limits
+		keys, keysPerStore int
+		fits               bool
+	}{
+		{fsm.StandardLimits(), 150_000, 20_000, true},
+		{fsm.StandardLimits(), 150_001, 20_000, false},
+		{fsm.LargeLimits(), 150_001, 20_000, true},
+		{fsm.LargeLimits(), 150_001, 20_001, false},
+	} {
+		size := roomSize{stores: 10, keys: c.keys, keysPerStore: c.keysPerStore}
+		if err := size.check(limitsIfLasting(wire.Limits(c.profile))); (err == nil) != c.fits {
+			t.Errorf("%+v: got %v", c, err)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	stderr = node.AsLog(cmd, cmd.ErrOrStderr(), slog.LevelError)
 	if err != nil && !*started {
 		// An error before the command runs is one of the command line, such as an unknown flag.
-		err = &cli.UsageError{Err: err}
+		err = &cli.UsageError{Err: explainUsage(cmd, err)}
 	}
 	if err != nil {
 		asJSON, _ := cmd.Flags().GetBool("json")
@@ -94,7 +94,7 @@ Exit codes:
 		newToken(), newPolicy(), newApply(), newWebhook(), newCert(), load.Command(), newVersion(),
 	)
 	cli.ForgiveFlags(root)
-	root.SetFlagErrorFunc(cli.ExplainFlag)
+	root.SetFlagErrorFunc(explainFlag)
 	return root, started
 }
 

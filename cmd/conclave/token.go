@@ -1,13 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"conclave/access/token"
+	"conclave/access/usertext"
 	"conclave/cmd/conclave/cli"
 )
 
@@ -30,26 +33,28 @@ func newTokenNew() *cobra.Command {
 		vars                     []string
 	)
 	cmd := &cobra.Command{
-		Use:   "new --keys FILE --key ID --user USER --role ROLE --room ROOM",
-		Short: "Print a new token, signed with a key from the keys file",
-		Long: `Print a new token. It is signed with a key from the same keys file that the servers use,
-so the command needs no server. It is meant for people and scripts: an app signs its
-tokens in its backend, with any JSON Web Token (JWT) library.
+		Use:   "new [--keys FILE --key ID] --user USER --role ROLE --room ROOM",
+		Short: "Print a new signed token",
+		Long: `Print a new token, signed with a key from the servers' keys file, or else with CONCLAVE_KEY
+and CONCLAVE_SECRET. It needs no server, and is meant for people and scripts: an app signs
+its tokens with any JSON Web Token (JWT) library.
 
-If the servers would refuse the token, the command prints the reason instead.`,
+If the keys file would refuse the token, the command prints the reason instead.`,
 		Example: `  conclave token new --keys keys.yaml --key acme --user ada --role guest --room demo
   conclave token new --keys keys.yaml --key ops --private-key ops.key --user eve --role operator --ttl 10m`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			secret := usertext.Unquote(os.Getenv("CONCLAVE_SECRET"))
+			owner := usertext.Unquote(cmp.Or(os.Getenv("CONCLAVE_KEY"), id)) // of that secret
 			switch {
-			case keysFile == "":
-				return cli.Usagef("--keys is missing: name the servers' keys file")
+			case keysFile == "" && (secret == "" || owner != usertext.Unquote(id) || privateKey != ""):
+				return cli.Usagef("--keys is missing: name the servers' keys file, or set CONCLAVE_KEY and CONCLAVE_SECRET")
 			case id == "":
 				return cli.Usagef("--key is missing: name the key that signs")
 			case c.Lifetime <= 0:
 				return cli.Usagef("--ttl: want more than 0 and at most 24h, got %v", c.Lifetime)
 			case c.User == "":
-				return cli.Usagef("--user is missing: name whom the token is for")
+				return cli.Usagef("--user is missing: name whom the token is for, as in --user job --role server --room demo")
 			}
 			var err error
 			if c.Vars, err = variables(vars); err != nil {
@@ -57,7 +62,12 @@ If the servers would refuse the token, the command prints the reason instead.`,
 			}
 			// The servers decide whether a secret is long enough for where they listen.
 			opts := token.Options{ShortSecrets: true, Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
-			text, err := token.Sign(keysFile, id, privateKey, c, opts)
+			var text string
+			if keysFile == "" {
+				text, err = token.SignWithSecret(owner, secret, c, opts)
+			} else {
+				text, err = token.Sign(keysFile, id, privateKey, c, opts)
+			}
 			if err != nil {
 				return &cli.UsageError{Err: err}
 			}

@@ -37,7 +37,7 @@ The server computes the new value, so concurrent updates never overwrite each ot
 			if err != nil {
 				return err
 			}
-			p.warnOfShortSession(cmd, h, args[0])
+			p.warnAfterWrite(cmd, h, args[0], done.Rev)
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) { printComputed(w, done) })
 		}),
 	}

@@ -56,7 +56,11 @@ event. If that is not possible, it prints "reset" and the whole state again.`,
 			notice.after = time.Now().Add(min(conn.Patience, 3*time.Second))
 			stream := h.Watch(args[0], filter)
 			defer stream.Close()
-			err := follow(ctx, stream, &conn, io.MultiWriter(cmd.OutOrStdout(), notice), count)
+			out := cmd.OutOrStdout()
+			if conn.AsJSON {
+				out = cli.ForJSON(out)
+			}
+			err := follow(ctx, stream, &conn, io.MultiWriter(out, notice), count)
 			if errors.Is(err, context.DeadlineExceeded) {
 				return &exitcode.Error{
 					Code: cli.ExitTimedOut,

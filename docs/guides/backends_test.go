@@ -77,8 +77,7 @@ func TestBackends(t *testing.T) {
 	if err := command("sh", "-ec", "conclave put flags checkout true --lasting\n"+scripts[1]).Run(); err != nil {
 		t.Errorf("export and import: %v", err)
 	}
-	const sign = `TOKEN=$(conclave token new --keys keys.yaml --user job --role server --room services)`
-	if err := command("sh", "-ec", sign+"\n"+scripts[2]).Run(); err != nil {
+	if err := command("sh", "-ec", scripts[2]).Run(); err != nil {
 		t.Errorf("curl: %v", err)
 	}
 

@@ -82,7 +82,7 @@ var allowed = map[string][]string{
 	"conclave/cmd/conclave": {
 		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/fsm", "conclave/client",
 		"conclave/client/wire", "conclave/access", "conclave/access/token", "conclave/sdk/templates",
-		"conclave/access/usertext", "conclave/internal/errno",
+		"conclave/access/usertext", "conclave/internal/errno", "conclave/fsm/jsontext",
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
 		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",

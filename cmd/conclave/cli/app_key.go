@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"conclave/access/usertext"
 	"conclave/client"
 )
@@ -14,6 +16,14 @@ const (
 	keyVariable    = "CONCLAVE_KEY"
 	secretVariable = "CONCLAVE_SECRET"
 )
+
+// isCredential reports whether a flag's variable names the caller's own key, which is never the target of a command.
+// Only the commands that sign with --key take it.
+func isCredential(cmd *cobra.Command, flag string) bool {
+	_, hasSecret := os.LookupEnv(secretVariable)
+	signs := cmd.Flags().Lookup("keys") != nil
+	return Variable(flag) == keyVariable && hasSecret && !signs
+}
 
 // appToken returns a source of server tokens, signed with the app's key. It is for a caller who has no other
 // credential, and returns nil if there is no key, or if the servers must not get such a token.

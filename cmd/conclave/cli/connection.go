@@ -245,7 +245,7 @@ func (c *Connection) Call(
 // Print writes an answer: as JSON, or for people with the function of that name.
 func (c *Connection) Print(w io.Writer, answer any, people func(w io.Writer)) error {
 	if c.AsJSON {
-		enc := json.NewEncoder(w)
+		enc := json.NewEncoder(ForJSON(w))
 		enc.SetEscapeHTML(false) // values keep their bytes
 		return enc.Encode(answer)
 	}

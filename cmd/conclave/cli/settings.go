@@ -111,7 +111,7 @@ func Variable(flag string) string {
 func fromEnvironment(cmd *cobra.Command, flag string) error {
 	f := cmd.Flags().Lookup(flag)
 	value, ok := os.LookupEnv(Variable(flag))
-	if f == nil || f.Changed || !ok || !counts(cmd, f, value) {
+	if f == nil || f.Changed || !ok || !counts(cmd, f, value) || isCredential(cmd, flag) {
 		return nil
 	}
 	if err := setFlag(cmd, f, value, Variable(flag)); err != nil {

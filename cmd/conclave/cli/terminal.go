@@ -15,7 +15,8 @@ import (
 )
 
 // Names and values come from strangers. All output for people that can have them goes through the functions of this
-// file, so that it cannot control a terminal or look like a line of this program. --json and --raw do not.
+// file, so that it cannot control a terminal or look like a line of this program. JSON does so only on a
+// terminal.
 
 // controls reports whether a character moves the cursor, begins a command of the terminal, or changes the direction of
 // writing.
@@ -50,6 +51,22 @@ func PrintLines(w io.Writer, text string) {
 		}
 		Row(w, cells...)
 	}
+}
+
+// ForJSON returns a writer for lines of JSON, which escapes the characters that would control a terminal.
+func ForJSON(w io.Writer) io.Writer {
+	if IsTerminal(w) {
+		return printableLines{w}
+	}
+	return w
+}
+
+// printableLines takes whole lines.
+type printableLines struct{ io.Writer }
+
+func (p printableLines) Write(lines []byte) (int, error) {
+	PrintLines(p.Writer, string(lines))
+	return len(lines), nil
 }
 
 // Row writes one line of an aligned table.

@@ -21,6 +21,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 
+	log.Print("connecting to the nodes in CONCLAVE_SERVER, such as http://127.0.0.1:7400 for conclave dev")
 	checkout, err := followFlag(ctx, h, "checkout")
 	if err != nil {
 		log.Fatal(err)

@@ -54,6 +54,8 @@ func holders(ctx context.Context, h *client.HTTP, key string) ([]string, error) 
 
 // followFlag returns a function that reads a flag from memory.
 func followFlag(ctx context.Context, h *client.HTTP, key string) (isOn func() bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // for the first copy
+	defer cancel()
 	flags, err := h.Mirror(ctx, "flags")
 	return func() bool {
 		entry, _ := flags.Get(key)

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"encoding/json"
+
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// roomSize is what a room's limits count of its entries.
+type roomSize struct{ stores, keys, keysPerStore, valueBytes, bytes int }
+
+func newRoomSize(stores map[string]map[string]json.RawMessage) roomSize {
+	s := roomSize{stores: len(stores)}
+	for _, entries := range stores {
+		s.keys, s.keysPerStore = s.keys+len(entries), max(s.keysPerStore, len(entries))
+		for key, value := range entries {
+			size := len(compactJSON(value))
+			s.valueBytes, s.bytes = max(s.valueBytes, size), s.bytes+len(key)+size
+		}
+	}
+	return s
+}
+
+// check refuses content that a room cannot hold, and names the remedy if there is one.
+func (s roomSize) check(limits wire.Limits) error {
+	refusal := s.exceeds(limits)
+	if refusal == nil {
+		return nil
+	}
+	if s.fitsLarge(hasBackendLimits(limits)) {
+		refusal.Message += howToRaise("large")
+	} else if s.exceeds(limitsIfLasting(limits)) == nil {
+		refusal.Message += "; a backend can store more in a persistent room (--lasting)"
+	}
+	return refusal
+}
+
+func (s roomSize) exceeds(limits wire.Limits) *wire.Error {
+	large, keys := wire.Limits(fsm.LargeLimits()), s.keys
+	if hasBackendLimits(limits) && (limits != limitsIfLasting(large) || s.exceeds(large) != nil) {
+		keys = fsm.BackendKeys // the profile large itself allows more, in many stores
+	}
+	for _, l := range []struct {
+		name         string
+		actual, most int
+	}{
+		{"stores", s.stores, limits.Stores},
+		{"keys_per_store", s.keysPerStore, limits.KeysPerStore},
+		{"session_keys", s.keys, keys},
+		{"value_bytes", s.valueBytes, limits.ValueBytes},
+		{"session_bytes", s.bytes, limits.SessionBytes},
+	} {
+		if l.actual > l.most {
+			return wire.Errorf(wire.LimitExceeded, "over the limit %s: %d is more than %d", l.name, l.actual, l.most).
+				With("limit", l.name).With("max", l.most).With("actual", l.actual)
+		}
+	}
+	return nil
+}
+
+func (s roomSize) fitsLarge(lasting bool) bool {
+	limits := wire.Limits(fsm.LargeLimits())
+	if lasting {
+		limits = limitsIfLasting(limits)
+	}
+	return s.exceeds(limits) == nil
+}
+
+// limitsIfLasting returns the most that a backend may get by making a room persistent.
+func limitsIfLasting(l wire.Limits) wire.Limits {
+	if fsm.Limits(l) == fsm.StandardLimits() || fsm.Limits(l) == fsm.LargeLimits() {
+		l.KeysPerStore, l.SessionBytes, l.Locks = fsm.BackendKeys, fsm.BackendBytes, fsm.BackendLocks
+	}
+	return l
+}
+
+// hasBackendLimits relies on the fact that no profile allows so many keys.
+func hasBackendLimits(l wire.Limits) bool { return l.KeysPerStore == fsm.BackendKeys }
