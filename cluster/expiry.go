@@ -328,12 +328,6 @@ func (l *leadership) requestTimeEntry() {
 	l.forceEntry()
 }
 
-func (l *leadership) untilTimeEntry() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return time.Until(l.lastProposed.Add(logTimeEvery))
-}
-
 // pending reports whether the state has a deadline. It drops the next checks as long as they are of something that has
 // ended, or else one deleted key would keep the log busy until the end of its TTL.
 func (t *timers) pending() bool {

@@ -103,7 +103,8 @@ func TestG12_KeysThatExpireTogetherEndInPortions(t *testing.T) {
 func timersOf(t *testing.T) (timers *timers, apply func(...fsm.Command)) {
 	m := fsm.NewMachine(func(err error) { t.Error(err) })
 	timers = newTimers(&leadership{
-		env: &env{cfg: &Config{}, timeout: time.Hour}, machine: m, wake: newSignal(), start: time.Now().Add(-time.Minute),
+		env: &env{cfg: &Config{}, timeout: time.Hour}, machine: m, start: time.Now().Add(-time.Minute),
+		entryQueue: entryQueue{wake: newSignal()},
 	})
 	m.Observe(timers.observe)
 	seq := uint64(0)

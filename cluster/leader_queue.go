@@ -2,10 +2,25 @@ package cluster
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"conclave/fsm"
 )
+
+// entryQueue is what waits for a leader's next log entries. mu guards all of it.
+type entryQueue struct {
+	mu           sync.Mutex
+	queue        []*queuedBatch           // batches of all nodes that are in no entry yet, in order of arrival
+	underWay     map[batchID]*queuedBatch // the batches in queue, and those in entries that raft has not answered
+	controls     []fsm.Control            // commands of the leader itself that are in no entry yet
+	wake         signal
+	delay        batchDelay
+	lastProposed time.Time // when the last entry was made
+	entryDue     bool      // the next entry must be made, even if it is empty
+	rules        int       // of the next entries
+	ended        bool
+}
 
 // queuedBatch is a batch on its way into the log.
 //
@@ -69,17 +84,56 @@ func (l *leadership) withoutApplied(b *fsm.Batch) *fsm.Batch {
 
 // replyAll tells the senders of batches, of all their copies, whether raft has received them. Copies that arrive
 // later are queued anew.
-func (l *leadership) replyAll(done []*queuedBatch, proposed bool) {
+func (q *entryQueue) replyAll(done []*queuedBatch, proposed bool) {
 	var replies []func(bool)
-	l.mu.Lock()
+	q.mu.Lock()
 	for _, p := range done {
-		delete(l.underWay, batchID{p.batch.Node, p.batch.Incarnation, p.batch.Seq})
+		delete(q.underWay, batchID{p.batch.Node, p.batch.Incarnation, p.batch.Seq})
 		replies = append(replies, p.replyTo...)
 	}
-	l.mu.Unlock()
+	q.mu.Unlock()
 	for _, reply := range replies {
 		reply(proposed)
 	}
+}
+
+// queueControl queues a command of the leader itself.
+func (q *entryQueue) queueControl(c fsm.Control) {
+	q.mu.Lock()
+	q.controls = append(q.controls, c)
+	q.mu.Unlock()
+	q.wake.send()
+}
+
+// roomForControls returns how many more ends may wait for a log entry.
+func (q *entryQueue) roomForControls() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return max(0, maxControlsWaiting-len(q.controls))
+}
+
+// requestEntry returns the index of an entry that is not committed yet. If there is none, it has an empty one made.
+func (l *leadership) requestEntry() uint64 {
+	last := l.raft.LastIndex()
+	if last > l.raft.CommitIndex() {
+		return last
+	}
+	l.forceEntry()
+	return last + 1
+}
+
+// forceEntry has a log entry made, even if it is empty.
+func (q *entryQueue) forceEntry() {
+	q.mu.Lock()
+	q.entryDue = true
+	q.mu.Unlock()
+	q.wake.send()
+}
+
+func (q *entryQueue) untilTimeEntry() time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return time.Until(q.lastProposed.Add(logTimeEvery))
 }
 
 // waitForCommands returns true when the next log entry should be proposed. It returns false if nothing waits for one,
@@ -105,19 +159,19 @@ func (l *leadership) waitForCommands() bool {
 
 // entryDelay returns how long the next log entry should wait (see batchDelay.wait). An entry that is full, or that has
 // commands of the leader itself, waits only for room among the entries in flight. due is false if nothing waits.
-func (l *leadership) entryDelay() (wait time.Duration, due bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	commands, size := sizeOf(l.queue)
-	switch urgent := len(l.controls) > 0 || l.entryDue || size >= fsm.MaxLogEntryBytes; {
-	case len(l.queue) == 0 && !urgent:
+func (q *entryQueue) entryDelay() (wait time.Duration, due bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	commands, size := sizeOf(q.queue)
+	switch urgent := len(q.controls) > 0 || q.entryDue || size >= fsm.MaxLogEntryBytes; {
+	case len(q.queue) == 0 && !urgent:
 		return 0, false
-	case l.delay.isFull():
+	case q.delay.isFull():
 		return -1, true
 	case urgent:
 		return 0, true
 	}
-	return l.delay.wait(time.Now(), commands), true
+	return q.delay.wait(time.Now(), commands), true
 }
 
 // sizeOf counts the commands and bytes in batches. The caller holds mu.

@@ -81,24 +81,6 @@ func (l *leadership) checkQuorumWithout(ctx context.Context, server raft.Server,
 		left.Current(proof), len(left), why, advice)
 }
 
-// requestEntry returns the index of an entry that is not committed yet. If there is none, it has an empty one made.
-func (l *leadership) requestEntry() uint64 {
-	last := l.raft.LastIndex()
-	if last > l.raft.CommitIndex() {
-		return last
-	}
-	l.forceEntry()
-	return last + 1
-}
-
-// forceEntry has a log entry made, even if it is empty.
-func (l *leadership) forceEntry() {
-	l.mu.Lock()
-	l.entryDue = true
-	l.mu.Unlock()
-	l.wake.send()
-}
-
 // removeReplaced removes one dead voter if there are more voters than Config.KeepVoters.
 func (l *leadership) removeReplaced() {
 	if l.cfg.KeepVoters <= 0 {
