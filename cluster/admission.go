@@ -51,12 +51,12 @@ type newcomer struct {
 
 // admit adds a node as non-voter. The node must answer at r.PeerAddr under the name r.ID, and must not belong to
 // another cluster. If a member has that name, replaceMember decides.
-func (l *leadership) admit(ctx context.Context, r memberRequest) error {
+func (m *memberManager) admit(ctx context.Context, r memberRequest) error {
 	if r.ID == "" || strings.Contains(r.ID, ".") {
 		return refuseField("id", "a node id has 1 to 64 characters and no dot")
 	}
 	if r.PeerAddr == "" && r.Replace {
-		addr, err := l.newcomerAddress(r.ID)
+		addr, err := m.newcomerAddress(r.ID)
 		if err != nil {
 			return err
 		}
@@ -65,12 +65,12 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 	if r.PeerAddr == "" {
 		return refuseField("peer_addr", "the address of the node's peer port is missing")
 	}
-	if r.Asker == string(l.self.ServerID()) && r.PeerAddr != l.cfg.PeerAddr {
-		return refuseConflict(reasonTaken, "%s", twinReason(r.ID, l.cfg.PeerAddr))
+	if r.Asker == string(m.self.ServerID()) && r.PeerAddr != m.cfg.PeerAddr {
+		return refuseConflict(reasonTaken, "%s", twinReason(r.ID, m.cfg.PeerAddr))
 	}
-	probe, cancel := context.WithTimeout(ctx, 2*l.timeout)
+	probe, cancel := context.WithTimeout(ctx, 2*m.timeout)
 	defer cancel()
-	who, data, err := l.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
+	who, data, err := m.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
 	if err != nil {
 		// It may start later, so the caller can ask again.
 		return refuse(fsm.CodeUnavailable, "no node responds at %s yet: %v", r.PeerAddr, err)
@@ -82,70 +82,70 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 	switch {
 	case who.Node != r.ID:
 		return refuseField("peer_addr", fmt.Sprintf("the node at this address is called %s, not %s", who.Node, r.ID))
-	case found.isOther(l.machine.View().Cluster()):
+	case found.isOther(m.machine.View().Cluster()):
 		return refuseField("peer_addr", fmt.Sprintf("%s has the data directory of another cluster (%s): rename it",
 			who.Node, cmp.Or(found.Cluster, found.Logged)))
-	case slices.Contains(l.machine.View().Former(), string(who.ServerID())):
+	case slices.Contains(m.machine.View().Former(), string(who.ServerID())):
 		return refuseField("peer_addr", fmt.Sprintf(
 			"%s has the data of the cluster that this one has taken the place of: rename its directory", who.Node))
 	case r.Asker != "" && who.ServerID() != raft.ServerID(r.Asker): // the nodes have copies of one configuration
 		return refuseConflict(reasonTaken, "another node called %s, with another data directory, responds at %s: "+
 			"give one of them another --id and another --peer-advertise", r.ID, r.PeerAddr)
 	}
-	if old, ok := l.members.named(r.ID); ok {
+	if old, ok := m.members.named(r.ID); ok {
 		if old.ID == who.ServerID() && string(old.Address) == r.PeerAddr {
-			if r.Replica != (old.Suffrage == raft.Nonvoter && l.machine.View().Replica(r.ID)) {
+			if r.Replica != (old.Suffrage == raft.Nonvoter && m.machine.View().Replica(r.ID)) {
 				return refuse(fsm.CodeConflict, "%s is a member already: promote or demote it", r.ID)
 			}
 			return nil // the request came twice
 		}
 		if old.ID == who.ServerID() { // it has moved: change its address, do not remove and add it
-			return l.changeAddress(old, r)
+			return m.changeAddress(old, r)
 		}
-		if err := l.replaceMember(ctx, old, who, r); err != nil {
+		if err := m.replaceMember(ctx, old, who, r); err != nil {
 			return err
 		}
 	}
-	if err := l.refuseTakenAddress(r.PeerAddr); err != nil {
+	if err := m.refuseTakenAddress(r.PeerAddr); err != nil {
 		return err
 	}
 	select {
-	case l.adding <- struct{}{}:
-		defer func() { <-l.adding }()
+	case m.adding <- struct{}{}:
+		defer func() { <-m.adding }()
 	case <-ctx.Done():
 		return errNotLeader // the caller asks again
 	}
-	if err := l.markReplica(ctx, r.ID, r.Replica); err != nil {
+	if err := m.markReplica(ctx, r.ID, r.Replica); err != nil {
 		return err
 	}
-	return l.configure(l.raft.AddNonvoter(who.ServerID(), raft.ServerAddress(r.PeerAddr), 0, l.deadline))
+	return m.configure(m.raft.AddNonvoter(who.ServerID(), raft.ServerAddress(r.PeerAddr), 0, m.deadline))
 }
 
 // replaceMember removes the member old if the node newcomer, which has the same name and another data folder, may
 // replace it. newcomer answers at r.PeerAddr. It cannot take over the member's server id: it would vote without the
 // member's log.
-func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcomer Identity, r memberRequest) error {
-	addr := cmp.Or(l.health.of(old.ID).Report.Addr, string(old.Address))
-	at := l.self
-	if old.ID != l.self.ServerID() {
-		at, _, _ = l.members.probe(ctx, addr) // the zero Identity if nobody answers
+func (m *memberManager) replaceMember(ctx context.Context, old raft.Server, newcomer Identity, r memberRequest) error {
+	addr := cmp.Or(m.health.of(old.ID).Report.Addr, string(old.Address))
+	at := m.self
+	if old.ID != m.self.ServerID() {
+		at, _, _ = m.members.probe(ctx, addr) // the zero Identity if nobody answers
 	}
-	verdict := l.health.of(old.ID)
+	verdict := m.health.of(old.ID)
 	since, first := verdict.Heard, time.Now()
 	if r.Asker != "" {
-		first = l.recordNewcomer(newcomer.ServerID(), r.PeerAddr)
+		first = m.recordNewcomer(newcomer.ServerID(), r.PeerAddr)
 	}
-	until := since.Add(replaceAfter * l.timeout)
+	until := since.Add(replaceAfter * m.timeout)
 	switch {
 	case at.ServerID() == old.ID:
 		return refuseConflict(reasonTaken, "%s is a member already and responds at %s, "+
 			"with another data directory than the node at %s: give that one another --id, or remove the member first",
 			r.ID, addr, r.PeerAddr)
 	case r.Replace:
-	case verdict.Responds(), time.Since(l.start) < deadAfter*l.timeout: // this leader is too new to know
+	case verdict.Responds(), time.Since(m.start) < deadAfter*m.timeout: // this leader is too new to know
 		return refuseConflict(reasonSilent, "%s is a member already and may still run, "+
 			"with another data directory than the node at %s: try again", r.ID, r.PeerAddr)
-	case at == newcomer && since.Before(first.Add(l.timeout)): // a later heartbeat would mean that old has moved
+	case at == newcomer && since.Before(first.Add(m.timeout)): // a later heartbeat would mean that old has moved
 	case time.Now().Before(until):
 		next := fmt.Sprintf("the node at %s replaces it at %s, or at once", r.PeerAddr, formatTime(until))
 		if r.Asker == "" {
@@ -155,10 +155,10 @@ func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcome
 			"and has been silent since %s: %s with conclave cluster join --replace %s %s",
 			r.ID, addr, formatTime(since), next, r.ID, r.PeerAddr)
 	}
-	return l.keepingQuorum(ctx, old, false, func() error {
-		l.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
+	return m.keepingQuorum(ctx, old, false, func() error {
+		m.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
 			"not_heard_since", formatTime(since), "by", newcomer.ServerID(), "by_at", r.PeerAddr, "operator", r.Replace)
-		return l.configure(l.raft.RemoveServer(old.ID, 0, l.deadline))
+		return m.configure(m.raft.RemoveServer(old.ID, 0, m.deadline))
 	})
 }
 
@@ -174,40 +174,40 @@ func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05
 
 // recordNewcomer remembers that a newcomer has asked, and returns when it first did. It forgets newcomers that no
 // longer ask.
-func (l *leadership) recordNewcomer(id raft.ServerID, addr string) (first time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (m *memberManager) recordNewcomer(id raft.ServerID, addr string) (first time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	now := time.Now()
-	l.newcomers = slices.DeleteFunc(l.newcomers, func(o newcomer) bool {
-		return now.Sub(o.lastAsked) > forgetNewcomerAfter*l.timeout
+	m.newcomers = slices.DeleteFunc(m.newcomers, func(o newcomer) bool {
+		return now.Sub(o.lastAsked) > forgetNewcomerAfter*m.timeout
 	})
-	for i := range l.newcomers {
-		if o := &l.newcomers[i]; o.id == id && o.addr == addr {
+	for i := range m.newcomers {
+		if o := &m.newcomers[i]; o.id == id && o.addr == addr {
 			o.lastAsked = now
 			return o.firstAsked
 		}
 	}
-	l.newcomers = append(l.newcomers, newcomer{id, addr, now, now})
+	m.newcomers = append(m.newcomers, newcomer{id, addr, now, now})
 	return now
 }
 
 // newcomerAddress returns the address of the only newcomer that wants to replace the member with that name.
-func (l *leadership) newcomerAddress(name string) (string, error) {
-	l.mu.Lock()
+func (m *memberManager) newcomerAddress(name string) (string, error) {
+	m.mu.Lock()
 	var addrs []string
-	for _, w := range l.newcomers {
-		if nodeOf(w.id) == name && time.Since(w.lastAsked) <= forgetNewcomerAfter*l.timeout {
+	for _, w := range m.newcomers {
+		if nodeOf(w.id) == name && time.Since(w.lastAsked) <= forgetNewcomerAfter*m.timeout {
 			addrs = append(addrs, w.addr)
 		}
 	}
-	l.mu.Unlock()
+	m.mu.Unlock()
 	switch {
 	case len(addrs) == 1:
 		return addrs[0], nil
 	case len(addrs) > 1:
 		return "", refuseField("peer_addr", fmt.Sprintf(
 			"several nodes called %s want to join, at %s: give the address of one", name, strings.Join(addrs, " and ")))
-	case time.Since(l.start) < 2*l.timeout:
+	case time.Since(m.start) < 2*m.timeout:
 		return "", errNotLeader // this leader is too new to know: the caller asks again
 	}
 	return "", refuseField("peer_addr",
@@ -215,10 +215,12 @@ func (l *leadership) newcomerAddress(name string) (string, error) {
 			"no node called %s waits to replace that member: give the address of the new node", name))
 }
 
-// waitingFor returns the address of a newcomer that waits for a member's place, "" if none does. l.mu is held.
-func (l *leadership) waitingFor(member raft.ServerID) string {
-	for _, w := range l.newcomers {
-		if w.id != member && nodeOf(w.id) == nodeOf(member) && time.Since(w.lastAsked) <= forgetNewcomerAfter*l.timeout {
+// waitingFor returns the address of a newcomer that waits for a member's place, "" if none does.
+func (m *memberManager) waitingFor(member raft.ServerID) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, w := range m.newcomers {
+		if w.id != member && nodeOf(w.id) == nodeOf(member) && time.Since(w.lastAsked) <= forgetNewcomerAfter*m.timeout {
 			return w.addr
 		}
 	}

@@ -14,6 +14,8 @@
 // Who leads: a node leads as long as raft says so in the same term (who_leads.go). It hands leadership over when it
 // closes, when an operator asks (transfer_leadership.go), or when it is sick (sick_leader.go).
 //
+// Who is a member: a node asks to join (found_or_join.go), and the leader's memberManager decides (member_manager.go).
+//
 // Who is healthy: package health decides, from what observe_health.go and heartbeat.go collect.
 //
 // Leases: the leader alone knows their renewals (lease.go). It proposes the end of what has expired (expiry.go), and
@@ -49,10 +51,10 @@
 // reader.run asks for read indexes while reads wait. A leadership owns the loops that end with its term:
 //
 //	leadership.run            puts batches into log entries
-//	leadership.watchNodes     detaches the peers of dead nodes; promotes, readdresses and removes members
+//	leadership.watchNodes     detaches the peers of dead nodes; has the memberManager check the members
 //	leadership.compareStates  asks all replicas for a hash
 //	timers.run                proposes the end of what has expired
 //	readRounds.run            confirms the leadership for linearizable reads
 //
-// The other jobs have no loop: memberList, ownMembership, founder, progress, tracer and reports.
+// The other jobs have no loop: memberList, memberManager, ownMembership, founder, progress, tracer and reports.
 package cluster

@@ -157,9 +157,9 @@ func (l *leadership) watchNodes() {
 		if slices.ContainsFunc(all, func(v health.Verdict) bool { return v.Condition == health.SlowDisk }) {
 			l.requestEntry() // only writes can show that the disk has recovered
 		}
-		l.removeReplaced()
-		l.forgetRemoved()
-		l.reconcile()
+		l.manager.removeReplaced()
+		l.manager.forgetRemoved()
+		l.manager.reconcile()
 	}
 }
 

@@ -87,7 +87,9 @@ func (n *Node) changeMembers(ctx context.Context, r memberRequest) error {
 		}
 	}
 	var answer memberAnswer
-	err := n.link.askLeader(ctx, methodMember, r, &answer, func(l *leadership) error { return l.change(ctx, r) })
+	err := n.link.askLeader(ctx, methodMember, r, &answer, func(l *leadership) error {
+		return l.manager.change(ctx, r)
+	})
 	switch {
 	case err == nil && answer.Refusal != nil:
 		return answer.Refusal
@@ -105,54 +107,54 @@ func (n *Node) changeMembers(ctx context.Context, r memberRequest) error {
 
 // change makes a membership change. It returns nil when the change is committed, and errNotLeader if the caller
 // should ask the next leader.
-func (l *leadership) change(ctx context.Context, r memberRequest) error {
-	err := l.tryChange(ctx, r)
+func (m *memberManager) change(ctx context.Context, r memberRequest) error {
+	err := m.tryChange(ctx, r)
 	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
 		// A refusal is final, and a newer leader may have changed the members.
-		return cmp.Or(l.confirmLeading(ctx), err)
+		return cmp.Or(m.lead.confirmLeading(ctx), err)
 	}
 	return err
 }
 
 // tryChange is like change, but its refusals rest on what this node knows.
-func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
-	if r.IfConfig != 0 && r.IfConfig != l.members.configIndex() {
+func (m *memberManager) tryChange(ctx context.Context, r memberRequest) error {
+	if r.IfConfig != 0 && r.IfConfig != m.members.configIndex() {
 		refusal := refuse(fsm.CodeConflict, "the configuration has changed")
-		refusal.Details.Rev = l.members.configIndex()
+		refusal.Details.Rev = m.members.configIndex()
 		return refusal
 	}
-	server, known := l.members.named(r.ID)
+	server, known := m.members.named(r.ID)
 	switch r.Op {
 	case memberAdd:
-		return l.admit(ctx, r)
+		return m.admit(ctx, r)
 	case memberFinishUpgrade:
-		return l.finishUpgrade(ctx)
+		return m.lead.finishUpgrade(ctx)
 	case memberTransfer:
 		if r.ID != "" && !known {
 			return unknownMember(r.ID)
 		}
-		return l.transfer(ctx, server)
+		return m.lead.transfer(ctx, server)
 	}
 	if !known {
 		return unknownMember(r.ID)
 	}
 	switch r.Op {
 	case memberRemove:
-		return l.remove(ctx, server, r)
+		return m.remove(ctx, server, r)
 	case memberPromote:
 		// A new leader has not heard of the member yet.
-		wait, cancel := context.WithTimeout(ctx, l.timeout)
+		wait, cancel := context.WithTimeout(ctx, m.timeout)
 		defer cancel()
-		if l.await(wait, func() bool { return l.nearlyCaughtUp(server.ID) }) != nil {
+		if m.lead.await(wait, func() bool { return m.nearlyCaughtUp(server.ID) }) != nil {
 			return refuse(fsm.CodeConflict, "%s has not caught up with the leader", r.ID)
 		}
-		return l.configure(l.raft.AddVoter(server.ID, server.Address, r.IfConfig, l.deadline))
+		return m.configure(m.raft.AddVoter(server.ID, server.Address, r.IfConfig, m.deadline))
 	case memberDemote:
-		return l.keepingQuorum(ctx, server, false, func() error {
-			if err := l.markReplica(ctx, r.ID, true); err != nil {
+		return m.keepingQuorum(ctx, server, false, func() error {
+			if err := m.markReplica(ctx, r.ID, true); err != nil {
 				return err
 			}
-			return l.configure(l.raft.DemoteVoter(server.ID, r.IfConfig, l.deadline))
+			return m.configure(m.raft.DemoteVoter(server.ID, r.IfConfig, m.deadline))
 		})
 	}
 	return refuse(fsm.CodeBadRequest, "operation %d is not known to this node", r.Op)
@@ -160,10 +162,10 @@ func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
 
 // markReplica logs whether a node must stay a non-voter, and returns when that is applied. Call it before the node
 // becomes a non-voter: if this leader dies, the next one may promote the node. The mark means nothing for a voter.
-func (l *leadership) markReplica(ctx context.Context, node string, replica bool) error {
-	l.queueControl(fsm.Control{Kind: fsm.ControlReplica, Node: node, Off: !replica})
-	marked := func() bool { return l.machine.View().Replica(node) == replica }
-	if l.await(ctx, marked) != nil || !marked() {
+func (m *memberManager) markReplica(ctx context.Context, node string, replica bool) error {
+	m.lead.queueControl(fsm.Control{Kind: fsm.ControlReplica, Node: node, Off: !replica})
+	marked := func() bool { return m.machine.View().Replica(node) == replica }
+	if m.lead.await(ctx, marked) != nil || !marked() {
 		return errNotLeader // nothing has changed for the members: the caller asks again
 	}
 	return nil
@@ -178,7 +180,7 @@ func unknownMember(id string) error {
 }
 
 // configure waits until raft has committed a configuration.
-func (l *leadership) configure(future raft.IndexFuture) error {
+func (m *memberManager) configure(future raft.IndexFuture) error {
 	switch err := future.Error(); {
 	case err == nil:
 		return nil
@@ -194,52 +196,52 @@ func (l *leadership) configure(future raft.IndexFuture) error {
 // changeAddress changes a member's address and nothing else. Raft refuses an address that another member has. If s
 // answers at that address now, the other member gets its server id as a placeholder until it reports its own new
 // address. So two members can swap addresses.
-func (l *leadership) changeAddress(s raft.Server, r memberRequest) error {
-	if err := l.refuseTwin(s, r.PeerAddr); err != nil {
+func (m *memberManager) changeAddress(s raft.Server, r memberRequest) error {
+	if err := m.refuseTwin(s, r.PeerAddr); err != nil {
 		return err
 	}
-	if o, taken := memberAt(l.members.configuration().Servers, r.PeerAddr); taken && o.ID != s.ID {
-		if !l.memberAnswersAt(s.ID, r.PeerAddr) {
+	if o, taken := memberAt(m.members.configuration().Servers, r.PeerAddr); taken && o.ID != s.ID {
+		if !m.memberAnswersAt(s.ID, r.PeerAddr) {
 			return refuse(fsm.CodeConflict, "%s is the address of %s", r.PeerAddr, nodeOf(o.ID))
 		}
-		if err := l.setAddress(o, string(o.ID), r.IfConfig); err != nil {
+		if err := m.setAddress(o, string(o.ID), r.IfConfig); err != nil {
 			return err
 		}
 		r.IfConfig = 0
 	}
-	return l.setAddress(s, r.PeerAddr, r.IfConfig)
+	return m.setAddress(s, r.PeerAddr, r.IfConfig)
 }
 
 // memberAnswersAt reports whether a member answers at an address.
-func (l *leadership) memberAnswersAt(id raft.ServerID, addr string) bool {
-	if id == l.self.ServerID() {
-		return addr == l.cfg.PeerAddr
+func (m *memberManager) memberAnswersAt(id raft.ServerID, addr string) bool {
+	if id == m.self.ServerID() {
+		return addr == m.cfg.PeerAddr
 	}
-	who, _, err := l.members.probe(l.ctx, addr)
+	who, _, err := m.members.probe(m.ctx, addr)
 	return err == nil && who.ServerID() == id
 }
 
 // setAddress sets a member's address if the configuration index is still ifConfig.
-func (l *leadership) setAddress(s raft.Server, addr string, ifConfig uint64) error {
+func (m *memberManager) setAddress(s raft.Server, addr string, ifConfig uint64) error {
 	if s.Suffrage == raft.Voter {
-		return l.configure(l.raft.AddVoter(s.ID, raft.ServerAddress(addr), ifConfig, l.deadline))
+		return m.configure(m.raft.AddVoter(s.ID, raft.ServerAddress(addr), ifConfig, m.deadline))
 	}
-	return l.configure(l.raft.AddNonvoter(s.ID, raft.ServerAddress(addr), ifConfig, l.deadline))
+	return m.configure(m.raft.AddNonvoter(s.ID, raft.ServerAddress(addr), ifConfig, m.deadline))
 }
 
 func refuseField(field, message string) error {
 	return &fsm.Refusal{Code: fsm.CodeBadRequest, Message: field + ": " + message, Details: fsm.Details{Field: field}}
 }
 
-func (l *leadership) remove(ctx context.Context, server raft.Server, r memberRequest) error {
-	return l.keepingQuorum(ctx, server, r.Force, func() error {
-		return l.configure(l.raft.RemoveServer(server.ID, r.IfConfig, l.deadline))
+func (m *memberManager) remove(ctx context.Context, server raft.Server, r memberRequest) error {
+	return m.keepingQuorum(ctx, server, r.Force, func() error {
+		return m.configure(m.raft.RemoveServer(server.ID, r.IfConfig, m.deadline))
 	})
 }
 
 // transferThenRetry transfers leadership, and has the caller ask the next leader to change this node.
-func (l *leadership) transferThenRetry(ctx context.Context) error {
-	if err := l.transfer(ctx, raft.Server{}); err != nil {
+func (m *memberManager) transferThenRetry(ctx context.Context) error {
+	if err := m.lead.transfer(ctx, raft.Server{}); err != nil {
 		return err
 	}
 	return errNotLeader
@@ -247,23 +249,23 @@ func (l *leadership) transferThenRetry(ctx context.Context) error {
 
 // nearlyCaughtUp reports whether a member is healthy or keeps up, and lacked at most caughtUpLag entries at its last
 // heartbeat.
-func (l *leadership) nearlyCaughtUp(id raft.ServerID) bool {
-	v := l.health.of(id)
+func (m *memberManager) nearlyCaughtUp(id raft.ServerID) bool {
+	v := m.health.of(id)
 	return (v.Healthy() || v.KeepsUp()) && v.Lag <= caughtUpLag
 }
 
 // forgetRemoved deletes the registrations of nodes that are no members any more. It is not part of a removal: the
 // leader may die after that.
-func (l *leadership) forgetRemoved() {
+func (m *memberManager) forgetRemoved() {
 	select {
-	case l.adding <- struct{}{}:
-		defer func() { <-l.adding }()
+	case m.adding <- struct{}{}:
+		defer func() { <-m.adding }()
 	default:
 		return
 	}
-	for _, info := range l.machine.View().Nodes() { // only members register
-		if _, member := l.members.named(info.ID); !member {
-			l.queueControl(fsm.Control{Kind: fsm.ControlForget, Node: info.ID})
+	for _, info := range m.machine.View().Nodes() { // only members register
+		if _, member := m.members.named(info.ID); !member {
+			m.lead.queueControl(fsm.Control{Kind: fsm.ControlForget, Node: info.ID})
 		}
 	}
 }
@@ -277,23 +279,23 @@ type memberChecks struct {
 
 // reconcile compares the members with what they should be, and makes at most one change. A non-voter that has caught
 // up becomes a voter, unless it is a replica. A member that reports a new address gets it.
-func (l *leadership) reconcile() {
-	view := l.machine.View()
-	prev := l.members.configIndex()
-	for _, s := range l.members.configuration().Servers {
-		addr := l.health.of(s.ID).Report.Addr
-		if addr != "" && addr != string(s.Address) && !l.answersAsAdvertised(s.ID, addr) {
+func (m *memberManager) reconcile() {
+	view := m.machine.View()
+	prev := m.members.configIndex()
+	for _, s := range m.members.configuration().Servers {
+		addr := m.health.of(s.ID).Report.Addr
+		if addr != "" && addr != string(s.Address) && !m.answersAsAdvertised(s.ID, addr) {
 			addr = string(s.Address)
 		}
-		promote := s.Suffrage == raft.Nonvoter && l.stablyCaughtUp(s.ID) && !view.Replica(nodeOf(s.ID))
+		promote := s.Suffrage == raft.Nonvoter && m.stablyCaughtUp(s.ID) && !view.Replica(nodeOf(s.ID))
 		if addr == "" || !promote && addr == string(s.Address) {
 			continue
 		}
 		if promote {
 			s.Suffrage = raft.Voter
 		}
-		if err := l.changeAddress(s, memberRequest{PeerAddr: addr, IfConfig: prev}); err != nil {
-			l.log.Warn("change a member", "member", s.ID, "error", err)
+		if err := m.changeAddress(s, memberRequest{PeerAddr: addr, IfConfig: prev}); err != nil {
+			m.log.Warn("change a member", "member", s.ID, "error", err)
 		}
 		return
 	}
@@ -301,31 +303,31 @@ func (l *leadership) reconcile() {
 
 // answersAsAdvertised reports whether a member answers at the new address that it advertises. Otherwise it keeps its
 // old one, and does not count as healthy. A wrong address is tried again after ten timeouts.
-func (l *leadership) answersAsAdvertised(id raft.ServerID, addr string) bool {
-	seen := l.checks[id]
+func (m *memberManager) answersAsAdvertised(id raft.ServerID, addr string) bool {
+	seen := m.checks[id]
 	wrong := seen.unreachableAt == addr
-	if wrong && time.Since(seen.checked) < 10*l.timeout {
+	if wrong && time.Since(seen.checked) < 10*m.timeout {
 		return false
 	}
-	answers := l.memberAnswersAt(id, addr)
+	answers := m.memberAnswersAt(id, addr)
 	if !answers && !wrong {
-		l.log.Warn("a member does not respond at the address that it advertises", "member", id, "address", addr)
+		m.log.Warn("a member does not respond at the address that it advertises", "member", id, "address", addr)
 	}
 	if seen.unreachableAt, seen.checked = addr, time.Now(); answers {
 		seen.unreachableAt = ""
 	}
-	l.checks[id] = seen
-	l.health.NotAt(string(id), seen.unreachableAt)
+	m.checks[id] = seen
+	m.health.NotAt(string(id), seen.unreachableAt)
 	return answers
 }
 
 // stablyCaughtUp reports whether a member had caught up at this check and the last one.
-func (l *leadership) stablyCaughtUp(id raft.ServerID) bool {
-	seen := l.checks[id]
-	if seen.caughtUp++; !l.nearlyCaughtUp(id) {
+func (m *memberManager) stablyCaughtUp(id raft.ServerID) bool {
+	seen := m.checks[id]
+	if seen.caughtUp++; !m.nearlyCaughtUp(id) {
 		seen.caughtUp = 0
 	}
-	l.checks[id] = seen
+	m.checks[id] = seen
 	return seen.caughtUp >= 2
 }
 

@@ -19,21 +19,21 @@ const removeAdvice = "Remove each member that is gone for good with conclave clu
 
 // keepingQuorum runs a change that removes or demotes a member, if the quorum allows it. Such changes take turns,
 // because two at once would each count on the other's voter. The leader leaves a change of itself to its successor.
-func (l *leadership) keepingQuorum(ctx context.Context, server raft.Server, force bool, change func() error) error {
+func (m *memberManager) keepingQuorum(ctx context.Context, server raft.Server, force bool, change func() error) error {
 	select {
-	case l.removing <- struct{}{}:
-		defer func() { <-l.removing }()
+	case m.removing <- struct{}{}:
+		defer func() { <-m.removing }()
 	case <-ctx.Done():
 		return errNotLeader // nothing has changed, so the caller may ask again
 	}
-	if now, member := l.members.byID(server.ID); member { // it may have been promoted meanwhile
+	if now, member := m.members.byID(server.ID); member { // it may have been promoted meanwhile
 		server = now
 	}
-	if err := l.checkQuorumWithout(ctx, server, force); err != nil {
+	if err := m.checkQuorumWithout(ctx, server, force); err != nil {
 		return err
 	}
-	if server.ID == l.self.ServerID() {
-		return l.transferThenRetry(ctx)
+	if server.ID == m.self.ServerID() {
+		return m.transferThenRetry(ctx)
 	}
 	return change()
 }
@@ -42,25 +42,25 @@ func (l *leadership) keepingQuorum(ctx context.Context, server raft.Server, forc
 // majority. force overrides this, but the last voter always stays.
 //
 // In an idle cluster nobody notices a disk that hangs. So the voters also have to write a new entry.
-func (l *leadership) checkQuorumWithout(ctx context.Context, server raft.Server, force bool) error {
+func (m *memberManager) checkQuorumWithout(ctx context.Context, server raft.Server, force bool) error {
 	if server.Suffrage != raft.Voter {
 		return nil
 	}
-	left := l.health.all().Without(string(server.ID)).Voters()
+	left := m.health.all().Without(string(server.ID)).Voters()
 	if len(left) == 0 {
 		return refuseConflict("quorum", "%s is the last voter", nodeOf(server.ID))
 	}
 	if force {
 		return nil
 	}
-	proof := l.requestEntry()
-	ctx, cancel := context.WithTimeout(ctx, l.timeout*5/4)
+	proof := m.lead.requestEntry()
+	ctx, cancel := context.WithTimeout(ctx, m.timeout*5/4)
 	defer cancel()
-	err := l.await(ctx, func() bool {
-		left = l.health.all().Without(string(server.ID)).Voters()
+	err := m.lead.await(ctx, func() bool {
+		left = m.health.all().Without(string(server.ID)).Voters()
 		return left.HasQuorum(proof)
 	})
-	if !l.leader.leadsTerm(l.term) {
+	if !m.leader.leadsTerm(m.term) {
 		return errNotLeader
 	}
 	if err == nil {
@@ -82,27 +82,27 @@ func (l *leadership) checkQuorumWithout(ctx context.Context, server raft.Server,
 }
 
 // removeReplaced removes one dead voter if there are more voters than Config.KeepVoters.
-func (l *leadership) removeReplaced() {
-	if l.cfg.KeepVoters <= 0 {
+func (m *memberManager) removeReplaced() {
+	if m.cfg.KeepVoters <= 0 {
 		return
 	}
-	config := l.members.configIndex()
-	dead, ok := l.health.all().Replaced(l.cfg.KeepVoters, removeDeadAfter*l.timeout)
-	server, member := l.members.byID(raft.ServerID(dead.ID))
+	config := m.members.configIndex()
+	dead, ok := m.health.all().Replaced(m.cfg.KeepVoters, removeDeadAfter*m.timeout)
+	server, member := m.members.byID(raft.ServerID(dead.ID))
 	if !ok || !member {
 		return
 	}
-	if err := l.remove(l.ctx, server, memberRequest{IfConfig: config}); err != nil {
-		l.log.Warn("remove a dead voter", "member", nameOf(dead), "error", err)
+	if err := m.remove(m.ctx, server, memberRequest{IfConfig: config}); err != nil {
+		m.log.Warn("remove a dead voter", "member", nameOf(dead), "error", err)
 		return
 	}
-	l.log.Warn("removed a dead voter, because another has taken its place",
+	m.log.Warn("removed a dead voter, because another has taken its place",
 		"member", nameOf(dead), "silent_for", dead.Quiet.Round(time.Second))
 }
 
 // refuseTakenAddress returns a refusal if a member has the address with which another node wants to join.
-func (l *leadership) refuseTakenAddress(addr string) error {
-	if o, taken := memberAt(l.members.configuration().Servers, addr); taken {
+func (m *memberManager) refuseTakenAddress(addr string) error {
+	if o, taken := memberAt(m.members.configuration().Servers, addr); taken {
 		return refuse(fsm.CodeConflict, "%s is the address of the member %s. If that one is gone for good: "+
 			"conclave cluster remove %[2]s", addr, nodeOf(o.ID))
 	}

@@ -147,13 +147,11 @@ func (l *leadership) status(s Status) Status {
 	}
 	s.FailureTolerance = new(all.Tolerance())
 	settled := l.raft.CommitIndex() >= l.members.configIndex()
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	for i, v := range all {
 		m, r := &s.Members[i], v.Report
 		m.Applied, m.Disk, m.Late, m.Stopping = r.Applied, r.Disk, r.Late, r.Stopping
 		m.Healthy, m.ReachError, m.Lag, m.LastContact = v.Healthy(), v.Reason, v.Lag, v.Quiet
-		m.SafeToStop, m.Newcomer = new(settled && all.CanStop(v.ID)), l.waitingFor(raft.ServerID(v.ID))
+		m.SafeToStop, m.Newcomer = new(settled && all.CanStop(v.ID)), l.manager.waitingFor(raft.ServerID(v.ID))
 		switch {
 		case !v.Responds():
 			m.Lag = s.Applied - min(s.Applied, m.Applied) // its last report is too old

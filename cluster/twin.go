@@ -24,17 +24,17 @@ func twinReason(name, addr string) string {
 }
 
 // refuseTwin returns a refusal if a member cannot have moved to addr, because it still runs at its old address.
-func (l *leadership) refuseTwin(s raft.Server, addr string) error {
+func (m *memberManager) refuseTwin(s raft.Server, addr string) error {
 	old := string(s.Address)
-	if addr == old || s.ID == l.self.ServerID() && addr == l.cfg.PeerAddr {
+	if addr == old || s.ID == m.self.ServerID() && addr == m.cfg.PeerAddr {
 		return nil
 	}
-	who, a, err := l.members.probe(l.ctx, old)
+	who, a, err := m.members.probe(m.ctx, old)
 	// One process may respond at both addresses. Then it advertises the new one.
 	if err == nil && who.ServerID() == s.ID && a.Addr != "" && a.Addr != addr {
 		return refuseConflict(reasonTaken, "%s", twinReason(who.Node, old))
 	}
-	if v := l.health.of(s.ID); v.Responds() && v.Report.Addr == old {
+	if v := m.health.of(s.ID); v.Responds() && v.Report.Addr == old {
 		return refuseConflict(reasonSilent, "%s may still run at %s: try again", nodeOf(s.ID), old)
 	}
 	return nil

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"conclave/cluster/consensus"
+	"conclave/fsm"
+)
+
+// memberManager changes the members while this node leads, and is dropped with the term. It has no goroutine: requests
+// arrive at change, and leadership.watchNodes calls it once in each timeout.
+//
+//	membership.go    requests; promotions and new addresses
+//	admission.go     which nodes may join, and under which name
+//	remove_voter.go  removals that keep the quorum
+//	twin.go          clones of a member's disk
+type memberManager struct {
+	*env
+	machine *fsm.Machine
+	raft    *consensus.Raft
+	channel Channel
+	members *memberList
+	leader  *leaderWatch
+	health  termHealth
+	lead    leaderActions
+
+	term  uint64
+	start time.Time       // of the term
+	ctx   context.Context // ends with the term; it hides that of env
+
+	adding   chan struct{}                  // holds one while a node is added, so that it is not forgotten meanwhile
+	removing chan struct{}                  // holds one during keepingQuorum
+	checks   map[raft.ServerID]memberChecks // used by reconcile alone
+
+	mu        sync.Mutex
+	newcomers []newcomer
+}
+
+// leaderActions is what a memberManager needs from its leadership.
+type leaderActions interface {
+	queueControl(fsm.Control)
+	requestEntry() uint64
+	await(ctx context.Context, holds func() bool) error
+	confirmLeading(context.Context) error
+	transfer(ctx context.Context, to raft.Server) error
+	finishUpgrade(context.Context) error
+}
+
+func newMemberManager(l *leadership) *memberManager {
+	return &memberManager{
+		env: l.env, machine: l.machine, raft: l.raft, channel: l.channel, members: l.members, leader: l.leader,
+		health: l.health, lead: l, term: l.term, start: l.start, ctx: l.ctx,
+		adding: make(chan struct{}, 1), removing: make(chan struct{}, 1), checks: map[raft.ServerID]memberChecks{},
+	}
+}
