@@ -68,7 +68,8 @@ func (m *memberManager) admit(ctx context.Context, r memberRequest) error {
 	if r.Asker == string(m.self.ServerID()) && r.PeerAddr != m.cfg.PeerAddr {
 		return refuseConflict(reasonTaken, "%s", twinReason(r.ID, m.cfg.PeerAddr))
 	}
-	probe, cancel := context.WithTimeout(ctx, 2*m.timeout)
+	// The refusal must be in time for a follower that has passed the request on, and waits for two timeouts.
+	probe, cancel := context.WithTimeout(ctx, m.timeout*3/2)
 	defer cancel()
 	who, data, err := m.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
 	if err != nil {

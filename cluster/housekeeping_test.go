@@ -19,11 +19,14 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// startWith starts a cluster whose nodes keep a short log.
+// startWith starts a cluster whose nodes are a millisecond apart, and keep a short log.
 func startWith(t *testing.T, configure func(*Config), ids ...string) *group {
 	g := startGroup(t, 0)
 	for _, id := range ids {
-		g.addrs = append(g.addrs, g.newcomer(id, "127.0.0.1:0").addr)
+		listener := g.listen("127.0.0.1:0")
+		listener.(*memnet.Listener).Delay(time.Millisecond)
+		g.nodes[id] = &groupNode{addr: listener.Addr().String(), cfg: g.config(id), net: NewTCP(listener, 0)}
+		g.addrs = append(g.addrs, listener.Addr().String())
 	}
 	for id, node := range g.nodes {
 		node.cfg.Join, node.cfg.BootstrapExpect, node.cfg.TrailingLogs = g.addrs, len(ids), 2

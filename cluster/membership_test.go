@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -421,4 +422,19 @@ func testNode_aLockWithoutATTLHasNothingToRenew(t *testing.T) {
 	if _, err := node.Renew(t.Context(), ref); code(err) != fsm.CodeNotHolder {
 		t.Errorf("renew with another fence: %v", err)
 	}
+}
+
+// An HTTP server accepts the connection, and waits. The leader must give up before the follower that has asked it does.
+func TestG15_AnHTTPPortIsExplainedThroughAnyNode(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		g := startWith(t, func(*Config) {}, "n1", "n2", "n3")
+		silent := g.listen("127.0.0.1:0")
+		defer silent.Close()
+		for _, asked := range []*groupNode{g.leader(), g.follower()} {
+			err := asked.AddMember(t.Context(), "n4", silent.Addr().String(), false, 0)
+			if code(err) != fsm.CodeUnavailable || !strings.Contains(err.Error(), "--http") {
+				t.Errorf("%s: got %v", asked.ID(), err)
+			}
+		}
+	})
 }
