@@ -58,7 +58,7 @@ export class RoomWatch {
   session?: string
   /** The events of the newest revision. They come one by one. */
   private coming: [PastEvent, Entry?][] = []
-  /** `undefined` when a key has come or gone, so that they must be sorted again. */
+  /** Events keep them sorted, because sorting a backend's room takes a second. `undefined` after a snapshot. */
   private entries?: Entry[]
   private changes = 0
   private lockChanges = 0
@@ -144,12 +144,14 @@ export class RoomWatch {
     if (this.coming[0]?.[0].rev !== event.rev) this.endRevision(room)
     if (event.type === 'session' && event.state === 'started') {
       this.begin(event.session)
+      this.entries = undefined
       this.loadLatest()
     }
     this.coming.push([event, before])
     this.changes++
-    if (event.type === 'put' && before && this.entries) this.entries[this.entries.indexOf(before)] = event
-    else if (event.type === 'put' || event.type === 'delete') this.entries = undefined
+    if (this.entries && (event.type === 'put' || event.type === 'delete')) {
+      this.entries.splice(placeOf(event, this.entries), before ? 1 : 0, ...(event.type === 'put' ? [event] : []))
+    }
     if (event.type === 'lock') this.lockChanges++
     if (event.type === 'peer') this.meet(event.peer, /joined|attached/.test(event.state) ? event.rev : undefined)
     if (lacksName(event, this.names)) this.loadLatest()
@@ -203,6 +205,9 @@ export class RoomWatch {
     }
   }
 
+  /** Showing a change takes longer with many keys. */
+  private readonly interval = (): number => Math.max(200, this.seen.get().entries.length / 100)
+
   /** A busy room has far more events than anybody can read, so the page changes at most five times a second. */
   private readonly publish = throttle(() => {
     const { room, timeline } = this
@@ -219,7 +224,7 @@ export class RoomWatch {
     const past = { kept, revisions: timeline.newestFirst(), earlier: timeline.earlier }
     const copiedAt = status === 'connecting' ? room.time : undefined
     this.seen.set({ status, error, session, copiedAt, entries, peers, presence, changes, lockChanges, ...past })
-  }, 200)
+  }, this.interval)
 }
 
 export const nameOf = (peer: Peer): string => peer.name || peer.user || peer.ref || peer.peer
@@ -233,7 +238,22 @@ function lacksName(event: PastEvent, names: Map<string, string>): boolean {
 /** It puts seat/2 before seat/10. It is made late, since that takes a while. */
 let collator: Intl.Collator | undefined
 
-function byStoreAndKey(a: Entry, b: Entry): number {
-  if (a.store === b.store) return (collator ??= new Intl.Collator('en', { numeric: true })).compare(a.key, b.key)
+type Place = Pick<Entry, 'store' | 'key'>
+
+/** Returns the index at which a sorted list has a key, or would have it. */
+function placeOf(place: Place, entries: readonly Entry[]): number {
+  let [low, high] = [0, entries.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (byStoreAndKey(entries[middle]!, place) < 0) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+function byStoreAndKey(a: Place, b: Place): number {
+  collator ??= new Intl.Collator('en', { numeric: true })
+  // The collator takes seat/1 and seat/01 for equal.
+  if (a.store === b.store) return collator.compare(a.key, b.key) || Number(a.key > b.key) - Number(a.key < b.key)
   return Number(b.store === 'default') - Number(a.store === 'default') || (a.store < b.store ? -1 : 1)
 }

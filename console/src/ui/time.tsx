@@ -41,7 +41,7 @@ export function useSettled<T>(value: T, ms: number, first = value): T {
 }
 
 /** Returns a function that has `f` run soon, and at most once in so many ms. No call is lost. */
-export function throttle(f: () => void, ms: number): () => void {
+export function throttle(f: () => void, ms: number | (() => number)): () => void {
   let last = -Infinity
   let waits = false
   return () => {
@@ -52,6 +52,6 @@ export function throttle(f: () => void, ms: number): () => void {
       last = performance.now()
       f()
     }
-    setTimeout(run, Math.max(0, last + ms - performance.now()))
+    setTimeout(run, Math.max(0, last + (typeof ms === 'number' ? ms : ms()) - performance.now()))
   }
 }
