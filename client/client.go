@@ -50,7 +50,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		return nil, err
 	}
 	defer h.Close()
-	info, err := h.Info(ctx)
+	info, err := firstInfo(ctx, h)
 	if err != nil {
 		return nil, fmt.Errorf("dial %v: %w", h.bases, err)
 	}
@@ -74,6 +74,28 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 			HandshakeTimeout: dialLimit, ReadBufferSize: 4096, WriteBufferSize: 4096,
 		},
 	}, nil
+}
+
+// firstInfo asks again after each head start, and returns the first outcome. Behind one address, a silent node would
+// otherwise use up all of Dial's time.
+func firstInfo(ctx context.Context, h *HTTP) (info *ServerInfo, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var first sync.Once
+	var asking sync.WaitGroup
+	for {
+		asking.Go(func() {
+			got, failure := h.Info(ctx)
+			first.Do(func() { info, err = got, failure })
+			cancel()
+		})
+		select {
+		case <-time.After(headStart):
+		case <-ctx.Done():
+			asking.Wait()
+			return info, err
+		}
+	}
 }
 
 // JoinOptions say how others see the peer. All fields may be empty.

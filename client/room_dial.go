@@ -15,6 +15,8 @@ import (
 const (
 	// headStart is how long a server has to open a socket before the next is tried too.
 	headStart = time.Second
+	// minEntrants is the least number of sockets that a race may open. Behind one address, each may reach another node.
+	minEntrants = 6
 	// movesForgotten is how long a move to another server makes the room more patient.
 	movesForgotten = time.Minute
 )
@@ -63,7 +65,7 @@ func (r *Room) race(ctx context.Context, first int) (winner *opened, err error) 
 	attempts := make(chan attempt)
 	for tried, running := 0, 0; tried == 0 || running > 0; {
 		var next <-chan time.Time
-		if tried < len(r.c.bases) && (tried == 0 || ctx.Err() == nil) {
+		if tried < max(len(r.c.bases), minEntrants) && (tried == 0 || ctx.Err() == nil) {
 			go func(server int) {
 				begun := time.Now()
 				ws, err := r.dial(ctx, r.c.bases[server%len(r.c.bases)])

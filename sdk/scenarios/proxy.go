@@ -38,6 +38,7 @@ type proxy struct {
 	faults  map[string][]fault // by kind of frame; each frame takes the first one
 	down    bool               // new connections fail
 	silent  int                // the node whose new connections get no response, or nobody, or whoeverIsNext
+	toHang  int                // how many of the next sockets get no response, whatever their node
 	hanging int                // how many such connections the client has open
 	pingMs  int                // replaces ping_ms in the responses to hellos, unless it is 0
 	older   bool               // new sockets act like those of a node without the request `writes`
@@ -80,6 +81,10 @@ func (p *proxy) handler(node int, address string) http.HandlerFunc {
 			p.silent = node
 		}
 		down, silent, open := p.down, p.silent == node, p.openConnections()
+		if upgrade && p.toHang > 0 {
+			silent = true
+			p.toHang--
+		}
 		p.mu.Unlock()
 		if upgrade || down || open > 0 {
 			p.note("attempt", map[string]any{"node": node, "open": open})
@@ -161,6 +166,7 @@ type command struct {
 	Do     string  // a key of socketActions, "down" or "up"
 	Close  int     // closes the client's socket with this code
 	Inject *string // sends this text frame to the client
+	Hang   int     // so many of the next sockets never open
 	PingMs int     `json:"ping_ms"`
 	Uplink int     `json:"uplink_kbps"`
 }
@@ -195,7 +201,7 @@ func (p *proxy) apply(c command) error {
 	case c.Uplink != 0:
 		p.uplink.limit(c.Uplink)
 		action = func(*socket) {}
-	case c.PingMs != 0:
+	case c.PingMs != 0 || c.Hang != 0:
 		action = func(*socket) {}
 	case c.Close != 0:
 		action = func(s *socket) {
@@ -211,6 +217,7 @@ func (p *proxy) apply(c command) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.faults[c.On] = append(p.faults[c.On], c.Faults...)
+	p.toHang += c.Hang
 	p.pingMs = cmp.Or(c.PingMs, p.pingMs)
 	p.older = p.older || c.Do == "older_nodes"
 	p.down = c.Do == "down" || c.Do == "refuse_new" || p.down && c.Do != "up"

@@ -3,8 +3,10 @@
 package scenarios
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -98,6 +100,9 @@ func (s *socket) read(who string, from, to *end, handle func([]byte)) {
 	}
 }
 
+// firstTTL finds a TTL however a client wraps its write.
+var firstTTL = regexp.MustCompile(`"ttl_ms":(\d+)`)
+
 // request handles a frame of the client.
 func (s *socket) request(data []byte) {
 	frame := parseObject(data)
@@ -107,6 +112,9 @@ func (s *socket) request(data []byte) {
 		resume := parseObject(frame["resume"])
 		entry["client"], entry["node"] = frame["client"], s.nodeIndex
 		entry["resume"], entry["rev"] = resume != nil, resume.has("rev")
+	}
+	if ttl := firstTTL.FindSubmatch(data); ttl != nil {
+		entry["ttl_ms"] = json.RawMessage(ttl[1])
 	}
 	if !s.refusedAt.IsZero() {
 		entry["after_refusal_ms"] = time.Since(s.refusedAt).Milliseconds()

@@ -3,6 +3,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -125,7 +126,10 @@ func (r *run) send(s *step, c *client) func(context.Context) (outcome, error) {
 	args := parseObject(r.expand(encode(s.args), c))
 	if s.subject == "join" {
 		args["room"], args["servers"], args["name"] = encode(r.room), encode(c.proxy.urls), encode(c.name)
-		args["tokens"] = r.tokens(c, args["tokens"])
+		if args["one_address"] != nil {
+			args["servers"] = encode(c.proxy.urls[:1])
+		}
+		args["tokens"] = r.tokens(cmp.Or(args.text("user"), c.name), args["tokens"])
 	}
 	wait := c.driver.send(c.handle, s.subject, args)
 	return func(ctx context.Context) (outcome, error) {
@@ -138,13 +142,13 @@ func (r *run) send(s *step, c *client) func(context.Context) (outcome, error) {
 }
 
 // tokens turns a list of "valid", "expired" and "failure" into the results of the client's token function.
-func (r *run) tokens(c *client, list json.RawMessage) json.RawMessage {
+func (r *run) tokens(user string, list json.RawMessage) json.RawMessage {
 	kinds := []string{"valid"}
 	_ = json.Unmarshal(list, &kinds) // most joins have no list
 	tokens := make([]string, len(kinds))
 	for i, kind := range kinds {
 		if lifetime := map[string]time.Duration{"valid": time.Hour, "expired": -time.Hour}[kind]; lifetime != 0 {
-			tokens[i] = r.cluster.token(c.name, "host", lifetime)
+			tokens[i] = r.cluster.token(user, "host", lifetime)
 		}
 	}
 	return encode(tokens)

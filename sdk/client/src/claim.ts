@@ -19,6 +19,18 @@ export interface ClaimState<S = object> {
   readonly holder: Partial<PeerOf<S>> | undefined
 }
 
+/** A write of a claim that the servers may have applied. @inMemory */
+interface Sent {
+  /** The revision of the entry that it replaces. It cannot be applied to any other. */
+  replaces?: number
+  sentAt: number
+  /** When the claim ends if it is applied. */
+  endsAt: number
+}
+
+/** A claim with less time left than this and a round trip would be over when a `take` returns. */
+const lastMoment = 250
+
 const free: ClaimState<any> = { mine: false, holder: undefined }
 
 /** Without `read`, a peer sees only its own claim, and cannot have the servers confirm that there is nothing to do. */
@@ -32,8 +44,9 @@ const isUnreadable = (e: ConclaveError) => isHiddenConflict(e) || (e.code === 'f
 export class Claim<S = object> implements ClaimState<S> {
   private last: ClaimState<any> = free
   private recovered = false
-  /** The deadline after the last `take`, and when it ends by this client's clock. */
-  private counted?: { expiry: string; until: number }
+  /** The deadline after the last `take`, when it ends by this client's clock, and the end that was asked for. */
+  private counted?: { expiry: string; until: number; endsAt: number }
+  private sent?: Sent
 
   /** @internal Use `room.claim`. */
   constructor(
@@ -41,20 +54,28 @@ export class Claim<S = object> implements ClaimState<S> {
     private readonly at: Place,
     private readonly attempt: <T>(make: () => Promise<T>) => Promise<T>,
   ) {
-    core.on(`entry ${placeId(at)}`, this.follow)
     queueMicrotask(this.follow) // React makes claims while it renders, when no listener may be called
   }
 
-  private follow = () => {
+  /** @internal Call this when the entry has changed. */
+  follow = () => {
     const { core, at } = this
+    this.count()
     const name = `claim ${placeId(at)}`
     if (core.self && core.entryAt(at)?.bound_to === core.self)
-      core.lease.hold(name, { body: { do: 'locks', ...at }, left: () => this.left })
+      core.lease.hold(name, { body: { do: 'locks', ...at }, left: () => this.left, keeps: this })
     else core.lease.drop(name)
   }
 
-  /** For how many more milliseconds the entry is certain not to expire. */
+  /** For how many more milliseconds the entry is certain to stay, whatever has become of the last write. */
   private get left() {
+    const { sent } = this
+    const unanswered = sent ? sent.sentAt + (sent.endsAt - sent.sentAt) * 0.999 - now() : Infinity
+    return Math.min(this.untilExpiry, unanswered)
+  }
+
+  /** For how many more milliseconds the entry is certain not to expire. */
+  private get untilExpiry() {
     const expiry = this.core.entryAt(this.at)?.expires_at
     if (!expiry) return Infinity
     const { ahead, roundTrip } = this.core.connection
@@ -63,17 +84,31 @@ export class Claim<S = object> implements ClaimState<S> {
   }
 
   /** Counts the entry's time to live from before its write was sent. Unlike the room's clock, that cannot be late. */
-  private count(sentAt: number) {
-    const { at, expires_at: expiry } = this.core.entryAt(this.at) ?? {}
-    if (expiry && expiry !== this.counted?.expiry)
-      this.counted = { expiry, until: sentAt + (Date.parse(expiry) - Date.parse(at!)) * 0.999 }
-    this.follow()
+  private count() {
+    const { core, sent } = this
+    const { at, by, rev, expires_at: expiry } = core.entryAt(this.at) ?? {}
+    if (!sent || sent.replaces === rev) return
+    this.sent = undefined
+    if (!expiry || expiry === this.counted?.expiry || by?.peer !== core.self) return
+    this.counted = { expiry, until: sent.sentAt + (Date.parse(expiry) - Date.parse(at!)) * 0.999, endsAt: sent.endsAt }
   }
 
-  /** Writes the claim as this peer's. It keeps its deadline, unless `ttl` ends sooner. */
+  private get isEnding() {
+    return this.untilExpiry < this.core.connection.roundTrip + lastMoment
+  }
+
+  /** The time to live that keeps the deadline. It aims at the same end each time, so that no safety margins add up. */
+  private get keptTtl() {
+    const { counted } = this
+    return counted && counted.expiry === this.core.entryAt(this.at)?.expires_at ? counted.endsAt - now() : this.untilExpiry
+  }
+
+  /** Writes the claim as this peer's, and returns its time to live. It keeps its deadline, unless `ttl` ends sooner. */
   private bind(key: KeyDraft, value: unknown, ttl = Infinity) {
-    const ttl_ms = Math.min(ttl, Math.max(1, Math.floor(key.exists ? this.left : Infinity)))
+    const kept = key.writtenTtl ?? (key.exists && !this.isEnding ? this.keptTtl : Infinity)
+    const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)))
     key.set(value, { bind: true, ...(ttl_ms !== Infinity && { ttl_ms }) } as SetOptions)
+    return ttl_ms
   }
 
   get mine() {
@@ -97,7 +132,8 @@ export class Claim<S = object> implements ClaimState<S> {
    * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
    * no error. `value` is stored under the key. Default: the token's user, or `true`.
    *
-   * With `ttl`, the claim ends after so many milliseconds. Taking it again never postpones a deadline.
+   * With `ttl`, the claim ends after so many milliseconds. Taking it again keeps its deadline, or starts a new
+   * hold if the old one is just ending.
    */
   take = (value?: unknown, options?: { ttl?: number }): Promise<ClaimState<S>> =>
     this.attempt(async () => {
@@ -108,30 +144,31 @@ export class Claim<S = object> implements ClaimState<S> {
       if (ttl !== undefined && !(Number.isInteger(ttl) && ttl > 0))
         throw badRequest('ttl must be a positive whole number of milliseconds')
       warnOfShortTtl(ttl)
-      const sentAt = now()
-      const taken = await this.write((key): ClaimState => {
+      const taken = await this.write((key, sending): ClaimState => {
         const { self } = this
         if (!self) throw badRequest('an observer cannot take a claim')
         const mine = key.isBoundTo(self.peer)
         const holder = this.holderOf(key.entry)
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder }
-        if (own !== undefined) this.bind(key, own, ttl)
-        else if (!mine || ttl) this.bind(key, key.exists ? key.result() : (self.user ?? true), ttl)
+        if (own !== undefined) sending(this.bind(key, own, ttl))
+        else if (!mine || ttl || this.sent || this.isEnding)
+          sending(this.bind(key, key.exists ? key.result() : (self.user ?? true), ttl))
         return { mine: true, holder: self }
       }).catch(e => {
         if (!isUnreadable(e)) throw e
         return this.mine ? this.getState() : { mine: false, holder: {} }
       })
-      this.count(sentAt)
       // The response may have taken longer than the grace period or the claim.
       return taken.mine && !this.mine ? this.getState() : (taken as ClaimState<S>)
     })
 
-  /** Gives the claim back. Does nothing if this client does not have it. */
+  /** Gives the claim back, if this client has it. `mine` ends when the request is sent. */
   release = (): Promise<void> =>
     this.attempt(() =>
-      this.write(key => {
-        if (key.isBoundTo(this.core.self)) key.delete()
+      this.write((key, sending) => {
+        if (!key.isBoundTo(this.core.self)) return
+        key.delete()
+        sending(0)
       }).catch(e => {
         if (!isUnreadable(e)) throw e
       }),
@@ -163,13 +200,35 @@ export class Claim<S = object> implements ClaimState<S> {
     this.recovered = true
     const { mine, holder } = this
     if (mine || holder?.state !== 'detached' || !isSamePerson(this.self, holder)) return
-    void this.write(key => key.isBoundTo(holder.peer, this.core.self) && this.bind(key, key.result()))
+    void this.write(key => key.isBoundTo(holder.peer, this.core.self) && !this.isEnding && this.bind(key, key.result()))
   }
 
-  /** The write is not shown before its answer: both people in a race would see that they have won. */
-  private write<T>(run: (key: KeyDraft) => T): Promise<T> {
-    const fence = this.core.heldFences.get(placeId(this.at))
-    return this.core.writer.call(tx => run(tx.key(this.at, fence)), { optimistic: false })
+  /**
+   * The write is not shown before its answer: both people in a race would see that they have won. So `run` is called
+   * just before it is sent. It tells `sending` how much time the write leaves the claim.
+   */
+  private write<T>(run: (key: KeyDraft, sending: (ttl: number) => void) => T): Promise<T> {
+    const { core, at } = this
+    const fence = core.heldFences.get(placeId(at))
+    let sent: Sent | undefined
+    const attempt = (key: KeyDraft) =>
+      run(key, ttl => {
+        if (key.entry !== core.entryAt(at)) return // the page goes, and an earlier write is still under way
+        this.sent = sent = { replaces: key.entry?.rev, sentAt: now(), endsAt: now() + ttl }
+        queueMicrotask(this.follow) // no listener may be called within a transaction
+      })
+    return this.attempt(() =>
+      core.writer
+        .call(tx => attempt(tx.key(at, fence)), { optimistic: false })
+        .catch((e: ConclaveError) => {
+          if (this.sent === sent && e.retry !== 'unknown' && e.code !== 'unknown_outcome') {
+            this.sent = undefined
+            this.follow()
+            core.emit('lease')
+          }
+          throw e
+        }),
+    )
   }
 
   private get self() {

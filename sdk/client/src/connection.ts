@@ -211,7 +211,10 @@ export class Connection {
       this.server = first + index
       won(socket)
     }
-    return race(servers.length, open, opened, failed)
+    const ask = (index: number, signal: AbortSignal) =>
+      fetch(`${servers[(first + index) % servers.length]}/v1`, { signal, cache: 'no-store' })
+    // Every second attempt is patient, because something on the way may delay only sockets.
+    return race(servers.length, open, opened, failed, globalThis.location && this.failures % 2 === 0 ? ask : undefined)
   }
 
   /** Goes on with a socket that has opened while the present one was silent. */

@@ -1,3 +1,4 @@
+import type { Claim } from './claim.js'
 import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
 import { Emitter } from './emitter.js'
@@ -8,6 +9,7 @@ import type { RequestOf, Schemas } from './protocol.js'
 import { type By, type Entry, isSamePerson, type Peer, Replica } from './replica.js'
 import { type Base, type Place, placeId } from './transaction.js'
 import type { Watch } from './watch.js'
+import { WeakCache } from './weak-cache.js'
 import type { Frame, Welcome } from './wire.js'
 import { Writer } from './writer.js'
 
@@ -38,6 +40,8 @@ export class Core extends Emitter implements Base, Handler {
   self?: string
   /** The fences of the locks that are held, by place. */
   readonly heldFences = new Map<string, number>()
+  /** The claims that the app uses or this peer holds, by place. */
+  readonly claims = new WeakCache<Claim<any>>()
   /** Counts the changes of each store, so that lists of it can be kept until the next one. */
   readonly versions = new Map<string, number>()
   /** The node that serves this client. */
@@ -181,6 +185,7 @@ export class Core extends Emitter implements Base, Handler {
     const touched = [...this.dirty.keys()]
     this.dirty.clear()
     const stores = new Set(changed.map(storeOf))
+    for (const p of touched) this.claims.get(p)?.follow()
     for (const p of changed) this.emit(`key ${p}`)
     for (const p of touched) this.emit(`entry ${p}`) // its holder may have changed, with the same value
     for (const s of stores) this.emit(`store ${s}`)

@@ -55,7 +55,8 @@ export function checkRead(holder: any, member: string) {
  * and writes, so that the write depends only on what was read. An array counts as one member.
  */
 export class Draft {
-  readonly proxy: Obj
+  /** The proxy of the running function, and the draft on which it works. */
+  private lent?: { proxy: Obj; draft: Draft }
   /** What was assigned; `undefined` if the member was deleted. */
   private readonly written = new Map<string, Assigned | undefined>()
   private readonly read = new Set<string>()
@@ -69,22 +70,28 @@ export class Draft {
   constructor(
     private readonly base: Obj,
     private readonly beforeWrite?: () => void,
-  ) {
-    this.proxy = new Proxy<Obj>(
+  ) {}
+
+  get proxy(): Obj {
+    if (this.lent) return this.lent.proxy
+    const proxy: Obj = new Proxy<Obj>(
       {},
       {
-        get: (_, k) => (typeof k === 'symbol' ? undefined : this.get(k)),
-        set: (_, k, v) => this.set(k, v),
-        has: (_, k) => typeof k === 'string' && this.get(k) !== undefined,
-        deleteProperty: (_, k) => this.delete(k),
-        defineProperty: (_, k, d) => this.set(k, d.value),
-        ownKeys: () => this.keys(),
+        get: (_, k) => (typeof k === 'symbol' ? undefined : lent.draft.get(k)),
+        set: (_, k, v) => lent.draft.set(k, v),
+        has: (_, k) => typeof k === 'string' && lent.draft.get(k) !== undefined,
+        deleteProperty: (_, k) => lent.draft.delete(k),
+        defineProperty: (_, k, d) => lent.draft.set(k, d.value),
+        ownKeys: () => lent.draft.keys(),
         getOwnPropertyDescriptor: (_, k) => {
-          const value = typeof k === 'string' ? this.get(k, true) : undefined
+          const value = typeof k === 'string' ? lent.draft.get(k, true) : undefined
           return value === undefined ? undefined : { value, writable: true, enumerable: true, configurable: true }
         },
       },
     )
+    const lent = { proxy, draft: this as Draft }
+    this.lent = lent
+    return proxy
   }
 
   private get(k: string, onlyOwn?: boolean): unknown {
@@ -132,9 +139,11 @@ export class Draft {
     return all
   }
 
-  /** The function is over: see `Assigned`. */
+  /** The function is over: see `Assigned`. The proxy that it may still hold becomes the app's own copy. */
   settle() {
     for (const part of [this.drafts, this.arrays, this.written]) part.forEach(v => v?.settle())
+    if (this.lent) this.lent.draft = new Draft(this.value())
+    this.lent = undefined
   }
 
   get changed(): boolean {

@@ -174,6 +174,11 @@ export class KeyDraft {
     return this.written !== 'set' ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : undefined
   }
 
+  /** The time to live with which an earlier function has set the key, if one has. */
+  get writtenTtl(): number | undefined {
+    return this.written === 'set' ? (this.options.ttl ?? ((this.options as Obj).ttl_ms as number) ?? Infinity) : undefined
+  }
+
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
   isBoundTo(peer: string | undefined, self = peer): boolean {
     this.adoptPrediction()

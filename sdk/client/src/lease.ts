@@ -10,6 +10,8 @@ interface Probe {
   invalid?(): void
   /** The milliseconds until a claim's deadline. It is removed when the listeners know that it has passed. */
   left?(): number
+  /** Keeps a claim from being garbage collected until it has dropped its probe. */
+  keeps?: object
 }
 
 /**

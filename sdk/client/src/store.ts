@@ -19,13 +19,14 @@ import { now } from './clock.js'
 import type { Core } from './core.js'
 import { badRequest, ConclaveError } from './errors.js'
 import type { Item, Items } from './items.js'
-import { checkOptions, copy, equal, exactNumber, freeze, getOrMake, isContainer, kind, type Obj, put } from './json.js'
+import { checkOptions, copy, equal, exactNumber, freeze, isContainer, kind, type Obj, put } from './json.js'
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
 import type { Guard, HeldLock, LockOptions, Locks } from './lock.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
 import { type Tally, type TallyOptions, watchTally } from './tally.js'
 import { type Place, placeId, placeOf, type Transaction } from './transaction.js'
 import { type Tx, txArguments } from './tx.js'
+import { WeakCache } from './weak-cache.js'
 import type { CallOptions, Traits } from './writer.js'
 
 /** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
@@ -43,11 +44,13 @@ export interface FencedLock<S extends object> extends HeldLock {
   storeNamed<T extends object = Record<string, any>>(name: string): Store<T>
 }
 
+/** The version of its store at which each list was last up to date. */
+const listVersions = new WeakMap<readonly Item[], number>()
+
 /** One store of a room: named values that everybody in the room shares. */
 export class Store<S extends object> {
   private state?: { version: number; value: Readonly<S> }
-  private readonly lists = new Map<string, { version: number; items: readonly Item[] }>()
-  private readonly claims = new Map<string, Claim<any>>()
+  private lists?: WeakCache<readonly Item[]>
 
   /** @internal */
   constructor(
@@ -117,16 +120,18 @@ export class Store<S extends object> {
       return this.list(prefix).map(item => this.lazily(item, 'value', item.key)) as readonly Item[] as Items<S, P>
     }
     const version = this.core.versions.get(this.storeName) ?? 0
+    this.lists ??= new WeakCache()
     const old = this.lists.get(prefix)
-    if (old?.version === version) return old.items as Items<S, P>
-    const before = new Map(old?.items.map(i => [i.key, i]))
+    if (old && listVersions.get(old) === version) return old as Items<S, P>
+    const before = new Map(old?.map(i => [i.key, i]))
     const items = this.list(prefix).map(item => {
       const i = before.get(item.key)
       return i && i.value === item.value && equal(i, item) ? i : item
     })
-    const same = old && items.length === old.items.length && items.every((item, i) => item === old.items[i])
-    this.lists.set(prefix, { version, items: same ? old.items : items })
-    return (same ? old.items : items) as Items<S, P>
+    const same = old && items.length === old.length && items.every((item, i) => item === old[i])
+    const list = same ? old : this.lists.set(prefix, items)
+    listVersions.set(list, version)
+    return list as Items<S, P>
   }
 
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
@@ -177,7 +182,7 @@ export class Store<S extends object> {
   subscribeAll(listener: () => void): () => void {
     const stops = [
       this.listen(`store ${this.storeName}`, listener),
-      this.core.on(`metadata ${this.storeName}`, () => this.lists.size && listener()),
+      this.core.on(`metadata ${this.storeName}`, () => this.lists && listener()),
     ]
     return () => stops.forEach(stop => stop())
   }
@@ -354,7 +359,9 @@ export class Store<S extends object> {
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key: ClaimOf<S>): Claim<S> {
     if (this.guards) throw badRequest('the handle of a lock has no claims; use the room')
-    return getOrMake(this.claims, key, () => new Claim(this.core, this.at(key), make => this.attempt(make)))
+    const { core } = this
+    const at = this.at(key)
+    return core.claims.get(placeId(at)) ?? core.claims.set(placeId(at), new Claim(core, at, make => this.attempt(make)))
   }
 
   /**

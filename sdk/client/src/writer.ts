@@ -325,7 +325,9 @@ export class Writer {
       const { calls, error } = flight
       // Another try would undo the later write.
       if (error && overtaken) {
-        this.fail(isAtomicRefusal(flight, error) ? condemned(flight, error) : calls, error)
+        const { code, message, details } = error
+        if (isAtomicRefusal(flight, error)) this.fail(condemned(flight, error), error)
+        else this.fail(calls, isOutdated(error) ? new ConclaveError(code, message, 'safe', details) : error)
         this.fail(calls, notApplied()) // the neighbours of a refused atomic operation
       } else if (error) this.refused(flight, error)
       overtaken ||= !error || error.retry === 'unknown' || error.code === 'unknown_outcome'
@@ -341,7 +343,7 @@ export class Writer {
     const { calls } = flight
     const open = calls.filter(c => !c.settled)
     const isFinal = isAtomicRefusal(flight, e)
-    const isStale = e.code === 'conflict' && !isHiddenConflict(e) && !isFinal
+    const isStale = isOutdated(e) && !isFinal
     if (isStale || e.retry === 'safe' || (e.code === 'wrong_type' && !isFinal && this.attempts < 3)) {
       this.unsent.unshift(...open)
       this.attempts++
@@ -450,6 +452,9 @@ export class Writer {
 }
 
 const notApplied = () => unavailable('no server has applied the write in time')
+
+/** Reports whether a write was made on a local copy that was behind, unless `isAtomicRefusal` says otherwise. */
+const isOutdated = (e: ConclaveError) => e.code === 'conflict' && !isHiddenConflict(e)
 
 /** Reports whether the stored value is unfit for an atomic operation. A newer local copy would not help. */
 const isAtomicRefusal = ({ operations }: Flight, { code, details }: ConclaveError) =>

@@ -128,17 +128,35 @@ test('a function that has returned cannot write any more', async () => {
   await room.set('o', { in: {} }, patient)
   let late: (() => unknown)[] = []
   await room.transact((state, tx) => {
-    const inner = state.o.in
     late = [
       () => tx.add('n', 1),
       () => tx.set('n', 1, {}),
       () => tx.deletePrefix(''),
       () => (state.n = 1),
       () => delete state.o,
-      () => (inner.n = 1),
+      () => (state.o.in.n = 1),
     ]
   }, patient)
   for (const write of late) expect(write, `${write}`).toThrow('the transaction is over')
+})
+
+test("an object that a function has taken from its draft is the app's own copy afterwards", async () => {
+  const room = await join()
+  await room.set('q', { next: { id: 1 }, later: { id: 2 } }, patient)
+  let job: any
+  let later: any
+  const taken = room.change('q', (q: any) => {
+    job = q.next
+    later = q.later
+    delete q.next
+  })
+  later.seen = true
+  const counted = room.change('q', (q: any) => void q.later.id++, patient)
+  expect(room.get('q')).toEqual({ later: { id: 3 } })
+  await Promise.all([taken, counted])
+  job.seen = true
+  expect([job, later]).toEqual([{ id: 1, seen: true }, { id: 2 }])
+  expect(await room.read('q')).toEqual({ later: { id: 3 } })
 })
 
 test('a write does not get the refusal of a neighbour that has timed out', async () => {

@@ -1,6 +1,8 @@
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, serveFiles, startBrowser } from '../../test/browser.js'
 import { Cluster, sleep } from '../../test/cluster.js'
 
@@ -29,6 +31,32 @@ describe.skipIf(!hasBrowser)('in a browser', () => {
       },
       [room, cluster.servers] as const,
     )
+
+  test.each([
+    ['two sockets hang', 2, 0],
+    ['the link is slow', 0, 2_500],
+  ])('the first attempt with one address succeeds although %s', async (_, hanging, delay) => {
+    let toHang = hanging
+    const balancer = createServer(client => {
+      client.on('error', () => undefined)
+      client.once('data', async request => {
+        if (request.includes('Upgrade') && toHang-- > 0) return
+        await sleep(delay)
+        const node = connect(Number(new URL(cluster.servers[0]!).port), '127.0.0.1')
+        node.on('error', () => client.destroy()).write(request)
+        client.pipe(node).pipe(client)
+      })
+    })
+    await once(balancer.listen(0, '127.0.0.1'), 'listening')
+    const page = await browser.newPage()
+    onTestFinished(() => page.close().then(() => void balancer.close()))
+    await page.goto(files.url)
+    const status = page.evaluate(
+      async servers => (await (window as any).conclave.joinRoom('one-address', { servers })).status,
+      `http://127.0.0.1:${(balancer.address() as AddressInfo).port}`,
+    )
+    expect(await status).toBe('connected')
+  })
 
   test('a page that is loaded again is the same person, and a duplicated tab is another', async () => {
     const context = await browser.newContext()

@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { Cluster, sleep } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
@@ -159,4 +161,44 @@ test('a deadline counts from sending, even if the clock of the node is late', as
   ;(room as any).core.connection.ahead -= 600_000
   await sleep(1_510)
   expect(seat.mine).toBe(false)
+})
+
+test('takes of the same moment keep the deadline of the first', async () => {
+  const room = await enter('together')
+  const seat = room.claim('seat')
+  await Promise.all([seat.take(1, { ttl: 600_000 }), seat.take(2)])
+  expect(room.entries('seat')).toMatchObject([{ value: 2, expires_at: expect.any(String) }])
+})
+
+test('a listener is told when a release is sent', async () => {
+  const network = new Network()
+  const seat = (await enter('told', { WebSocket: network.WebSocket, grace: 600_000 })).claim('seat')
+  let told = await seat.take()
+  seat.subscribe(state => (told = state))
+  network.down = true
+  network.goSilent()
+  const released = seat.release()
+  await until(() => !told.mine)
+  network.down = false
+  await released
+})
+
+test('a room keeps only the lists and claims that are in use', async () => {
+  setFlagsFromString('--expose-gc')
+  const collect = runInNewContext('gc')
+  const room = await enter('memory')
+  for (const key of ['held', 'released']) await room.claim(key).take()
+  await room.claim('released').release()
+  room.claim('watched').subscribe(() => undefined)
+  const list = room.entries('h')
+  const used = ['held', 'watched'].map(key => new WeakRef(room.claim(key)))
+  const read = () => [room.entries('he'), room.claim('seen'), room.claim('released')].map(o => new WeakRef(o))
+  const unused = read()
+  await until(() => {
+    collect()
+    return unused.every(ref => !ref.deref())
+  })
+  expect(used.map(ref => ref.deref()?.mine)).toEqual([true, false])
+  await room.set('other', 1)
+  expect(room.entries('h')).toBe(list)
 })

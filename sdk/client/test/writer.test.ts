@@ -34,7 +34,7 @@ test('many writes cost their number, not its square', async () => {
 })
 
 test.each([
-  ['is not tried again after a later one was applied', [false, true], [1, 2], 'rejected'],
+  ['is not tried again after a later one was applied', [false, true], [1, 2], 'conflict safe'],
   ['is tried again, in order, if the later one was refused too', [false, false, true], [1, 2, 2], 'fulfilled'],
 ])('a refused write of a page that goes %s', async (_, answers, values, first) => {
   const sent: unknown[] = []
@@ -54,7 +54,9 @@ test.each([
     return write
   })
   writer.hurry(false)
-  expect((await Promise.allSettled(writes)).map(w => w.status)).toEqual([first, 'fulfilled'])
+  const outcomes = await Promise.allSettled(writes)
+  const told = outcomes.map(w => (w.status === 'rejected' ? `${w.reason.code} ${w.reason.retry}` : w.status))
+  expect(told).toEqual([first, 'fulfilled'])
   expect(sent).toEqual(values)
 })
 

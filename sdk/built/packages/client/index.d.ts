@@ -63,12 +63,13 @@ declare class Claim<S = object> implements ClaimState<S> {
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
      * no error. `value` is stored under the key. Default: the token's user, or `true`.
      *
-     * With `ttl`, the claim ends after so many milliseconds. Taking it again never postpones a deadline.
+     * With `ttl`, the claim ends after so many milliseconds. Taking it again keeps its deadline, or starts a new
+     * hold if the old one is just ending.
      */
     take: (value?: unknown, options?: {
         ttl?: number;
     }) => Promise<ClaimState<S>>;
-    /** Gives the claim back. Does nothing if this client does not have it. */
+    /** Gives the claim back, if this client has it. `mine` ends when the request is sent. */
     release: () => Promise<void>;
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
     subscribe: (listener: (state: ClaimState<S>) => void) => (() => void);

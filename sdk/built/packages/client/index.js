@@ -177,13 +177,13 @@ async function ask(core, body) {
 }
 
 async function askInOrder(core, body) {
-  return checkOptions(body), await core.i.call(() => {}), ask(core, body);
+  return checkOptions(body), await core.n.call(() => {}), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
-  checkOptions(body), await core.i.call(() => {}, {}, {
-    _s: () => (response = ask(core, body)).catch(() => {})
+  checkOptions(body), await core.n.call(() => {}, {}, {
+    Rs: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -203,61 +203,74 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.Je = watched, this._t = 0, this.Rt = 0, this.A = 1 / 0, this.ie = 1 / 0, this.xe = -1 / 0, 
-    this.Rs = 0, this.Ms = -1 / 0;
+    this.Ue = watched, this.Rt = 0, this.Mt = 0, this.K = 1 / 0, this.ne = 1 / 0, this.xe = -1 / 0, 
+    this.Ms = 0, this.$s = -1 / 0;
   }
-  get $t() {
-    return now() - this.Rt < 1.25 * this._t;
+  get At() {
+    return now() - this.Mt < 1.25 * this.Rt;
   }
-  get $s() {
-    return now() < this.Ms + 6e4 ? this.Rs : 0;
+  get As() {
+    return now() < this.$s + 6e4 ? this.Ms : 0;
   }
   get qt() {
-    return Math.min(3e3, Math.max(400, 4 * this.Je.U()) * 2 ** this.$s);
+    return Math.min(3e3, Math.max(400, 4 * this.Ue.I()) * 2 ** this.As);
   }
-  At(pingEvery) {
-    this._t = pingEvery, this.xe = 1 / 0, this.qs();
+  Kt(pingEvery) {
+    this.Rt = pingEvery, this.xe = 1 / 0, this.qs();
   }
-  Kt() {
-    this.As(), this.xe = -1 / 0, clearTimeout(this.p);
+  It() {
+    this.Ks(), this.xe = -1 / 0, clearTimeout(this.p);
   }
-  As() {
-    this.Rt = now(), this.A = this.ie = 1 / 0, this.Mt?.(), this.Mt = void 0;
+  Ks() {
+    this.Mt = now(), this.K = this.ne = 1 / 0, this.$t?.(), this.$t = void 0;
   }
   qs() {
-    this.Ue(now() + this.qt);
+    this.He(now() + this.qt);
   }
   Se(timeout2) {
-    const leavesAt = now() + this.Je.Lt();
-    this.A === 1 / 0 && (this.ie = leavesAt + this.qt, this.Je.Nn()), this.A = Math.min(this.A, leavesAt + timeout2), 
-    this.Ue(Math.min(this.ie, this.A));
+    const leavesAt = now() + this.Ue.Lt();
+    this.K === 1 / 0 && (this.ne = leavesAt + this.qt, this.Ue.Vn()), this.K = Math.min(this.K, leavesAt + timeout2), 
+    this.He(Math.min(this.ne, this.K));
   }
-  Dn() {
-    this.Rs = this.$s + 1, this.Ms = now();
+  Bn() {
+    this.Ms = this.As + 1, this.$s = now();
   }
-  Ue(time) {
-    time >= this.xe || (clearTimeout(this.p), this.xe = time, this.p = setTimeout(() => this.O(), Math.ceil(time - now())));
+  He(time) {
+    time >= this.xe || (clearTimeout(this.p), this.xe = time, this.p = setTimeout(() => this.S(), Math.ceil(time - now())));
   }
-  O() {
-    const {Rt: heardAt, Je: watched} = this;
+  S() {
+    const {Mt: heardAt, Ue: watched} = this;
     const time = now();
-    if (this.xe = 1 / 0, time >= this.A) return watched.Vn();
-    if (time >= this.ie && (this.ie = 1 / 0, this.Mt = watched.Bn()), this.A < 1 / 0) return this.Ue(Math.min(this.ie, this.A));
-    const pingAt = Math.min(Math.max(heardAt, watched.It()) + this.qt, heardAt + this._t + 1e3);
-    time >= pingAt ? this.Se(5e3) : this.Ue(pingAt);
+    if (this.xe = 1 / 0, time >= this.K) return watched.zn();
+    if (time >= this.ne && (this.ne = 1 / 0, this.$t = watched.Jn()), this.K < 1 / 0) return this.He(Math.min(this.ne, this.K));
+    const pingAt = Math.min(Math.max(heardAt, watched.Wt()) + this.qt, heardAt + this.Rt + 1e3);
+    time >= pingAt ? this.Se(5e3) : this.He(pingAt);
   }
 };
 
-function race(count, open, won, failed2) {
+function race(count, open, won, failed2, ask2) {
   const opening = /* @__PURE__ */ new Set;
   let tried = 0;
   let timer;
+  let dropTimer;
+  const asking = new AbortController;
+  const dropOldest = (handshake, slack) => {
+    dropTimer = setTimeout(() => {
+      const [oldest, next] = opening;
+      next && opening.delete(oldest) && oldest.close(4e3), dropOldest(handshake, 1.3 * slack || 1200);
+    }, handshake + slack);
+  };
+  const measure = async index => {
+    const begun = now();
+    await ask2(index, asking.signal), asking.signal.aborted || dropOldest(4 * (now() - begun), 0), 
+    asking.abort();
+  };
   const cancel = () => {
-    clearTimeout(timer);
+    asking.abort(), clearTimeout(dropTimer), clearTimeout(timer);
     for (const socket of opening) opening.delete(socket) && socket.close(4e3);
   };
   const tryNext = () => {
-    if (clearTimeout(timer), tried === count) return;
+    if (clearTimeout(timer), tried === Math.max(count, 6)) return;
     const index = tried++;
     let socket;
     try {
@@ -265,7 +278,8 @@ function race(count, open, won, failed2) {
     } catch (e) {
       return cancel(), failed2(e);
     }
-    opening.add(socket), timer = setTimeout(tryNext, 1e3), socket.onopen = () => {
+    opening.add(socket), ask2 && index >= count && measure(index).catch(() => {}), timer = setTimeout(tryNext, 1e3), 
+    socket.onopen = () => {
       if (!opening.delete(socket)) return socket.close(4e3);
       cancel(), won(socket, index);
     }, socket.onerror = socket.onclose = () => {
@@ -314,7 +328,7 @@ async function probe(url, servers, signal) {
     const code = e?.cause?.code;
     const answers = url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code);
     return {
-      Wt: answers,
+      Ft: answers,
       error: unreachable(servers, await isDenied())
     };
   }
@@ -325,103 +339,103 @@ async function probe(url, servers, signal) {
     ...problem,
     message: problem.detail
   })), {
-    Wt: answer.status < 500,
+    Ft: answer.status < 500,
     error
   };
 }
 
 var Requests = class {
   constructor(line) {
-    this.j = line, this.Ft = 0, this.He = 8, this.x = /* @__PURE__ */ new Set;
+    this.T = line, this.Nt = 0, this.Ge = 8, this.P = /* @__PURE__ */ new Set;
   }
-  Nt() {
-    return ++this.Ft;
+  Dt() {
+    return ++this.Nt;
   }
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
       const r = {
         ...options,
-        H: body,
-        M: 0,
+        U: body,
+        w: 0,
         resolve,
         reject
       };
       const {Oe: stop} = options;
-      this.x.add(r), this.j.Qe() && this.Pe(r), stop?.signal.addEventListener("abort", () => {
-        this.x.delete(r) && (reject(stop.error), r.l && "acquire" === body.do && this.add({
+      this.P.add(r), this.T.Xe() && this.Pe(r), stop?.signal.addEventListener("abort", () => {
+        this.P.delete(r) && (reject(stop.error), r.o && "acquire" === body.do && this.add({
           do: "cancel",
-          request: r.l.id
+          request: r.o.id
         }, {
-          Ks: !0
+          Is: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Dt(body) {
-    this.j.Qe() && this.T(stringify({
-      id: this.Nt(),
+  Vt(body) {
+    this.T.Xe() && this.C(stringify({
+      id: this.Dt(),
       ...body
-    }), e => this.j.m(e));
+    }), e => this.T.m(e));
   }
-  zn() {
-    this.Ge = void 0, this.He = 8;
-    const order = r => r.l?.id ?? this.Ft + 1;
-    for (const r of [ ...this.x ].sort((a, b) => order(a) - order(b))) this.Pe(r);
+  Un() {
+    this.Qe = void 0, this.Ge = 8;
+    const order = r => r.o?.id ?? this.Nt + 1;
+    for (const r of [ ...this.P ].sort((a, b) => order(a) - order(b))) this.Pe(r);
   }
   Pe(r) {
-    if (r.l) r.l.repeats++; else {
-      const id = this.Nt();
-      r.l = {
+    if (r.o) r.o.repeats++; else {
+      const id = this.Dt();
+      r.o = {
         id,
         text: stringify({
           id,
-          ...r.H
+          ...r.U
         }),
         repeats: 0
-      }, r.Jn?.(id);
+      }, r.Hn?.(id);
     }
-    r.M = now(), this.T(r.l.text, e => this.x.delete(r) && r.reject(e));
+    r.w = now(), this.C(r.o.text, e => this.P.delete(r) && r.reject(e));
   }
-  T(text, refuse) {
-    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.j.send(text);
+  C(text, refuse) {
+    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.T.send(text);
   }
-  Un(frame) {
-    const r = [ ...this.x ].find(r2 => r2.l?.id === frame.id);
-    if (r) if (frame.waiting) r.M = 1 / 0, r.waiting?.(); else if (frame.error) {
+  Gn(frame) {
+    const r = [ ...this.P ].find(r2 => r2.o?.id === frame.id);
+    if (r) if (frame.waiting) r.w = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.je(r, e), "unavailable" !== e.code || r.once || !this.j.Qe()) return;
-      this.Ge ?? (this.Ge = this.Ft), frame.id > this.Ge && this.j.Ls(e, 0);
-    } else r.once || (this.Ge = void 0), "txn" === r.H.do && (this.He = Math.min(512, Math.max(8, r.l.text.length / (now() - r.M + 1)))), 
-    this.x.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.j.m(fromWire(frame.error));
+      if (this.je(r, e), "unavailable" !== e.code || r.once || !this.T.Xe()) return;
+      this.Qe ?? (this.Qe = this.Nt), frame.id > this.Qe && this.T.Ls(e, 0);
+    } else r.once || (this.Qe = void 0), "txn" === r.U.do && (this.Ge = Math.min(512, Math.max(8, r.o.text.length / (now() - r.w + 1)))), 
+    this.P.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.m(fromWire(frame.error));
   }
   je(r, e) {
-    const {repeats} = r.l;
+    const {repeats} = r.o;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.j.Ls(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if ("safe" === e.retry && !r.once && "txn" !== r.H.do) {
-      r.l = void 0, r.M = 1 / 0;
-      const again = () => this.j.Qe() && this.x.has(r) && !r.l && this.Pe(r);
-      return this.j.Te(again, (50 + wait) * (1 + Math.random()));
+    if (undecided && !r.once) return this.T.Ls(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if ("safe" === e.retry && !r.once && "txn" !== r.U.do) {
+      r.o = void 0, r.w = 1 / 0;
+      const again = () => this.T.Xe() && this.P.has(r) && !r.o && this.Pe(r);
+      return this.T.Te(again, (50 + wait) * (1 + Math.random()));
     }
-    this.x.delete(r);
+    this.P.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
-    repeats && "txn" === r.H.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
+    repeats && "txn" === r.U.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  It() {
-    return [ ...this.x ].reduce((oldest, r) => Math.min(oldest, r.M), 1 / 0);
+  Wt() {
+    return [ ...this.P ].reduce((oldest, r) => Math.min(oldest, r.w), 1 / 0);
   }
-  Vt() {
-    return 2e3 * this.He;
+  Bt() {
+    return 2e3 * this.Ge;
   }
   Lt() {
-    const length = [ ...this.x ].reduce((sum, r) => sum + (r.l && r.M < 1 / 0 ? r.l.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.He / 2)));
+    const length = [ ...this.P ].reduce((sum, r) => sum + (r.o && r.w < 1 / 0 ? r.o.text.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.Ge / 2)));
   }
   y(which, e) {
-    for (const r of this.x) which(r) && this.x.delete(r) && r.reject(e);
+    for (const r of this.P) which(r) && this.P.delete(r) && r.reject(e);
   }
 };
 
@@ -431,32 +445,32 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.Xe = source, this.Ce = !0, this.Bt = !1, this.Is = !1;
+    this.Ye = source, this.Ce = !0, this.zt = !1, this.Ws = !1;
   }
   async get(resumes) {
-    const {Xe: source} = this;
+    const {Ye: source} = this;
     let token = source;
     if ("function" == typeof source) {
       if (resumes && !this.Ce) return;
       try {
-        token = await (this.G = Promise.race(this.G ? [ this.G, source() ] : [ source() ]));
+        token = await (this.H = Promise.race(this.H ? [ this.H, source() ] : [ source() ]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.G = void 0;
+        this.H = void 0;
       }
-      if (this.Is || (this.Is = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.Ws || (this.Ws = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return token?.trim();
   }
-  Hn() {
-    this.Ce = this.Bt = !1;
+  Qn() {
+    this.Ce = this.zt = !1;
   }
   je(e) {
-    return "function" != typeof this.Xe ? e : this.Ce && this.Is && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+    return "function" != typeof this.Ye ? e : this.Ce && this.Ws && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.Bt ? e : (this.Bt = this.Ce, void (this.Ce = !0));
+    }) : this.zt ? e : (this.zt = this.Ce, void (this.Ce = !0));
   }
 };
 
@@ -474,76 +488,76 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.L = handler, this.status = "connecting", this.client = randomId(), 
-    this._e = 0, this.re = Date.now() - now(), this.U = 1 / 0, this.Re = 0, this.Ze = 0, 
-    this.Ws = !0, this.Fs = now(), this.zt = /* @__PURE__ */ new Set, this.tt = !1, 
-    this.si = () => {
-      "connected" === this.status && this.Me(1006, "the browser is offline");
+    this.options = options, this.W = handler, this.status = "connecting", this.client = randomId(), 
+    this._e = 0, this.re = Date.now() - now(), this.I = 1 / 0, this.oe = 0, this.et = 0, 
+    this.Fs = !0, this.Ns = now(), this.Jt = /* @__PURE__ */ new Set, this.st = !1, 
+    this.rr = () => {
+      "connected" === this.status && this.Re(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.K.Se(2e3) : ("reconnecting" === status ? this.Q || this.Ye : "connecting" !== status || !this.ni) || this.Ut();
-    }, this.Ee = new Tokens(options.token), this.w = new Requests({
-      Qe: () => "connected" === this.status,
+      "connected" === status ? this.L.Se(2e3) : ("reconnecting" === status ? this.G || this.Ze : "connecting" !== status || !this.ir) || this.Ht();
+    }, this.Ee = new Tokens(options.token), this.k = new Requests({
+      Xe: () => "connected" === this.status,
       send: text => this.send(text),
-      Ls: (e, pause) => this.tt || this.retry(e, pause),
+      Ls: (e, pause) => this.st || this.retry(e, pause),
       Te: (f, ms) => this.Te(f, ms),
       m: e => handler.m(e)
-    }), this.K = new Liveness({
-      U: () => this.U,
-      It: () => this.w.It(),
-      Lt: () => this.w.Lt(),
-      Nn: () => this.Ds(0),
-      Bn: () => this.race(this.oe + 1, socket => this.Gn(socket)),
-      Vn: () => this.Me()
-    }), this.oe = Math.floor(Math.random() * options.servers.length), this.Ns = setInterval(() => this.O(), 1e3), 
+    }), this.L = new Liveness({
+      I: () => this.I,
+      Wt: () => this.k.Wt(),
+      Lt: () => this.k.Lt(),
+      Vn: () => this.Vs(0),
+      Jn: () => this.race(this.ie + 1, socket => this.Xn(socket)),
+      zn: () => this.Re()
+    }), this.ie = Math.floor(Math.random() * options.servers.length), this.Ds = setInterval(() => this.S(), 1e3), 
     queueMicrotask(() => {
-      this.st();
+      this.nt();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.X ?? roomLeft) : this.w.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.Q ?? roomLeft) : this.k.add(body, options);
   }
-  Dt(body) {
-    this.w.Dt(body);
+  Vt(body) {
+    this.k.Vt(body);
   }
-  get $t() {
-    return "connected" === this.status && this.K.$t;
+  get At() {
+    return "connected" === this.status && this.L.At;
   }
   send(text) {
-    const {Q: socket} = this;
-    this.K.qs();
+    const {G: socket} = this;
+    this.L.qs();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.Q === socket && this.Me());
+      queueMicrotask(() => this.G === socket && this.Re());
     }
   }
-  Vs(server) {
-    const {Qn: room, servers} = this.options;
+  Bs(server) {
+    const {Yn: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async st(opened) {
+  async nt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
-    opened ? this.Bs(opened) : this.oe++;
-    const url = this.Vs(this.oe);
-    this.o = new AbortController;
-    const {signal} = this.o;
+    opened ? this.zs(opened) : this.ie++;
+    const url = this.Bs(this.ie);
+    this.a = new AbortController;
+    const {signal} = this.a;
     let found = {
-      Wt: !0,
+      Ft: !0,
       error: unreachable(servers)
     };
-    if (this.Ze >= 3) {
+    if (this.et >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, servers, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.Ze;
-    if (!found.Wt && this.Ws && 7 !== tries && tries % 16) return this.retry(found.error);
+    const tries = ++this.et;
+    if (!found.Ft && this.Fs && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.Ze--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const failed2 = e => (this.et--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
       token = await this.Ee.get(!!this.resume?.key);
@@ -551,31 +565,34 @@ var Connection = class {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.zs?.(token)), options.zs = void 0, opened) return this.Js(token);
+    if (this.resume ?? (this.resume = options.Js?.(token)), options.Js = void 0, opened) return this.Us(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.oe, socket => {
-      this.Bs(socket), this.Js(token);
+    const endRace = this.race(this.ie, socket => {
+      this.zs(socket), this.Us(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.Ye = endRace);
+    signal.aborted || (this.Ze = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Vs(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.oe = first + index, won(socket);
-    }, failed2);
+    return race(servers.length, index => new WebSocket(this.Bs(first + index).replace(/^http/, "ws")), (socket, index) => {
+      this.ie = first + index, won(socket);
+    }, failed2, globalThis.location && this.oe % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
+      signal,
+      cache: "no-store"
+    }) : void 0);
   }
-  Gn(socket) {
-    if (this.tt) return socket.close(4e3);
-    this.K.Dn(), this.y(), this.st(socket), this.Us(unavailable("the server has stopped responding"));
+  Xn(socket) {
+    if (this.st) return socket.close(4e3);
+    this.L.Bn(), this.y(), this.nt(socket), this.Hs(unavailable("the server has stopped responding"));
   }
-  Js(token) {
+  Us(token) {
     const {options, client, resume} = this;
-    this.after(this.Re ? 1e4 : 5e3, () => this.Me()), this.Ze = 0, this.hello ?? (this.hello = {
-      id: this.w.Nt(),
+    this.after(this.oe ? 1e4 : 5e3, () => this.Re()), this.et = 0, this.hello ?? (this.hello = {
+      id: this.k.Dt(),
       ...resume && {
         resume: {
           ...resume,
-          rev: this.L.rev()
+          rev: this.W.rev()
         }
       }
     }), this._e = now(), this.send(JSON.stringify({
@@ -588,30 +605,30 @@ var Connection = class {
       token
     }));
   }
-  Bs(socket) {
-    this.Q = socket;
-    const isCurrent = () => this.Q === socket;
+  zs(socket) {
+    this.G = socket;
+    const isCurrent = () => this.G === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.L.Jt(), this.K.As();
+        this.W.Ut(), this.L.Ks();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.L.Xn(frame) : frame.id === this.hello?.id ? this.Yn(frame) : this.w.Un(frame);
+          void 0 === frame.id ? this.W.Zn(frame) : frame.id === this.hello?.id ? this.er(frame) : this.k.Gn(frame);
         } catch (e2) {
           this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
         }
       }
-    }, socket.onclose = e => isCurrent() && this.Me(e.code, e.reason);
+    }, socket.onclose = e => isCurrent() && this.Re(e.code, e.reason);
   }
   after(ms, f) {
-    clearTimeout(this.et), this.et = setTimeout(f, ms);
+    clearTimeout(this.tt), this.tt = setTimeout(f, ms);
   }
-  Yn(frame) {
-    if (clearTimeout(this.et), frame.error) return this.Zn(fromWire(frame.error));
-    this.hello = void 0, this.Ee.Hn();
+  er(frame) {
+    if (clearTimeout(this.tt), frame.error) return this.tr(fromWire(frame.error));
+    this.hello = void 0, this.Ee.Qn();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.w.y(r => r.Ks, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.k.y(r => r.Is, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -619,75 +636,75 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.K.At(ok.ping_ms ?? 2e4), this.Re = 0, this.X = void 0, this.status = "connected", 
-    this.w.zn(), this.Hs(ok.now, this._e, 5), this.L.ei(ok, anew), this.L.status("connected");
+    } : void 0, this.L.Kt(ok.ping_ms ?? 2e4), this.oe = 0, this.Q = void 0, this.status = "connected", 
+    this.k.Un(), this.Gs(ok.now, this._e, 5), this.W.sr(ok, anew), this.W.status("connected");
   }
-  Hs(time, sentAt, more) {
+  Gs(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.re || most < this.re || took < this.U) && (this.U = took, this.re = most - took / 2), 
-    more && this.U > 250 && this.Ds(more - 1);
+    (most - took > this.re || most < this.re || took < this.I) && (this.I = took, this.re = most - took / 2), 
+    more && this.I > 250 && this.Vs(more - 1);
   }
-  Ds(more) {
+  Vs(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Hs(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Gs(ok.now, sentAt, more), () => {});
   }
-  Zn(e) {
+  tr(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.y(() => !0, sessionEnded), this.L.ti(sessionEnded), this.Ut();
+    this.k.y(() => !0, sessionEnded), this.W.nr(sessionEnded), this.Ht();
     const error = "unauthenticated" === e.code ? this.Ee.je(e) : e;
-    if (!error) return this.Ut();
-    const mayBeBack = "call" === e.details.action && !resume && this.Re < 7;
+    if (!error) return this.Ht();
+    const mayBeBack = "call" === e.details.action && !resume && this.oe < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
-  Me(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.tt) return 4105 === code && this.resume ? (this.resume = {
+  Re(code = 1006, reason = "") {
+    if ("closed" !== this.status && !this.st) return 4105 === code && this.resume ? (this.resume = {
       session: this.resume.session
     }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
     if (this.y(), "closed" === this.status) return;
-    const pause = this.Re++ ? Math.min(3300, 50 * 2 ** this.Re) * (.5 + Math.random()) : 50 * Math.random();
+    const pause = this.oe++ ? Math.min(3300, 50 * 2 ** this.oe) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      this.st();
-    }), this.Us(e);
+      this.nt();
+    }), this.Hs(e);
   }
-  Us(e) {
-    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.X?.message;
-    this.X = e, "connected" === this.status && (this.status = "reconnecting"), this.w.y(r => r.once, unavailable(e.message)), 
-    isNew && this.L.status(this.status, e);
+  Hs(e) {
+    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.Q?.message;
+    this.Q = e, "connected" === this.status && (this.status = "reconnecting"), this.k.y(r => r.once, unavailable(e.message)), 
+    isNew && this.W.status(this.status, e);
   }
   y(code = 4e3) {
-    const {Q: socket} = this;
-    this.Q = void 0, this.K.Kt(), this.Ye?.(), this.Ye = void 0, this.o?.abort(), clearTimeout(this.et), 
+    const {G: socket} = this;
+    this.G = void 0, this.L.It(), this.Ze?.(), this.Ze = void 0, this.a?.abort(), clearTimeout(this.tt), 
     socket?.close(code);
   }
-  Ut() {
-    this.y(), this.st();
+  Ht() {
+    this.y(), this.nt();
   }
-  get ni() {
-    return !!this.o?.signal.aborted;
+  get ir() {
+    return !!this.a?.signal.aborted;
   }
-  O() {
+  S() {
     const time = now();
-    const slept2 = time > this.Fs + 3e3;
-    this.Fs = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.Ns + 3e3;
+    this.Ns = time, slept2 && "connected" === this.status && this.wake();
   }
   Te(f, ms) {
     const timer = setTimeout(() => {
-      this.zt.delete(timer), f();
+      this.Jt.delete(timer), f();
     }, ms);
-    this.zt.add(timer);
+    this.Jt.add(timer);
   }
   async leave() {
-    if (this.tt = !0, "connected" === this.status) {
+    if (this.st = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
@@ -696,8 +713,8 @@ var Connection = class {
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Ns), this.zt.forEach(clearTimeout), 
-    this.y(1e3), this.X = error, this.w.y(() => !0, error ?? roomLeft), this.L.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.Ds), this.Jt.forEach(clearTimeout), 
+    this.y(1e3), this.Q = error, this.k.y(() => !0, error ?? roomLeft), this.W.status("closed", error));
   }
 };
 
@@ -713,16 +730,16 @@ var randomId = () => [ Date.now(), Math.random(), Math.random() ].join("-");
 
 var Emitter = class {
   constructor() {
-    this.$e = /* @__PURE__ */ new Map;
+    this.Me = /* @__PURE__ */ new Map;
   }
-  n(topic, f) {
-    const set = getOrMake(this.$e, topic, () => /* @__PURE__ */ new Set);
+  r(topic, f) {
+    const set = getOrMake(this.Me, topic, () => /* @__PURE__ */ new Set);
     return set.add(f), () => {
-      set.delete(f), set.size || this.$e.get(topic) !== set || this.$e.delete(topic);
+      set.delete(f), set.size || this.Me.get(topic) !== set || this.Me.delete(topic);
     };
   }
-  a(topic, ...args) {
-    for (const f of [ ...this.$e.get(topic) ?? [] ]) try {
+  h(topic, ...args) {
+    for (const f of [ ...this.Me.get(topic) ?? [] ]) try {
       f(...args);
     } catch (e) {
       setTimeout(() => {
@@ -734,67 +751,67 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.S = changed, this.oi = isDetached, this.ae = !1, this.grace = 15e3, 
-    this.until = 0, this.nt = -1 / 0, this.qe = -1 / 0, this.Y = 1 / 0, this.I = /* @__PURE__ */ new Map, 
-    this.C = !1;
+    this.s = connection, this.j = changed, this.hr = isDetached, this.ae = !1, this.grace = 15e3, 
+    this.until = 0, this.rt = -1 / 0, this.$e = -1 / 0, this.X = 1 / 0, this.F = /* @__PURE__ */ new Map, 
+    this.E = !1;
   }
   get it() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get Ae() {
-    return this.ae || now() >= this.until && !this.ii;
+    return this.ae || now() >= this.until && !this.or;
   }
-  get ii() {
-    return this.qe <= this.nt && this.s.$t;
+  get or() {
+    return this.$e <= this.rt && this.s.At;
   }
-  ri(sentAt) {
+  ar(sentAt) {
     return now() - sentAt < this.it / 2;
   }
-  get Ht() {
+  get Gt() {
     return this.it / 3;
   }
-  rt(name, probe2) {
-    this.I.size || (this.qe = Math.max(this.qe, this.nt)), this.I.set(name, probe2), 
-    this.O();
+  ot(name, probe2) {
+    this.F.size || (this.$e = Math.max(this.$e, this.rt)), this.F.set(name, probe2), 
+    this.S();
   }
   y(name) {
-    this.I.delete(name) && this.O();
+    this.F.delete(name) && this.S();
   }
-  ot(sentAt) {
-    this.C || sentAt <= this.nt || this.oi() || (this.nt = sentAt, this.until = Math.max(this.until, sentAt + this.it), 
-    this.Gt(this.ae && now() >= this.until), this.O());
+  ht(sentAt) {
+    this.E || sentAt <= this.rt || this.hr() || (this.rt = sentAt, this.until = Math.max(this.until, sentAt + this.it), 
+    this.Qt(this.ae && now() >= this.until), this.S());
   }
-  At(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ae && this.I.size || this.ot(helloSentAt), this.Gs(), this.O();
+  Kt(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.ae && this.F.size || this.ht(helloSentAt), this.Qs(), this.S();
   }
-  Kt() {
-    this.until = Math.min(this.until, now() + this.grace), this.O();
+  It() {
+    this.until = Math.min(this.until, now() + this.grace), this.S();
   }
   end(forGood = !1) {
-    this.C || (this.C = forGood), this.until = 0, this.Gt(!0), this.O();
+    this.E || (this.E = forGood), this.until = 0, this.Qt(!0), this.S();
   }
-  Jt() {
-    now() >= this.Y && this.O();
+  Ut() {
+    now() >= this.X && this.S();
   }
-  O() {
-    if (clearTimeout(this.p), this.Y = 1 / 0, this.C || !this.I.size) return;
+  S() {
+    if (clearTimeout(this.p), this.X = 1 / 0, this.E || !this.F.size) return;
     const time = now();
-    this.Ae ? this.Gt(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.it));
-    const askAt = () => this.qe + this.Ht;
-    time >= askAt() && this.Gs(), this.Y = Math.min(this.ae ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
-    for (const probe2 of [ ...this.I.values() ]) {
-      const left = probe2.he?.() ?? 1 / 0;
-      left > 0 ? this.Y = Math.min(this.Y, time + left) : (probe2.he = void 0, this.S());
+    this.Ae ? this.Qt(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.it));
+    const askAt = () => this.$e + this.Gt;
+    time >= askAt() && this.Qs(), this.X = Math.min(this.ae ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
+    for (const probe2 of [ ...this.F.values() ]) {
+      const left = probe2.qe?.() ?? 1 / 0;
+      left > 0 ? this.X = Math.min(this.X, time + left) : (probe2.qe = void 0, this.j());
     }
-    clearTimeout(this.p), this.Y < 1 / 0 && !this.C && (this.p = setTimeout(() => this.O(), this.Y - time));
+    clearTimeout(this.p), this.X < 1 / 0 && !this.E && (this.p = setTimeout(() => this.S(), this.X - time));
   }
-  Gs() {
-    if ("connected" !== this.s.status || !this.I.size) return;
-    const sentAt = this.qe = now();
-    for (const probe2 of this.I.values()) this.Se(probe2.H, {
+  Qs() {
+    if ("connected" !== this.s.status || !this.F.size) return;
+    const sentAt = this.$e = now();
+    for (const probe2 of this.F.values()) this.Se(probe2.U, {
       once: !0
     }).then(valid => {
-      valid || probe2.ai?.(), this.ot(sentAt);
+      valid || probe2.cr?.(), this.ht(sentAt);
     }, () => {});
   }
   async Se(body, options, unreadable) {
@@ -815,8 +832,8 @@ var Lease = class {
       return !1;
     }
   }
-  Gt(lapsed) {
-    lapsed !== this.ae && (this.ae = lapsed, this.S());
+  Qt(lapsed) {
+    lapsed !== this.ae && (this.ae = lapsed, this.j());
   }
 };
 
@@ -849,8 +866,8 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.W = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, 
-    this.Qs = (a, b) => {
+    this.locks = /* @__PURE__ */ new Map, this.N = /* @__PURE__ */ new Map, this.Y = /* @__PURE__ */ new Map, 
+    this.Xs = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -862,51 +879,51 @@ var Replica = class {
       store: store2
     }));
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.W, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.N, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) this.locks.set(`${l.store}\0${l.key}`, {
       holders: l.holders,
       waiting: l.queue.length,
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  hi(last2) {
-    for (const [topic, list] of this.W) list.length === last2 && this.Z.set(topic, {
+  lr(last2) {
+    for (const [topic, list] of this.N) list.length === last2 && this.Y.set(topic, {
       before: list[0].id
     });
   }
-  Qt(e) {
+  Xt(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.ci(at, e);
+      return this.dr(at, e);
 
      case "message":
-      return void (e.id && this.W.set(e.topic, [ ...this.ht(e.topic), keptMessage(e) ]));
+      return void (e.id && this.N.set(e.topic, [ ...this.ct(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.Z.get(e.topic)?.Xt?.add(e.id), void this.W.set(e.topic, this.ht(e.topic).filter(m => m.id !== e.id));
+      return this.Y.get(e.topic)?.Yt?.add(e.id), void this.N.set(e.topic, this.ct(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.li(at, e);
+      return this.ur(at, e);
 
      case "session":
-      return this.W.clear(), this.Z.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.N.clear(), this.Y.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  ci(at, e) {
+  dr(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
-  ht(topic) {
-    return this.W.get(topic) ?? none;
+  ct(topic) {
+    return this.N.get(topic) ?? none;
   }
-  li(at, e) {
+  ur(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -923,13 +940,13 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.E = own, this.name = name, this.value = copy(own, name), this.$ = copy(own, name);
+    this._ = own, this.name = name, this.value = copy(own, name), this.A = copy(own, name);
   }
   q() {
-    const own = copy(this.E, this.name);
-    const changed = !equal(own, this.$);
-    if (changed && !equal(this.value, this.$)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this.E = this.$ = 0;
+    const own = copy(this._, this.name);
+    const changed = !equal(own, this.A);
+    if (changed && !equal(this.value, this.A)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this._ = this.A = 0;
   }
 };
 
@@ -941,17 +958,21 @@ function checkRead(holder, member) {
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.h = base, this.ts = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.c = base, this.ts = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
     this.Zt = /* @__PURE__ */ new Set, this.ce = /* @__PURE__ */ new Map, this.es = /* @__PURE__ */ new Map, 
-    this.Xs = !1, this.Yt = new Proxy({}, {
-      get: (_, k) => "symbol" == typeof k ? void 0 : this.get(k),
-      set: (_, k, v) => this.set(k, v),
-      has: (_, k) => "string" == typeof k && void 0 !== this.get(k),
-      deleteProperty: (_, k) => this.delete(k),
-      defineProperty: (_, k, d) => this.set(k, d.value),
-      ownKeys: () => this.keys(),
+    this.Ys = !1;
+  }
+  get proxy() {
+    if (this.he) return this.he.proxy;
+    const proxy = new Proxy({}, {
+      get: (_, k) => "symbol" == typeof k ? void 0 : lent.draft.get(k),
+      set: (_, k, v) => lent.draft.set(k, v),
+      has: (_, k) => "string" == typeof k && void 0 !== lent.draft.get(k),
+      deleteProperty: (_, k) => lent.draft.delete(k),
+      defineProperty: (_, k, d) => lent.draft.set(k, d.value),
+      ownKeys: () => lent.draft.keys(),
       getOwnPropertyDescriptor: (_, k) => {
-        const value = "string" == typeof k ? this.get(k, !0) : void 0;
+        const value = "string" == typeof k ? lent.draft.get(k, !0) : void 0;
         return void 0 === value ? void 0 : {
           value,
           writable: !0,
@@ -960,49 +981,55 @@ var Draft = class _Draft {
         };
       }
     });
+    const lent = {
+      proxy,
+      draft: this
+    };
+    return this.he = lent, proxy;
   }
   get(k, onlyOwn) {
-    if (this.r.has(k)) return this.r.get(k)?.value;
-    if (!has(this.h, k)) return this.Zt.add(k), onlyOwn ? void 0 : Object.prototype[k];
-    const v = this.h[k];
-    return isObject(v) ? getOrMake(this.ce, k, () => new _Draft(v, this.ts)).Yt : (checkRead(this.h, k), 
+    if (this.i.has(k)) return this.i.get(k)?.value;
+    if (!has(this.c, k)) return this.Zt.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    const v = this.c[k];
+    return isObject(v) ? getOrMake(this.ce, k, () => new _Draft(v, this.ts)).proxy : (checkRead(this.c, k), 
     this.read.add(k), Array.isArray(v) ? getOrMake(this.es, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.ts?.(), this.r.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.ts?.(), this.i.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.ts?.(), has(this.h, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
+    return "symbol" == typeof k || (this.ts?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
     this.Zt.add(k))), !0;
   }
   keys() {
-    this.Xs = !0;
-    const all = /* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.r.keys() ]);
-    return [ ...all ].filter(k => !this.r.has(k) || this.r.get(k));
+    this.Ys = !0;
+    const all = /* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]);
+    return [ ...all ].filter(k => !this.i.has(k) || this.i.get(k));
   }
   ss() {
-    const all = new Map([ ...this.r ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.es) all.has(k) || equal(value, this.h[k]) || all.set(k, value);
+    const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
+    for (const [k, {value}] of this.es) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
   q() {
-    for (const part of [ this.ce, this.es, this.r ]) part.forEach(v => v?.q());
+    for (const part of [ this.ce, this.es, this.i ]) part.forEach(v => v?.q());
+    this.he && (this.he.draft = new _Draft(this.value())), this.he = void 0;
   }
-  get S() {
-    return this.ss().size > 0 || [ ...this.ce ].some(([k, d]) => !this.r.has(k) && d.S);
+  get j() {
+    return this.ss().size > 0 || [ ...this.ce ].some(([k, d]) => !this.i.has(k) && d.j);
   }
   value() {
-    if (!this.S) return this.h;
+    if (!this.j) return this.c;
     const result = {
-      ...this.h
+      ...this.c
     };
     for (const [k, d] of this.ce) put(result, k, d.value());
     for (const [k, v] of this.ss()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Ys(patch, path, tested = !1, isReplaced = !1) {
+  Zs(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
       tested || (isInexact(value) ? patch.Ke = !0 : patch.tests.push({
         op: "test",
@@ -1013,15 +1040,15 @@ var Draft = class _Draft {
     const changes = isReplaced ? [] : [ ...this.ss() ];
     const used = [ ...this.read, ...this.ce.keys(), ...changes.map(([k]) => k) ];
     const missing = [ ...this.Zt ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Xs || missing.length > patch.Zs || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ke = !0, 
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Ys || missing.length > patch.en || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ke = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Zs--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.en--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
-    for (const k of this.read) test(pointer(path, k), unround(this.h, k));
-    for (const [k, d] of this.ce) d.Ys(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
-    for (const [k, value] of changes) patch.en.push({
+    for (const k of this.read) test(pointer(path, k), unround(this.c, k));
+    for (const [k, d] of this.ce) d.Zs(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
+    for (const [k, value] of changes) patch.tn.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1096,101 +1123,104 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback) {
-    this.d = place, this.entry = entry, this.ft = fallback, this.options = {}, this.read = !1, 
-    this.Le = !1, this.ct = !1, this.le = [], this.ns = 0, this.lt = !1, this.ut = !1;
+    this.d = place, this.entry = entry, this.pt = fallback, this.options = {}, this.read = !1, 
+    this.Ie = !1, this.lt = !1, this.le = [], this.ns = 0, this.dt = !1, this.ft = !1;
   }
-  get is() {
-    return this.entry ? this.entry.value : this.ft;
+  get rs() {
+    return this.entry ? this.entry.value : this.pt;
   }
-  sn(own) {
+  nn(own) {
     const op = {
-      initial: initialFor(own, this.ft),
+      initial: initialFor(own, this.pt),
       ...own,
       ...this.d,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.is), 1 === this.le.push(op) && (this.tn = this.rs()), 
+    return "remove" === own.do && checkRemoval(own, this.rs), 1 === this.le.push(op) && (this.sn = this.is()), 
     this.ns++, op;
   }
-  get di() {
-    return this.ns && this.ns * byteLength(JSON.stringify([ this._() ]));
+  get fr() {
+    return this.ns && this.ns * byteLength(JSON.stringify([ this.R() ]));
   }
   os() {
     if (this.le.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
   }
-  N() {
+  D() {
     if (this.os(), !this.de) return;
     const {value} = this.de;
-    this.de = void 0, this.ut = !0, void 0 !== value && this.assign(value);
+    this.de = void 0, this.ft = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.N(), "deleted" === this.r && "deleted" === this.dt && void 0 !== this.ft && (this.r = this.dt = this.entry = this.F = void 0, 
-    this.ut = !0);
-    const {entry, is: old} = this;
-    if (this.read || (this.read = "deleted" === this.r && void 0 !== this.ft), !this.r) {
+    this.D(), "deleted" === this.i && "deleted" === this.ut && void 0 !== this.pt && (this.i = this.ut = this.entry = this.draft = void 0, 
+    this.ft = !0);
+    const {entry, rs: old} = this;
+    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.pt), !this.i) {
       const beforeWrite = () => {
         refuseLate(), this.os();
       };
-      if (entry && isObject(old)) return (this.F ?? (this.F = new Draft(old, beforeWrite))).Yt;
+      if (entry && isObject(old)) return (this.draft ?? (this.draft = new Draft(old, beforeWrite))).proxy;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.d.key)));
     }
     return this.value?.value;
   }
-  ui() {
-    return this.N(), this.entry && !this.r && (this.ct = !0), this.exists;
+  pr() {
+    return this.D(), this.entry && !this.i && (this.lt = !0), this.exists;
   }
   set(value, options) {
-    if (this.N(), options.absent) {
+    if (this.D(), options.absent) {
       if (this.exists) throw keyExists(this.d.key);
       this.read = !0;
     }
-    this.r = "set", this.value = new Assigned(value, this.d.key), this.options = options;
+    this.i = "set", this.value = new Assigned(value, this.d.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
-    this.N(), this.read || (this.read = dependOnAll), "set" !== this.r && (this.r = this.entry && "deleted" !== this.r ? "changed" : "set"), 
+    this.D(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
     this.value = new Assigned(value, this.d.key);
   }
   delete(dependOnAll = !1) {
-    this.N(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
+    this.D(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
     this.options = {};
   }
   q(hasOperations) {
-    this.ut || (this.ut = hasOperations && !this.entry && "set" === this.dt), this.dt = this.r, 
-    this.le.length && !equal(this.tn, this.rs()) && this.os(), this.F?.q(), this.value?.q(), 
+    this.ft || (this.ft = hasOperations && !this.entry && "set" === this.ut), this.ut = this.i, 
+    this.le.length && !equal(this.sn, this.is()) && this.os(), this.draft?.q(), this.value?.q(), 
     this.le.length && (this.de = {
-      value: this._()
+      value: this.R()
     }), this.le = [];
   }
   get exists() {
-    return void 0 !== this._();
+    return void 0 !== this.R();
   }
   expiry(time) {
     const {ttl} = this.options;
-    return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
+    return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
+  }
+  get mr() {
+    return "set" === this.i ? this.options.ttl ?? this.options.ttl_ms ?? 1 / 0 : void 0;
   }
   as(peer, self = peer) {
-    this.N(), this.read = !0;
-    const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
+    this.D(), this.read = !0;
+    const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get nn() {
-    return !this.r && (this.F ? this.F.S : !!this.value && !equal(this.value.value, this.is));
+  get rn() {
+    return !this.i && (this.draft ? this.draft.j : !!this.value && !equal(this.value.value, this.rs));
   }
-  _() {
-    let value = this.de ? this.de.value : this.rs();
+  R() {
+    let value = this.de ? this.de.value : this.is();
     for (const op of this.le) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.lt || (this.lt = "remove" !== op.do);
+      void 0 !== next ? value = next : this.dt || (this.dt = "remove" !== op.do);
     }
     return value;
   }
-  rs() {
-    if (this.F && !this.r) return this.F.value();
-    const value = this.r || this.nn ? this.value?.value : this.entry?.value;
+  is() {
+    if (this.draft && !this.i) return this.draft.value();
+    const value = this.i || this.rn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   hs(ifs, then, peeks, absentLeft) {
-    const {entry, F: draft, options, fence, r: written, nn: changedInPlace} = this;
+    const {entry, draft, options, fence, i: written, rn: changedInPlace} = this;
     const value = this.value?.value;
     const unchanged = entry ? entry.rev ? {
       rev: entry.rev
@@ -1199,14 +1229,14 @@ var KeyDraft = class {
     } : {
       absent: !0
     };
-    const dependsOnRevision = this.read || this.Le || !(!written || !draft);
+    const dependsOnRevision = this.read || this.Ie || !(!written || !draft);
     const patch = {
       tests: [],
-      en: [],
+      tn: [],
       Ke: dependsOnRevision,
-      Zs: absentLeft
+      en: absentLeft
     };
-    if (draft?.Ys(patch, "", patch.Ke), !written && !changedInPlace) {
+    if (draft?.Zs(patch, "", patch.Ke), !written && !changedInPlace) {
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
       return void (fits && !patch.Ke ? ifs.push({
@@ -1215,15 +1245,15 @@ var KeyDraft = class {
       }) : this.read || draft ? ifs.push({
         ...this.d,
         ...unchanged
-      }) : this.ct && !this.Le ? ifs.push({
+      }) : this.lt && !this.Ie ? ifs.push({
         ...this.d,
         exists: !0
-      }) : this.Le && (this.ct ? ifs : peeks).push({
+      }) : this.Ie && (this.lt ? ifs : peeks).push({
         ...this.d,
         ...unchanged
       }));
     }
-    this.ct && ifs.push({
+    this.lt && ifs.push({
       ...this.d,
       exists: !0
     });
@@ -1234,7 +1264,7 @@ var KeyDraft = class {
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.en ],
+      ops: [ ...patch.tests, ...patch.tn ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1271,39 +1301,39 @@ function placeOf(store2, key) {
 }
 
 function refuseLate() {
-  if (!Transaction.k) throw badRequest("the transaction is over; use it only inside its function");
+  if (!Transaction.O) throw badRequest("the transaction is over; use it only inside its function");
 }
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.h = base, this.keys = /* @__PURE__ */ new Map, this.D = /* @__PURE__ */ new Set, 
-    this.ee = [], this.pt = /* @__PURE__ */ new Map, this.mt = /* @__PURE__ */ new Map, 
-    this.$ = /* @__PURE__ */ new Map, this.fi = /* @__PURE__ */ new Map, this.rn = !1, 
-    this.on = 0;
+    this.c = base, this.keys = /* @__PURE__ */ new Map, this.V = /* @__PURE__ */ new Set, 
+    this.Z = [], this.mt = /* @__PURE__ */ new Map, this.yt = /* @__PURE__ */ new Map, 
+    this.A = /* @__PURE__ */ new Map, this.yr = /* @__PURE__ */ new Map, this.on = !1, 
+    this.an = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    this.D.has(id) || this.$.set(id, this.yt(at)), this.D.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.V(at), this.h.cs(at)));
+    this.V.has(id) || this.A.set(id, this.gt(at)), this.V.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.M(at), this.c.cs(at)));
     return k.fence = fence ?? k.fence, k;
   }
-  yt(at) {
+  gt(at) {
     const id = placeId(at);
-    return this.D.has(id) ? this.$.get(id) : this.an(at);
-  }
-  an(at) {
-    const key = this.keys.get(placeId(at));
-    return key ? key._() : this.h.V(at)?.value;
+    return this.V.has(id) ? this.A.get(id) : this.hn(at);
   }
   hn(at) {
-    const key = this.key(at);
-    return key.N(), key.Le = !0, freeze(this.yt(at));
+    const key = this.keys.get(placeId(at));
+    return key ? key.R() : this.c.M(at)?.value;
   }
-  pi(at) {
-    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.N();
-    const entries = this.h.gt(at);
+  cn(at) {
+    const key = this.key(at);
+    return key.D(), key.Ie = !0, freeze(this.gt(at));
+  }
+  gr(at) {
+    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.D();
+    const entries = this.c.vt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.pt.set(placeId(at), {
+    this.mt.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1313,56 +1343,56 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.h.gt(at)) this.key({
+    for (const {key} of this.c.vt(at)) this.key({
       store: store2,
       key
     });
     for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.d).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.mt.set(start, {
+    this.yt.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  te(call) {
-    this.D.clear(), this.$.clear(), _Transaction.k = !0;
+  ee(call) {
+    this.V.clear(), this.A.clear(), _Transaction.O = !0;
     try {
-      const {length} = this.ee;
+      const {length} = this.Z;
       const result = call(this);
-      for (const id of this.D) this.keys.get(id).q(this.ee.length > length);
-      return this.mi(), result;
+      for (const id of this.V) this.keys.get(id).q(this.Z.length > length);
+      return this.vr(), result;
     } finally {
-      _Transaction.k = !1;
+      _Transaction.O = !1;
     }
   }
-  mi() {
-    const {fi: created} = this;
-    const made = [ ...this.D ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id));
+  vr() {
+    const {yr: created} = this;
+    const made = [ ...this.V ].filter(id => void 0 === this.A.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.rn || (this.rn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
+    this.on || (this.on = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
     for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.ee.push(op);
+    this.Z.push(op);
   }
-  get cn() {
-    return [ ...this.keys.values() ].some(k => k.ut);
+  get ln() {
+    return [ ...this.keys.values() ].some(k => k.ft);
   }
-  yi() {
-    const {h: base, keys} = this;
+  br() {
+    const {c: base, keys} = this;
     return {
       cs: at => base.cs(at),
       B: base.B,
-      gt: at => base.gt(at).map(e => ({
+      vt: at => base.vt(at).map(e => ({
         ...e,
         rev: 0
       })),
-      V: at => {
+      M: at => {
         const key = keys.get(placeId(at));
-        if (!key) return base.V(at);
-        const value = key._();
+        if (!key) return base.M(at);
+        const value = key.R();
         return void 0 === value ? void 0 : {
           value
         };
@@ -1370,195 +1400,214 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.ee.length + this.pt.size + this.mt.size;
+    return this.keys.size + this.Z.length + this.mt.size + this.yt.size;
   }
-  get ln() {
-    return this.h.B?.includes("sums_only");
+  get dn() {
+    return this.c.B?.includes("sums_only");
   }
-  get gi() {
-    return (this.ln ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.di, 0);
+  get wr() {
+    return (this.dn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.fr, 0);
   }
   hs() {
-    const ifs = [ ...this.pt.values() ];
-    const then = [ ...this.mt.values() ];
+    const ifs = [ ...this.mt.values() ];
+    const then = [ ...this.yt.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.pt) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this.mt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.hs(ownIfs, ops, ownPeeks, this.h.B?.includes("absent_fields") ? 100 : 0);
-      for (const op of ops) isUnder(this.mt) && (op.if && ownIfs.push({
+      k.hs(ownIfs, ops, ownPeeks, this.c.B?.includes("absent_fields") ? 100 : 0);
+      for (const op of ops) isUnder(this.yt) && (op.if && ownIfs.push({
         ...k.d,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.on = peeks.length, then.push(...this.ee), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.an = peeks.length, then.push(...this.Z), 
     {
       ...ifs.length && {
         if: ifs
       },
       then,
-      ...this.ln && {
+      ...this.dn && {
         sums_only: !0
       }
     };
   }
 };
 
-_Transaction.k = !1;
+_Transaction.O = !1;
 
 var Transaction = _Transaction;
 
+var WeakCache = class {
+  constructor() {
+    this.refs = /* @__PURE__ */ new Map, this.un = 0;
+  }
+  get(name) {
+    return this.refs.get(name)?.deref();
+  }
+  set(name, value) {
+    const {refs} = this;
+    if (refs.size > this.un) {
+      for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
+      this.un = 2 * refs.size;
+    }
+    return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
+      deref: () => value
+    }), value;
+  }
+};
+
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.dn = !1;
+    super(...arguments), this.fn = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.dn = !0, super.then(ok, failed2);
+    return this.fn = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.dn || report(e));
+      setTimeout(() => answer.fn || report(e));
     }), answer;
   }
 };
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.R = link, this.c = [], this.Ie = [], this.We = !1, this.se = !1, 
-    this.ue = 0, this.Fe = 0, this.vt = 0, this.un = [], this.u = new Transaction(base);
+    this.c = base, this.$ = link, this.l = [], this.Le = [], this.We = !1, this.te = !1, 
+    this.ue = 0, this.Fe = 0, this.bt = 0, this.pn = [], this.u = new Transaction(base);
   }
-  get fn() {
-    return this.se;
+  get mn() {
+    return this.te;
   }
-  get G() {
-    return this.se || this.c.length > 0;
+  get H() {
+    return this.te || this.l.length > 0;
   }
-  get l() {
-    return this.Ie.flatMap(f => f.Ne);
+  get o() {
+    return this.Le.flatMap(f => f.Ne);
   }
   ls(place) {
     return this.u.keys.get(place);
   }
   call(run, {deadline = 1e4, optimistic = !0} = {}, traits) {
     return Answer.of((resolve, reject) => {
-      const refused = Transaction.k ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.C;
+      const refused = Transaction.O ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.E;
       if (refused) return reject(refused);
       const call = {
         ...traits,
-        te: run,
-        pn: 0,
+        ee: run,
+        yn: 0,
         optimistic,
         me: !1,
         until: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.p = setTimeout(() => this.ds(), deadline)), this.G || (this.vt = 0), 
-      this.c.push(call), optimistic && this.us(call), call.me || this.ye();
-    }, e => this.R.m(e));
+      deadline < 2 ** 31 && (call.p = setTimeout(() => this.ds(), deadline)), this.H || (this.bt = 0), 
+      this.l.push(call), optimistic && this.us(call), call.me || this.ye();
+    }, e => this.$.m(e));
   }
-  te(tx, call) {
+  ee(tx, call) {
     for (const {ge: loss} of call.g ?? []) if (loss) throw loss;
-    this.k = tx;
+    this.O = tx;
     try {
-      return tx.te(call.te);
+      return tx.ee(call.ee);
     } finally {
-      this.k = void 0;
+      this.O = void 0;
     }
   }
   us(call) {
     try {
-      this.te(this.u, call);
+      this.ee(this.u, call);
     } catch (e) {
-      return this.P([ call ], e), this.ve();
+      return this.x([ call ], e), this.ve();
     }
-    this.R.S(this.u.D);
+    this.$.j(this.u.V);
   }
   ve() {
     const before2 = this.u;
-    this.u = this.mn([ ...this.l, ...this.c ].filter(c => c.optimistic)).be, this.R.S(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.u.keys.keys() ]));
+    this.u = this.gn([ ...this.o, ...this.l ].filter(c => c.optimistic)).be, this.$.j(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.u.keys.keys() ]));
   }
-  mn(calls, enough = 1 / 0, base = this.h) {
+  gn(calls, enough = 1 / 0, base = this.c) {
     for (;;) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < 1 / 0 && this.vt < 10;
-        const mustSplit = () => splits && tx.rn || enough < 1 / 0 && tx.cn;
+        const splits = enough < 1 / 0 && this.bt < 10;
+        const mustSplit = () => splits && tx.on || enough < 1 / 0 && tx.ln;
         for (;results.length < calls.length && tx.size < enough && !mustSplit(); ) {
-          const before2 = tx.ee.length;
-          results.push(this.te(tx, calls[results.length])), uses.push([ ...tx.D, ...tx.ee.slice(before2) ]);
+          const before2 = tx.Z.length;
+          results.push(this.ee(tx, calls[results.length])), uses.push([ ...tx.V, ...tx.Z.slice(before2) ]);
         }
         if (calls.length = results.length, !mustSplit() || calls.length < 2) return {
           be: tx,
           results,
-          yn: uses
+          vn: uses
         };
-        this.vt++, calls.pop();
+        this.bt++, calls.pop();
       } catch (e) {
-        if (enough < 1 / 0 && tx.cn) {
+        if (enough < 1 / 0 && tx.ln) {
           calls.length = results.length;
           continue;
         }
         const [bad] = calls.splice(results.length, 1);
-        this.l.includes(bad) || this.P([ bad ], e);
+        this.o.includes(bad) || this.x([ bad ], e);
       }
     }
   }
   ye() {
-    if (this.R.fs() && this.c.length) return this.We ? queueMicrotask(() => this.ps(this.We)) : void (this.se || this.pe || (this.se = !0, 
+    if (this.$.fs() && this.l.length) return this.We ? queueMicrotask(() => this.ps(this.We)) : void (this.te || this.pe || (this.te = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.vi || this.fe && this.lt(call);
-      for (;this.Ie.length < 32 && isWary(this.c[0]); ) this.ms(!0);
-      this.Ie.length || this.ms();
+      const isWary = call => call?.kr || this.fe && this.dt(call);
+      for (;this.Le.length < 32 && isWary(this.l[0]); ) this.ms(!0);
+      this.Le.length || this.ms();
     })));
   }
-  lt(call) {
-    const tx = new Transaction(this.h);
+  dt(call) {
+    const tx = new Transaction(this.c);
     try {
-      call && this.te(tx, call);
+      call && this.ee(tx, call);
     } catch {
       return !1;
     }
-    return [ ...tx.keys.values() ].some(k => k.lt);
+    return [ ...tx.keys.values() ].some(k => k.dt);
   }
   ps(on) {
-    for (this.We = on; on && this.R.fs() && this.c.length; ) this.ms();
-    this.bt(), this.ye();
+    for (this.We = on; on && this.$.fs() && this.l.length; ) this.ms();
+    this.wt(), this.ye();
   }
   async ms(expectsRefusal) {
-    const {Ie: flights} = this;
-    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.be.yi();
-    let calls = this.c.slice(0, expectsRefusal || this.ue > flights.length ? 1 : this.fe);
+    const {Le: flights} = this;
+    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.be.br();
+    let calls = this.l.slice(0, expectsRefusal || this.ue > flights.length ? 1 : this.fe);
     const guards = calls[0]?.g;
     const otherAt = calls.findIndex(c => c.g !== guards);
     otherAt > 0 && (calls.length = otherAt);
-    const requestAt = calls.findIndex(c => c._s);
+    const requestAt = calls.findIndex(c => c.Rs);
     let body;
     let flight;
     for (requestAt >= 0 && (calls.length = requestAt || 1); ;) {
       flight = {
         Ne: calls,
-        ...this.mn(calls, 100, base)
+        ...this.gn(calls, 100, base)
       }, body = flight.be.hs();
       const size = flight.be.size + (guards?.length ?? 0);
       const isDivisible = !this.We && 2 * body.then.length > calls.length;
-      const length = isDivisible && this.R.Vt?.() || 1048576;
-      const fits = Math.min(length / JSON.stringify(body).length, flight.be.gi);
+      const length = isDivisible && this.$.Bt?.() || 1048576;
+      const fits = Math.min(length / JSON.stringify(body).length, flight.be.wr);
       if (calls.length < 2 || size <= 128 && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
     }
-    this.se = !0, flight.gn = body.then, flights.push(flight);
+    this.te = !0, flight.bn = body.then, flights.push(flight);
     const sent = new Set(calls);
-    this.c = this.c.filter(c => !sent.has(c));
+    this.l = this.l.filter(c => !sent.has(c));
     try {
-      if (0 === requestAt) await calls[0]._s(); else if (body.then.length || body.if) {
+      if (0 === requestAt) await calls[0].Rs(); else if (body.then.length || body.if) {
         const hasRead = body.if;
         guards && (body.if = [ ...guards.map(({at, fence}) => ({
           ...at,
@@ -1566,24 +1615,24 @@ var Writer = class {
         })), ...hasRead ?? [] ]);
         const writesTooMuch = body.then.length > 128;
         if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-        const answer = await this.R.send({
+        const answer = await this.$.send({
           do: "txn",
           ...body
         });
         if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         for (const [i, c] of calls.entries()) {
-          const result = c.ne && answer.results[body.then.indexOf(flight.yn[i][1])];
+          const result = c.se && answer.results[body.then.indexOf(flight.vn[i][1])];
           result && !isRounded(result, "value", unsafe) && (flight.results[i] = result.value);
         }
-        flight.be.on && this.R.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+        flight.be.an && this.$.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.ys = !0, flights.every(f => f.ys) && this.bi();
+    flight.ys = !0, flights.every(f => f.ys) && this.Or();
   }
-  bi() {
-    const flights = this.Ie.splice(0);
+  Or() {
+    const flights = this.Le.splice(0);
     flights.some(f => !f.error) && (this.fe = void 0);
     for (const {Ne: calls, results} of flights.filter(f => !f.error)) {
       this.Fe = 0, this.ue = Math.max(0, this.ue - 1);
@@ -1592,21 +1641,25 @@ var Writer = class {
     let overtaken = !1;
     for (const flight of flights.reverse()) {
       const {Ne: calls, error} = flight;
-      error && overtaken ? (this.P(isAtomicRefusal(flight, error) ? condemned(flight, error) : calls, error), 
-      this.P(calls, notApplied())) : error && this.je(flight, error), overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
+      if (error && overtaken) {
+        const {code, message, details} = error;
+        isAtomicRefusal(flight, error) ? this.x(condemned(flight, error), error) : this.x(calls, isOutdated(error) ? new ConclaveError(code, message, "safe", details) : error), 
+        this.x(calls, notApplied());
+      } else error && this.je(flight, error);
+      overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
     }
-    this.se = !1, this.R.ys(), this.c.some(c => c.gs) && this.ds(), this.ye(), this.bt();
+    this.te = !1, this.$.ys(), this.l.some(c => c.gs) && this.ds(), this.ye(), this.wt();
   }
   je(flight, e) {
     const {Ne: calls} = flight;
     const open = calls.filter(c => !c.me);
     const isFinal = isAtomicRefusal(flight, e);
-    const isStale = "conflict" === e.code && !isHiddenConflict(e) && !isFinal;
+    const isStale = isOutdated(e) && !isFinal;
     if (isStale || "safe" === e.retry || "wrong_type" === e.code && !isFinal && this.Fe < 3) {
-      if (this.c.unshift(...open), this.Fe++, isStale) {
-        for (const c of open) c.vn || c.ne || c.pn++;
-        for (const c of this.c) c.gs = !0;
-        const atomics = open.findIndex(c => !c.ne);
+      if (this.l.unshift(...open), this.Fe++, isStale) {
+        for (const c of open) c.wn || c.se || c.yn++;
+        for (const c of this.l) c.gs = !0;
+        const atomics = open.findIndex(c => !c.se);
         atomics > 0 && (this.fe = atomics);
       }
       const wait = "safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0;
@@ -1616,139 +1669,141 @@ var Writer = class {
         this.pe = void 0, this.ye();
       }, wait + more);
     } else if (calls.length > 1 && "never" === e.retry && "session_ended" !== e.code && "unknown_outcome" !== e.code) {
-      this.c.unshift(...open);
-      for (const c of this.c) c.gs = !0;
+      this.l.unshift(...open);
+      for (const c of this.l) c.gs = !0;
       const bad = condemned(flight, e);
       const passed = isFinal && calls.indexOf(bad[0]);
       if (bad.length ? this.fe = passed || Math.min(calls.length - bad.length, 32) || void 0 : /^(result|work)_bytes$/.test(e.details.limit) ? this.fe = calls.length >> 1 : this.ue = open.length, 
-      "step" === e.details.reason) for (const c of open) c.vi = c.ne;
-      this.vt = 10, this.P(bad, e);
-    } else this.ue = Math.max(0, this.ue - 1), this.P(open, e);
+      "step" === e.details.reason) for (const c of open) c.kr = c.se;
+      this.bt = 10, this.x(bad, e);
+    } else this.ue = Math.max(0, this.ue - 1), this.x(open, e);
   }
   q(call, how) {
     call.me || (call.me = !0, clearTimeout(call.p), how());
   }
-  P(calls, e) {
+  x(calls, e) {
     for (const c of calls) this.q(c, () => c.reject(e));
-    this.c = this.c.filter(c => !c.me), this.bt();
+    this.l = this.l.filter(c => !c.me), this.wt();
   }
   ds() {
     const due = c => performance.now() + 5 >= c.until;
-    const isHealthy = this.R.fs();
-    this.P(this.l.filter(due).filter(c => {
+    const isHealthy = this.$.fs();
+    this.x(this.o.filter(due).filter(c => {
       const left = c.until + 2e3 - performance.now();
       return !(!c.me && c.gs && isHealthy && !(left <= 5) && (clearTimeout(c.p), c.p = setTimeout(() => this.ds(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
-    const waiting = this.c.filter(due);
-    waiting.length && (this.P(waiting.filter(c => c.pn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
-    this.P(waiting, notApplied()), this.ve());
+    const waiting = this.l.filter(due);
+    waiting.length && (this.x(waiting.filter(c => c.yn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
+    this.x(waiting, notApplied()), this.ve());
   }
   y(e) {
-    this.P(this.c, e), this.ve();
+    this.x(this.l, e), this.ve();
   }
   end(e) {
-    this.C = e, clearTimeout(this.pe), this.pe = void 0, this.P(this.l, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.P(this.c, e), this.ve();
+    this.E = e, clearTimeout(this.pe), this.pe = void 0, this.x(this.o, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.x(this.l, e), this.ve();
   }
-  wi() {
+  xr() {
     return new Promise(done => {
-      this.un.push(done), this.bt();
+      this.pn.push(done), this.wt();
     });
   }
-  bt() {
-    !this.We && this.se || this.c.length || this.un.splice(0).forEach(done => done());
+  wt() {
+    !this.We && this.te || this.l.length || this.pn.splice(0).forEach(done => done());
   }
 };
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
-var isAtomicRefusal = ({gn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
+
+var isAtomicRefusal = ({bn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {Ne: calls, yn: uses, gn: operations} = flight;
+  const {Ne: calls, vn: uses, bn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].ne && calls[end]?.ne && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].se && calls[end]?.se && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists|step)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.ne ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.vn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.se ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.wn);
 }
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt) {
     super(), this.watch = watch, this.cs = defaultAt, this.t = new Replica, this.z = /* @__PURE__ */ new Map, 
-    this.wt = /* @__PURE__ */ new Map, this.node = "", this.B = [], this.kt = 0, this.u = /* @__PURE__ */ new Map, 
-    this.De = /* @__PURE__ */ new Map, this.wn = 0, this.Ve = [], this.Ot = !1, this.J = !1, 
-    this.xt = {}, this.i = new Writer(this, {
-      Vt: () => this.s.w.Vt(),
+    this.vs = new WeakCache, this.kt = /* @__PURE__ */ new Map, this.node = "", this.B = [], 
+    this.Ot = 0, this.u = /* @__PURE__ */ new Map, this.De = /* @__PURE__ */ new Map, 
+    this.On = 0, this.Ve = [], this.xt = !1, this.J = !1, this.St = {}, this.n = new Writer(this, {
+      Bt: () => this.s.k.Bt(),
       send: async body => {
         try {
           const sentAt = now();
           const ok = await this.s.request(body);
-          return this.f.ot(sentAt), ok;
+          return this.f.ht(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
-          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.St(e, "bounds");
-          throw lists ? this.St(e, "prefix_conditions") : e;
+          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Pt(e, "bounds");
+          throw lists ? this.Pt(e, "prefix_conditions") : e;
         } finally {
           this.J || await new Promise(done => {
-            const stop = this.n("complete", () => done(stop()));
+            const stop = this.r("complete", () => done(stop()));
           });
         }
       },
       fs: () => "connected" === this.s?.status && this.J,
       m: e => this.m(e),
-      S: places => this.update(() => {
+      j: places => this.update(() => {
         for (const p of places) this.us(p);
       }),
       ys: () => this.update(() => {
-        this.Ot = !1, this.kn(), this.i.ve();
+        this.xt = !1, this.xn(), this.n.ve();
       })
-    }), this.s = new Connection(options, this), this.f = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
+    }), this.s = new Connection(options, this), this.f = new Lease(this.s, () => this.h("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
-  V(at) {
+  M(at) {
     return this.t.entries.get(placeId(at));
   }
-  gt({store: store2, key}) {
+  vt({store: store2, key}) {
     return [ ...this.t.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
     return this.u.has(place) ? this.u.get(place) : this.t.entries.get(place)?.value;
   }
-  On(peer) {
+  Sn(peer) {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
   us(place) {
-    this.bs(place);
-    const written = this.i.ls(place);
-    written ? this.u.set(place, written._()) : this.u.delete(place);
+    this.ws(place);
+    const written = this.n.ls(place);
+    written ? this.u.set(place, written.R()) : this.u.delete(place);
   }
-  bs(place) {
+  ws(place) {
     this.De.has(place) || this.De.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.xn(place);
+    this.Pn(place);
   }
-  xn(place) {
+  Pn(place) {
     const store2 = storeOf(place);
-    this.wt.set(store2, (this.wt.get(store2) ?? 0) + 1);
+    this.kt.set(store2, (this.kt.get(store2) ?? 0) + 1);
   }
   update(change) {
-    this.wn++;
+    this.On++;
     try {
       change();
     } finally {
-      --this.wn || this.ki();
+      --this.On || this.Sr();
     }
   }
-  ki() {
+  Sr() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
     for (const [place, [old, entry]] of this.De) {
@@ -1756,88 +1811,89 @@ var Core = class extends Emitter {
       const value = reuse(old, fresh);
       value !== fresh && (this.u.has(place) ? this.u.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.xn(place);
+      this.Pn(place);
     }
     const touched = [ ...this.De.keys() ];
     this.De.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of changed) this.a(`key ${p}`);
-    for (const p of touched) this.a(`entry ${p}`);
-    for (const s of stores) this.a(`store ${s}`);
-    for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
+    for (const p of touched) this.vs.get(p)?.follow();
+    for (const p of changed) this.h(`key ${p}`);
+    for (const p of touched) this.h(`entry ${p}`);
+    for (const s of stores) this.h(`store ${s}`);
+    for (const s of rewritten) stores.has(s) || this.h(`metadata ${s}`);
   }
-  Sn(what) {
+  jn(what) {
     if ("connected" !== this.s.status) return Promise.resolve();
     let stop;
-    const disconnected = new Promise(done => stop = this.n("status", done));
+    const disconnected = new Promise(done => stop = this.r("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
-  St(e, feature) {
-    return "bad_request" !== e.code || this.B.includes(feature) ? e : this.Pt(feature);
+  Pt(e, feature) {
+    return "bad_request" !== e.code || this.B.includes(feature) ? e : this.jt(feature);
   }
-  Pt(feature) {
+  jt(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   m(e) {
-    this.$e.has("error") ? this.a("error", e) : console.error(e);
+    this.Me.has("error") ? this.h("error", e) : console.error(e);
   }
   rev() {
-    return this.J ? this.vs : void 0;
+    return this.J ? this.bs : void 0;
   }
-  ei(ok, anew) {
+  sr(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.B = ok.features ?? [], this.bn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.we.messages, 
-    this.kt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.m(this.Pt("kept_messages")), 
-    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.m(this.Pt("lasting, grace and linger")), 
-    anew && before2 && (this.xt.newPeer = !0, this.a("locks lost")), ok.stream_resumed || (this.J = !1, 
+    this.self = ok.peer, this.node = ok.node, this.B = ok.features ?? [], this.kn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.we.messages, 
+    this.Ot++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.m(this.jt("kept_messages")), 
+    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.m(this.jt("lasting, grace and linger")), 
+    anew && before2 && (this.St.newPeer = !0, this.h("locks lost")), ok.stream_resumed || (this.J = !1, 
     this.Ve.push({
       reset: "reconnected"
-    })), this.Ot = this.i.fn, this.f.At(this.s._e, ok.grace_ms);
+    })), this.xt = this.n.mn, this.f.Kt(this.s._e, ok.grace_ms);
   }
-  Jt() {
-    this.f.Jt();
+  Ut() {
+    this.f.Ut();
   }
-  ti(e) {
-    this.xt.newSession = !0, this.f.end(), this.i.y(e), this.J = !1, this.Ve = [], this.Ot = !1;
+  nr(e) {
+    this.St.newSession = !0, this.f.end(), this.n.y(e), this.J = !1, this.Ve = [], this.xt = !1;
   }
   status(status, error) {
-    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.f.Kt() : this.f.end("closed" === status), 
-    "closed" === status && this.i.end(error ?? roomLeft);
-    const detail = this.xt;
-    "connecting" !== status && (this.xt = {}), this.a("status", status, {
+    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.f.It() : this.f.end("closed" === status), 
+    "closed" === status && this.n.end(error ?? roomLeft);
+    const detail = this.St;
+    "connecting" !== status && (this.St = {}), this.h("status", status, {
       ...detail,
       ...error && {
         error
       }
-    }), this.i.ye();
+    }), this.n.ye();
   }
-  Xn(frame) {
-    if (frame.tally) return this.a("tally", frame);
+  Zn(frame) {
+    if (frame.tally) return this.h("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.m(new ConclaveError("forbidden", "peerCount needs the right peers")), 
-    this.peerCount = frame.peer_count, this.a("peers");
-    for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.Ve.push(frame), frame.reset && (this.J = !1), "number" != typeof frame.rev || frame.more || (this.vs = frame.rev, 
-    frame.snapshot && (this.J = !0)), this.update(() => this.kn()), frame.snapshot && this.J && (this.a("complete"), 
-    this.i.ye());
+    this.peerCount = frame.peer_count, this.h("peers");
+    for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
+    this.Ve.push(frame), frame.reset && (this.J = !1), "number" != typeof frame.rev || frame.more || (this.bs = frame.rev, 
+    frame.snapshot && (this.J = !0)), this.update(() => this.xn()), frame.snapshot && this.J && (this.h("complete"), 
+    this.n.ye());
   }
-  Oi(frame) {
-    return !!this.i.fn && (this.Ot || this.watch.Pn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Pr(frame) {
+    return !!this.n.mn && (this.xt || this.watch.Tn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  kn() {
+  xn() {
     let frame;
     let below = !1;
-    for (;(frame = this.Ve[0]) && !this.Oi(frame); ) this.Ve.shift(), below = this.Qt(frame) || below;
-    below && this.i.ve();
+    for (;(frame = this.Ve[0]) && !this.Pr(frame); ) this.Ve.shift(), below = this.Xt(frame) || below;
+    below && this.n.ve();
   }
-  Qt(frame) {
+  Xt(frame) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.bs(at);
-        return this.t = next, next.hi(this.bn), this.kt++, this.a("replaced", frame.rev), 
-        this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
+        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.ws(at);
+        return this.t = next, next.lr(this.kn), this.Ot++, this.h("replaced", frame.rev), 
+        this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
     }
@@ -1847,19 +1903,19 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.bs(at), below || (below = !!this.i.ls(at));
+        before2 = this.t.entries.get(at), this.ws(at), below || (below = !!this.n.ls(at));
       }
-      return "peer" === e.type && this.kt++, this.t.Qt(e), before2;
+      return "peer" === e.type && this.Ot++, this.t.Xt(e), before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && this.a("session"), 
-    "peer" === e.type && this.a("peers", e.state), "lock" === e.type && this.a("locks", e), 
-    "message_deleted" !== e.type && this.a("event", e, entriesBefore[i]);
+    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && this.h("session"), 
+    "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
+    "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
     return below;
   }
   message(m) {
     const peer = m.from.peer && this.t.peers.get(m.from.peer);
-    this.a(`message ${m.topic}`, m.data, {
+    this.h(`message ${m.topic}`, m.data, {
       ...m.from,
       ...peer && {
         name: peer.name,
@@ -1882,38 +1938,38 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.Be = /* @__PURE__ */ new Map, this.ke = /* @__PURE__ */ new Map, 
-    this.jn = 0, core.n("locks lost", () => this.Tn(notInRoom)), core.n("lease", () => {
+    this.Cn = 0, core.r("locks lost", () => this.En(notInRoom)), core.r("lease", () => {
       const {status} = core.s;
-      core.f.Ae && this.Tn("closed" === status || core.i.C ? notInRoom : unconfirmed);
-    }), core.n("lock received", e => {
+      core.f.Ae && this.En("closed" === status || core.n.E ? notInRoom : unconfirmed);
+    }), core.r("lock received", e => {
       const held = this.ke.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
-    }), core.n("replaced", rev => {
-      this.jn = rev;
-      for (const [place, held] of this.ke) this.Cn(place, held) && held.lose(gone);
-      for (const place of core.t.locks.keys()) this.ws(place);
-    }), core.n("locks", e => e && this.ws(placeId(e)));
+    }), core.r("replaced", rev => {
+      this.Cn = rev;
+      for (const [place, held] of this.ke) this._n(place, held) && held.lose(gone);
+      for (const place of core.t.locks.keys()) this.ks(place);
+    }), core.r("locks", e => e && this.ks(placeId(e)));
   }
-  En(place, fence) {
+  Rn(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  Cn(place, grant) {
-    return grant.xi && grant.fence <= this.jn && !this.En(place, grant.fence);
+  _n(place, grant) {
+    return grant.jr && grant.fence <= this.Cn && !this.Rn(place, grant.fence);
   }
-  Tn(why) {
+  En(why) {
     for (const h of this.ke.values()) h.lose(why);
   }
-  ws(place) {
+  ks(place) {
     const {t: replica, self} = this.e;
     const stray = !this.Be.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this._n(place, this.release(place, stray.fence));
+    stray && this.Mn(place, this.release(place, stray.fence));
   }
-  async _n(place, turn) {
+  async Mn(place, turn) {
     this.Be.set(place, turn), await turn, this.Be.get(place) === turn && this.Be.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
-    return this.e.i.call(tx => tx.add({
+    return this.e.n.call(tx => tx.add({
       do: "release",
       store: store2,
       key,
@@ -1924,37 +1980,37 @@ var Locks = class {
       "not_holder" === e.code && wasLost?.();
     });
   }
-  async Rn(at, work, {wait = 1 / 0, signal}, lends) {
+  async $n(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Be.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this._n(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.Mn(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise(done => stop.signal.addEventListener("abort", () => done()));
-    const {s: connection, i: writer} = this.e;
+    const {s: connection, n: writer} = this.e;
     let grant;
     let endedFence = 0;
-    const stopListening = this.e.n("lock received", e => {
+    const stopListening = this.e.r("lock received", e => {
       endsGrant(e) && placeId(e) === place && (endedFence = Math.max(endedFence, e.fence));
     });
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Te(() => queued && this.Si(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Te(() => queued && this.Tr(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
-      clearTimeout(timer), writer.G && !signal?.aborted && await Promise.race([ writer.call(() => {}, {
+      clearTimeout(timer), writer.H && !signal?.aborted && await Promise.race([ writer.call(() => {}, {
         deadline: wait + 1e3
       }).catch(() => {}), aborted ]);
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.Cn(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this._n(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
@@ -1963,19 +2019,19 @@ var Locks = class {
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.ws(place)), e;
+      throw release(), turnOver.then(() => this.ks(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.rt(at, grant, stop, work, release, lends);
+    return this.ot(at, grant, stop, work, release, lends);
   }
-  Si(at) {
+  Tr(at) {
     this.ke.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {s: connection, f: lease} = this.e;
     const options = {
-      Ks: !0,
+      Is: !0,
       Oe: {
         signal,
         error: timeout
@@ -1996,7 +2052,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Ht));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Gt));
     let fence;
     try {
       fence = (await connection.request({
@@ -2011,9 +2067,9 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection._e || now() - sentAt > lease.Ht);
-    let unsure = isOldWait || !this.En(placeId(at), fence);
-    for (;unsure || !lease.ri(sentAt); ) {
+    const isOldWait = !!probes && (helloSentAt !== connection._e || now() - sentAt > lease.Gt);
+    let unsure = isOldWait || !this.Rn(placeId(at), fence);
+    for (;unsure || !lease.ar(sentAt); ) {
       if (signal.aborted) throw timeout;
       if (sentAt = now(), !await lease.Se({
         do: "validate",
@@ -2022,12 +2078,12 @@ var Locks = class {
       }, options, () => visible = !1)) return;
       unsure = !1;
     }
-    return lease.ot(sentAt), {
+    return lease.ht(sentAt), {
       fence,
-      xi: visible
+      jr: visible
     };
   }
-  async rt(at, grant, stop, work, endTurn, lends) {
+  async ot(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2048,13 +2104,13 @@ var Locks = class {
     this.ke.set(place, {
       ...grant,
       lose
-    }), lends && core.z.set(place, fence), core.f.rt(place, {
-      H: {
+    }), lends && core.z.set(place, fence), core.f.ot(place, {
+      U: {
         do: "validate",
         ...at,
         fence
       },
-      ai: () => lose(gone)
+      cr: () => lose(gone)
     }), core.f.Ae && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
@@ -2065,7 +2121,7 @@ var Locks = class {
     } catch (e) {
       throw !lends && guard.ge || e;
     } finally {
-      guard.Pi = !0, core.z.delete(place), await core.Sn(release().then(endTurn));
+      guard.Cr = !0, core.z.delete(place), await core.jn(release().then(endTurn));
     }
     if (!lends && guard.ge) throw guard.ge;
     return result;
@@ -2075,12 +2131,12 @@ var Locks = class {
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
 async function loadOlder(core, topic, limit = core.watch.we.messages) {
-  const older = core.t.Z.get(topic);
-  older && await (older.Mn ?? (older.Mn = loadPage(core, topic, older, limit)));
+  const older = core.t.Y.get(topic);
+  older && await (older.An ?? (older.An = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Xt = /* @__PURE__ */ new Set;
+  const deleted = older.Yt = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -2088,14 +2144,14 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.Mn = older.Xt = void 0, e;
+    throw older.An = older.Yt = void 0, e;
   });
-  older.Mn = older.Xt = void 0;
+  older.An = older.Yt = void 0;
   const {t: replica} = core;
-  if (replica.Z.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.Y.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.W.set(topic, [ ...page, ...replica.ht(topic) ]), next ? older.before = next : replica.Z.delete(topic), 
-  core.a(`kept ${topic}`);
+  replica.N.set(topic, [ ...page, ...replica.ct(topic) ]), next ? older.before = next : replica.Y.delete(topic), 
+  core.h(`kept ${topic}`);
 }
 
 function warnOfUnknown(options) {
@@ -2158,7 +2214,7 @@ function recall(room, self) {
 }
 
 function watchPage(room, core, self) {
-  const {s: connection, i: writer} = core;
+  const {s: connection, n: writer} = core;
   if (void 0 === globalThis.document || !globalThis.addEventListener) return () => {};
   const joinedAs = {
     ...self
@@ -2171,7 +2227,7 @@ function watchPage(room, core, self) {
       self,
       joinedAs,
       user
-    }, !writer.C);
+    }, !writer.E);
   };
   const stop = new AbortController;
   const {signal} = stop;
@@ -2185,12 +2241,12 @@ function watchPage(room, core, self) {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.si, {
+  }), addEventListener("offline", connection.rr, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.Ws = !1);
+    "connect-src" === e.effectiveDirective && (connection.Fs = !1);
   }, {
     signal
   }), () => {
@@ -2200,17 +2256,17 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.M = -1 / 0, this.ze = [], 
-    this.jt = !1, core.n("message ~presence", (data, {peer}) => {
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.w = -1 / 0, this.ze = [], 
+    this.Tt = !1, core.r("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this.S());
-    }), core.n("peers", () => {
+      this.j());
+    }), core.r("peers", () => {
       for (const peer of this.values.keys()) core.t.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
       const shown = this.u();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.S();
-    }), core.n("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Oe()), 
-    core.n("snapshot", () => this.retry()), core.n("event", e => {
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.j();
+    }), core.r("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Oe()), 
+    core.r("snapshot", () => this.retry()), core.r("event", e => {
       "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.B.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
@@ -2218,41 +2274,41 @@ var Presence = class {
     return this.list ?? (this.list = this.u());
   }
   u() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.On(this.e.t.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.Sn(this.e.t.peers.get(peer))));
   }
-  S() {
-    this.list = void 0, this.e.a("presence");
+  j() {
+    this.list = void 0, this.e.h("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    equal(own, this.E) || (this.E = own, this.send("all"));
+    equal(own, this._) || (this._ = own, this.send("all"));
   }
   retry() {
-    this.jt && this.send("all");
+    this.Tt && this.send("all");
   }
-  send(to, pause = this.M + 50 - now()) {
-    void 0 !== this.E && "connected" === this.e.s.status && (this.ze = "all" === to || "all" === this.ze ? "all" : [ ...this.ze, ...to ], 
+  send(to, pause = this.w + 50 - now()) {
+    void 0 !== this._ && "connected" === this.e.s.status && (this.ze = "all" === to || "all" === this.ze ? "all" : [ ...this.ze, ...to ], 
     this.p ?? (this.p = setTimeout(() => this.Pe(), Math.max(0, pause))));
   }
   Pe() {
     const {ze: audience, e: core} = this;
-    this.Oe(), this.M = now();
+    this.Oe(), this.w = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
     };
     const body = {
       do: "send",
       topic: "~presence",
-      data: this.E,
+      data: this._,
       to,
       ephemeral: !0
     };
     core.s.request(body, {
       once: !0
-    }).then(() => this.jt = !1, e => {
+    }).then(() => this.Tt = !1, e => {
       if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.s.status && ("forbidden" === e.code && this.jt || core.m(e), 
-      this.jt || (this.jt = "forbidden" === e.code));
+      "connected" === core.s.status && ("forbidden" === e.code && this.Tt || core.m(e), 
+      this.Tt || (this.Tt = "forbidden" === e.code));
     });
   }
   Oe() {
@@ -2269,37 +2325,38 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.o = attempt, this.ks = free, this.$n = !1, this.Os = () => {
+    this.e = core, this.at = at, this.a = attempt, this.Os = free, this.qn = !1, this.follow = () => {
       const {e: core, at} = this;
+      this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.V(at)?.bound_to === core.self ? core.f.rt(name, {
-        H: {
+      core.self && core.M(at)?.bound_to === core.self ? core.f.ot(name, {
+        U: {
           do: "locks",
           ...at
         },
-        he: () => this.he
+        qe: () => this.qe,
+        $r: this
       }) : core.f.y(name);
     }, this.getState = () => {
-      const holder = this.qn(this.e.V(this.at));
+      const holder = this.Kn(this.e.M(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.f.Ae || this.he <= 0) ? free : {
+      const now2 = mine && (this.e.f.Ae || this.qe <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.ks) || (this.ks = now2), this.ks;
-    }, this.take = (value, options) => this.o(async () => {
+      return equal(now2, this.Os) || (this.Os = now2), this.Os;
+    }, this.take = (value, options) => this.a(async () => {
       const isEvent = "function" == typeof value?.preventDefault;
       const own = void 0 === value || isEvent ? void 0 : copy(value, this.at.key);
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
-      const sentAt = now();
-      const taken = await this.T(key => {
+      const taken = await this.C((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.as(self.peer);
-        const holder = this.qn(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? this.bind(key, own, ttl) : mine && !ttl || this.bind(key, key.exists ? key._() : self.user ?? !0, ttl), 
+        const holder = this.Kn(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.o || this.Ss) && sending(this.bind(key, key.exists ? key.R() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2314,45 +2371,60 @@ var Claim = class {
           holder: {}
         };
       });
-      return this.count(sentAt), taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.o(() => this.T(key => {
-      key.as(this.e.self) && key.delete();
+      return taken.mine && !this.mine ? this.getState() : taken;
+    }), this.release = () => this.a(() => this.C((key, sending) => {
+      key.as(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.ji(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Rr(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
-      const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.n(topic, tell));
+      const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.r(topic, tell));
       return queueMicrotask(tell), () => {
         for (const stop of stops.splice(0)) stop();
       };
-    }, core.n(`entry ${placeId(at)}`, this.Os), queueMicrotask(this.Os);
+    }, queueMicrotask(this.follow);
   }
-  get he() {
-    const expiry = this.e.V(this.at)?.expires_at;
+  get qe() {
+    const {o: sent} = this;
+    const unanswered = sent ? sent.w + .999 * (sent.endsAt - sent.w) - now() : 1 / 0;
+    return Math.min(this.xs, unanswered);
+  }
+  get xs() {
+    const expiry = this.e.M(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {re: ahead, U: roundTrip} = this.e.s;
-    const counted = this.Tt?.expiry === expiry ? this.Tt.until : 1 / 0;
+    const {re: ahead, I: roundTrip} = this.e.s;
+    const counted = this.Je?.expiry === expiry ? this.Je.until : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
-  count(sentAt) {
-    const {at, expires_at: expiry} = this.e.V(this.at) ?? {};
-    expiry && expiry !== this.Tt?.expiry && (this.Tt = {
+  count() {
+    const {e: core, o: sent} = this;
+    const {at, by, rev, expires_at: expiry} = core.M(this.at) ?? {};
+    sent && sent.Er !== rev && (this.o = void 0, expiry && expiry !== this.Je?.expiry && by?.peer === core.self && (this.Je = {
       expiry,
-      until: sentAt + .999 * (Date.parse(expiry) - Date.parse(at))
-    }), this.Os();
+      until: sent.w + .999 * (Date.parse(expiry) - Date.parse(at)),
+      endsAt: sent.endsAt
+    }));
+  }
+  get Ss() {
+    return this.xs < this.e.s.I + 250;
+  }
+  get _r() {
+    const {Je: counted} = this;
+    return counted && counted.expiry === this.e.M(this.at)?.expires_at ? counted.endsAt - now() : this.xs;
   }
   bind(key, value, ttl = 1 / 0) {
-    const ttl_ms = Math.min(ttl, Math.max(1, Math.floor(key.exists ? this.he : 1 / 0)));
-    key.set(value, {
+    const kept = key.mr ?? (key.exists && !this.Ss ? this._r : 1 / 0);
+    const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
+    return key.set(value, {
       bind: !0,
       ...ttl_ms !== 1 / 0 && {
         ttl_ms
       }
-    });
+    }), ttl_ms;
   }
   get mine() {
     return this.getState().mine;
@@ -2360,22 +2432,34 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  ji() {
-    if (this.$n || !this.self) return;
-    this.$n = !0;
+  Rr() {
+    if (this.qn || !this.self) return;
+    this.qn = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.T(key => key.as(holder.peer, this.e.self) && this.bind(key, key._()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.as(holder.peer, this.e.self) && !this.Ss && this.bind(key, key.R()));
   }
-  T(run) {
-    const fence = this.e.z.get(placeId(this.at));
-    return this.e.i.call(tx => run(tx.key(this.at, fence)), {
-      optimistic: !1
+  C(run) {
+    const {e: core, at} = this;
+    const fence = core.z.get(placeId(at));
+    let sent;
+    const attempt = key => run(key, ttl => {
+      key.entry === core.M(at) && (this.o = sent = {
+        Er: key.entry?.rev,
+        w: now(),
+        endsAt: now() + ttl
+      }, queueMicrotask(this.follow));
     });
+    return this.a(() => core.n.call(tx => attempt(tx.key(at, fence)), {
+      optimistic: !1
+    }).catch(e => {
+      throw this.o === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.o = void 0, 
+      this.follow(), core.h("lease")), e;
+    }));
   }
   get self() {
     return this.e.t.peers.get(this.e.self ?? "");
   }
-  qn(entry) {
+  Kn(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2397,19 +2481,19 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Jn: given => id = given
+      Hn: given => id = given
     };
     connection.request({
       ...scope,
       do: "tally"
     }, options).catch(e => {
-      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.m("item" === scope.by ? core.St(e, "app_rules") : e), 
+      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.m("item" === scope.by ? core.Pt(e, "app_rules") : e), 
       isShown && stops.length && show()) : timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
     });
   };
-  const stops = [ core.n("status", (_, {newSession}) => {
+  const stops = [ core.r("status", (_, {newSession}) => {
     id = void 0, start(), newSession && show();
-  }), core.n("snapshot", start), core.n("tally", frame => {
+  }), core.r("snapshot", start), core.r("tally", frame => {
     const {counts, ...rest} = frame.tally;
     frame.for === id && show(counts ? freeze({
       ...rest,
@@ -2444,7 +2528,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.xs(draft.d), draft;
+    return core.watch.Ps(draft.d), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -2453,8 +2537,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.pi(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).sn(operation(verb, operand, options)));
+  const entries = prefix => (tx.gr(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).nn(operation(verb, operand, options)));
   const state = new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -2466,7 +2550,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.Le = !0;
+      draft.Ie = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -2494,21 +2578,23 @@ function txArguments(core, tx, store2, defaults, fences, list) {
 
 var DELETE = Symbol.for("conclave.delete");
 
+var listVersions = /* @__PURE__ */ new WeakMap;
+
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.e = core, this.locks = locks, this.b = storeName, this.defaults = defaults, 
-    this.g = guards, this.Ss = /* @__PURE__ */ new Map, this.Ti = /* @__PURE__ */ new Map;
+    this.g = guards;
   }
   at(key) {
-    return this.e.watch.xs(placeOf(this.b, key));
+    return this.e.watch.Ps(placeOf(this.b, key));
   }
   get(key) {
-    const {k: running} = this.e.i;
-    const value = running ? running.hn(this.at(key)) : this.e.value(placeId(this.at(key)));
+    const {O: running} = this.e.n;
+    const value = running ? running.cn(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value ? this.defaults?.[key] : value;
   }
   read(key) {
-    return this.o(async () => {
+    return this.a(async () => {
       const at = placeOf(this.b, key);
       const found = await askInOrder(this.e, {
         do: "get",
@@ -2520,15 +2606,15 @@ var Store = class _Store {
     });
   }
   getState() {
-    const {k: running} = this.e.i;
-    const version = this.e.wt.get(this.b) ?? 0;
+    const {O: running} = this.e.n;
+    const version = this.e.kt.get(this.b) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.An(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.In(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -2544,29 +2630,28 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.i.k) return this.list(prefix).map(item2 => this.An(item2, "value", item2.key));
-    const version = this.e.wt.get(this.b) ?? 0;
-    const old = this.Ss.get(prefix);
-    if (old?.version === version) return old.items;
-    const before2 = new Map(old?.items.map(i => [ i.key, i ]));
+    if (this.e.n.O) return this.list(prefix).map(item2 => this.In(item2, "value", item2.key));
+    const version = this.e.kt.get(this.b) ?? 0;
+    this.Ct ?? (this.Ct = new WeakCache);
+    const old = this.Ct.get(prefix);
+    if (old && listVersions.get(old) === version) return old;
+    const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
-    const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    return this.Ss.set(prefix, {
-      version,
-      items: same ? old.items : items
-    }), same ? old.items : items;
+    const same = old && items.length === old.length && items.every((item2, i) => item2 === old[i]);
+    const list = same ? old : this.Ct.set(prefix, items);
+    return listVersions.set(list, version), list;
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, b: store2} = this;
-    core.watch.xs({
+    core.watch.Ps({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Qs: byAge} = core.t;
-    const {k: running} = core.i;
+    const {entries, Xs: byAge} = core.t;
+    const {O: running} = core.n;
     const start = placeId({
       store: store2,
       key: prefix
@@ -2580,12 +2665,12 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.i.ls(place);
+      const draft = running ? running.keys.get(place) : core.n.ls(place);
       const expires_at = draft ? draft.expiry(now() + core.s.re) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.an({
+      const pending = withOwnWrites ? running?.hn({
         store: store2,
         key
-      }) : running?.yt({
+      }) : running?.gt({
         store: store2,
         key
       });
@@ -2600,26 +2685,26 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  An(holder, field, key) {
-    const {i: writer} = this.e;
-    const tx = writer.k;
+  In(holder, field, key) {
+    const {n: writer} = this.e;
+    const tx = writer.O;
     const at = {
       store: this.b,
       key
     };
-    const value = tx.yt(at);
+    const value = tx.gt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.k === tx && tx.hn(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.O === tx && tx.cn(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Kn(`key ${place}`, () => listener(this.get(key)));
+    return this.Ln(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Kn(`store ${this.b}`, listener), this.e.n(`metadata ${this.b}`, () => this.Ss.size && listener()) ];
+    const stops = [ this.Ln(`store ${this.b}`, listener), this.e.r(`metadata ${this.b}`, () => this.Ct && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -2629,94 +2714,94 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Kn(topic, listener) {
+  Ln(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
     };
-    const stop = this.e.n(topic, call);
+    const stop = this.e.r(topic, call);
     return queueMicrotask(() => first && call()), () => {
       first = !1, stop();
     };
   }
   set(key, value, options = {}) {
-    return this.o(async () => {
+    return this.a(async () => {
       const own = copy(value, key);
       checkOptions(options), options.absent && this.at(key);
-      const taken = await this.T(key, tx => options.absent && tx.ui() || tx.set(own, options), options, !options.absent);
+      const taken = await this.C(key, tx => options.absent && tx.pr() || tx.set(own, options), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.T(key, tx => tx.delete(), options, !0);
+    return this.C(key, tx => tx.delete(), options, !0);
   }
   change(key, change, options) {
-    return this.T(key, tx => {
+    return this.C(key, tx => {
       this.at(key);
-      const before2 = tx._();
+      const before2 = tx.R();
       const old = tx.get();
       const returned = refusePromise(change(old));
       if (returned === DELETE) return tx.delete(!0);
       if (void 0 !== returned && (returned !== old || exactNumber(tx.entry, "value"))) {
-        if (!equal(before2, tx._())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
+        if (!equal(before2, tx.R())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (null != old && null !== returned && kind(old) !== kind(returned)) throw badRequest(`the function has returned a value of type ${kind(returned)} for ${key}, which is of type ${kind(old)}; use set`);
         tx.assign(returned, !0);
       }
     }, options);
   }
   add(key, by, options) {
-    return this.Ct("add", key, by, options);
+    return this.Et("add", key, by, options);
   }
   append(key, items, options) {
-    return this.Ct("append", key, items, options);
+    return this.Et("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.Ct("remove", key, items, options);
+    return this.Et("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.Ct("update", key, fields, options);
+    return this.Et("update", key, fields, options);
   }
-  Ct(verb, key, operand, options) {
-    return this.o(async () => {
+  Et(verb, key, operand, options) {
+    return this.a(async () => {
       const at = placeOf(this.b, key);
       const op = operation(verb, operand, options);
       const fence = this.z().get(placeId(at));
-      const value = await this.e.i.call(tx => tx.add(tx.key(at, fence).sn(op)), options, {
+      const value = await this.e.n.call(tx => tx.add(tx.key(at, fence).nn(op)), options, {
         g: this.g,
-        ne: !0
+        se: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  T(key, run, options, isBlind) {
-    return this.o(() => {
+  C(key, run, options, isBlind) {
+    return this.a(() => {
       const at = placeOf(this.b, key);
       const place = placeId(at);
       const fence = this.z().get(place);
       const traits = {
         g: this.g,
-        vn: isBlind ? place : void 0
+        wn: isBlind ? place : void 0
       };
-      return this.e.i.call(tx => run(tx.key(at, fence)), options, traits);
+      return this.e.n.call(tx => run(tx.key(at, fence)), options, traits);
     });
   }
   z() {
     const fences = new Map(this.e.z);
-    for (const {at, fence, ge: loss, Pi: hasEnded} of this.g ?? []) {
+    for (const {at, fence, ge: loss, Cr: hasEnded} of this.g ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
     return fences;
   }
-  o(make) {
+  a(make) {
     return Answer.of((resolve, reject) => {
       make().then(resolve, reject);
     }, e => this.e.m(e));
   }
   transact(change, options) {
-    return this.o(() => {
+    return this.a(() => {
       const fences = this.z();
-      return this.e.i.call(tx => {
+      return this.e.n.call(tx => {
         const [state, more] = txArguments(this.e, tx, this.b, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
@@ -2727,7 +2812,9 @@ var Store = class _Store {
   }
   claim(key) {
     if (this.g) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.Ti, key, () => new Claim(this.e, this.at(key), make => this.o(make)));
+    const {e: core} = this;
+    const at = this.at(key);
+    return core.vs.get(placeId(at)) ?? core.vs.set(placeId(at), new Claim(core, at, make => this.a(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, b: storeName, defaults} = this;
@@ -2740,13 +2827,13 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.o(() => locks.Rn(this.Ln(key), run, options, !1));
+    return this.a(() => locks.$n(this.Wn(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.o(() => this.locks.Rn(this.Ln(key), lock => work(lock), options, !0));
+    return this.a(() => this.locks.$n(this.Wn(key), lock => work(lock), options, !0));
   }
   breakLock(key) {
-    return this.o(async () => {
+    return this.a(async () => {
       if (this.g) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         return await askAsWrite(this.e, {
@@ -2760,7 +2847,7 @@ var Store = class _Store {
       }
     });
   }
-  Ln(key) {
+  Wn(key) {
     const at = this.at(key);
     const isHeld = this.g?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -2807,7 +2894,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.Ps = patterns, this.Pn = !!interval2, this.hello = {
+    }), this.js = patterns, this.Tn = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       kept: !0,
@@ -2817,19 +2904,19 @@ var Watch = class {
       own_locks: locks && !0
     };
   }
-  xs(at) {
-    if (!this.Ps || matches(this.Ps[at.store], at.key)) return at;
+  Ps(at) {
+    if (!this.js || matches(this.js[at.store], at.key)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  Et(topic) {
+  _t(topic) {
     if (!matches(this.we.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  In() {
+  Fn() {
     if (this.we.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Ci() {
-    this.In(), this.Et("~presence");
+  Mr() {
+    this.Fn(), this._t("~presence");
   }
 };
 
@@ -2860,7 +2947,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      Qn: name,
+      Yn: name,
       servers,
       WebSocket,
       token: options.token,
@@ -2869,44 +2956,44 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      zs: token => {
+      Js: token => {
         const saved = savedFor(token);
-        return saved && !equal(saved.self, self) && core.a("self differs"), saved?.resume;
+        return saved && !equal(saved.self, self) && core.h("self differs"), saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.E = self, this.Es = copy({
+    this._ = self, this._s = copy({
       name: options.name,
       ref,
       data
-    }), this.Ts = new Presence(core), this.ready = new Promise((resolve, reject) => {
-      core.n("complete", () => resolve(this)), core.n("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}), this.Cs = watchPage(name, core, self), core.n("self differs", () => this.Wn({
+    }), this.Cs = new Presence(core), this.ready = new Promise((resolve, reject) => {
+      core.r("complete", () => resolve(this)), core.r("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
+    }), this.ready.catch(() => {}), this.Es = watchPage(name, core, self), core.r("self differs", () => this.Nn({
       name: "",
       data: null,
-      ...this.Es
+      ...this._s
     }).catch(() => {}));
   }
   get status() {
     return this.e.s.status;
   }
   get error() {
-    return this.e.s.X;
+    return this.e.s.Q;
   }
   get node() {
     return this.e.node;
   }
   get rev() {
-    return this.e.vs ?? 0;
+    return this.e.bs ?? 0;
   }
   get time() {
     return Math.round(now() + this.e.s.re);
   }
   onStatus(listener) {
-    return this.e.n("status", listener);
+    return this.e.r("status", listener);
   }
   onError(listener) {
-    return this.e.n("error", listener);
+    return this.e.r("error", listener);
   }
   wake() {
     this.e.s.wake();
@@ -2915,71 +3002,71 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Fn().peers;
+    return this.Dn().peers;
   }
   get others() {
-    return this.e.watch.In(), this.Fn().others;
+    return this.e.watch.Fn(), this.Dn().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.t.peers.size;
   }
-  Fn() {
-    const {kt: version, t: replica} = this.e;
-    if (this.js?.version !== version) {
+  Dn() {
+    const {Ot: version, t: replica} = this.e;
+    if (this.Ts?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.js = {
+      this.Ts = {
         version,
         peers,
-        others: peers.filter(p => this.e.On(p))
+        others: peers.filter(p => this.e.Sn(p))
       };
     }
-    return this.js;
+    return this.Ts;
   }
   get self() {
     return this.e.t.peers.get(this.e.self);
   }
   onPeers(listener) {
-    return this.e.n("peers", listener);
+    return this.e.r("peers", listener);
   }
   onLocks(listener) {
-    return this.e.n("locks", listener);
+    return this.e.r("locks", listener);
   }
   get session() {
     return this.e.t.session;
   }
   allEntries() {
-    const {entries, Qs: byAge} = this.e.t;
+    const {entries, Xs: byAge} = this.e.t;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
-    return this.e.n("event", listener);
+    return this.e.r("event", listener);
   }
   onSnapshot(listener) {
-    return this.e.n("snapshot", listener);
+    return this.e.r("snapshot", listener);
   }
   setSelf(self) {
-    return this.o(() => this.Wn(self));
+    return this.a(() => this.Nn(self));
   }
-  async Wn(self) {
+  async Nn(self) {
     const own = copy(self, "self");
-    Object.assign(this.Es, own), await ask(this.e, {
+    Object.assign(this._s, own), await ask(this.e, {
       ...own,
       do: "set_self"
-    }), Object.assign(this.E, own);
+    }), Object.assign(this._, own);
   }
   auth(token) {
-    return this.o(async () => {
+    return this.a(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
       const {role} = await ask(this.e, {
         do: "auth",
         token: token.trim()
       });
       const {Ee: tokens2} = this.e.s;
-      return "string" == typeof tokens2.Xe && (tokens2.Xe = token), role;
+      return "string" == typeof tokens2.Ye && (tokens2.Ye = token), role;
     });
   }
   end() {
-    return this.o(async () => {
+    return this.a(async () => {
       await askAsWrite(this.e, {
         do: "end"
       }).catch(e => {
@@ -2988,7 +3075,7 @@ var Room = class extends Store {
     });
   }
   removePeer(peer, options = {}) {
-    return this.o(() => askAsWrite(this.e, {
+    return this.a(() => askAsWrite(this.e, {
       bar: !0,
       ...options,
       do: "remove_peer",
@@ -2996,7 +3083,7 @@ var Room = class extends Store {
     }));
   }
   setRole(peer, role) {
-    return this.o(() => askAsWrite(this.e, {
+    return this.a(() => askAsWrite(this.e, {
       do: "set_role",
       peer,
       role
@@ -3004,7 +3091,7 @@ var Room = class extends Store {
   }
   send(topic, data, options = {}) {
     const {to, echo, ephemeral, ...rest} = options;
-    return this.o(async () => {
+    return this.a(async () => {
       checkOptions({
         topic,
         to,
@@ -3017,61 +3104,61 @@ var Room = class extends Store {
         to,
         echo
       };
-      ephemeral ? this.e.s.Dt({
+      ephemeral ? this.e.s.Vt({
         ...op,
         ephemeral
-      }) : await this.e.i.call(tx => tx.add(op), rest);
+      }) : await this.e.n.call(tx => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    return this.e.watch.Et(topic), this.e.n(`message ${topic}`, listener);
+    return this.e.watch._t(topic), this.e.r(`message ${topic}`, listener);
   }
   messages(topic) {
-    return this.e.watch.Et(topic), this.e.t.ht(topic);
+    return this.e.watch._t(topic), this.e.t.ct(topic);
   }
   keptTopics() {
-    return [ ...this.e.t.W ].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [ ...this.e.t.N ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.t.Z.has(topic);
+    return this.e.t.Y.has(topic);
   }
   loadOlder(topic, limit) {
-    return this.o(() => loadOlder(this.e, topic, limit));
+    return this.a(() => loadOlder(this.e, topic, limit));
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.Et(topic);
-    const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.n(event, listener));
-    return this.ready.then(() => core.B.includes("kept_messages") || core.m(core.Pt("kept_messages")), () => {}), 
+    core.watch._t(topic);
+    const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.r(event, listener));
+    return this.ready.then(() => core.B.includes("kept_messages") || core.m(core.jt("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
-    return this.o(async () => {
+    return this.a(async () => {
       const op = copy({
         do: "delete_message",
         topic,
         message: id
       });
-      await this.e.i.call(tx => tx.add(op), options).catch(e => {
-        throw this.e.St(e, "kept_messages");
+      await this.e.n.call(tx => tx.add(op), options).catch(e => {
+        throw this.e.Pt(e, "kept_messages");
       });
     });
   }
   setPresence(value) {
-    this.Ts.set(value);
+    this.Cs.set(value);
   }
   get presence() {
-    return this.e.watch.Ci(), this.Ts.others;
+    return this.e.watch.Mr(), this.Cs.others;
   }
   onPresence(listener) {
-    return this.e.n("presence", listener);
+    return this.e.r("presence", listener);
   }
   giveUp() {
     const {s: connection} = this.e;
-    connection.close(connection.X ?? unreachable(connection.options.servers)), this.Cs();
+    connection.close(connection.Q ?? unreachable(connection.options.servers)), this.Es();
   }
   async leave() {
-    this.e.i.C = roomLeft, await this.e.Sn(this.e.i.wi()), this.e.f.end(!0), this.Cs(), 
+    this.e.n.E = roomLeft, await this.e.jn(this.e.n.xr()), this.e.f.end(!0), this.Es(), 
     await this.e.s.leave();
   }
 };

@@ -6,13 +6,13 @@ from collections.abc import Callable
 
 from ._arguments import millis, present, segment
 from ._batch import Write
+from ._deadlines import Sent
 from ._draft import Draft
 from ._errors import ConclaveError, is_hidden_conflict
 from ._json import Object
 from ._model import Place
 from ._operations import conditional, operation
 from ._scope import Scope
-from ._time import now
 
 
 class Claim:
@@ -45,32 +45,42 @@ class Claim:
     async def take(self, value: object = True, *, ttl: float | None = None) -> bool:
         """Take the claim if it is free, store `value` under its key, and return `mine`. A lost race is not an error.
 
-        With `ttl`, the claim ends after this many seconds. Taking it again never postpones a deadline.
+        With `ttl`, the claim ends after this many seconds. Taking it again keeps its deadline, or starts a new hold if
+        the old one is just ending.
         """
         core = self._core
         core.home.check("a claim")
         put = operation("put", self._place, {}, self._scope.fences().get(self._place), {"value": value, "bind": True})
-        ttl_ms, deadlines, sent_at = millis("ttl", ttl), core.lease.deadlines, now()
+        ttl_ms, deadlines = millis("ttl", ttl), core.lease.deadlines
 
-        def build(draft: Draft) -> None:
+        def build(draft: Draft) -> Sent | None:
             entry = core.replica.entries.get(self._place)
-            if not entry or self._is_bound():
-                timed = put | present(ttl_ms=deadlines.shortened(self._place, ttl_ms))
-                draft.write(conditional(timed, entry["rev"] if entry else 0))
+            if entry and not self._is_bound():
+                return None
+            kept = deadlines.shortened(self._place, ttl_ms)
+            draft.write(conditional(put | present(ttl_ms=kept), entry["rev"] if entry else 0))
+            return deadlines.sending(self._place, kept)
 
         try:
             await self._write(build)
         finally:
             if not core.closed:  # the write may also be applied after a timeout
-                deadlines.count(self._place, sent_at)
                 probe = {"do": "locks", "store": self._place[0], "key": self._place[1]}
                 core.lease.hold(self._place, probe, self._probed)
         return self.mine
 
-    async def _write(self, build: Callable[[Draft], None]) -> None:
+    async def _write(self, build: Callable[[Draft], Sent | None]) -> None:
+        sent: Sent | None = None
+
+        def attempt(draft: Draft) -> None:
+            nonlocal sent
+            sent = build(draft)
+
         try:
-            await self._scope.submit(Write(build, rebuilds=True, leads=True))
+            await self._scope.submit(Write(attempt, rebuilds=True, leads=True))
         except ConclaveError as error:
+            if sent and error.retry != "unknown" and error.code != "unknown_outcome":
+                self._core.lease.deadlines.withdraw(self._place, sent)
             if not is_hidden_conflict(error):  # somebody else has the claim
                 raise
 
@@ -80,13 +90,15 @@ class Claim:
             self._core.lease.deadlines.forget(self._place)
 
     async def release(self) -> None:
-        """Give the claim back. This does nothing if this client does not have it."""
+        """Give the claim back, if this client has it. `mine` ends when the request is sent."""
         core = self._core
         delete = operation("delete", self._place, {}, self._scope.fences().get(self._place), {})
 
-        def build(draft: Draft) -> None:
-            if self._is_bound():
-                draft.write(conditional(delete, core.replica.entries[self._place]["rev"]))
+        def build(draft: Draft) -> Sent | None:
+            if not self._is_bound():
+                return None
+            draft.write(conditional(delete, core.replica.entries[self._place]["rev"]))
+            return core.lease.deadlines.sending(self._place, 0)
 
         await self._write(build)
 

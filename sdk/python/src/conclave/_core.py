@@ -151,6 +151,7 @@ class Core:
         self._peers_changed()
         for place in {*self.locks.held, *snapshot.holders}:
             self.locks.review(place)
+        self.lease.deadlines.count()
         self.holdings.notify()
         self.connection.changed.notify()
 
@@ -169,6 +170,7 @@ class Core:
         self.replica.rev = max(self.replica.rev, rev)
         if changed:
             self.changes.publish(changed)
+            self.lease.deadlines.count()
             self.holdings.notify()
         if any("id" in event or event["type"] == "session" for event in others):
             self.kept_changes.publish(None)

@@ -9,6 +9,7 @@ from ._socket import Connect, Socket
 from ._tasks import stop
 
 _HEAD_START = 1
+_MIN_ENTRANTS = 6  # behind one address, each socket may reach another node
 
 
 async def race(connect: Connect, urls: Sequence[str], won: Callable[[int, Socket], None]) -> None:
@@ -30,8 +31,8 @@ async def race(connect: Connect, urls: Sequence[str], won: Callable[[int, Socket
 
     try:
         while not over:
-            if len(attempts) < len(urls):
-                attempts.append(asyncio.create_task(attempt(len(attempts))))
+            if len(attempts) < max(len(urls), _MIN_ENTRANTS):
+                attempts.append(asyncio.create_task(attempt(len(attempts) % len(urls))))
             running = [task for task in attempts if not task.done()]
             await asyncio.wait(running, timeout=_HEAD_START, return_when=asyncio.FIRST_COMPLETED)
             if not over and all(task.done() for task in attempts):

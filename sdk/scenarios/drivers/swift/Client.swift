@@ -124,7 +124,7 @@ final class Client {
     case "cancel": scopes[key]?.last?.task?.cancel()
     case "claim":
       let ttl = call["ttl_ms"]?.double.map { $0 / 1000 }
-      return ["mine": JSONValue(try await room.claim(key, ttl: ttl))]
+      return ["mine": JSONValue(try await room.claim(key, ttl: ttl, takeOver: true))]
     case "unclaim": try await room.releaseClaim(key)
     case "mine": return ["mine": JSONValue(room.claimState(key) == .mine)]
     case "time_writes": return ["p50_us": JSONValue(try await timeWrites(room, key, count: call["count"]?.int ?? 1))]

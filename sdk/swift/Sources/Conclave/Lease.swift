@@ -6,6 +6,19 @@ import Foundation
 /// client notices. So trust counts from the time at which the last confirmed request was sent, and ends a little before
 /// the grace period does. While the peer holds something, it renews the lease after each third of its term.
 final class Lease {
+  /// A write of a claim that the servers may have applied.
+  private struct Sent {
+    let call: UUID
+    /// The revision of the entry. It cannot be applied to any other.
+    let replaces: Int?
+    let at = now()
+    /// The time that it leaves the claim.
+    let ttl: TimeInterval
+  }
+
+  /// A claim with less time left than this and a round trip would be over when the call that takes it returns.
+  private static let lastMoment: TimeInterval = 0.25
+
   private unowned let core: Core
   private var grace: TimeInterval = 15
   private var until = -TimeInterval.infinity
@@ -20,6 +33,7 @@ final class Lease {
   private var overdue: Set<Place> = []
   /// The deadline of each claim after it was last taken, and when it ends by this client's clock.
   private var counted: [Place: (expiry: Date, until: TimeInterval)] = [:]
+  private var sent: [Place: Sent] = [:]
 
   init(_ core: Core) { self.core = core }
 
@@ -65,8 +79,36 @@ final class Lease {
     check()
   }
 
-  /// Returns for how many more seconds an entry is certain not to expire, or `nil` if it has no deadline.
+  /// Returns for how many more seconds an entry is certain to stay, or `nil` if it has no deadline.
   func timeLeft(_ place: Place) -> TimeInterval? {
+    guard let write = sent[place], write.ttl.isFinite else { return untilExpiry(place) }
+    return min(untilExpiry(place) ?? .infinity, write.at + write.ttl * 0.999 - now())
+  }
+
+  /// Returns the time to live with which a write keeps the entry's deadline, unless that is just ending.
+  func keptTTL(_ place: Place) -> TimeInterval? { isEnding(place) ? nil : untilExpiry(place) }
+
+  /// Reports whether a claim that is bound to this peer has to be written again to be its own.
+  func needsWrite(_ place: Place) -> Bool { isEnding(place) || sent[place] != nil }
+
+  /// Notes a write of a claim that is about to be sent.
+  func sending(_ place: Place, ttl: TimeInterval, call: UUID) {
+    sent[place] = Sent(call: call, replaces: core.replica[place]?.rev, ttl: ttl)
+    check()
+  }
+
+  /// Forgets a write that was certainly not applied.
+  func withdraw(_ place: Place, call: UUID) {
+    guard sent[place]?.call == call else { return }
+    sent[place] = nil
+    check()
+  }
+
+  private func isEnding(_ place: Place) -> Bool {
+    (untilExpiry(place) ?? .infinity) < core.clock.roundTrip + Self.lastMoment
+  }
+
+  private func untilExpiry(_ place: Place) -> TimeInterval? {
     guard let expiry = core.replica[place]?.expiresAt else { return nil }
     let left = expiry.timeIntervalSince(core.clock.time) - core.clock.roundTrip / 2
     guard let known = counted[place], known.expiry == expiry else { return left }
@@ -74,18 +116,21 @@ final class Lease {
   }
 
   /// Counts a claim's time to live from before its write was sent. Unlike the room's clock, that cannot be late.
-  func count(_ place: Place, sentAt: TimeInterval) {
-    guard claims.contains(place), let entry = core.replica[place], let expiry = entry.expiresAt,
+  private func count(_ place: Place, sentAt: TimeInterval) {
+    guard let entry = core.replica[place], entry.author.peerID == core.peerID, let expiry = entry.expiresAt,
       let writtenAt = entry.writtenAt.flatMap(Date.init(wire:)), counted[place]?.expiry != expiry
     else { return }
     counted[place] = (expiry, sentAt + expiry.timeIntervalSince(writtenAt) * 0.999)
-    check()
   }
 
   /// Follows the claims of this peer after the local copy has changed.
   func update(_ places: Set<Place>) {
     var isAffected = false
     for place in places {
+      if let write = sent[place], write.replaces != core.replica[place]?.rev {
+        count(place, sentAt: write.at)
+        (sent[place], isAffected) = (nil, true)
+      }
       if core.replica[place]?.boundTo == core.peerID {
         isAffected = claims.insert(place).inserted || core.replica[place]?.writtenAt != nil || isAffected
       } else if claims.remove(place) != nil {

@@ -28,6 +28,8 @@ final class Socket: @unchecked Sendable {
 /// Opens a socket to the first of several servers that responds. Each has a head start before the next is tried too.
 final class Race {
   private static let headStart: TimeInterval = 1
+  /// The least number of sockets that a race may open. Behind one address, each may reach another node.
+  private static let minEntrants = 6
 
   private unowned let core: Core
   private let urls: [URL]
@@ -50,8 +52,8 @@ final class Race {
   }
 
   private func tryNext() {
-    guard tried < urls.count else { return }
-    let (index, socket) = (tried, Socket(urls[tried], in: core))
+    guard tried < max(urls.count, Self.minEntrants) else { return }
+    let (index, socket) = (tried, Socket(urls[tried % urls.count], in: core))
     tried += 1
     opening[index] = socket
     socket.onEvent = { [self] event, _ in receive(event, from: index) }
@@ -63,7 +65,7 @@ final class Race {
     guard case .closed(_, let reason) = event else {
       socket.onEvent = nil
       cancel()
-      return won(index, socket)
+      return won(index % urls.count, socket)
     }
     socket.close()
     if index == 0 { firstFailure = reason }

@@ -107,7 +107,7 @@ extension ConclaveStore {
     try await claim(key, ttl: nil, value: value, takeOver: takeOver, timeout: timeout, isolation: isolation)
   }
 
-  /// Takes a claim that ends after `ttl` seconds. Taking a claim over never postpones its deadline.
+  /// Takes a claim that ends after `ttl` seconds. Taking a claim over keeps a deadline that is not just ending.
   @discardableResult
   public func claim(
     _ key: String, ttl: TimeInterval?, value: JSONValue = true, takeOver: Bool = false, timeout: TimeInterval? = nil,
@@ -115,48 +115,58 @@ extension ConclaveStore {
   ) async throws -> Bool {
     guard !core.options.observe else { throw ConclaveError(.badRequest, "an observer cannot take a claim") }
     let wanted: Int? = try JSONValue(ttl: ttl)?.int
-    let sentAt = now()
     let place = try watched(key)
     let fence = fences[place].map { JSONValue($0) }
-    try await writeClaim(timeout: timeout, isolation: isolation) { [core] in
+    try await writeClaim(place, timeout: timeout, isolation: isolation) { [core] in
       if let entry = core.replica[place] {
         let (own, author) = (core.replica.peers[core.peerID], entry.author)
         let holder = entry.boundTo.flatMap { core.replica.peers[$0] }
         // Without the list of peers, only the author tells who the holder is.
         let known = holder.map { Author(user: $0.user, ref: $0.ref) } ?? (author.peerID == entry.boundTo ? author : nil)
         let isSameUser = own?.user.map { $0 == known?.user } ?? (own?.ref != nil && own?.ref == known?.ref)
-        guard takeOver, isSameUser, entry.boundTo != nil, entry.boundTo != core.peerID else { return nil }
+        let isOwn = entry.boundTo == core.peerID
+        guard isOwn ? core.lease.needsWrite(place) : takeOver && isSameUser && entry.boundTo != nil else { return nil }
       }
       let condition = core.replica.unchanged(place)
-      let kept: Int? = core.lease.timeLeft(place).map { Int(max(1, $0 * 1000)) }
+      let kept: Int? = core.lease.keptTTL(place).map { Int(max(1, $0 * 1000)) }
       let life: JSONValue? = [wanted, kept].compactMap { $0 }.min().map { JSONValue($0) }
       return place.request(
         "put", [("value", value), ("bind", true), ("ttl_ms", life), ("if", condition), ("fence", fence)])
     }
-    core.sync { core.lease.count(place, sentAt: sentAt) }
     return claimState(key) == .mine
   }
 
-  /// Gives a claim back. It does nothing if this client does not have the claim.
+  /// Gives a claim back, if this client has it. It stops being `mine` when the request is sent.
   public func releaseClaim(
     _ key: String, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation
   ) async throws {
     let place = try watched(key)
     let fence = fences[place].map { JSONValue($0) }
-    try await writeClaim(timeout: timeout, isolation: isolation) { [core] in
+    try await writeClaim(place, timeout: timeout, isolation: isolation) { [core] in
       guard let entry = core.replica[place], entry.boundTo == core.peerID else { return nil }
       return place.request("delete", [("if", ["rev": JSONValue(entry.rev)]), ("fence", fence)])
     }
   }
 
   private func writeClaim(
-    timeout: TimeInterval?, isolation: isolated (any Actor)?, _ build: @escaping @Sendable () -> JSONValue?
+    _ place: Place, timeout: TimeInterval?, isolation: isolated (any Actor)?,
+    _ build: @escaping @Sendable () -> JSONValue?
   ) async throws {
+    let call = UUID()
     do {
       let traits = Writer.Traits(guards: guards, retriesConflicts: true)
-      try await write(traits, timeout: timeout, isolation: isolation) { _ in build() }
-    } catch let error as ConclaveError where error.isHiddenConflict {
-      // Somebody else has the claim.
+      try await write(traits, timeout: timeout, isolation: isolation) { [core] _ in
+        guard let request = build() else { return nil }
+        let ttl: TimeInterval = request["do"] == "delete" ? 0 : (request["ttl_ms"]?.double ?? .infinity) / 1000
+        core.lease.sending(place, ttl: ttl, call: call)
+        return request
+      }
+    } catch {
+      let known = error as? ConclaveError
+      if known?.retry != .unknown && known?.code != .unknownOutcome {
+        core.sync { core.lease.withdraw(place, call: call) }
+      }
+      if known?.isHiddenConflict != true { throw error }  // Otherwise somebody else has the claim.
     }
   }
 

@@ -9,7 +9,7 @@ import 'watch.dart';
 
 /// A call in the queue of writes.
 final class Write extends LinkedListEntry<Write> {
-  Write({required this.build, this.conditional = false, this.leads = false, this.guards = const []}) : request = null;
+  Write({required this.build, this.conditional = false, this.guards = const []}) : request = null, leads = false;
 
   /// Creates a request that has to be sent alone.
   Write.alone(Json request)
@@ -22,7 +22,9 @@ final class Write extends LinkedListEntry<Write> {
   /// Called before each attempt.
   final void Function(Draft)? build;
   final String? request;
-  final bool conditional;
+
+  /// Whether it is built again after a conflict.
+  bool conditional;
 
   /// The write is applied only while these locks are held.
   final List<Grant> guards;

@@ -1,3 +1,4 @@
+import 'dart:async';
 import 'dart:math';
 
 import 'clock.dart';
@@ -5,8 +6,24 @@ import 'core.dart';
 import 'draft.dart';
 import 'exception.dart';
 import 'hub.dart';
+import 'json.dart';
 import 'replica.dart';
 import 'scope.dart';
+
+/// A claim with less time left than this and a round trip would be over when a `take` returns.
+const _lastMoment = 250;
+
+/// A write of a claim that is being sent.
+final class SentClaim {
+  SentClaim(this.replaces, this.ttl);
+
+  /// The revision of the entry when it was sent.
+  final int? replaces;
+
+  /// The milliseconds that it leaves the claim.
+  final int? ttl;
+  final int at = now();
+}
 
 /// A key that one peer has at a time, such as a seat or a turn. It becomes free when its holder leaves the room, or at
 /// its deadline. To make it permanent, as for a paid seat, `set` the key: `change` keeps the binding and the deadline.
@@ -23,12 +40,24 @@ interface class ConclaveClaim {
 
   bool get _isBoundToSelf => holder != null && holder == _core.connection.peer;
 
-  void _follow([Object? _]) => _isBoundToSelf
-      ? _core.lease.hold(_at, {'do': 'locks', 'store': _at.store, 'key': _at.key}, null, () => _left)
-      : _core.lease.drop(_at);
+  void _follow([Object? _]) {
+    _count();
+    _isBoundToSelf
+        ? _core.lease.hold(_at, {'do': 'locks', 'store': _at.store, 'key': _at.key}, null, () => _left)
+        : _core.lease.drop(_at);
+  }
+
+  /// For how many more milliseconds the entry is certain to stay, whatever has become of the last write.
+  int? get _left {
+    if (_core.sentClaims[_at] case SentClaim(:final at, :final ttl?)) {
+      final left = at + ttl * 999 ~/ 1000 - now();
+      return min(left, _untilExpiry ?? left);
+    }
+    return _untilExpiry;
+  }
 
   /// For how many more milliseconds the entry is certain not to expire. It is null without a deadline.
-  int? get _left {
+  int? get _untilExpiry {
     final expiry = _core.replica.entry(_at)?.expiresAt;
     if (expiry == null) return null;
     final clock = _core.connection.clock;
@@ -38,12 +67,15 @@ interface class ConclaveClaim {
   }
 
   /// Counts the entry's time to live from before its write was sent. Unlike the room's clock, that cannot be late.
-  void _count(int sentAt) {
-    final entry = _core.replica.entry(_at);
+  void _count() {
+    final (entry, sent) = (_core.replica.entry(_at), _core.sentClaims[_at]);
+    if (sent == null || sent.replaces == entry?.rev) return;
+    if (entry == null && sent.ttl != 0) return; // a take can still be applied
+    _core.sentClaims.remove(_at);
     final expiry = entry?.expiresAt;
-    if (entry == null || expiry == null || _core.deadlines[_at]?.expiry == expiry) return;
-    _core.deadlines[_at] = (expiry: expiry, until: sentAt + timeToLive(entry) * 999 ~/ 1000);
-    _follow();
+    if (entry == null || expiry == null || entry.by.peer != _core.connection.peer) return;
+    if (_core.deadlines[_at]?.expiry == expiry) return;
+    _core.deadlines[_at] = (expiry: expiry, until: sent.at + timeToLive(entry) * 999 ~/ 1000);
   }
 
   /// The id of the peer that has the claim, or null if none has.
@@ -60,41 +92,76 @@ interface class ConclaveClaim {
   Future<bool> take({Object? value = true, Duration? timeout}) => _take(value, null, timeout);
 
   Future<bool> _take(Object? value, Duration? ttl, Duration? timeout) async {
-    final put = {
-      ...keyWrite('put', _at, _scope.fences, ttl),
-      'value': value,
-      'bind': true,
-      'if': {'absent': true},
-    };
-    final sentAt = now();
+    // The write must not change with the application's value.
+    final put = decodeJson(encodeRequest({...keyWrite('put', _at, _scope.fences, ttl), 'value': value})) as Json;
+    Json build() {
+      final left = _untilExpiry;
+      final isEnding = left != null && left - _lastMoment < _core.connection.clock.roundTrip;
+      final replaces = _isBoundToSelf && (isEnding || _core.sentClaims[_at]?.ttl == 0);
+      return {
+        ...put,
+        'bind': true,
+        'if': replaces ? {'rev': _core.replica.entry(_at)!.rev} : {'absent': true},
+        if (replaces && !isEnding && left != null) 'ttl_ms': left,
+      };
+    }
+
     try {
-      await _scope.write(put, timeout);
+      await _write(build, timeout);
     } on ConclaveException catch (e) {
       if (e.code != 'conflict') rethrow;
-    } finally {
-      _count(sentAt);
     }
     return mine;
   }
 
-  /// Gives the claim back. Does nothing if this client does not have it.
+  /// Gives the claim back, if this client has it. [mine] ends when the request is sent.
   Future<void> release({Duration? timeout}) {
     final delete = keyWrite('delete', _at, _scope.fences);
-    void build(Draft draft) {
-      if (_isBoundToSelf)
-        draft.write({
-          ...delete,
-          'if': {'rev': _core.replica.entry(_at)!.rev},
-        });
+    Json? build() {
+      if (!_isBoundToSelf) return null;
+      return {
+        ...delete,
+        'if': {'rev': _core.replica.entry(_at)!.rev},
+      };
     }
 
-    return _scope.attempt(build, timeout, leads: true);
+    return _write(build, timeout);
+  }
+
+  Future<void> _write(Json? Function() build, Duration? timeout) async {
+    SentClaim? sent;
+    void withdraw() {
+      if (sent != null && _core.sentClaims[_at] == sent) _core.sentClaims.remove(_at);
+    }
+
+    bool attempt(Draft draft) {
+      withdraw(); // its earlier attempt was not applied
+      final write = draft.follows(_at) ? null : build(); // without a request, it waits for the next batch
+      if (write == null) return false;
+      draft.write(write);
+      final ttl = write['do'] == 'delete' ? 0 : write['ttl_ms'] as int?;
+      _core.sentClaims[_at] = sent = SentClaim(_core.replica.entry(_at)?.rev, ttl);
+      scheduleMicrotask(_follow);
+      return (write['if']! as Json).containsKey('rev');
+    }
+
+    try {
+      await _scope.decide(attempt, timeout);
+    } on ConclaveException catch (e) {
+      if (e.retry != ConclaveRetry.unknown && e.code != 'unknown_outcome') {
+        withdraw();
+        _follow();
+        _core.hub.emit(Topic.lease);
+      }
+      rethrow;
+    }
   }
 }
 
 /// Claims with a deadline.
 extension ConclaveTimedClaim on ConclaveClaim {
-  /// Like [take], but the claim ends after [ttl]. A claim that this client has already stays as it is.
+  /// Like [take], but the claim ends after [ttl]. A claim that this client has already stays as it is, unless it is
+  /// just ending.
   Future<bool> takeFor(Duration ttl, {Object? value = true, Duration? timeout}) => _take(value, ttl, timeout);
 }
 

@@ -140,10 +140,17 @@ final class Connection {
     _server++;
     _step?.cancel();
     _step = after(_attemptTimeout, () => _retry(unavailable('$server has not responded')));
-    _race = Race(_connect, candidates, (index, socket) {
-      _server += index;
-      _sayHello(_socket = socket, token);
-    }, (e) => _retry(unavailable('cannot connect to $server: ${e is ConclaveException ? e.message : e}')));
+    // Every second attempt is patient, because something on the way may delay only sockets.
+    _race = Race(
+      _connect,
+      candidates,
+      isPatient: _failures.isOdd,
+      (index, socket) {
+        _server += index;
+        _sayHello(_socket = socket, token);
+      },
+      (e) => _retry(unavailable('cannot connect to $server: ${e is ConclaveException ? e.message : e}')),
+    );
   }
 
   void _sayHello(ConclaveSocket socket, String? token) {

@@ -1,5 +1,6 @@
 import 'dart:async';
 
+import 'claim.dart';
 import 'connection.dart';
 import 'hub.dart';
 import 'lease.dart';
@@ -32,6 +33,9 @@ final class Core {
 
   /// The deadline of each claim after its last `take`, and when it ends by this client's clock.
   final deadlines = <Place, ({DateTime expiry, int until})>{};
+
+  /// The last write of each claim, while the servers may have applied it and the local copy does not show that.
+  final sentClaims = <Place, SentClaim>{};
 
   /// The default time limit of a write.
   final Duration timeout;

@@ -51,6 +51,9 @@ final class Draft {
     ..._lists.values,
   ];
 
+  /// Reports whether a write that is sent first may change a key.
+  bool follows(Place at) => _earlier.any((operation) => operation.affects(at));
+
   /// Returns the value of a key after the writes so far, or null if the key is absent.
   ({T? value})? read<T>(Place at) {
     final found = _exact(_selection.checkKey(at));

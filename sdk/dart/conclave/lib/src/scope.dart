@@ -32,13 +32,18 @@ final class Scope {
     await core.writer.add(call, timeout ?? core.timeout);
   }
 
-  /// Queues a write that is built again after a conflict. With [leads], no earlier write is sent with it.
-  Future<void> attempt(void Function(Draft) build, Duration? timeout, {bool leads = false}) async {
+  /// Like [attempt], but [build] returns whether a conflict is a reason to build the write again.
+  Future<void> decide(bool Function(Draft) build, Duration? timeout) async {
     check();
-    await core.writer.add(
-      Write(build: build, conditional: true, leads: leads, guards: _guards),
-      timeout ?? core.timeout,
-    );
+    late final Write call;
+    call = Write(build: (draft) => call.conditional = build(draft), guards: _guards);
+    await core.writer.add(call, timeout ?? core.timeout);
+  }
+
+  /// Queues a write that is built again after a conflict.
+  Future<void> attempt(void Function(Draft) build, Duration? timeout) async {
+    check();
+    await core.writer.add(Write(build: build, conditional: true, guards: _guards), timeout ?? core.timeout);
   }
 }
 

@@ -44,3 +44,6 @@ final class PlatformSocket implements ConclaveSocket {
     _socket?.close(code).ignore();
   }
 }
+
+/// Only a browser has to ask: here, a socket that hangs holds up no other.
+Future<bool> respondsToBrowser(Uri socket, Future<void> cancelled) async => false;

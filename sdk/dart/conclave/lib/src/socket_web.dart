@@ -20,6 +20,24 @@ extension type _Event._(JSObject _) implements JSObject {
   external String get reason;
 }
 
+@JS('AbortController')
+extension type _AbortController._(JSObject _) implements JSObject {
+  external factory _AbortController();
+  external JSObject get signal;
+  external void abort();
+}
+
+@JS('fetch')
+external JSPromise _fetch(String url, JSAny? options);
+
+/// Makes an ordinary request to the address of a socket, and returns true when it has any response.
+Future<bool> respondsToBrowser(Uri socket, Future<void> cancelled) async {
+  final request = _AbortController();
+  cancelled.then((_) => request.abort()).ignore();
+  await _fetch('$socket'.replaceFirst('ws', 'http'), {'cache': 'no-store', 'signal': request.signal}.jsify()).toDart;
+  return true;
+}
+
 /// The browser's WebSocket.
 final class PlatformSocket implements ConclaveSocket {
   PlatformSocket(Uri url) : _socket = _WebSocket('$url') {

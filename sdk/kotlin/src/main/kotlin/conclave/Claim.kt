@@ -28,11 +28,11 @@ public abstract class Claim {
      */
     public abstract suspend fun take(value: JsonElement? = null): Boolean
 
-    /** Like [take], but the claim ends after [ttl]. Taking it again never postpones a deadline. */
+    /** Like [take], but the claim ends after [ttl]. Taking it again keeps a deadline that is not just ending. */
     public open suspend fun takeFor(ttl: Duration, value: JsonElement? = null): Boolean =
         throw UnsupportedOperationException("this subclass of Claim does not override takeFor")
 
-    /** Gives the claim back. It does nothing if this client does not have it. */
+    /** Gives the claim back, if this client has it. [isMine] ends when the request is sent. */
     public abstract suspend fun release()
 }
 
@@ -42,11 +42,14 @@ internal class RoomClaim(private val store: ConclaveStore, private val place: Pl
 
     override val state: StateFlow<ClaimState> = View(core.state, listOf("claim", place), { it }) {
         val entry = it[place]
-        val isMine = it.self != null && entry?.boundTo == it.self && it.trusted && place !in it.overdue
+        val isMine = isTrusted(it) && place !in it.overdue
         ClaimState(isMine, entry == null, entry?.boundTo)
     }
 
-    override val isMine: Boolean get() = state.value.isMine && !core.lease.isOver && !deadlines.hasPassed(place)
+    override val isMine: Boolean
+        get() = !core.lease.isOver && !deadlines.hasPassed(place) && isTrusted(core.state.value)
+
+    private fun isTrusted(now: State) = now.self != null && now[place]?.boundTo == now.self && now.trusted
 
     init {
         core.scope.launch { if (core.state.value.self != null && core.lease.claims.add(place)) core.lease.check() }
@@ -57,28 +60,21 @@ internal class RoomClaim(private val store: ConclaveStore, private val place: Pl
     override suspend fun takeFor(ttl: Duration, value: JsonElement?): Boolean = take(value, ttl.inWholeMilliseconds)
 
     private suspend fun take(value: JsonElement?, ttl: Long?): Boolean {
-        val sentAt = Clock.now()
-        try {
-            put(value, ttl)
-        } finally {
-            deadlines.count(place, sentAt)
-            core.scope.launch { core.lease.check() }
-        }
-        return isMine
-    }
-
-    private suspend fun put(value: JsonElement?, ttl: Long?) {
         write { entry, state ->
             val self = state.peers[state.self]
-            val holder = state.peers[entry?.boundTo]
+            // Without the list of peers, only the author tells who the holder is.
+            val holder = state.peers[entry?.boundTo]?.let { Author(null, it.user, it.ref, null) }
+                ?: entry?.by?.takeIf { it.peer != null && it.peer == entry.boundTo }
             val isOwn = entry?.boundTo == state.self
             val isSameUser = self?.user?.let { it == holder?.user } ?: (self?.ref != null && self.ref == holder?.ref)
             val stored = value ?: entry?.value ?: self?.user ?: true
-            val wanted = entry == null || if (isOwn) value != null || ttl != null else isSameUser
-            val kept = listOfNotNull(ttl, deadlines.left(place)?.coerceAtLeast(1)).minOrNull()
+            val changes = value != null || ttl != null || deadlines.needsWrite(place)
+            val wanted = entry == null || if (isOwn) changes else isSameUser
+            val kept = listOfNotNull(ttl, deadlines.kept(place)?.coerceAtLeast(1)).minOrNull()
             val fields = arrayOf<Pair<String, Any?>>("value" to stored, "bind" to true, "ttl_ms" to kept)
             if (wanted) "put" to fields else null
         }
+        return isMine
     }
 
     override suspend fun release(): Unit = write { entry, state ->
@@ -88,15 +84,23 @@ internal class RoomClaim(private val store: ConclaveStore, private val place: Pl
     private suspend fun write(decide: (Entry?, State) -> Pair<String, Array<Pair<String, Any?>>>?) {
         if (core.state.value.self == null) throw badRequest("an observer cannot have a claim")
         val fence = store.fences()[place]
+        var sent: SentClaim? = null
         val write = Write(store.writeTimeout, store.guards, isConditional = true) {
             val state = core.state.value
             decide(state[place], state)?.let { (verb, more) ->
-                place.request(verb, "if" to unchanged(state[place]), "fence" to fence, *more)
+                val request = place.request(verb, "if" to unchanged(state[place]), "fence" to fence, *more)
+                sent = deadlines.sending(place, if (verb == "delete") 0 else request.long("ttl_ms"))
+                core.lease.check()
+                request
             }
         }
         try {
             core.perform(write)
         } catch (e: ConclaveException) {
+            sent?.takeIf { e.retry != Retry.UNKNOWN && e.code != "unknown_outcome" }?.let {
+                deadlines.withdraw(place, it)
+                core.scope.launch { core.lease.check() }
+            }
             if (!e.isHiddenConflict) throw e // Somebody else has the claim.
         }
     }

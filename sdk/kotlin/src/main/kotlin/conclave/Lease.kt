@@ -67,6 +67,7 @@ internal class Lease(private val core: Core) {
         val over = isOver
         if (over) core.locks.loseAll("the servers have not confirmed it within the grace period")
         if (core.state.value.trusted == over) core.state.value = core.state.value.copy(trusted = !over)
+        deadlines.count()
         val own = ownClaims()
         val overdue = own.filter(deadlines::hasPassed).toSet()
         if (core.state.value.overdue != overdue) core.state.value = core.state.value.copy(overdue = overdue)

@@ -5,9 +5,12 @@ import kotlinx.coroutines.withTimeoutOrNull
 
 private const val HEAD_START = 1_000L
 
+/** The least number of sockets that a race may open. Behind one address, each may reach another node. */
+private const val MIN_ENTRANTS = 6
+
 /**
- * Returns the first of [count] sockets that opens. Each has a head start before the next is tried too. If all that were
- * tried fail, it throws the error of the first.
+ * Opens sockets to [count] servers in turn, and returns the first that opens. Each has a head start before the next is
+ * tried too. If all that were tried fail, it throws the error of the first.
  */
 internal suspend fun race(count: Int, open: (Int) -> Socket): IndexedValue<Socket> {
     val sockets = mutableListOf<Socket>()
@@ -15,7 +18,7 @@ internal suspend fun race(count: Int, open: (Int) -> Socket): IndexedValue<Socke
     var winner: IndexedValue<Socket>? = null
     try {
         while (winner == null) {
-            if (sockets.size < count) {
+            if (sockets.size < maxOf(count, MIN_ENTRANTS)) {
                 sockets += open(sockets.size).apply { opened.invokeOnCompletion { news.trySend(Unit) } }
             }
             withTimeoutOrNull(HEAD_START) { news.receive() }
