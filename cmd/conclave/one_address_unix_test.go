@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -44,7 +43,7 @@ const tcpBalancer = `listen rooms
     server n3 n3.internal:7400
 `
 
-// startBalanced starts three nodes with TLS behind a proxy with this configuration.
+// startBalanced starts three nodes behind a proxy with this configuration. They use TLS unless it has http:// upstreams.
 func startBalanced(t *testing.T, name, config string) *balanced {
 	program, err := exec.LookPath(name)
 	if err != nil {
@@ -54,8 +53,14 @@ func startBalanced(t *testing.T, name, config string) *balanced {
 	b := &balanced{testCluster: &testCluster{t: t}, addr: freeAddr(t), links: map[*testNode]*proxy{}}
 	b.ca = filepath.Join(certs, trustedFile)
 	for _, id := range []string{"n1", "n2", "n3"} {
-		n := b.add(id, "--cert", filepath.Join(certs, id+".pem"))
-		n.ca, b.links[n] = b.ca, interpose(t, n)
+		var n *testNode
+		if strings.Contains(config, "proxy_pass http://") {
+			n = b.add(id)
+		} else {
+			n = b.add(id, "--cert", filepath.Join(certs, id+".pem"))
+			n.ca = b.ca
+		}
+		b.links[n] = interpose(t, n)
 		config = strings.ReplaceAll(config, id+".internal:7400", n.http)
 	}
 	b.found()
@@ -86,13 +91,7 @@ func TestProduction_behind_one_address_a_node_fails(t *testing.T) {
 	tier.Long(t)
 	tier.Exhaustive(t)
 	tier.OnlyGo(t)
-	page, err := os.ReadFile("../../docs/proxy.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	block := func(name string) string {
-		return regexp.MustCompile("(?s)```" + name + "(.*?)```").FindStringSubmatch(string(page))[1]
-	}
+	block := func(name string) string { return proxyBlocks(t, name)[0] }
 	faults := map[string]func(b *balanced, n *testNode){
 		"killed":  func(_ *balanced, n *testNode) { n.kill() },
 		"cut off": func(b *balanced, n *testNode) { b.t.Cleanup(b.links[n].hold()) },

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -19,14 +18,23 @@ import (
 	"conclave/internal/tier"
 )
 
-// startNginx runs nginx with the content of an http block until the test ends.
+// proxyBlocks returns the blocks of docs/proxy.md in one language.
+func proxyBlocks(t *testing.T, language string) (blocks []string) {
+	page := readFile(t, "../../docs/proxy.md")
+	for _, match := range regexp.MustCompile("(?s)```"+language+"(.*?)```").FindAllStringSubmatch(page, -1) {
+		blocks = append(blocks, match[1])
+	}
+	return blocks
+}
+
+// startNginx runs nginx with the manual's limits and the content of an http block until the test ends.
 func startNginx(t *testing.T, program, block, addr string) {
 	dir := t.TempDir()
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		block += kind + "_temp_path " + kind + ";\n"
 	}
 	saveFile(t, filepath.Join(dir, "nginx.conf"),
-		"daemon off; master_process off; pid pid; error_log stderr; events {} http { access_log off;\n"+block+"}")
+		"daemon off; master_process off; pid pid; error_log stderr;"+proxyBlocks(t, "nginx")[1]+"http { access_log off;\n"+block+"}")
 	var log lockedBuffer
 	nginx := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf")
 	nginx.Stderr, nginx.SysProcAttr = &log, cli.ChildAttr()
@@ -55,20 +63,16 @@ func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
 	n.ca = filepath.Join(certs, trustedFile)
 	n.start()
 	n.ready()
-	page, err := os.ReadFile("../../docs/proxy.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	block := regexp.MustCompile("(?s)```nginx(.*?)```").FindStringSubmatch(string(page))[1]
+	block := proxyBlocks(t, "nginx")[0]
 	block = regexp.MustCompile(`n\d\.internal:7400`).ReplaceAllString(block, n.http)
 	addr := freeAddr(t)
 	startNginx(t, program, strings.NewReplacer(
 		"listen 443", "listen "+addr, "/etc/ssl/rooms.crt", own, "/etc/ssl/rooms.key", own, "/etc/conclave/ca.crt", n.ca,
-		"location /conclave/", fmt.Sprintf(`
+		"location /conclave/ ", fmt.Sprintf(`
 			location /simple/ { proxy_pass https://%s/; proxy_ssl_protocols TLSv1.3; }
 			location /kept/ { proxy_pass https://%[1]s; proxy_ssl_protocols TLSv1.3; }
 			location /old/ { proxy_pass https://%[1]s/; proxy_ssl_protocols TLSv1.2; }
-			location /conclave/`, n.http),
+			location /conclave/ `, n.http),
 	).Replace(block), addr)
 
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -88,6 +92,11 @@ func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
 	}
 	if _, err := room.Put(ctx, "poll/1", "pizza"); err != nil {
 		t.Fatal(err)
+	}
+	for i := range 400 { // more than Debian's default allows
+		if _, err := c.Observe(ctx, "class/1", nil); err != nil {
+			t.Fatalf("socket %d: %v", i, err)
+		}
 	}
 	browser := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: cfg.TLS.RootCAs}}}
 	defer browser.CloseIdleConnections()
