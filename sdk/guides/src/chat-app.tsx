@@ -4,17 +4,18 @@ import { useState } from 'react'
 
 type Meeting = RoomType<{ state: object; messages: { chat: { text: string } } }>
 
-const { RoomProvider, useMessages } = createRoomHooks<Meeting>()
+const { RoomProvider, useMessages, useSelf } = createRoomHooks<Meeting>()
 
 function Chat() {
   const { messages, send, remove } = useMessages('chat')
+  const isGuest = useSelf()[0]?.role === 'guest'
   const [text, setText] = useState('Hello')
   return (
     <>
       {messages.map(({ id, from, data }) => (
         <p key={id}>
           <span>{from.name}: {String(data?.text)}</span>
-          <button type="button" onClick={() => remove(id)}>Delete</button>
+          {!isGuest && <button type="button" onClick={() => remove(id)}>Delete</button>}
         </p>
       ))}
       <input aria-label="Message" value={text} onChange={e => setText(e.target.value)} />

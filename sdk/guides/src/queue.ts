@@ -9,7 +9,11 @@ export interface State {
 export const options = { servers: 'http://127.0.0.1:7400', defaults: {} }
 export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
 
-export const addJob = (room: Room<State>, id: string, task: string) => room.set(`job/${id}`, task, { absent: true })
+// A repeat adds nothing, even if the job is done.
+export const addJob = (room: Room<State>, id: string, task: string) =>
+  room.transact(state => {
+    if (!(`result/${id}` in state)) state[`job/${id}`] ??= task
+  })
 
 export const doNextJob = async (room: Room<State>, run: (task: string) => Promise<string>) => {
   for (const { key: job } of room.entries('job/')) {

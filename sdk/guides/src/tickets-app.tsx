@@ -1,13 +1,13 @@
 'use client'
+import type { Items } from '@conclave/client'
 import { createRoomHooks } from '@conclave/react'
 import type { Sale } from './tickets'
 
 const { RoomProvider, useClaim, useCountdown, useEntries, useSelf } = createRoomHooks<Sale>()
 
-function Seat({ id, pay }: { id: string; pay: (seat: string) => void }) {
+function Seat({ id, seat, pay }: { id: string; seat?: Items<Sale, 'seat/'>[number]; pay: (seat: string) => void }) {
   const { mine, take, release } = useClaim(`seat/${id}`)
   const [self] = useSelf()
-  const seat = useEntries('seat/').find(({ key }) => key === `seat/${id}`)
   const left = useCountdown(mine && seat?.expires_at ? Date.parse(seat.expires_at) : undefined)
   if (typeof seat?.value === 'object') return <p>{id} is sold</p>
   const label = !seat ? `Hold ${id}` : seat.value === self?.user ? `Continue with ${id} here` : `${id} is held`
@@ -22,7 +22,9 @@ function Seat({ id, pay }: { id: string; pay: (seat: string) => void }) {
 
 function Seats({ pay }: { pay: (seat: string) => void }) {
   const ids = useEntries('map/').map(({ key }) => key.slice('map/'.length))
-  return ids.sort(new Intl.Collator('en', { numeric: true }).compare).map(id => <Seat key={id} id={id} pay={pay} />)
+  const seats = new Map(useEntries('seat/').map(seat => [seat.key, seat]))
+  ids.sort(new Intl.Collator('en', { numeric: true }).compare)
+  return ids.map(id => <Seat key={id} id={id} seat={seats.get(`seat/${id}`)} pay={pay} />)
 }
 
 export default function App({ token, pay = console.log }: { token?: string; pay?: (seat: string) => void }) {

@@ -8,10 +8,14 @@ export interface Sale {
   [ticket: `ticket/${string}`]: true
 }
 
-export function openSale(room: ServerRoom<Sale>, seats: string[], price: number) {
-  const state: Sale = {}
-  for (const id of seats) state[`map/${id}`] = { price }
-  return room.open({ lasting: true, state })
+/** A fan may be in the room already, so this does not rely on `open({ state })`. A repeat changes only the map. */
+export async function openSale(room: ServerRoom<Sale>, seats: string[], price: number) {
+  await room.open({ lasting: true, silence: 0 })
+  for (let i = 0; i < seats.length; i += 100) {
+    await room.transact(tx => {
+      for (const id of seats.slice(i, i + 100)) tx.set(`map/${id}`, { price })
+    })
+  }
 }
 
 /** Call this when a payment has succeeded. A repeated notification gets the same answer. */

@@ -139,10 +139,12 @@ test('an election', async () => {
 test('a queue', async () => {
   const { host, guest } = await under('queue')
   await forbidden(addJob(guest, '1', 'a'))
-  await addJob(host, '1', 'a')
+  for (const task of 'ab') await addJob(host, '1', task)
   await until(() => guest.get('job/1'))
   await doNextJob(guest, async task => task.toUpperCase())
   await until(() => host.get('result/1') === 'A')
+  await addJob(host, '1', 'a')
+  expect(await host.read('job/1')).toBeUndefined()
 })
 
 test('a chat', async () => {

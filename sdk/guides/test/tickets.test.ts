@@ -19,7 +19,7 @@ let cluster: Cluster
 beforeAll(async () => {
   cluster = await clusterWithTokens()
   await setPolicy(cluster, 'sale-*', parse(policy))
-  await setPolicy(cluster, 'short-*', parse(policy.replace('10m', '4s')))
+  await setPolicy(cluster, 'short-*', parse(policy.replace('max_ttl: 10m', 'max_ttl: 4s')))
 })
 afterAll(() => cluster?.stop())
 
@@ -53,6 +53,18 @@ test('a paid seat stays when the buyer leaves, until it is cancelled', async () 
   expect(cancelled).toEqual([false, true, false])
   await book(shop, 'a', 'ada', 'p1')
   await until(async () => (await bob.claim('seat/a').take()).mine)
+})
+
+test('the sale opens after an early fan, with a long grace, and a repeat harms no booking', async () => {
+  const fan = await enter('sale-early', 'fan')
+  const shop = await open('sale-early')
+  for (const id of 'ab') expect((await fan.claim(`seat/${id}`).take()).mine).toBe(true)
+  await book(shop, 'a', 'fan', 'p1')
+  const before = await shop.entries('seat/')
+  await openSale(shop, ['a', 'b', 'c', ...Array.from({ length: 247 }, (_, i) => `r${i}`)], 20)
+  expect(await shop.entries('seat/')).toEqual(before)
+  expect(await shop.entries('map/')).toHaveLength(250)
+  expect(await shop.info()).toMatchObject({ grace_ms: 600_000, lasting: true })
 })
 
 test('a guest cannot cheat', async () => {
