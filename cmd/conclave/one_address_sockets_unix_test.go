@@ -85,6 +85,19 @@ func TestProduction_behind_nginx_the_script_loads_while_a_node_is_down(t *testin
 	}
 }
 
+func TestProxy_behind_HAProxy_a_room_is_exported_with_a_CA(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	b := startBalanced(t, "haproxy", proxyBlocks(t, "haproxy")[0])
+	if _, err := b.visit().Put(t.Context(), "lunch", "pizza"); err != nil {
+		t.Fatal(err)
+	}
+	out, problem, code := b.conclave([]string{"https://" + b.addr + "/conclave"}, "room", "export", "jobs", "--ca", b.ca)
+	if code != 0 || !strings.Contains(out, "pizza") {
+		t.Errorf("got exit code %d: %s%s", code, out, problem)
+	}
+}
+
 // visit joins a room with a new client, which has as much time for that as a browser.
 func (b *balanced) visit() *client.Room {
 	ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Second)

@@ -598,7 +598,7 @@ var Connection = class {
     }), this._e = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
-      agent: "js/0.7.0",
+      agent: "js/0.8.0",
       client,
       ...options.hello(),
       ...this.hello,
