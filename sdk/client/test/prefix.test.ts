@@ -34,8 +34,9 @@ test('900 keys take one condition and one operation', async () => {
     tx.deletePrefix('vote/')
   })
   expect(host.getState()).toEqual({ sum: 900 })
-  expect(proxy.sent.at(-1)!.if).toMatchObject([{ prefix: 'vote/', count: 900 }])
-  expect(proxy.sent.at(-1)!.then).toMatchObject([{ do: 'delete', prefix: 'vote/' }, { key: 'sum' }])
+  const sent = proxy.sent.findLast(frame => frame.do === 'txn')! // a ping may follow it
+  expect(sent.if).toMatchObject([{ prefix: 'vote/', count: 900 }])
+  expect(sent.then).toMatchObject([{ do: 'delete', prefix: 'vote/' }, { key: 'sum' }])
 })
 
 test('Object.keys lists the store with its defaults and the own writes, and depends on all of it', async () => {
