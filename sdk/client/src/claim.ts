@@ -100,7 +100,8 @@ export class Claim<S = object> implements ClaimState<S> {
   /** The time to live that keeps the deadline. It aims at the same end each time, so that no safety margins add up. */
   private get keptTtl() {
     const { counted } = this
-    return counted && counted.expiry === this.core.entryAt(this.at)?.expires_at ? counted.endsAt - now() : this.untilExpiry
+    const isCurrent = counted && counted.expiry === this.core.entryAt(this.at)?.expires_at
+    return isCurrent ? counted.endsAt - now() : this.untilExpiry
   }
 
   /** Writes the claim as this peer's, and returns its time to live. It keeps its deadline, unless `ttl` ends sooner. */

@@ -176,7 +176,8 @@ export class KeyDraft {
 
   /** The time to live with which an earlier function has set the key, if one has. */
   get writtenTtl(): number | undefined {
-    return this.written === 'set' ? (this.options.ttl ?? ((this.options as Obj).ttl_ms as number) ?? Infinity) : undefined
+    if (this.written !== 'set') return undefined
+    return this.options.ttl ?? ((this.options as Obj).ttl_ms as number | undefined) ?? Infinity
   }
 
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */

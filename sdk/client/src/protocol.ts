@@ -1193,6 +1193,7 @@ export interface components {
             /** @description The options of the request that are in effect. */
             options?: ("deltas" | "interval_ms" | "own_locks" | "peer_count")[];
         };
+        /** @description The limits of the session's profile. In the description of a room, a backend gets its own; a `keys_per_store` of 150,000 is then for all stores together. */
         Limits: {
             /** Format: int64 */
             value_bytes: number;

@@ -11,7 +11,7 @@ const minEntrants = 6
  * Opens sockets to `count` servers in turn, each with a head start, and passes the first that opens to `won`. It calls
  * `failed` if all that it has tried fail, with the exception if a socket could not even be created.
  *
- * A browser opens one socket to an address at a time, so one that hangs holds up the later ones. If the ordinary request
+ * A browser opens one socket to an address at a time, so one that hangs holds up the later ones. If the request
  * of `ask` shows that a slow link is not the cause, the oldest sockets are given up, each after a longer wait.
  *
  * @returns A function that ends the race.

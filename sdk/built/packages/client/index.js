@@ -1196,7 +1196,7 @@ var KeyDraft = class {
     return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
   get mr() {
-    return "set" === this.i ? this.options.ttl ?? this.options.ttl_ms ?? 1 / 0 : void 0;
+    if ("set" === this.i) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
   as(peer, self = peer) {
     this.D(), this.read = !0;
@@ -2414,7 +2414,8 @@ var Claim = class {
   }
   get _r() {
     const {Je: counted} = this;
-    return counted && counted.expiry === this.e.M(this.at)?.expires_at ? counted.endsAt - now() : this.xs;
+    const isCurrent = counted && counted.expiry === this.e.M(this.at)?.expires_at;
+    return isCurrent ? counted.endsAt - now() : this.xs;
   }
   bind(key, value, ttl = 1 / 0) {
     const kept = key.mr ?? (key.exists && !this.Ss ? this._r : 1 / 0);
