@@ -92,6 +92,7 @@ func TestG15_ANodeThatIsBehindGetsNoVote(t *testing.T) {
 			t.Error("it votes")
 		}
 		behind.Disk.Work()
+		time.Sleep(20 * time.Second) // cheaper than polling for that long
 		c.AwaitVoter(added)
 	})
 }
