@@ -18,8 +18,8 @@ func (l *raftLog) isCompaction(first, last uint64) bool {
 	return last <= l.covered && l.after(first-1) == 0
 }
 
-// compact deletes the beginning of the log, the oldest entries first, so that a crash leaves no gap. A shutdown does not
-// wait for the rest, which goes with the next snapshot.
+// compact deletes the beginning of the log, the oldest entries first, so that a crash leaves no gap. A shutdown does
+// not wait for the rest, which goes with the next snapshot.
 func (l *raftLog) compact(first, last uint64) error {
 	portion := smallPortion
 	for l.stopped == nil || !l.stopped() {

@@ -11,8 +11,8 @@ import (
 	"conclave/fsm"
 )
 
-// leaderOfTwo returns the transport of a leader that has committed an entry of its term, and its network. The other voter
-// is called "follower".
+// leaderOfTwo returns the transport of a leader that has committed an entry of its term, and its network. The other
+// voter is called "follower".
 func leaderOfTwo(t *testing.T) (*transport, *raft.InmemTransport) {
 	_, a := raft.NewInmemTransport("leader")
 	_, b := raft.NewInmemTransport("follower")

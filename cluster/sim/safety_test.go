@@ -88,7 +88,8 @@ func TestG15_ANodeThatIsBehindGetsNoVote(t *testing.T) {
 		if _, refused := errors.AsType[*fsm.Refusal](leader.Promote(t.Context(), behind.Name, 0)); !refused {
 			t.Error("its promotion was not refused")
 		}
-		if slices.ContainsFunc(leader.OwnStatus().Members, func(m cluster.Member) bool { return m.ID == behind.Name && m.Voter }) {
+		members := leader.OwnStatus().Members
+		if slices.ContainsFunc(members, func(m cluster.Member) bool { return m.ID == behind.Name && m.Voter }) {
 			t.Error("it votes")
 		}
 		behind.Disk.Work()

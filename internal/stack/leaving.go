@@ -20,8 +20,8 @@ func (d *device) dropIn() {
 	}
 }
 
-// visitFoyer takes what a peer can hold, and leaves in one of the ways that a client has. Any call may fail: nothing may
-// remain all the same.
+// visitFoyer takes what a peer can hold, and leaves in one of the ways that a client has. Any call may fail: nothing
+// may remain all the same.
 func (d *device) visitFoyer() {
 	ctx, cancel := context.WithTimeout(d.ctx, 3*time.Second)
 	defer cancel()
@@ -69,8 +69,8 @@ func (h *host) peekIntoLobby() {
 	h.failed(lobby, "join", err)
 }
 
-// checkRemains is the checker "remains". All clients have gone, and no node restarts. When the deadlines have passed, only
-// persistent rooms are left, without peers or locks. When those are ended too, no timer or charge is left.
+// checkRemains is the checker "remains". All clients have gone, and no node restarts. When the deadlines have passed,
+// only persistent rooms are left, without peers or locks. When those are ended too, no timer or charge is left.
 func (h *host) checkRemains() {
 	h.awaitNone(inhabitants)
 	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
