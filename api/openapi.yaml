@@ -1745,8 +1745,8 @@ components:
       in: query
       description: >-
         Opens a persistent session if the room has none, and makes a live one persistent. Either step needs the `open`
-        permission. It excludes `open_ms`. A session that a server's write or lock opens has no inactivity timeout, unless
-        its profile names one.
+        permission. It excludes `open_ms`. A session that a server makes persistent before any peer has joined has no
+        inactivity timeout, unless its profile names one.
       allowEmptyValue: true
       schema: {$ref: "#/components/schemas/Flag"}
 

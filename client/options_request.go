@@ -97,7 +97,8 @@ func LockOwner(owner string) RequestOption {
 
 // OpenLasting opens a persistent session if the room has none, and makes a live one persistent: see Lasting. Use it for
 // the locks and keys of backends. Either step needs the right "open". It takes precedence over OpenSession.
-// A session that a backend opens in this way has no inactivity timeout, unless its profile names one.
+// A session that a backend makes persistent before any peer has joined has no inactivity timeout, unless its profile
+// names one.
 func OpenLasting() RequestOption { return requestFunc(func(r *requestOptions) { r.lasting = true }) }
 
 // OpenSession opens a session if the room has none. That session ends when it was not used for the

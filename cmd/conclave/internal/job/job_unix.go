@@ -148,7 +148,7 @@ const guardScript = `trap '' HUP INT QUIT TERM; read group && { read dismissed |
 // system without a shell there is no guard. The kernel's signal at a parent's death is not enough: it reaches only the
 // direct child. Neither is the watchdog: it runs this binary, so a kill by name may end both.
 func startGuard() (_ *os.Process, guard func(group int), dismiss func()) {
-	shell := exec.Command("/bin/sh", "-c", guardScript)
+	shell := exec.CommandContext(context.Background(), "/bin/sh", "-c", guardScript)
 	shell.SysProcAttr, shell.Env = cli.ChildAttr(), []string{}
 	pipe, err := shell.StdinPipe()
 	if err != nil || shell.Start() != nil {
