@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -109,6 +110,13 @@ func onlyMatch(t *testing.T, pattern ...string) string {
 	return paths[0]
 }
 
+func flipBit(t *testing.T, path string) {
+	data, err := os.ReadFile(path)
+	must(t, err)
+	data[len(data)/2] ^= 1
+	must(t, os.WriteFile(path, data, 0o600))
+}
+
 func TestG1_ADeletedSnapshotIsWrittenAgain(t *testing.T) {
 	for _, pattern := range []string{"snapshots", "snapshots/*", "snapshots/*/state.bin"} {
 		memnet.Bubble(t, func(t *testing.T) {
@@ -144,11 +152,7 @@ func TestG15_ALeaderWithADamagedSnapshotReplacesAFollower(t *testing.T) {
 		g.writeEntries(t, 5)
 		leader, follower := g.leader(), g.follower()
 		must(t, leader.raft.Snapshot().Error())
-		path := onlyMatch(t, root, leader.ID(), "snapshots/*/state.bin")
-		state, err := os.ReadFile(path)
-		must(t, err)
-		state[len(state)/2] ^= 1
-		must(t, os.WriteFile(path, state, 0o600))
+		flipBit(t, onlyMatch(t, root, leader.ID(), "snapshots/*/state.bin"))
 
 		id := follower.ID()
 		g.stop(id)
@@ -158,5 +162,74 @@ func TestG15_ALeaderWithADamagedSnapshotReplacesAFollower(t *testing.T) {
 		if g.leader() != leader {
 			t.Error("the leader has changed")
 		}
+	})
+}
+
+// Raft takes no snapshot before it has applied an entry, which needs a quorum.
+func TestRegression_ARestartedNodeRewritesItsSnapshotWithoutAQuorum(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		root := t.TempDir()
+		g := startWith(t, func(cfg *Config) { mount(t, root, cfg) }, "n1", "n2", "n3")
+		g.writeEntries(t, 5)
+		id := g.leader().ID()
+		must(t, g.leader().raft.Snapshot().Error())
+		for id := range g.nodes {
+			g.stop(id)
+		}
+		g.open(id)
+		must(t, os.RemoveAll(onlyMatch(t, root, id, "snapshots/*")))
+		time.Sleep(3 * g.nodes[id].cfg.Timeout)
+		onlyMatch(t, root, id, "snapshots/*/state.bin")
+		g.stop(id)
+		for id := range g.nodes {
+			g.open(id)
+		}
+		g.ready()
+		if g.nodes[id].View().Session("room") == nil {
+			t.Error("the room is lost")
+		}
+	})
+}
+
+// Raft chooses the snapshots to delete by their metadata. With an empty id, it would delete all of them.
+func TestRegression_DamagedMetadataDeleteNoNewSnapshot(t *testing.T) {
+	for intact, damaged := range map[string]string{`"ID"`: `"IE"`, `"Term":`: `"Term":9`, `{`: `z`} {
+		t.Run(damaged, func(t *testing.T) {
+			memnet.Bubble(t, func(t *testing.T) {
+				root := t.TempDir()
+				g := startWith(t, func(cfg *Config) { mount(t, root, cfg) }, "n1")
+				node := g.leader()
+				for range 3 {
+					g.writeEntries(t, 1)
+					must(t, node.raft.Snapshot().Error())
+					metas, err := node.cfg.Snapshots.List()
+					if len(metas) == 0 {
+						t.Fatalf("the new snapshot is gone: %v", err)
+					}
+					path := filepath.Join(root, "n1", "snapshots", metas[0].ID, "meta.json")
+					text, err := os.ReadFile(path)
+					must(t, err)
+					must(t, os.WriteFile(path, bytes.Replace(text, []byte(intact), []byte(damaged), 1), 0o600))
+				}
+				if all, _ := os.ReadDir(filepath.Join(root, "n1", "snapshots")); len(all) != 2 {
+					t.Errorf("got %d snapshots, want 2", len(all))
+				}
+			})
+		})
+	}
+}
+
+func TestRegression_ASingleServerRewritesADamagedSnapshotWhenItStops(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		root := t.TempDir()
+		var dir *disk.Folder
+		g := startWith(t, func(cfg *Config) { dir = mount(t, root, cfg) }, "n1")
+		g.writeEntries(t, 5)
+		must(t, g.leader().raft.Snapshot().Error())
+		flipBit(t, onlyMatch(t, root, "n1", "snapshots/*/state.bin"))
+		time.Sleep(time.Millisecond) // a snapshot's name has its time
+		g.stop("n1")
+		must(t, dir.Close())
+		mount(t, root, &g.nodes["n1"].cfg)
 	})
 }

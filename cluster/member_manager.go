@@ -11,8 +11,9 @@ import (
 	"conclave/fsm"
 )
 
-// memberManager changes the members while this node leads, and is dropped with the term. It has no goroutine: requests
-// arrive at change, and leadership.watchNodes calls it once in each timeout.
+// memberManager changes the members while this node leads, and is dropped with the term. It has no goroutine. The
+// method change handles requests, and leadership.watchNodes calls removeReplaced, forgetRemoved and reconcile once in
+// each timeout.
 //
 //	membership.go    requests; promotions and new addresses
 //	admission.go     which nodes may join, and under which name

@@ -62,6 +62,8 @@ type Raft struct {
 	transport *transport
 	stopped   chan struct{}
 
+	startedFrom *raft.SnapshotMeta // nil if there was no snapshot at the start
+
 	snapshotting chan struct{} // holds one while a snapshot is taken
 	damaged      atomic.Value  // the id of the last snapshot that was found to be damaged
 	guarded      chan struct{} // closed when guardSnapshot has ended

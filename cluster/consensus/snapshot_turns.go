@@ -98,6 +98,9 @@ func (r *Raft) snapshotIf(wanted func() bool) {
 		return
 	}
 	err := r.Snapshot().Error()
+	if errors.Is(err, raft.ErrNothingNewToSnapshot) && r.snapshotIsLost() {
+		err = r.rewriteStartSnapshot()
+	}
 	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && r.closing.Err() == nil {
 		r.cfg.Logger.Warn("take a snapshot", "error", err)
 	}

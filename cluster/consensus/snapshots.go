@@ -82,6 +82,7 @@ func (r *Raft) restoreNewest() error {
 	if err != nil {
 		return fmt.Errorf("restore the snapshot %s: %w", id, err)
 	}
+	r.startedFrom = metas[0]
 	r.cfg.Logger.Info("restored from snapshot", "id", id, "bytes", metas[0].Size)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -103,7 +104,7 @@ func open(dir string, o Options) (_ *Folder, err error) {
 	if d.store, err = openStore(dir, d.db, o.JournalBytes); err != nil {
 		return nil, err
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, keptSnapshots, o.Logger)
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, o.Logger) // see deleteOld
 	if err != nil {
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}

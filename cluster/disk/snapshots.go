@@ -54,7 +54,7 @@ func (s *checksummedSnapshots) Create(
 	if err != nil {
 		return nil, err
 	}
-	sink := &snapshotWriter{SnapshotSink: inner, draft: filepath.Join(s.dir, inner.ID()+draftSuffix)}
+	sink := &snapshotWriter{SnapshotSink: inner, store: s, draft: filepath.Join(s.dir, inner.ID()+draftSuffix)}
 	sum := metaChecksum(version, index, term, c, configIndex)
 	err = writeSynced(filepath.Join(sink.draft, metaChecksumFile), []byte(sum))
 	if err == nil {
@@ -70,6 +70,7 @@ func (s *checksummedSnapshots) Create(
 // the disk may be full.
 type snapshotWriter struct {
 	raft.SnapshotSink
+	store    *checksummedSnapshots
 	draft    string
 	unsynced int // bytes
 }
@@ -92,13 +93,12 @@ func (k *snapshotWriter) Write(b []byte) (int, error) {
 	return n, errors.Join(file.Sync(), file.Close())
 }
 
-// Close writes the snapshot to the disk. On an error it leaves nothing behind.
+// Close writes the snapshot to the disk, and deletes old ones. If it cannot write, it leaves nothing behind.
 func (k *snapshotWriter) Close() error {
-	err := k.SnapshotSink.Close()
-	if err != nil {
-		err = errors.Join(err, os.RemoveAll(k.draft))
+	if err := k.SnapshotSink.Close(); err != nil {
+		return errors.Join(err, os.RemoveAll(k.draft))
 	}
-	return err
+	return k.store.deleteOld()
 }
 
 // Cancel deletes the draft.
@@ -131,8 +131,8 @@ func (s *checksummedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	return metas, err
 }
 
-// Open verifies a whole snapshot before it returns it. Only the newest one counts as damaged: raft may be deleting any
-// other, file by file.
+// Open verifies a whole snapshot before it returns it. Only the newest one counts as damaged: deleteOld may be deleting
+// any other, file by file.
 func (s *checksummedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	var state io.ReadCloser
 	meta, err := s.readMeta(id)
@@ -187,8 +187,18 @@ func (s *checksummedSnapshots) names() (names []snapshotName, others []string, e
 	return names, others, err
 }
 
+// deleteOld keeps the newest snapshots, by their names. Raft would choose by their metadata: after one flipped bit it
+// could delete the newest, or the whole directory.
+func (s *checksummedSnapshots) deleteOld() error {
+	names, _, err := s.names()
+	for _, name := range names[min(keptSnapshots, len(names)):] {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, name.id)))
+	}
+	return err
+}
+
 // verifyLatest verifies the newest snapshot, from which the node starts. Then it deletes what a crash has left, and
-// older snapshots with damaged metadata, which raft would never delete.
+// older snapshots with damaged metadata.
 func (s *checksummedSnapshots) verifyLatest() error {
 	names, left, err := s.names()
 	if err != nil {
