@@ -42,6 +42,7 @@ var everydayJobs = map[string]struct {
 	"stty":         {line: `LOCK stty -echo; stty | grep -c -w -e -echo`},
 	"prompt":       {line: `LOCK sh -c 'read x; echo got $x'`},
 	"nestedprompt": {line: `LOCK INNER sh -c 'read x; echo got $x'`},
+	"captured":     {line: `trap '' TTIN TTOU; x=$(LOCK INNER head -n 1); echo got $x`},
 	"parallel":     {line: `LOCK sh -c 'seq 4 | xargs -P4 -n1 echo | sort >out & wait'`},
 	"substitution": {line: `LOCK bash -c 'seq 3 > >(sleep 0.5; sort -r >out)'`},
 	"timeout":      {line: `LOCK timeout 0.05 sleep 60`},

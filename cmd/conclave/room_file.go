@@ -99,6 +99,11 @@ func readRoomFile(path string, stdin io.Reader) (*roomFile, error) {
 	if file.Stores == nil {
 		return nil, errors.New(want)
 	}
+	for store, entries := range file.Stores {
+		if entries == nil { // as from a wrong path in jq; --prune would empty the store
+			return nil, fmt.Errorf("the store %q is null; write {} for an empty one", store)
+		}
+	}
 	for store, ttls := range file.TTLMs {
 		for key, ms := range ttls {
 			if file.Stores[store][key] == nil || ms < 1 {

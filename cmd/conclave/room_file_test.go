@@ -179,3 +179,9 @@ func TestRoomImport_says_how_far_it_got(t *testing.T) {
 		t.Errorf("the repeat: %s, %+v, %v", stderr, room, err)
 	}
 }
+
+func TestRoomFile_ANullStoreIsRefused(t *testing.T) {
+	if _, err := readRoomFile("-", strings.NewReader(`{"stores":{"default":null}}`)); err == nil {
+		t.Error("it is taken for an empty store")
+	}
+}

@@ -57,6 +57,9 @@ room in one transaction. If a larger import is interrupted, repeat it.`,
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room keeps the profile %s (not %s)%s",
 					room.Profile, file.Profile, howToRaise(file.Profile))
 			}
+			if room.Lasting && file.SilenceMs != 0 && file.SilenceMs != room.SilenceMs && isAttended(cmd) {
+				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room keeps its silence; room open --silence changes it")
+			}
 			if !room.Lasting {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room is temporary; add --lasting to keep its entries")
 			} else if file.Lasting {
@@ -139,6 +142,8 @@ func (f *roomFile) intoNewRoom(
 		refusal.Message, _, _ = strings.Cut(refusal.Message, ";") // the advice is for a live room
 		if f.Profile == "" && newRoomSize(f.Stores).fitsLarge(f.Lasting) {
 			refusal.Message += `; for higher limits, add "profile": "large" to the file`
+		} else if !f.Lasting && newRoomSize(f.Stores).fitsLarge(true) {
+			refusal.Message += "; for higher limits, add --lasting"
 		}
 	}
 	return room, done, err

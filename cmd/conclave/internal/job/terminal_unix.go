@@ -35,6 +35,11 @@ func openJobTerminal(attr *syscall.SysProcAttr, nested bool) *jobTerminal {
 	if err != nil {
 		return nil
 	}
+	if !nested {
+		// Under $(…) or tmux, the job would inherit an ignored SIGTTIN, and its reads would fail instead of stopping it.
+		// A handled signal has its default action after exec.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGTTIN)
+	}
 	t := &jobTerminal{fd: fd, own: syscall.Getpgrp(), nested: nested, stops: make(chan syscall.Signal), end: func() {}}
 	t.wanted = t.own == os.Getpid() && t.heldBy(t.own) && cli.IsTerminal(os.Stdin) && cli.IsTerminal(os.Stdout)
 	attr.Foreground, attr.Ctty = t.wanted, fd
