@@ -193,9 +193,9 @@ func (m *memberManager) configure(future raft.IndexFuture) error {
 	}
 }
 
-// changeAddress changes a member's address and nothing else. Raft refuses an address that another member has. If s
-// answers at that address now, the other member gets its server id as a placeholder until it reports its own new
-// address. So two members can swap addresses.
+// changeAddress sets a member's address, and promotes it if s is a voter. Raft refuses an address that another member
+// has. If s answers at that address now, the other member gets its server id as a placeholder until it reports its own
+// new address. So two members can swap addresses.
 func (m *memberManager) changeAddress(s raft.Server, r memberRequest) error {
 	if err := m.refuseTwin(s, r.PeerAddr); err != nil {
 		return err

@@ -68,7 +68,7 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 			"or number them and send Idempotency-Floor"
 	case r.Details.Limit == "command_keys":
 		message += fmt.Sprintf(": one request changes at most %d keys of a store; delete by longer prefixes, "+
-			"or set and delete the keys in several merges", r.Details.Max)
+			"or write and delete the keys in steps, as conclave room import --prune does", r.Details.Max)
 	case code == wire.LimitExceeded && r.Details.Reason == "" &&
 		(isOfProfile(r.Details.Limit) || r.Details.Limit == "session_keys"):
 		message += howToRaise(&r.Details)
@@ -125,9 +125,12 @@ func howToRaise(d *fsm.Details) string {
 	if d.Actual == 0 { // the caller may not know it
 		numbers = fmt.Sprintf(": at most %d", d.Max)
 	}
-	if d.Limit == "session_keys" || d.Limit == "session_bytes" && d.Max >= fsm.BackendBytes ||
-		d.Limit == "locks" && d.Max >= fsm.BackendLocks { // no built-in profile allows more
-		return numbers + "; spread the data over several rooms"
+	large := fsm.LargeLimits()
+	most, isData := map[string]int{
+		"session_keys": 0, "keys_per_store": large.KeysPerStore, "session_bytes": large.SessionBytes, "locks": large.Locks,
+	}[d.Limit]
+	if isData && max(d.Actual, d.Max+1) > int64(most) {
+		return numbers + "; no built-in profile allows that much, so spread the data over several rooms"
 	}
 	return numbers +
 		"; a backend can give the room a larger profile, as in: conclave room open ROOM --profile large --raise"

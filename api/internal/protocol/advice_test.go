@@ -1,0 +1,17 @@
+package protocol
+
+import (
+	"strings"
+	"testing"
+
+	"conclave/fsm"
+)
+
+func TestHowToRaise_AdvisesTheLargeProfileOnlyIfThatHelps(t *testing.T) {
+	for actual, helps := range map[int64]bool{0: true, 1001: true, 20_000: true, 20_001: false} {
+		got := howToRaise(&fsm.Details{Limit: "keys_per_store", Max: 1000, Actual: actual})
+		if strings.Contains(got, "--raise") != helps {
+			t.Errorf("%d keys: got %q", actual, got)
+		}
+	}
+}
