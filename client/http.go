@@ -37,6 +37,7 @@ type HTTP struct {
 
 	shortTimes shortTimes
 	sequences  sequences
+	abandoned  *sync.Map // a set of grantID: those whose release may still arrive
 
 	ctx    context.Context // ends with Close, and with it the locks
 	cancel context.CancelCauseFunc
@@ -65,6 +66,7 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 	if dial == nil {
 		dial = newRotatingDialer(h.current, len(bases)).DialContext
 	}
+	h.abandoned = new(sync.Map)
 	h.health = map[string]*serverHealth{}
 	for _, base := range bases {
 		h.health[base.url] = new(serverHealth)

@@ -53,6 +53,12 @@ func (w *lockWait) run(ctx context.Context) (*Grant, error) {
 		server := w.h.current.Load()
 		g, err := w.ask(ctx, server, left)
 		switch {
+		case g != nil && w.isAbandoned(g):
+			err = w.h.Release(ctx, w.room, w.key, g.Fence, w.o.request.owner, InStore(w.o.store))
+			if err != nil && !errors.Is(err, ErrNotHolder) {
+				return nil, err
+			}
+			w.queueAgain()
 		case g != nil:
 			err = w.confirm(ctx, g)
 			if !errors.Is(err, ErrNotHolder) || !w.mayQueueAgain() {
@@ -113,7 +119,7 @@ func (w *lockWait) ask(ctx context.Context, server uint32, left time.Duration) (
 		w.setWait(min(left, waitRound+waitOverlap))
 		w.keys.number(w.call.header)
 	case w.call.failures == 0:
-		w.setWait(min(left, longestWait))
+		w.setWait(min(w.o.wait, longestWait))
 	default: // a retry under the caller's key must be identical, so only hanging up ends it in time
 		var hangUp func()
 		limited, hangUp = context.WithTimeout(ctx, max(left, lastAttempt)+lastAttempt)
@@ -171,6 +177,13 @@ func (w *lockWait) round(ctx context.Context, server uint32, token string, last 
 	case <-next:
 		return nil, nil
 	}
+}
+
+// isAbandoned reports whether a named owner has got back a grant that it has tried to release. That release could end it
+// at any moment.
+func (w *lockWait) isAbandoned(g *Grant) bool {
+	_, abandoned := w.h.abandoned.Load(grantID{w.call.path, g.Fence})
+	return abandoned
 }
 
 // confirm renews a lease that began with the grant, which may be as old as the first request.

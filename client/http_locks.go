@@ -143,7 +143,19 @@ func (h *HTTP) Release(ctx context.Context, room, key string, fence uint64, owne
 	setNumber(c.query, "fence", fence)
 	setString(c.query, "owner", owner)
 	c.write("").settledBy = settleLocks
-	return h.do(ctx, c, nil)
+	err := h.do(ctx, c, nil)
+	if MayHaveApplied(err) || err != nil && ctx.Err() != nil { // httpKeeper.release repeats the latter
+		id, abandoned := grantID{c.path, fence}, h.abandoned // the timer must not keep h alive
+		abandoned.Store(id, nil)
+		time.AfterFunc(repeatLimit, func() { abandoned.Delete(id) })
+	}
+	return err
+}
+
+// grantID is the path of a lock, and a fence.
+type grantID struct {
+	path  string
+	fence uint64
 }
 
 // Break takes a lock away from its holders. The next in the queue gets it. If nobody holds it, the

@@ -1,0 +1,31 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"time"
+
+	"conclave/client/wire"
+)
+
+func TestHTTP_Lock_does_not_reuse_a_grant_whose_release_may_still_arrive(t *testing.T) {
+	silent := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	for _, released := range []http.HandlerFunc{says(`{"rev":8}`), refuses(wire.Errorf(wire.NotHolder, "it has arrived"))} {
+		answers := []http.HandlerFunc{silent, says(`{"fence":7}`), released, says(`{"fence":9}`)}
+		httpBubble(t, answers, func(t *testing.T, h *HTTP, _ *[]heard) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if err := h.Release(ctx, "r", "k", 7, "web1"); !MayHaveApplied(err) {
+				t.Fatalf("got %v, want an unknown outcome", err)
+			}
+			lock, err := h.TryLock(t.Context(), "r", "k", LockOwner("web1"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if lock.Fence() != 9 {
+				t.Errorf("got the fence %d, want a new grant", lock.Fence())
+			}
+		})
+	}
+}
