@@ -19,7 +19,7 @@ func usableMemory() int {
 	least := debug.SetMemoryLimit(-1) // only reads it
 	var machine unix.Sysinfo_t
 	if unix.Sysinfo(&machine) == nil {
-		least = min(least, int64(uint64(machine.Totalram)*uint64(machine.Unit)))
+		least = min(least, int64(machine.Totalram)*int64(machine.Unit))
 	}
 	info, _ := os.ReadFile("/proc/meminfo") // in an LXC container, only this may show the limit
 	least = min(least, memTotal(string(info)))
