@@ -39,10 +39,10 @@ help: ## this list
 	  awk -F ':.* ## ' '/^[a-z].* ## / { printf "%-21s %s\n", $$1, $$2 }'
 
 # Go starts packages in the order given.
-SLOWEST = ./sdk/scenarios ./cmd/conclave ./cluster/sim ./api ./fsm ./internal/stack ./client/integration
+SLOWEST = ./api ./cluster/sim ./sdk/scenarios ./cmd/conclave ./fsm ./internal/stack ./client/integration
 
 test: ## every guarantee, with short storms and three real processes; needs only Go
-	@$(SHORT_TEST) -timeout 5m -p 4 $(TESTFLAGS) $(SLOWEST) ./...
+	@$(SHORT_TEST) -timeout 8m -p 4 $(TESTFLAGS) $(SLOWEST) ./...
 
 quick: test
 

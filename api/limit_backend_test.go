@@ -1,12 +1,18 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/client/wire"
+	"conclave/fsm"
 	"conclave/internal/memnet"
 )
 
@@ -69,6 +75,38 @@ func TestBackend_OpensAndSeesARoomWithItsOwnLimits(t *testing.T) {
 			if got := s.do("GET", "/v1/rooms/r", "", file.as("u", role)...).want(200).body; !strings.Contains(got, want) {
 				t.Errorf("a %s gets %s", role, got)
 			}
+		}
+	})
+}
+
+func TestG12_ABackendsBulkWritesCannotQueueUp(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		clock := new(testClock)
+		s := newTestServer(t, clock.of(Config{}))
+		admit := func(key string, keys int) (settle func(), err error) {
+			op := fsm.Operation{Kind: fsm.OpMerge, Store: fsm.DefaultStore}
+			for i := range keys {
+				op.Delete = append(op.Delete, fmt.Sprintf("%05d", i))
+			}
+			cmd := &fsm.Command{
+				Kind: fsm.CommandTxn, Room: "r", Txn: protocol.SingleOp(op),
+				Caller: fsm.Caller{User: "backend", Token: &fsm.Token{Role: "server", Key: key}},
+			}
+			clock.advance(time.Minute) // all budgets are full
+			from := s.limits.RemoteOf(&http.Request{RemoteAddr: "127.0.0.1:1"})
+			ticket, err := s.svc.Admit(t.Context(), cmd, service.Arrival{From: from})
+			return func() { s.svc.Settle(cmd, ticket, nil) }, err
+		}
+		settle, first := admit("loud", fsm.MaxStoreKeys)
+		if _, err := admit("loud", 100); err == nil || protocol.WireError(err).Code != wire.RateLimited {
+			t.Errorf("a second bulk write: got %v", err)
+		}
+		_, small := admit("loud", 1)
+		_, other := admit("quiet", 100)
+		settle()
+		_, later := admit("loud", 100)
+		if err := errors.Join(first, small, other, later); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -59,7 +59,6 @@ func testRegression_TwoTabsWithOneClientName(t *testing.T) {
 		{"acquire", `"key":"k"`},
 		{"set_self", `"name":"Eve"`},
 		{"set_self", `"name":"Ada L"`}, // the same bytes, but of another peer
-		{"leave", ""},
 	} {
 		second, f := s.namedWeb("r", uint64(50+i))
 		if f.Error != nil {
@@ -68,6 +67,14 @@ func testRegression_TwoTabsWithOneClientName(t *testing.T) {
 		second.id = 99
 		wantOtherRequest(t, second.do(request[0], request[1]))
 		second.ws.Close()
+	}
+	// A leave gets no remembered response: it removes the peer of its own socket.
+	second, _ := s.namedWeb("r", 60)
+	second.id = 99
+	peers := s.session("r").Counts().Peers
+	second.must(nil, "leave", "")
+	if room := s.session("r"); room.Counts().Peers != peers-1 || room.Peer(first.hello.Peer) == nil {
+		t.Error("the second tab has not left, or the first one has")
 	}
 	first.must(nil, "ping", "")
 	if e := s.session("r").Entry(protocol.DefaultStore, "k"); e != nil {

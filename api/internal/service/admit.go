@@ -25,6 +25,7 @@ type Arrival struct {
 
 // Ticket goes with an admitted command, until settle has its result.
 type Ticket struct {
+	bulk    bool // its work is in the backlog
 	session string
 	work    int  // that it was charged for
 	logWork int  // the part of that for its bytes in the log

@@ -38,6 +38,7 @@ type Service struct {
 	cfg      Config
 	node     Node
 	limits   *limit.Limits
+	backlog  backlog
 	log      *slog.Logger
 	auth     Authenticator
 	profiles map[string]protocol.Profile

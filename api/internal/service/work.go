@@ -54,9 +54,19 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		list = limit.AppendWrites(list, by, c.Room, a.Session, quota, s.tokenQuotaOf(by), false)
 	}
 	list = s.AppendWork(list, by, c.Room, a.Session, t.used, t.used+t.work)
-	if bad := s.limits.Meter.Take(slack, list...); bad != nil {
+	bulk := slack == 0 && isBulk(c, t.work)
+	if bulk && !s.backlog.take(by.Token.Key, t.work) {
+		bad := s.limits.Meter.Refuse(limit.CountTokenWork, RoomWork, backlogPause)
+		bad.Message = "work_per_s: this app's earlier bulk writes are not applied yet; repeat the request"
 		return bad
 	}
+	if bad := s.limits.Meter.Take(slack, list...); bad != nil {
+		if bulk {
+			s.backlog.give(by.Token.Key, t.work)
+		}
+		return bad
+	}
+	t.bulk = bulk
 	if c.Txn != nil {
 		s.limits.Meter.TrackPending(c.Room, c.Txn, 1)
 	}
@@ -79,6 +89,9 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 		s.Recent.Refused(s.node.View(), c, r.Refusal)
 	}
 	session, charged := t.session, t.work
+	if t.bulk {
+		s.backlog.give(c.Caller.Token.Key, charged)
+	}
 	if charged > 0 && c.Txn != nil {
 		s.limits.Meter.TrackPending(c.Room, c.Txn, -1)
 	}
