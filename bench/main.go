@@ -68,8 +68,8 @@ func main() {
 func bench(ctx context.Context) error {
 	var (
 		only = flag.String("workloads", "",
-			"run only the workloads with these comma-separated `names` or prefixes (put-1$: only that); empty: all but far-* and "+
-				"defaults-*")
+			"run only the workloads with these comma-separated `names` or prefixes (put-1$: only that); empty: all but far-*, "+
+				"defaults-* and http-*")
 		against = flag.String("systems", "conclave,etcd,nats",
 			"comma-separated `systems` to run, in this order; NAME=PATH is another build of Conclave")
 		rounds = flag.Int("rounds", 3, "how often each workload runs on each system")

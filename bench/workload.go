@@ -98,9 +98,9 @@ func workloads() []workload {
 			return closedLoop(256, putOwnKey)(ctx, r, p)
 		})
 	add("put-large", "put of 16 kB, 64 clients, each with a connection of its own", byRate, putLarge(16<<10))
-	add("put-http", "put, 64 clients, through the HTTP client", byRate, backendPuts)
+	add("http-put", "put, 64 clients, through the HTTP client", byRate, backendPuts)
 	list = append(list, workload{
-		name: "put-tls", detail: "put, 64 clients, through the HTTP client, with TLS and tokens",
+		name: "http-tls", detail: "put, 64 clients, through the HTTP client, with TLS and tokens",
 		better: byRate, run: backendPuts, secure: true,
 	})
 	for _, n := range []int{1, 64} {
