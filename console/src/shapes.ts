@@ -102,7 +102,7 @@ export interface RoomInfo {
   ends_at?: string
   idle_timeout_ms?: number
   limits: { peers: number; session_bytes: number; keys_per_store: number; locks: number }
-  counts: { peers: number; bytes: number; locks: number }
+  counts: { peers: number; keys: number; bytes: number; locks: number }
 }
 
 /** Somebody who holds a lock or waits for it. */
