@@ -16,7 +16,9 @@ import (
 // holdLock opens the room of servesLarge, and returns the fencing token of its lock.
 func (c *testCluster) holdLock() uint64 {
 	c.t.Helper()
-	h := c.leader().http1()
+	cfg := clientConfig(c.t, c.leader().url()) // with retries: a new cluster is ready just before its rules begin
+	cfg.TLS, cfg.Token = c.nodes[0].trusted(), c.nodes[0].token
+	h := newClient(c.t, cfg)
 	_, err := h.OpenRoom(c.t.Context(), "r", client.Lasting())
 	noError(c.t, err)
 	grant, err := h.Acquire(c.t.Context(), "r", "lock", client.LockOwner("ada"), client.TTL(5*time.Minute))
