@@ -69,6 +69,7 @@ var routeRules = map[string]struct {
 	"PUT /v1/rooms/:room":    {who: hosts},
 	"DELETE /v1/rooms/:room": {who: hosts},
 
+	"GET /v1/rooms/:room/fit":                        {who: everybody},
 	"GET /v1/rooms/:room/history":                    {who: backends},
 	"GET /v1/rooms/:room/results/:id":                {who: backends},
 	"GET /v1/rooms/:room/stores":                     {who: everybody},

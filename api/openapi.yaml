@@ -403,6 +403,30 @@ paths:
         <<: *write
         "200": {$ref: "#/components/responses/DoneResponse"}
 
+  /v1/rooms/{room}/fit:
+    parameters: *inRoom
+    get:
+      operationId: getFit
+      tags: [rooms]
+      summary: Check quotas before a series of writes
+      description: >-
+        Fails if the quota of the policy, cluster or caller would stop them. It reserves nothing, and needs the rights
+        to get the room.
+      parameters:
+        - {name: keys, in: query, description: The room's count afterwards., schema: &extent {type: integer, format: int64, minimum: 0, maximum: 2147483647}}
+        - {name: bytes, in: query, description: Likewise., schema: *extent}
+        - {name: growing_keys, in: query, description: How many are new or larger., schema: *extent}
+        - {name: growing_bytes, in: query, description: Their keys and values. Quotas never stop a series without any., schema: *extent}
+        - {name: lasting, in: query, description: The room also becomes persistent., schema: {type: boolean}}
+        - {$ref: "#/components/parameters/consistency"}
+        - {$ref: "#/components/parameters/min_rev"}
+      responses:
+        <<: *read
+        "413": {$ref: "#/components/responses/LimitExceeded"}
+        "200":
+          description: The room's own limits, for the caller to compare.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Limits"}}}
   /v1/rooms/{room}/history:
     parameters: *inRoom
     get:

@@ -230,6 +230,7 @@ var requests = map[string]struct {
 	"getRoom":            {"GET", "/v1/rooms/r", "", nil, 200},
 	"openRoom":           {"PUT", "/v1/rooms/new", `{"profile":"standard","linger_ms":0,"grace_ms":0,"idle_timeout_ms":1000,"stores":{"s":{"a/b":[1]}}}`, []string{"Idempotency-Key", "i"}, 201},
 	"endRoom":            {"DELETE", "/v1/rooms/r", "", nil, 200},
+	"getFit":             {"GET", "/v1/rooms/r/fit?keys=1&bytes=9&growing_keys=1&growing_bytes=9", "", nil, 200},
 	"getHistory":         {"GET", "/v1/rooms/r/history?store=default&key=k&limit=1&before=99", "", nil, 200},
 	"getTop":             {"GET", "/v1/cluster/top?sort=bytes&limit=1", "", nil, 200},
 	"listStores":         {"GET", "/v1/rooms/r/stores", "", nil, 200},

@@ -81,6 +81,7 @@ func (s *Server) clientRoutes(g *gin.Engine) {
 	room.PUT("", s.front.Handle(s.rooms.PutRoom))
 	room.DELETE("", s.front.Handle(s.rooms.DeleteRoom))
 
+	s.front.Read(room, "/fit", s.rooms.GetFit)
 	s.front.Read(room, "/history", s.rooms.GetHistory)
 	s.front.Read(room, "/refusals", s.rooms.ListRefusals)
 	s.front.Read(room, "/results/:id", s.admin.GetResult)

@@ -154,7 +154,7 @@ var answerShapes = map[string]func() any{
 	"getCluster": into[wire.Cluster], "addMember": into[wire.Cluster], "removeMember": into[wire.Cluster], "promoteMember": into[wire.Cluster],
 	"demoteMember": into[wire.Cluster], "transferLeadership": into[wire.Cluster],
 	"finishUpgrade": into[wire.Cluster],
-	"getHistory":    into[wire.History], "getTop": into[wire.Top],
+	"getHistory":    into[wire.History], "getTop": into[wire.Top], "getFit": into[wire.Limits],
 	"getCaller": into[wire.Caller], "getCharts": into[wire.Charts],
 	"getDefaultPolicy": into[wire.Policy], "checkPolicy": into[wire.PolicyCheck],
 	"listWebhooks": into[wire.Webhooks], "getWebhook": into[wire.Webhook], "putWebhook": into[wire.Webhook],

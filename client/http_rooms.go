@@ -21,6 +21,28 @@ func (h *HTTP) Room(ctx context.Context, room string) (*RoomInfo, error) {
 	return get[RoomInfo](ctx, h, roomPath(room))
 }
 
+// FitQuery describes what a room will hold after a series of writes. Bytes are those of keys and values.
+type FitQuery struct {
+	Keys, Bytes               int
+	GrowingKeys, GrowingBytes int  // of the entries that the series creates or enlarges
+	Lasting                   bool // the series also makes the room persistent
+}
+
+// Fit returns ErrLimitExceeded if a quota of the policy or the cluster would stop a series of writes
+// to a live room. Otherwise it returns the room's own limits, for the caller to compare. It
+// reserves nothing.
+func (h *HTTP) Fit(ctx context.Context, room string, q FitQuery) (*wire.Limits, error) {
+	c := newCall(http.MethodGet, roomPath(room, "fit"), nil)
+	setNumber(c.query, "keys", q.Keys)
+	setNumber(c.query, "bytes", q.Bytes)
+	setNumber(c.query, "growing_keys", q.GrowingKeys)
+	setNumber(c.query, "growing_bytes", q.GrowingBytes)
+	if q.Lasting {
+		c.query.Set("lasting", "true")
+	}
+	return answer[wire.Limits](ctx, h, c)
+}
+
 // OpenOption says what a new session is like: Profile, Grace, Linger, IdleTimeout, Lasting,
 // LastingFor, Content, RaiseLimits. What is not given is as the profile and the server say.
 type OpenOption interface{ open(*opening) }

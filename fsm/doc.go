@@ -24,7 +24,7 @@
 //   - Messages: message.go, kept*.go, slow_mode.go.
 //   - Rights: policy*.go, rights.go, revocation.go, claim.go, max_keys.go, quotas.go. never.go, rehearse.go,
 //     condition.go and why_not.go decide what a refusal reveals.
-//   - Limits: *_limits.go, reserve.go, totals.go (of the cluster).
+//   - Limits: *_limits.go, reserve.go, totals.go (of the cluster), fit.go (checked in advance).
 //   - Events for watchers: event.go, frame.go, replaced.go, ring*.go, idle_rings.go.
 //   - Webhooks: webhook.go, notice*.go, outbox*.go, attendance.go.
 //   - Snapshots and backups: snapshot*.go, restore*.go, continuation.go. hash.go compares replicas.

@@ -14,7 +14,7 @@ import (
 var (
 	// splitName matches the paths that would have a route if some of their slashes were escaped.
 	splitName = regexp.MustCompile(`^/v1/rooms/(.+/(stores/[^/]+/keys|locks/[^/]+|messages|barred)/.+|` +
-		`.+/.+/(stores(/[^/]+)?|locks|txn|peers(/.+)?|messages|events|socket|history|refusals))$`)
+		`.+/.+/(stores(/[^/]+)?|locks|txn|peers(/.+)?|messages|events|socket|fit|history|refusals))$`)
 	// withoutStore matches the path of a key or lock that lacks its store.
 	withoutStore = regexp.MustCompile(`^(/v1/rooms/[^/]+)/(keys|locks)/([^/]+)$`)
 )
