@@ -61,6 +61,9 @@ every node, unless you pass --stale.`,
 				return listStore(cmd, h, &conn, args[0], prefix, read)
 			}
 			entry, err := h.Get(cmd.Context(), args[0], args[1], read...)
+			if refusal, ok := errors.AsType[*wire.Error](err); ok && strings.HasSuffix(args[1], "*") {
+				refusal.Message += "; to list keys: conclave get " + shellWords(args[0], "--prefix", strings.TrimRight(args[1], "*"))
+			}
 			if err != nil {
 				return err
 			}
@@ -298,6 +301,8 @@ func whyNotJSON(value []byte, wrong *json.SyntaxError) string {
 	switch {
 	case len(bytes.TrimSpace(value)) == 0:
 		return "it is empty: write null, or add --string"
+	case value[0] == '@':
+		return "to read a file, write - < FILE in its place; for a string, add --string"
 	case bytes.HasPrefix(value[at:], []byte("```")):
 		return "remove the lines of Markdown with ```"
 	case bytes.HasPrefix(value[at:], []byte("//")), bytes.HasPrefix(value[at:], []byte("/*")):

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
 	"conclave/fsm"
@@ -141,6 +142,9 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 		return fmt.Errorf("%s was not replaced: the backup has more than this room may hold. A backend's limits need "+
 			"rules 8, the built-in profile standard or large, and a policy that names no profile", s.Room)
 	default:
+		if err := checkQuotas(ctx, h, s); err != nil {
+			return err
+		}
 		if err := h.EndRoom(ctx, s.Room, client.InSession(present.Session)); err != nil {
 			return err
 		}
@@ -175,6 +179,9 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 		return fmt.Errorf("open %s: %w", s.Room, err)
 	}
 	if err := rest.run(ctx, h, opened); err != nil {
+		if refusal, ok := errors.AsType[*wire.Error](err); ok { // only its message is shown
+			refusal.Message += fmt.Sprintf("; only a part of %s was written", s.Room)
+		}
 		return fmt.Errorf("restore %s: %w", s.Room, err)
 	}
 	r.Restored = append(r.Restored, s.Room)
@@ -183,6 +190,22 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 	r.LeftOut.BoundEntries += out.BoundEntries
 	r.LeftOut.Barred += out.Barred
 	return nil
+}
+
+// checkQuotas refuses to replace a live room with a session that a quota of the policy or the cluster would cut short.
+func checkQuotas(ctx context.Context, h *client.HTTP, s *fsm.Session) error {
+	n := s.Counts()
+	_, err := h.Fit(ctx, s.Room, client.FitQuery{
+		Keys: n.Keys, Bytes: n.Bytes, GrowingKeys: n.Keys, GrowingBytes: n.Bytes, Lasting: s.Lasting,
+	})
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
+		// A node before 0.8.0 lacks the route, and a temporary room needs no share of the persistent ones.
+		if refusal.Code == wire.NotFound || !s.Lasting && refusal.Details["limit"] == "lasting_bytes" {
+			return nil
+		}
+		refusal.Message = s.Room + " was not replaced: " + refusal.Message
+	}
+	return err
 }
 
 // settingsOfSession returns the options that open a session like s.

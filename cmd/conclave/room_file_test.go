@@ -157,29 +157,6 @@ func TestRoomImport_frees_space_first(t *testing.T) {
 	}
 }
 
-func TestRoomImport_says_how_far_it_got(t *testing.T) {
-	t.Parallel()
-	cfg := conclavetest.Start(t)
-	h := newClient(t, cfg)
-	lock, err := h.Lock(t.Context(), "r", "k99", client.OpenLasting())
-	var text strings.Builder
-	if err := errors.Join(err, fileOf("", 200, "1").write(&text)); err != nil {
-		t.Fatal(err)
-	}
-	args := []string{"room", "import", "r", "-", "--server", cfg.Servers[0]}
-	code, _, stderr := runWithInput(t.Context(), text.String(), args...)
-	if code != 1 || !strings.HasPrefix(stderr, `locked: "k99"`) || !strings.Contains(stderr, "written at least 128 keys") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
-	if err := lock.Unlock(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	code, _, stderr = runWithInput(t.Context(), text.String(), args...)
-	if room, err := h.Room(t.Context(), "r"); code != 0 || err != nil || room.Counts.Keys != 200 {
-		t.Errorf("the repeat: %s, %+v, %v", stderr, room, err)
-	}
-}
-
 func TestRoomFile_ANullStoreIsRefused(t *testing.T) {
 	if _, err := readRoomFile("-", strings.NewReader(`{"stores":{"default":null}}`)); err == nil {
 		t.Error("it is taken for an empty store")

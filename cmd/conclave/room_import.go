@@ -35,7 +35,8 @@ it is read from standard input. Only "stores" is required:
 
 Keys that already have their value are not written, so a repeated import wakes no watcher.
 TTLs count from the import. Up to about 1 MiB of changes, with up to 100 TTLs, reach a live
-room in one transaction. If a larger import is interrupted, repeat it.`,
+room in one transaction. A larger import checks limits, quotas and locks first, and undoes
+its writes if it is refused later. If it is interrupted, repeat it.`,
 		Example: `  conclave room import flags flags.json --lasting --prune`,
 		Args:    cobra.ExactArgs(2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
@@ -81,15 +82,21 @@ room in one transaction. If a larger import is interrupted, repeat it.`,
 type imported struct {
 	Entries int `json:"entries"`
 	Deleted int `json:"deleted"`
-	written int // by transactions
+
+	written   int    // by transactions
+	undone    string // see takeBack
+	persisted bool   // the room became persistent before the first write
 }
 
 // unfinishedImport reports an error, and what the import has changed before it.
 func unfinishedImport(cmd *cobra.Command, err error, done imported, signals <-chan os.Signal) error {
-	progress := ""
-	if done.written+done.Deleted > 0 || client.MayHaveApplied(err) {
+	progress := done.undone
+	if progress == "" && (done.written+done.Deleted > 0 || client.MayHaveApplied(err)) {
 		progress = fmt.Sprintf("; the import has written at least %d keys and deleted at least %d: repeat it to finish",
 			done.written, done.Deleted)
+	}
+	if done.persisted {
+		progress = "; the room is now persistent" + progress
 	}
 	if len(signals) == 0 {
 		if refusal, ok := errors.AsType[*wire.Error](err); ok { // only its message is shown
@@ -138,7 +145,7 @@ func (f *roomFile) intoNewRoom(
 			_ = h.EndRoom(ctx, name, client.InSession(opened.Session)) // otherwise it stays empty
 		}
 	}
-	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.LimitExceeded && done.written == 0 {
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.LimitExceeded && refusal.Details["reason"] == nil {
 		refusal.Message, _, _ = strings.Cut(refusal.Message, ";") // the advice is for a live room
 		if f.Profile == "" && newRoomSize(f.Stores).fitsLarge(f.Lasting) {
 			refusal.Message += `; for higher limits, add "profile": "large" to the file`
@@ -158,23 +165,32 @@ func (f *roomFile) into(
 		return nil, done, err
 	}
 	plan, after, done := f.plan(present, prune)
-	size := newRoomSize(after)
-	if f.Lasting && !room.Lasting {
-		if err := size.check(limitsIfLasting(room.Limits)); err != nil {
-			return nil, done, err
-		}
-		if room, err = h.OpenRoom(ctx, room.Room, f.lifetime()...); err != nil {
+	size, persists := newRoomSize(after), f.Lasting && !room.Lasting
+	if persists || len(plan.steps) > 1 {
+		if err := plan.check(ctx, h, room, size, persists); err != nil {
 			return nil, done, err
 		}
 	}
-	if len(plan.steps) > 1 { // the servers would refuse only the step that exceeds a limit
-		if err := size.check(room.Limits); err != nil {
-			return nil, done, err
-		}
+	// A room cannot become temporary again. So it becomes persistent last, unless the file needs the higher limits.
+	final, early := room, persists && size.exceeds(room.Limits) != nil
+	if early {
+		final, err = h.OpenRoom(ctx, room.Room, f.lifetime()...)
+		done.persisted = err == nil
 	}
-	err = plan.run(ctx, h, room)
+	if err == nil {
+		err = plan.run(ctx, h, room)
+	}
+	if err == nil && persists && !early {
+		final, err = h.OpenRoom(ctx, room.Room, f.lifetime()...)
+	}
+	if err == nil && final.Session != room.Session {
+		err = wire.Errorf(wire.SessionEnded, "the room's session has ended during the import")
+	}
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && isFinal(refusal) && plan.written+plan.deleted > 0 {
+		done.undone = f.takeBack(ctx, h, room, plan)
+	}
 	done.written, done.Deleted = plan.written, plan.deleted
-	return room, done, err
+	return final, done, err
 }
 
 func allEntries(ctx context.Context, h *client.HTTP, room *client.RoomInfo) (map[string]map[string]client.Entry, error) {
@@ -206,20 +222,20 @@ func (f *roomFile) plan(
 			}
 		}
 	}
-	var growing [][2]string
+	var growing []entryName
 	for store, key := range f.keys() {
 		value := compactJSON(f.Stores[store][key])
 		setIn(after, store, key, value)
 		done.Entries++
 		if len(value) > len(present[store][key].Value) {
-			growing = append(growing, [2]string{store, key})
+			growing = append(growing, entryName{store, key})
 		} else {
 			plan.write(store, key, value, f.TTLMs[store][key])
 		}
 	}
 	plan.keepOrder()
 	for _, name := range growing {
-		store, key := name[0], name[1]
+		store, key := name.store, name.key
 		plan.write(store, key, after[store][key], f.TTLMs[store][key])
 	}
 	return plan, after, done

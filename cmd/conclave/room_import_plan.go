@@ -19,19 +19,24 @@ import (
 type importPlan struct {
 	present map[string]map[string]client.Entry // by store and key
 	steps   []*importStep
+	growing fsm.Extent // the entries that are new or larger
 
 	written, deleted int // by the steps that have run
 }
+
+type entryName struct{ store, key string }
 
 // importStep is one transaction: a merge for each store, and a put for each key whose TTL changes.
 type importStep struct {
 	first  []client.Op                           // see keepOrder
 	merges map[string]map[string]json.RawMessage // by store and key; nil deletes the key
-	puts   []client.Op
+	ops    []client.Op
 	bytes  int
 	deep   bool // its only put is sent without a transaction
 
-	changes, deletes int
+	names   []entryName // of all changes, in their order
+	deletes int
+	rev     uint64 // 0 until the step has run
 }
 
 // mergedEntryBytes bounds what an entry of a merge takes in the log besides its key and value. It also keeps a step
@@ -44,22 +49,31 @@ func (p *importPlan) write(store, key string, value json.RawMessage, ttlMs int64
 	old, exists := p.present[store][key]
 	differs := !exists || !bytes.Equal(compactJSON(old.Value), value)
 	needsPut := ttlMs != 0 || old.ExpiresAt != "" || old.BoundTo != "" // a merge would keep the old TTL and binding
+	if len(value) > len(old.Value) {
+		p.growing.Keys++
+		p.growing.Bytes += len(key) + len(value)
+	}
 	switch {
 	case needsPut, differs && isDeep(value):
 		put := client.Op{Do: "put", Store: store, Key: key, Value: value}
 		if ttlMs != 0 {
 			put.TTLMs = &ttlMs
 		}
-		step := p.stepFor(key, value)
-		step.puts = append(step.puts, put)
+		p.add(put)
 	case differs:
 		p.merge(store, key, value)
 	}
 }
 
+// add plans an operation on one key.
+func (p *importPlan) add(op client.Op) {
+	step := p.stepFor(op.Store, op.Key, op.Value)
+	step.ops = append(step.ops, op)
+}
+
 // merge plans to set a key, or to delete it if value is nil.
 func (p *importPlan) merge(store, key string, value json.RawMessage) {
-	step := p.stepFor(key, value)
+	step := p.stepFor(store, key, value)
 	setIn(step.merges, store, key, value)
 	if value == nil {
 		step.deletes++
@@ -70,7 +84,7 @@ func (p *importPlan) merge(store, key string, value json.RawMessage) {
 func (p *importPlan) keepOrder() {
 	if n := len(p.steps); n > 0 {
 		last := p.steps[n-1]
-		last.first, last.puts = last.txn().Then, nil
+		last.first, last.ops = last.txn().Then, nil
 		clear(last.merges)
 	}
 }
@@ -82,38 +96,37 @@ func isDeep(value json.RawMessage) bool {
 }
 
 // stepFor returns the step that takes one more change.
-func (p *importPlan) stepFor(key string, value json.RawMessage) *importStep {
+func (p *importPlan) stepFor(store, key string, value json.RawMessage) *importStep {
 	size := mergedEntryBytes + len(key) + len(value)
 	deep := isDeep(value)
 	if n := len(p.steps); n > 0 {
 		if last := p.steps[n-1]; !last.deep && !deep && last.bytes+size <= openingBytes &&
-			len(last.first)+len(last.merges)+len(last.puts) < fsm.MaxOperations {
+			len(last.first)+len(last.merges)+len(last.ops) < fsm.MaxOperations {
 			last.bytes += size
-			last.changes++
+			last.names = append(last.names, entryName{store, key})
 			return last
 		}
 	}
-	step := &importStep{merges: map[string]map[string]json.RawMessage{}, bytes: size, deep: deep, changes: 1}
+	step := &importStep{
+		merges: map[string]map[string]json.RawMessage{}, bytes: size, deep: deep, names: []entryName{{store, key}},
+	}
 	p.steps = append(p.steps, step)
 	return step
 }
 
 // run applies the steps in a session.
 func (p *importPlan) run(ctx context.Context, h *client.HTTP, room *client.RoomInfo) error {
-	for i, step := range p.steps {
+	for _, step := range p.steps {
 		err := step.send(ctx, h, room)
 		if refusal, ok := errors.AsType[*wire.Error](err); ok {
 			if key, named := refusal.Details["key"].(string); named {
 				refusal.Message = fmt.Sprintf("%q in %q: %s", key, refusal.Details["store"], refusal.Message)
 			}
-			if i > 0 {
-				refusal.Message += "; only a part of the entries was written"
-			}
 		}
 		if err != nil {
 			return err
 		}
-		p.written += step.changes - step.deletes
+		p.written += len(step.names) - step.deletes
 		p.deleted += step.deletes
 	}
 	return nil
@@ -122,7 +135,10 @@ func (p *importPlan) run(ctx context.Context, h *client.HTTP, room *client.RoomI
 func (s *importStep) send(ctx context.Context, h *client.HTTP, room *client.RoomInfo) error {
 	txn, session := s.txn(), client.InSession(room.Session)
 	if !s.deep {
-		_, err := h.Txn(ctx, room.Room, txn, session)
+		done, err := h.Txn(ctx, room.Room, txn, session)
+		if err == nil {
+			s.rev = done.Rev
+		}
 		return err
 	}
 	put := txn.Then[0]
@@ -130,7 +146,16 @@ func (s *importStep) send(ctx context.Context, h *client.HTTP, room *client.Room
 	if put.TTLMs != nil {
 		opts = append(opts, client.TTL(millis(*put.TTLMs)))
 	}
-	_, err := h.Put(ctx, room.Room, put.Key, put.Value, opts...)
+	if put.If != nil {
+		opts = append(opts, client.IfRev(*put.If.Rev))
+	}
+	if peer, bound := jsontext.String(put.Bind); bound {
+		opts = append(opts, client.BoundTo(peer))
+	}
+	done, err := h.Put(ctx, room.Room, put.Key, put.Value, opts...)
+	if err == nil {
+		s.rev = done.Rev
+	}
 	return err
 }
 
@@ -149,5 +174,5 @@ func (s *importStep) txn() client.Txn {
 		merge.Store = store
 		ops = append(ops, merge)
 	}
-	return client.Txn{Then: append(ops, s.puts...)}
+	return client.Txn{Then: append(ops, s.ops...)}
 }

@@ -54,6 +54,9 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		if cmd.Name() == "watch" && unknown.GetSpecifiedName() == "prefix" {
 			return fmt.Errorf("%w; end the key with * instead, as in: conclave watch demo 'poll/*'", err)
 		}
+		if cmd.Name() == "lock" && short == "c" {
+			return fmt.Errorf("%w; a shell line goes after --, as in: conclave lock jobs nightly -- sh -c 'a | b'", err)
+		}
 		if _, notNumber := strconv.ParseFloat(short, 64); notNumber == nil && len(before) > 0 && cmd.Name() != "lock" {
 			return fmt.Errorf("a negative number goes after all flags and --, as in: %s %s -- -%s",
 				cmd.CommandPath(), shellWords(before...), short)

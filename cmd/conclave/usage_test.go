@@ -27,7 +27,7 @@ func TestUsage_shows_the_right_form(t *testing.T) {
 	attempts := map[string]string{
 		"put foo bar": "conclave put demo spotlight", "del a b": "conclave delete ROOM KEY", "ls": "conclave room list",
 		"room ls": "conclave room list", "status": "conclave cluster status", "watch a --prefix b": "'poll/*'",
-		"add a n;1 -1.5": "conclave add a 'n;1' -- -1.5",
+		"add a n;1 -1.5": "conclave add a 'n;1' -- -1.5", "lock a b -c x": "-- sh -c", "put a b @f.json": "- < FILE",
 	}
 	root, _ := newRoot()
 	visitCommands(root, func(cmd *cobra.Command) {
@@ -75,6 +75,12 @@ func TestFirstAttempts_get_advice_that_works(t *testing.T) {
 	}
 	if out, _ := inProcess(t, "locks", "shop", "--server", server); !strings.Contains(out, `"web-1"`) {
 		t.Errorf("locks hides the lock's data: %s", out)
+	}
+	if out, _ := inProcess(t, "get", "shop", "a/*", "--server", server); !strings.Contains(out, "get shop --prefix a/") {
+		t.Errorf("a pattern as a key: %s", out)
+	}
+	if out, _ := inProcess(t, "lock", "--server", server, "shop", "k", "--", "a | b"); !strings.Contains(out, "sh -c 'a | b'") {
+		t.Errorf("a shell line as a command: %s", out)
 	}
 
 	get := func(path string) string {

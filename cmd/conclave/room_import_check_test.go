@@ -1,0 +1,125 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"conclave/client"
+	"conclave/conclavetest"
+)
+
+func kilobyte() string { return `"` + strings.Repeat("x", 998) + `"` }
+
+func setQuota(t *testing.T, h *client.HTTP, bytes int) {
+	t.Helper()
+	policy := fmt.Sprintf(`{"limits":{"bytes":%d},"roles":{"guest":{"read":true}}}`, bytes)
+	_, err := h.SetPolicy(t.Context(), "*", json.RawMessage(policy), nil)
+	noError(t, err)
+}
+
+func entriesIn(t *testing.T, h *client.HTTP, name string) (entries map[string]client.Entry, lasting bool) {
+	t.Helper()
+	room, err := h.Room(t.Context(), name)
+	noError(t, err)
+	all, err := allEntries(t.Context(), h, room)
+	noError(t, err)
+	return all["default"], room.Lasting
+}
+
+func TestRoomImport_a_foreseeable_refusal_writes_nothing(t *testing.T) {
+	t.Parallel()
+	cluster := func(bytes int) func(*testing.T, *client.HTTP) {
+		return func(t *testing.T, h *client.HTTP) {
+			noError(t, h.SetClusterLimits(t.Context(), map[string]int{"bytes": bytes}))
+		}
+	}
+	for _, c := range []struct {
+		want string
+		set  func(*testing.T, *client.HTTP)
+	}{
+		{"room's policy", func(t *testing.T, h *client.HTTP) { setQuota(t, h, 400_000) }},
+		{"cluster's limit of lasting_bytes", cluster(2_800_000)},
+		{"share of the cluster's lasting_bytes", cluster(11_000_000)},
+		{"keys_per_store", func(t *testing.T, h *client.HTTP) {
+			_, err := h.SetPolicy(t.Context(), "*", json.RawMessage(`{"profile":"standard","roles":{"guest":{"read":true}}}`), nil)
+			noError(t, err)
+		}},
+		{`locked: "k999"`, func(t *testing.T, h *client.HTTP) {
+			for _, room := range []string{"temporary", "persistent"} {
+				_, err := h.Lock(t.Context(), room, "k999")
+				noError(t, err)
+			}
+		}},
+	} {
+		t.Run(c.want, func(t *testing.T) {
+			h, file := newClient(t, conclavetest.Start(t)), fileOf("", 1200, kilobyte())
+			rooms := map[string]bool{"temporary": false, "persistent": true}
+			for name, lasting := range rooms {
+				_, err := h.Put(t.Context(), name, "old", 1, openOption(lasting, time.Hour))
+				noError(t, err)
+			}
+			c.set(t, h)
+			for name, was := range rooms {
+				before, _ := entriesIn(t, h, name)
+				_, _, err := importRoom(t.Context(), h, name, file, true)
+				after, lasting := entriesIn(t, h, name)
+				if !strings.Contains(fmt.Sprint(err), c.want) || lasting != was || !reflect.DeepEqual(before, after) {
+					t.Errorf("%s: %v; it has %d keys, old is %+v, and lasting %v", name, err, len(after), after["old"], lasting)
+				}
+			}
+			_, _, refused := importRoom(t.Context(), h, "new", file, true)
+			if _, err := h.Room(t.Context(), "new"); (refused != nil) != errors.Is(err, client.ErrNoSession) {
+				t.Errorf("a new room: the import says %v, and the room %v", refused, err)
+			}
+		})
+	}
+}
+
+func TestRoomImport_a_quota_counts_to_the_byte(t *testing.T) {
+	t.Parallel()
+	h := newClient(t, conclavetest.Start(t))
+	old, file := fileOf("", 400, kilobyte()), fileOf("", 300, `[`+kilobyte()+`]`)
+	_, _, err := importRoom(t.Context(), h, "r", old, false)
+	noError(t, err)
+	before, _ := entriesIn(t, h, "r")
+
+	// The room shrinks, but its values grow, and it is over the quota already.
+	setQuota(t, h, newRoomSize(file.Stores).bytes-1)
+	_, _, err = importRoom(t.Context(), h, "r", file, true)
+	if after, _ := entriesIn(t, h, "r"); !errors.Is(err, client.ErrLimitExceeded) || !reflect.DeepEqual(before, after) {
+		t.Errorf("a byte too many: %v, with %d keys left", err, len(after))
+	}
+	setQuota(t, h, newRoomSize(file.Stores).bytes)
+	_, _, err = importRoom(t.Context(), h, "r", file, true)
+	noError(t, err)
+
+	setQuota(t, h, 100)
+	if _, _, err := importRoom(t.Context(), h, "r", fileOf("", 300, "1"), true); err != nil {
+		t.Errorf("an import that only frees space: %v", err)
+	}
+}
+
+func TestRestore_keeps_a_room_whose_backup_exceeds_a_quota(t *testing.T) {
+	t.Parallel()
+	cfg := conclavetest.Start(t)
+	h, backup := newClient(t, cfg), filepath.Join(t.TempDir(), "backup")
+	_, _, err := importRoom(t.Context(), h, "r", fileOf("", 10, kilobyte()), false)
+	noError(t, err)
+	if out, code := inProcess(t, "snapshot", "save", backup, "--server", cfg.Servers[0]); code != 0 {
+		t.Fatal(out)
+	}
+	before, _ := entriesIn(t, h, "r")
+	setQuota(t, h, 5000)
+	out, code := inProcess(t, "snapshot", "restore", backup, "r", "--replace", "--server", cfg.Servers[0])
+	after, _ := entriesIn(t, h, "r")
+	if code != 1 || !strings.Contains(out, "r was not replaced") || !maps.EqualFunc(before, after, sameContent) {
+		t.Errorf("exit code %d: %s", code, out)
+	}
+}

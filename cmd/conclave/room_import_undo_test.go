@@ -1,0 +1,114 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"conclave/client"
+	"conclave/conclavetest"
+)
+
+func sameContent(a, b client.Entry) bool {
+	return bytes.Equal(a.Value, b.Value) && a.BoundTo == b.BoundTo && (a.ExpiresAt == "") == (b.ExpiresAt == "")
+}
+
+// importBeside runs `room import r --prune`, and calls before ahead of each of its transactions, which count from 1.
+func importBeside(t *testing.T, cfg client.Config, file *roomFile, before func(txn int32)) (code int, stderr string) {
+	node, err := url.Parse(cfg.Servers[0])
+	var text strings.Builder
+	noError(t, errors.Join(err, file.write(&text)))
+	var count atomic.Int32
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/txn") {
+			before(count.Add(1))
+		}
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body)) // the proxy may still read it after the response has begun
+		httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	code, _, stderr = runWithInput(t.Context(), text.String(), "room", "import", "r", "-", "--prune", "--server", proxy.URL)
+	return code, stderr
+}
+
+func TestRoomImport_undoes_its_writes_and_keeps_those_of_others(t *testing.T) {
+	t.Parallel()
+	cfg := conclavetest.Start(t)
+	h := newClient(t, cfg)
+	put := func(key string, value any, opts ...client.WriteOption) {
+		if _, err := h.Put(t.Context(), "r", key, value, append(opts, client.OpenSession(time.Hour))...); err != nil {
+			t.Error(err)
+		}
+	}
+	put("pruned", nil)
+	put("timed", 1, client.TTL(time.Hour))
+	put("deep", nestedValue(127, "1"))
+	put("k0", "overwritten")
+	want, _ := entriesIn(t, h, "r")
+	want["k1"], want["k10"] = client.Entry{Value: json.RawMessage("2")}, client.Entry{Value: json.RawMessage("3")}
+
+	code, stderr := importBeside(t, cfg, fileOf("", 200, kilobyte()), func(txn int32) {
+		switch txn {
+		case 2:
+			put("k1", 2)
+			setQuota(t, h, 150_000)
+		case 3: // the undo has read the room
+			put("k10", 3)
+		}
+	})
+	got, lasting := entriesIn(t, h, "r")
+	if code != 1 || !strings.Contains(stderr, "has undone") || lasting || !maps.EqualFunc(want, got, sameContent) {
+		t.Errorf("exit code %d: %s; lasting is %v, and the room has %.2000v", code, stderr, lasting, got)
+	}
+}
+
+func TestRoomImport_saves_what_it_cannot_restore(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	cfg := conclavetest.Start(t)
+	h := newClient(t, cfg)
+	_, err := h.Put(t.Context(), "r", "old", json.RawMessage(kilobyte()), client.OpenLasting())
+	noError(t, err)
+	want, _ := entriesIn(t, h, "r")
+	_, stderr := importBeside(t, cfg, fileOf("", 200, "1"), func(txn int32) {
+		if txn == 2 {
+			setQuota(t, h, 100)
+		}
+	})
+	setQuota(t, h, 1<<20)
+	_, advice, _ := strings.Cut(stderr, "with: conclave ")
+	out, code := inProcess(t, append(strings.Fields(advice), "--server", cfg.Servers[0])...)
+	if got, _ := entriesIn(t, h, "r"); code != 0 || !maps.EqualFunc(want, got, sameContent) {
+		t.Errorf("%s; that command says %s, and leaves %d keys", stderr, out, len(got))
+	}
+}
+
+func TestRoomImport_says_how_far_it_got(t *testing.T) {
+	t.Parallel()
+	cfg := conclavetest.Start(t)
+	h, file := newClient(t, cfg), fileOf("", 200, "1")
+	code, stderr := importBeside(t, cfg, file, func(txn int32) {
+		if txn == 2 {
+			_, err := h.Lock(t.Context(), "r", "k99")
+			noError(t, err)
+		}
+	})
+	if code != 1 || !strings.HasPrefix(stderr, `locked: "k99"`) || !strings.Contains(stderr, "written at least 128 keys") {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+	noError(t, h.Break(t.Context(), "r", "k99"))
+	code, stderr = importBeside(t, cfg, file, func(int32) {})
+	if got, _ := entriesIn(t, h, "r"); code != 0 || len(got) != 200 {
+		t.Errorf("the repeat leaves %d keys: %s", len(got), stderr)
+	}
+}
