@@ -101,7 +101,7 @@ func (m *memberManager) admit(ctx context.Context, r memberRequest) error {
 			return nil // the request came twice
 		}
 		if old.ID == who.ServerID() { // it has moved: change its address, do not remove and add it
-			return m.changeAddress(old, r)
+			return m.updateMember(old, r)
 		}
 		if err := m.replaceMember(ctx, old, who, r); err != nil {
 			return err

@@ -27,7 +27,7 @@ type memberManager struct {
 	members *memberList
 	leader  *leaderWatch
 	health  termHealth
-	lead    leaderActions
+	actions leaderActions
 
 	term  uint64
 	start time.Time       // of the term
@@ -54,7 +54,7 @@ type leaderActions interface {
 func newMemberManager(l *leadership) *memberManager {
 	return &memberManager{
 		env: l.env, machine: l.machine, raft: l.raft, channel: l.channel, members: l.members, leader: l.leader,
-		health: l.health, lead: l, term: l.term, start: l.start, ctx: l.ctx,
+		health: l.health, actions: l, term: l.term, start: l.start, ctx: l.ctx,
 		adding: make(chan struct{}, 1), removing: make(chan struct{}, 1), checks: map[raft.ServerID]memberChecks{},
 	}
 }

@@ -111,7 +111,7 @@ func (m *memberManager) change(ctx context.Context, r memberRequest) error {
 	err := m.tryChange(ctx, r)
 	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
 		// A refusal is final, and a newer leader may have changed the members.
-		return cmp.Or(m.lead.confirmLeading(ctx), err)
+		return cmp.Or(m.actions.confirmLeading(ctx), err)
 	}
 	return err
 }
@@ -128,12 +128,12 @@ func (m *memberManager) tryChange(ctx context.Context, r memberRequest) error {
 	case memberAdd:
 		return m.admit(ctx, r)
 	case memberFinishUpgrade:
-		return m.lead.finishUpgrade(ctx)
+		return m.actions.finishUpgrade(ctx)
 	case memberTransfer:
 		if r.ID != "" && !known {
 			return unknownMember(r.ID)
 		}
-		return m.lead.transfer(ctx, server)
+		return m.actions.transfer(ctx, server)
 	}
 	if !known {
 		return unknownMember(r.ID)
@@ -145,7 +145,7 @@ func (m *memberManager) tryChange(ctx context.Context, r memberRequest) error {
 		// A new leader has not heard of the member yet.
 		wait, cancel := context.WithTimeout(ctx, m.timeout)
 		defer cancel()
-		if m.lead.await(wait, func() bool { return m.nearlyCaughtUp(server.ID) }) != nil {
+		if m.actions.await(wait, func() bool { return m.nearlyCaughtUp(server.ID) }) != nil {
 			return refuse(fsm.CodeConflict, "%s has not caught up with the leader", r.ID)
 		}
 		return m.configure(m.raft.AddVoter(server.ID, server.Address, r.IfConfig, m.deadline))
@@ -163,9 +163,9 @@ func (m *memberManager) tryChange(ctx context.Context, r memberRequest) error {
 // markReplica logs whether a node must stay a non-voter, and returns when that is applied. Call it before the node
 // becomes a non-voter: if this leader dies, the next one may promote the node. The mark means nothing for a voter.
 func (m *memberManager) markReplica(ctx context.Context, node string, replica bool) error {
-	m.lead.queueControl(fsm.Control{Kind: fsm.ControlReplica, Node: node, Off: !replica})
+	m.actions.queueControl(fsm.Control{Kind: fsm.ControlReplica, Node: node, Off: !replica})
 	marked := func() bool { return m.machine.View().Replica(node) == replica }
-	if m.lead.await(ctx, marked) != nil || !marked() {
+	if m.actions.await(ctx, marked) != nil || !marked() {
 		return errNotLeader // nothing has changed for the members: the caller asks again
 	}
 	return nil
@@ -193,10 +193,10 @@ func (m *memberManager) configure(future raft.IndexFuture) error {
 	}
 }
 
-// changeAddress sets a member's address, and promotes it if s is a voter. Raft refuses an address that another member
+// updateMember sets a member's address, and promotes it if s is a voter. Raft refuses an address that another member
 // has. If s answers at that address now, the other member gets its server id as a placeholder until it reports its own
 // new address. So two members can swap addresses.
-func (m *memberManager) changeAddress(s raft.Server, r memberRequest) error {
+func (m *memberManager) updateMember(s raft.Server, r memberRequest) error {
 	if err := m.refuseTwin(s, r.PeerAddr); err != nil {
 		return err
 	}
@@ -241,7 +241,7 @@ func (m *memberManager) remove(ctx context.Context, server raft.Server, r member
 
 // transferThenRetry transfers leadership, and has the caller ask the next leader to change this node.
 func (m *memberManager) transferThenRetry(ctx context.Context) error {
-	if err := m.lead.transfer(ctx, raft.Server{}); err != nil {
+	if err := m.actions.transfer(ctx, raft.Server{}); err != nil {
 		return err
 	}
 	return errNotLeader
@@ -265,7 +265,7 @@ func (m *memberManager) forgetRemoved() {
 	}
 	for _, info := range m.machine.View().Nodes() { // only members register
 		if _, member := m.members.named(info.ID); !member {
-			m.lead.queueControl(fsm.Control{Kind: fsm.ControlForget, Node: info.ID})
+			m.actions.queueControl(fsm.Control{Kind: fsm.ControlForget, Node: info.ID})
 		}
 	}
 }
@@ -294,7 +294,7 @@ func (m *memberManager) reconcile() {
 		if promote {
 			s.Suffrage = raft.Voter
 		}
-		if err := m.changeAddress(s, memberRequest{PeerAddr: addr, IfConfig: prev}); err != nil {
+		if err := m.updateMember(s, memberRequest{PeerAddr: addr, IfConfig: prev}); err != nil {
 			m.log.Warn("change a member", "member", s.ID, "error", err)
 		}
 		return

@@ -53,10 +53,10 @@ func (m *memberManager) checkQuorumWithout(ctx context.Context, server raft.Serv
 	if force {
 		return nil
 	}
-	proof := m.lead.requestEntry()
+	proof := m.actions.requestEntry()
 	ctx, cancel := context.WithTimeout(ctx, m.timeout*5/4)
 	defer cancel()
-	err := m.lead.await(ctx, func() bool {
+	err := m.actions.await(ctx, func() bool {
 		left = m.health.all().Without(string(server.ID)).Voters()
 		return left.HasQuorum(proof)
 	})
