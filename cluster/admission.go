@@ -106,6 +106,7 @@ func (m *memberManager) admit(ctx context.Context, r memberRequest) error {
 		if err := m.replaceMember(ctx, old, who, r); err != nil {
 			return err
 		}
+		r.IfConfig = 0 // the removal has checked it, and changed the configuration
 	}
 	if err := m.refuseTakenAddress(r.PeerAddr); err != nil {
 		return err
@@ -119,7 +120,7 @@ func (m *memberManager) admit(ctx context.Context, r memberRequest) error {
 	if err := m.markReplica(ctx, r.ID, r.Replica); err != nil {
 		return err
 	}
-	return m.configure(m.raft.AddNonvoter(who.ServerID(), raft.ServerAddress(r.PeerAddr), 0, m.deadline))
+	return m.configure(m.raft.AddNonvoter(who.ServerID(), raft.ServerAddress(r.PeerAddr), r.IfConfig, m.deadline))
 }
 
 // replaceMember removes the member old if the node newcomer, which has the same name and another data folder, may
@@ -159,7 +160,7 @@ func (m *memberManager) replaceMember(ctx context.Context, old raft.Server, newc
 	return m.keepingQuorum(ctx, old, false, func() error {
 		m.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
 			"not_heard_since", formatTime(since), "by", newcomer.ServerID(), "by_at", r.PeerAddr, "operator", r.Replace)
-		return m.configure(m.raft.RemoveServer(old.ID, 0, m.deadline))
+		return m.configure(m.raft.RemoveServer(old.ID, r.IfConfig, m.deadline))
 	})
 }
 

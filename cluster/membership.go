@@ -221,9 +221,10 @@ func (m *memberManager) memberAnswersAt(id raft.ServerID, addr string) bool {
 	return err == nil && who.ServerID() == id
 }
 
-// setAddress sets a member's address if the configuration index is still ifConfig.
+// setAddress sets a member's address if the configuration index is still ifConfig. Without that condition s may be
+// outdated, so it must not give a vote. AddNonvoter leaves a voter its vote.
 func (m *memberManager) setAddress(s raft.Server, addr string, ifConfig uint64) error {
-	if s.Suffrage == raft.Voter {
+	if s.Suffrage == raft.Voter && ifConfig != 0 {
 		return m.configure(m.raft.AddVoter(s.ID, raft.ServerAddress(addr), ifConfig, m.deadline))
 	}
 	return m.configure(m.raft.AddNonvoter(s.ID, raft.ServerAddress(addr), ifConfig, m.deadline))

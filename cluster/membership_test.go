@@ -438,3 +438,35 @@ func TestG15_AnHTTPPortIsExplainedThroughAnyNode(t *testing.T) {
 		}
 	})
 }
+
+func TestG15_ofTwoAdditionsToOneConfigurationOneSucceeds(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		g := startGroup(t, 3)
+		g.ready()
+		leader, n4, n5 := g.leader(), g.join("n4"), g.join("n5")
+		seen, first := leader.members.configIndex(), make(chan error)
+		go func() { first <- leader.AddMember(t.Context(), "n4", n4.addr, true, seen) }()
+		second := leader.AddMember(t.Context(), "n5", n5.addr, true, seen)
+		if a, b := code(<-first), code(second); min(a, b) != "<nil>" || max(a, b) != fsm.CodeConflict {
+			t.Errorf("got %s and %s", a, b)
+		}
+	})
+}
+
+func TestG15_aLateChangeOfAddressUndoesNoDemotion(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		g := startGroup(t, 3)
+		g.ready()
+		leader, moved := g.leader(), g.follower()
+		before, _ := leader.members.named(moved.ID())
+		if err := leader.Demote(t.Context(), moved.ID(), 0); err != nil {
+			t.Fatal(err)
+		}
+		err := leader.link.askLeader(t.Context(), methodMember, nil, nil, func(l *leadership) error {
+			return l.manager.updateMember(before, memberRequest{PeerAddr: moved.addr})
+		})
+		if err != nil || g.voters() != 2 {
+			t.Errorf("got %v, and %d voters", err, g.voters())
+		}
+	})
+}
