@@ -416,8 +416,9 @@ paths:
         - {name: keys, in: query, description: The room's count afterwards., schema: &extent {type: integer, format: int64, minimum: 0, maximum: 2147483647}}
         - {name: bytes, in: query, description: Likewise., schema: *extent}
         - {name: growing_keys, in: query, description: How many are new or larger., schema: *extent}
-        - {name: growing_bytes, in: query, description: Their keys and values. Quotas never stop a series without any., schema: *extent}
+        - {name: growing_bytes, in: query, description: Their keys and values., schema: *extent}
         - {name: lasting, in: query, description: The room also becomes persistent., schema: {type: boolean}}
+        - {name: reopen, in: query, description: A new session with this profile replaces the live one., schema: {type: string}}
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
       responses:

@@ -24,8 +24,9 @@ func (h *HTTP) Room(ctx context.Context, room string) (*RoomInfo, error) {
 // FitQuery describes what a room will hold after a series of writes. Bytes are those of keys and values.
 type FitQuery struct {
 	Keys, Bytes               int
-	GrowingKeys, GrowingBytes int  // of the entries that the series creates or enlarges
-	Lasting                   bool // the series also makes the room persistent
+	GrowingKeys, GrowingBytes int    // of the entries that the series creates or enlarges
+	Lasting                   bool   // the series also makes the room persistent
+	Reopen                    string // the profile of a new session that replaces the live one; "" for none
 }
 
 // Fit returns ErrLimitExceeded if a quota of the policy or the cluster would stop a series of writes
@@ -37,6 +38,7 @@ func (h *HTTP) Fit(ctx context.Context, room string, q FitQuery) (*wire.Limits, 
 	setNumber(c.query, "bytes", q.Bytes)
 	setNumber(c.query, "growing_keys", q.GrowingKeys)
 	setNumber(c.query, "growing_bytes", q.GrowingBytes)
+	setString(c.query, "reopen", q.Reopen)
 	if q.Lasting {
 		c.query.Set("lasting", "true")
 	}

@@ -5,50 +5,72 @@ type Extent struct{ Keys, Bytes int }
 
 func (x Extent) charged() int { return entryHead*x.Keys + x.Bytes }
 
-// Fit refuses a series of writes in advance if the quotas of the policy or the cluster would stop it. after is what the
-// room's live session will hold, and growing is the part of it that the caller creates or enlarges. With lasting, the
-// caller also makes the session persistent. Fit reserves nothing, so nil is no promise.
-func (v *View) Fit(room string, by *Caller, after, growing Extent, lasting bool) *Refusal {
+// Fill describes a series of writes to a room with a live session.
+type Fill struct {
+	After   Extent // what the room holds in the end
+	Growing Extent // the part of After that the caller creates or enlarges
+	Lasting bool   // the caller also makes the session persistent
+	Reopens bool   // the caller first ends the session, and opens another
+}
+
+// Fit refuses a series of writes in advance if the quotas of the policy or the cluster would stop it. It reserves nothing,
+// so nil is no promise.
+func (v *View) Fit(room string, by *Caller, f Fill) *Refusal {
 	rights, no := v.Rights(room, by)
 	if no != nil {
 		return no
 	}
 	s, ses := *v.s, *v.Session(room)
 	c := change{s: &s, ses: &ses, caller: *by, rights: rights, policy: s.policyFor(room, &ses), under: ses.underPolicy()}
-
-	// The caller's part is a lower bound, because it is not known whose entries it replaces.
-	own, _ := ses.callers.get(by.Address)
-	more := after.charged() - Extent{ses.keys, ses.bytes}.charged()
-	callers := max(more, growing.charged()-own.Bytes)
-	if lasting && !ses.Lasting {
+	if f.Reopens || f.Lasting && !ses.Lasting {
 		if no := rights.mayChoose(); no != nil {
 			return no
 		}
+	}
+	own, _ := ses.callers.get(by.Address)
+	// last is the end of the series, which is checked as any write is. All before it is taken as done.
+	var last Totals
+	if f.Growing.Bytes > 0 || f.After.Bytes > ses.bytes {
+		last.Bytes = 1 // a room that shrinks as a whole can still be refused a write that grows
+	}
+	if f.Reopens {
+		c.assume(-1, ses.held, own, c.under)
+		ses, own, last.Rooms = Session{Lasting: f.Lasting}, Totals{}, 1
+		c.under = ses.underPolicy()
+	}
+
+	// The caller's part is a lower bound, because it is not known whose entries it replaces.
+	more := f.After.charged() - Extent{ses.keys, ses.bytes}.charged()
+	callers := max(more, f.Growing.charged()-own.Bytes)
+	if f.Lasting && !ses.Lasting {
 		all, theirs := Totals{Rooms: 1, Bytes: ses.held.Bytes + more}, Totals{Rooms: 1, Bytes: own.Bytes + callers}
 		if no := c.withinLasting(all, theirs, by.Token != nil); no != nil {
 			return no
 		}
 	}
-	if growing.Bytes == 0 {
-		return nil
-	}
-
-	// A room that shrinks as a whole can still be refused a write that grows. So ask for the last byte of the series.
-	s.held.Bytes += more - 1
-	s.callers = sumsPlus(&s.callers, map[string]int{by.Address: callers - 1})
-	s.lasting = sumsPlus(&s.lasting, map[string]int{by.Address: callers - 1, allLasting: more - 1})
-	if c.policy.limited() {
-		s.under = sumsPlus(&s.under, map[string]int{c.policy.rooms: after.Bytes - ses.bytes - 1})
-	}
-	return c.mayHold(Totals{Bytes: 1})
+	beforeLast := func(bytes int) Totals { return Totals{Bytes: bytes - last.Bytes} }
+	c.assume(1, beforeLast(more), beforeLast(callers), beforeLast(f.After.Bytes-ses.bytes))
+	return c.mayHold(last)
 }
 
-// sumsPlus returns some of the sums, with bytes added. It builds a new tree, because a reader must not copy one.
-func sumsPlus(sums *tree[Totals], bytes map[string]int) (some tree[Totals]) {
-	for name, more := range bytes {
-		sum, _ := sums.get(name)
-		sum.Bytes += more
-		writable(&some, 0).Set(name, sum)
+// assume adds n times so much to the sums of the cluster, the caller and the policy, in a private copy of the state.
+func (c *change) assume(n int, all, callers, underPolicy Totals) {
+	s, address := c.s, c.caller.Address
+	s.held = s.held.plus(n, all)
+	s.callers = sumsPlus(&s.callers, n, map[string]Totals{address: callers})
+	if c.ses.Lasting {
+		s.lasting = sumsPlus(&s.lasting, n, map[string]Totals{address: callers, allLasting: all})
 	}
-	return some
+	if c.policy.limited() {
+		s.under = sumsPlus(&s.under, n, map[string]Totals{c.policy.rooms: underPolicy})
+	}
+}
+
+// sumsPlus returns only the sums that it changes. It builds a new tree, because a reader must not copy one.
+func sumsPlus(sums *tree[Totals], n int, more map[string]Totals) (changed tree[Totals]) {
+	for name, t := range more {
+		sum, _ := sums.get(name)
+		writable(&changed, 0).Set(name, sum.plus(n, t))
+	}
+	return changed
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
-	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
 	"conclave/fsm"
@@ -27,7 +26,7 @@ func newSnapshotRestore(conn *cli.Connection) *cobra.Command {
 		Short: "Restore rooms from a backup into a running cluster",
 		Long: `Reopen rooms with the entries that they have in a backup. The whole file is read and
 verified before anything changes. A room that has a live session is left unchanged,
-unless you pass --replace, which ends that session first.
+unless you pass --replace, which ends that session if the backup fits its limits.
 
 Restored: all stores and their entries, including the time left on each TTL; the room's
 limits profile, grace and linger; and whether the room is persistent.
@@ -57,14 +56,26 @@ whole cluster from a backup, which keeps versions, peers and users, see conclave
 				}
 			}
 			result := restored{Restored: []string{}, Kept: []string{}}
+			var sessions []*fsm.Session
 			view.Rooms("", "", func(s *fsm.Session) bool {
 				if all || slices.Contains(rooms, s.Room) {
-					err = result.restore(cmd.Context(), h, view, s, replace)
+					sessions = append(sessions, s)
 				}
-				return err == nil
+				return true
+			})
+			err = runInterruptibly(cmd, func(ctx context.Context) error {
+				for _, s := range sessions {
+					if err := result.restore(ctx, h, view, s, replace); err != nil {
+						return withNote(err, result.progress())
+					}
+				}
+				return nil
 			})
 			if err != nil {
 				return err
+			}
+			for _, room := range result.wereLasting {
+				warnOfDeletion(cmd, h, room)
 			}
 			return conn.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
 				cli.Row(w, "restored", fmt.Sprintf("%d rooms with %d entries, whose versions begin at 1",
@@ -110,6 +121,17 @@ type restored struct {
 	Entries  int      `json:"entries"`
 	LeftOut  leftOut  `json:"left_out"`
 	Kept     []string `json:"kept"`
+
+	wereLasting []string // before they were replaced
+}
+
+// progress ends the message of an error.
+func (r *restored) progress() string {
+	if len(r.Restored) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; rooms restored before, in the order of their names: %d, up to %s",
+		len(r.Restored), r.Restored[len(r.Restored)-1])
 }
 
 // leftOut counts what the backup has of the restored rooms, and does not come back. It has no locks.
@@ -128,27 +150,29 @@ const openingBytes = 1 << 20
 // openingEntryBytes bounds what each of those entries takes in the log besides its key and value.
 const openingEntryBytes = 256
 
-// restore opens a room with the entries of a session.
+// restore brings back a session, unless its room has a live one that should stay.
 func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, s *fsm.Session, replace bool) error {
 	present, err := h.Room(ctx, s.Room)
 	switch {
 	case errors.Is(err, client.ErrNoSession):
+		return r.reopen(ctx, h, view, s)
 	case err != nil:
 		return err
 	case !replace:
 		r.Kept = append(r.Kept, s.Room)
 		return nil
-	case present.Lasting && !s.FitsIn(s.Limits) && !s.FitsIn(fsm.Limits(present.Limits)):
-		return fmt.Errorf("%s was not replaced: the backup has more than this room may hold. A backend's limits need "+
-			"rules 8, the built-in profile standard or large, and a policy that names no profile", s.Room)
-	default:
-		if err := checkQuotas(ctx, h, s); err != nil {
-			return err
-		}
-		if err := h.EndRoom(ctx, s.Room, client.InSession(present.Session)); err != nil {
-			return err
-		}
 	}
+	if err := checkReplacement(ctx, h, s); err != nil {
+		return err
+	}
+	if present.Lasting {
+		r.wereLasting = append(r.wereLasting, s.Room)
+	}
+	return replaceRoom(ctx, h, present, func() error { return r.reopen(ctx, h, view, s) })
+}
+
+// reopen opens a room with the entries of a session.
+func (r *restored) reopen(ctx context.Context, h *client.HTTP, view *fsm.View, s *fsm.Session) error {
 	var rest importPlan
 	out := leftOut{Peers: s.Counts().Peers}
 	s.Barred(func(string) bool { out.Barred++; return true })
@@ -159,7 +183,7 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 			switch {
 			case e.Bound != "":
 				out.BoundEntries++
-			case e.Expires == 0 && bytes+len(e.Value) < openingBytes:
+			case e.Expires == 0 && bytes+len(e.Value) < openingBytes && !isDeep(e.Value):
 				bytes += openingEntryBytes + len(e.Key) + len(e.Value)
 				first[store.Store][e.Key] = json.RawMessage(e.Value)
 			case e.Expires == 0:
@@ -175,14 +199,11 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 		opts = append(opts, client.Content(store, entries))
 	}
 	opened, err := h.OpenRoom(ctx, s.Room, opts...)
-	if err != nil {
-		return fmt.Errorf("open %s: %w", s.Room, err)
+	if err == nil {
+		err = rest.run(ctx, h, opened)
 	}
-	if err := rest.run(ctx, h, opened); err != nil {
-		if refusal, ok := errors.AsType[*wire.Error](err); ok { // only its message is shown
-			refusal.Message += fmt.Sprintf("; only a part of %s was written", s.Room)
-		}
-		return fmt.Errorf("restore %s: %w", s.Room, err)
+	if err != nil {
+		return withNote(err, fmt.Sprintf("; %s is missing or incomplete: restore it again with --replace", s.Room))
 	}
 	r.Restored = append(r.Restored, s.Room)
 	r.Entries += s.Counts().Keys - out.BoundEntries
@@ -190,22 +211,6 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 	r.LeftOut.BoundEntries += out.BoundEntries
 	r.LeftOut.Barred += out.Barred
 	return nil
-}
-
-// checkQuotas refuses to replace a live room with a session that a quota of the policy or the cluster would cut short.
-func checkQuotas(ctx context.Context, h *client.HTTP, s *fsm.Session) error {
-	n := s.Counts()
-	_, err := h.Fit(ctx, s.Room, client.FitQuery{
-		Keys: n.Keys, Bytes: n.Bytes, GrowingKeys: n.Keys, GrowingBytes: n.Bytes, Lasting: s.Lasting,
-	})
-	if refusal, ok := errors.AsType[*wire.Error](err); ok {
-		// A node before 0.8.0 lacks the route, and a temporary room needs no share of the persistent ones.
-		if refusal.Code == wire.NotFound || !s.Lasting && refusal.Details["limit"] == "lasting_bytes" {
-			return nil
-		}
-		refusal.Message = s.Room + " was not replaced: " + refusal.Message
-	}
-	return err
 }
 
 // settingsOfSession returns the options that open a session like s.

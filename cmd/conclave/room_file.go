@@ -31,6 +31,9 @@ const (
 const (
 	maxDepth = 128 // of a request
 	maxTTLMs = 365 * 24 * 3_600_000
+
+	minSilenceMs = 1000
+	maxSilenceMs = 3650 * 24 * 3_600_000
 )
 
 var (
@@ -157,8 +160,11 @@ func findDuplicate(text []byte, top bool) (at int, name []byte) {
 	return start + at, name
 }
 
-// check refuses, with the servers' code, an entry that no room accepts.
+// check refuses, with the servers' code, what no room accepts.
 func (f *roomFile) check() error {
+	if f.SilenceMs != 0 && (f.SilenceMs < minSilenceMs || f.SilenceMs > maxSilenceMs) {
+		return wire.Errorf(wire.BadRequest, "silence_ms must be from %d to %d", minSilenceMs, int64(maxSilenceMs))
+	}
 	for store, key := range f.keys() {
 		var wrong string
 		switch depth, ok := jsontext.Depth(f.Stores[store][key]); {

@@ -7,10 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -18,7 +15,6 @@ import (
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/exitcode"
-	"conclave/cmd/conclave/internal/job"
 	"conclave/fsm"
 )
 
@@ -36,7 +32,8 @@ it is read from standard input. Only "stores" is required:
 Keys that already have their value are not written, so a repeated import wakes no watcher.
 TTLs count from the import. Up to about 1 MiB of changes, with up to 100 TTLs, reach a live
 room in one transaction. A larger import checks limits, quotas and locks first, and undoes
-its writes if it is refused later. If it is interrupted, repeat it.`,
+its writes if it is refused later. If it is interrupted, repeat it. Imports that may overlap
+need conclave lock.`,
 		Example: `  conclave room import flags flags.json --lasting --prune`,
 		Args:    cobra.ExactArgs(2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
@@ -45,14 +42,19 @@ its writes if it is refused later. If it is interrupted, repeat it.`,
 				return cli.Usagef("%s: %w", args[1], err)
 			}
 			file.Lasting = file.Lasting || lasting
-			signals := make(chan os.Signal, 1)
-			signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-			ctx, stop := untilSignal(cmd.Context(), signals)
-			room, done, err := importRoom(ctx, h, args[0], file, prune)
-			stop()
-			signal.Stop(signals)
+			var room *client.RoomInfo
+			var done imported
+			err = runInterruptibly(cmd, func(ctx context.Context) (err error) {
+				room, done, err = importRoom(ctx, h, args[0], file, prune)
+				return err
+			})
 			if err != nil {
-				return unfinishedImport(cmd, err, done, signals)
+				return err
+			}
+			if prune && isAttended(cmd) {
+				if now := lookUp(cmd, h, args[0]); now != nil && now.Counts.Keys > done.keys {
+					cli.PrintLine(cmd.ErrOrStderr(), "warning: somebody else has added keys during the import")
+				}
 			}
 			if file.Profile != "" && file.Profile != room.Profile {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room keeps the profile %s (not %s)%s",
@@ -82,35 +84,7 @@ its writes if it is refused later. If it is interrupted, repeat it.`,
 type imported struct {
 	Entries int `json:"entries"`
 	Deleted int `json:"deleted"`
-
-	written   int    // by transactions
-	undone    string // see takeBack
-	persisted bool   // the room became persistent before the first write
-}
-
-// unfinishedImport reports an error, and what the import has changed before it.
-func unfinishedImport(cmd *cobra.Command, err error, done imported, signals <-chan os.Signal) error {
-	progress := done.undone
-	if progress == "" && (done.written+done.Deleted > 0 || client.MayHaveApplied(err)) {
-		progress = fmt.Sprintf("; the import has written at least %d keys and deleted at least %d: repeat it to finish",
-			done.written, done.Deleted)
-	}
-	if done.persisted {
-		progress = "; the room is now persistent" + progress
-	}
-	if len(signals) == 0 {
-		if refusal, ok := errors.AsType[*wire.Error](err); ok { // only its message is shown
-			refusal.Message += progress
-		}
-		return fmt.Errorf("%w%s", err, progress)
-	}
-	asJSON, _ := cmd.Flags().GetBool("json")
-	report(cmd.ErrOrStderr(), &wire.Error{Code: "interrupted", Message: "stopped by a signal" + progress}, asJSON)
-	sig := <-signals
-	if sig == os.Interrupt {
-		job.InterruptedHere.Raise()
-	}
-	return &exitcode.Error{Code: job.SignalCode(sig)}
+	keys    int // that the room should have now
 }
 
 // importRoom writes what differs from the file. It refuses a file that the room cannot hold before it changes an entry.
@@ -142,15 +116,19 @@ func (f *roomFile) intoNewRoom(
 	}
 	if opened != nil && exitcode.Of(err) == cli.ExitRefused {
 		if now, _ := h.Room(ctx, name); now != nil && now.Counts.Keys+now.Counts.Locks+now.Counts.Peers == 0 {
-			_ = h.EndRoom(ctx, name, client.InSession(opened.Session)) // otherwise it stays empty
+			if h.EndRoom(ctx, name, client.InSession(opened.Session)) != nil {
+				err = withNote(err, "; the new room stays empty until a backend runs: conclave room end "+shellWords(name))
+			}
 		}
 	}
-	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.LimitExceeded && refusal.Details["reason"] == nil {
-		refusal.Message, _, _ = strings.Cut(refusal.Message, ";") // the advice is for a live room
+	refusal, ok := errors.AsType[*wire.Error](err)
+	if ok && refusal.Code == wire.LimitExceeded && refusal.Details["reason"] == nil { // a quota has a reason
+		refusal.Message, _, _ = strings.Cut(refusal.Message, ";") // that advice is for a live room
+		const remedy = "; unless the policy names a profile, a backend can add "
 		if f.Profile == "" && newRoomSize(f.Stores).fitsLarge(f.Lasting) {
-			refusal.Message += `; for higher limits, add "profile": "large" to the file`
+			refusal.Message += remedy + `"profile": "large" to the file`
 		} else if !f.Lasting && newRoomSize(f.Stores).fitsLarge(true) {
-			refusal.Message += "; for higher limits, add --lasting"
+			refusal.Message += remedy + "--lasting"
 		}
 	}
 	return room, done, err
@@ -164,7 +142,12 @@ func (f *roomFile) into(
 	if err != nil {
 		return nil, done, err
 	}
-	plan, after, done := f.plan(present, prune)
+	plan := &importPlan{present: present}
+	after, done := f.plan(plan, prune)
+	if len(plan.steps) > 1 && prune {
+		plan = &importPlan{present: present, prunesLast: true}
+		f.plan(plan, prune)
+	}
 	size, persists := newRoomSize(after), f.Lasting && !room.Lasting
 	if persists || len(plan.steps) > 1 {
 		if err := plan.check(ctx, h, room, size, persists); err != nil {
@@ -175,21 +158,28 @@ func (f *roomFile) into(
 	final, early := room, persists && size.exceeds(room.Limits) != nil
 	if early {
 		final, err = h.OpenRoom(ctx, room.Room, f.lifetime()...)
-		done.persisted = err == nil
+		if err != nil {
+			return nil, done, err
+		}
 	}
-	if err == nil {
-		err = plan.run(ctx, h, room)
-	}
+	err = plan.run(ctx, h, room)
 	if err == nil && persists && !early {
 		final, err = h.OpenRoom(ctx, room.Room, f.lifetime()...)
 	}
 	if err == nil && final.Session != room.Session {
 		err = wire.Errorf(wire.SessionEnded, "the room's session has ended during the import")
 	}
-	if refusal, ok := errors.AsType[*wire.Error](err); ok && isFinal(refusal) && plan.written+plan.deleted > 0 {
-		done.undone = f.takeBack(ctx, h, room, plan)
+	if err != nil && early {
+		err = withNote(err, "; the room is now persistent")
 	}
-	done.written, done.Deleted = plan.written, plan.deleted
+	switch {
+	case isFinal(err) && len(plan.ran) > 0:
+		err = withNote(err, f.takeBack(ctx, h, room, plan))
+	case err != nil && (len(plan.ran) > 0 || client.MayHaveApplied(err)):
+		err = withNote(err, fmt.Sprintf("; the import has written at least %d keys and deleted at least %d: "+
+			"repeat it to finish", plan.written, plan.deleted))
+	}
+	done.Deleted, done.keys = plan.deleted, size.keys
 	return final, done, err
 }
 
@@ -207,12 +197,10 @@ func allEntries(ctx context.Context, h *client.HTTP, room *client.RoomInfo) (map
 	return entries, err
 }
 
-// plan also returns the room's content after the import. Changes that free space come first, so that the room exceeds no
-// limit on the way.
-func (f *roomFile) plan(
-	present map[string]map[string]client.Entry, prune bool,
-) (plan *importPlan, after map[string]map[string]json.RawMessage, done imported) {
-	plan, after = &importPlan{present: present}, map[string]map[string]json.RawMessage{}
+// plan fills an empty plan, and returns the room's content after the import. Changes that free space come first, so that
+// the room exceeds no limit on the way.
+func (f *roomFile) plan(plan *importPlan, prune bool) (after map[string]map[string]json.RawMessage, done imported) {
+	present, after := plan.present, map[string]map[string]json.RawMessage{}
 	for store, entries := range present {
 		for key, e := range entries {
 			if prune && e.BoundTo == "" && f.Stores[store][key] == nil {
@@ -221,6 +209,9 @@ func (f *roomFile) plan(
 				setIn(after, store, key, e.Value)
 			}
 		}
+	}
+	if plan.prunesLast {
+		plan.pruning = len(plan.steps)
 	}
 	var growing []entryName
 	for store, key := range f.keys() {
@@ -238,7 +229,7 @@ func (f *roomFile) plan(
 		store, key := name.store, name.key
 		plan.write(store, key, after[store][key], f.TTLMs[store][key])
 	}
-	return plan, after, done
+	return after, done
 }
 
 // lifetime always has content, which makes the request an import for the servers: a persistent room then has no default

@@ -18,6 +18,9 @@ func (p *importPlan) check(ctx context.Context, h *client.HTTP, room *client.Roo
 	case errors.Is(err, client.ErrNotFound): // a node before 0.8.0 lacks the route
 		limits = &room.Limits
 	case err != nil:
+		if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Details["reason"] == "policy" {
+			refusal.Message += "; an operator can raise its limits with conclave policy set"
+		}
 		return err
 	}
 	if err := after.check(*limits); err != nil && (len(p.steps) > 1 || p.growing.Keys > 0) {

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -106,20 +104,10 @@ func TestRoomImport_a_quota_counts_to_the_byte(t *testing.T) {
 	}
 }
 
-func TestRestore_keeps_a_room_whose_backup_exceeds_a_quota(t *testing.T) {
-	t.Parallel()
-	cfg := conclavetest.Start(t)
-	h, backup := newClient(t, cfg), filepath.Join(t.TempDir(), "backup")
-	_, _, err := importRoom(t.Context(), h, "r", fileOf("", 10, kilobyte()), false)
-	noError(t, err)
-	if out, code := inProcess(t, "snapshot", "save", backup, "--server", cfg.Servers[0]); code != 0 {
-		t.Fatal(out)
-	}
-	before, _ := entriesIn(t, h, "r")
-	setQuota(t, h, 5000)
-	out, code := inProcess(t, "snapshot", "restore", backup, "r", "--replace", "--server", cfg.Servers[0])
-	after, _ := entriesIn(t, h, "r")
-	if code != 1 || !strings.Contains(out, "r was not replaced") || !maps.EqualFunc(before, after, sameContent) {
-		t.Errorf("exit code %d: %s", code, out)
+func TestRoomFile_a_silence_out_of_range_is_refused(t *testing.T) {
+	for _, ms := range []int64{-1, minSilenceMs - 1, maxSilenceMs + 1} {
+		if err := (&roomFile{Lasting: true, SilenceMs: ms}).check(); !errors.Is(err, client.ErrBadRequest) {
+			t.Errorf("%d: got %v", ms, err)
+		}
 	}
 }

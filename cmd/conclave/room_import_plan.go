@@ -21,7 +21,11 @@ type importPlan struct {
 	steps   []*importStep
 	growing fsm.Extent // the entries that are new or larger
 
-	written, deleted int // by the steps that have run
+	prunesLast bool // for an import that is not atomic, and should have deleted nothing if it fails
+	pruning    int  // so many of the first steps only delete, and wait until the end or until space is needed
+
+	ran              []*importStep // in their order
+	written, deleted int           // by those
 }
 
 type entryName struct{ store, key string }
@@ -36,7 +40,7 @@ type importStep struct {
 
 	names   []entryName // of all changes, in their order
 	deletes int
-	rev     uint64 // 0 until the step has run
+	rev     uint64 // once it has run
 }
 
 // mergedEntryBytes bounds what an entry of a merge takes in the log besides its key and value. It also keeps a step
@@ -82,7 +86,7 @@ func (p *importPlan) merge(store, key string, value json.RawMessage) {
 
 // keepOrder puts the changes so far before all later ones, also within their transaction.
 func (p *importPlan) keepOrder() {
-	if n := len(p.steps); n > 0 {
+	if n := len(p.steps); n > p.pruning {
 		last := p.steps[n-1]
 		last.first, last.ops = last.txn().Then, nil
 		clear(last.merges)
@@ -99,7 +103,7 @@ func isDeep(value json.RawMessage) bool {
 func (p *importPlan) stepFor(store, key string, value json.RawMessage) *importStep {
 	size := mergedEntryBytes + len(key) + len(value)
 	deep := isDeep(value)
-	if n := len(p.steps); n > 0 {
+	if n := len(p.steps); n > p.pruning {
 		if last := p.steps[n-1]; !last.deep && !deep && last.bytes+size <= openingBytes &&
 			len(last.first)+len(last.merges)+len(last.ops) < fsm.MaxOperations {
 			last.bytes += size
@@ -116,8 +120,17 @@ func (p *importPlan) stepFor(store, key string, value json.RawMessage) *importSt
 
 // run applies the steps in a session.
 func (p *importPlan) run(ctx context.Context, h *client.HTTP, room *client.RoomInfo) error {
-	for _, step := range p.steps {
+	pruning, steps := p.steps[:p.pruning], p.steps[p.pruning:]
+	for len(pruning)+len(steps) > 0 {
+		if len(steps) == 0 {
+			pruning, steps = nil, pruning
+		}
+		step := steps[0]
 		err := step.send(ctx, h, room)
+		if errors.Is(err, client.ErrLimitExceeded) && len(pruning) > 0 {
+			pruning, steps = nil, slices.Concat(pruning, steps)
+			continue
+		}
 		if refusal, ok := errors.AsType[*wire.Error](err); ok {
 			if key, named := refusal.Details["key"].(string); named {
 				refusal.Message = fmt.Sprintf("%q in %q: %s", key, refusal.Details["store"], refusal.Message)
@@ -126,6 +139,7 @@ func (p *importPlan) run(ctx context.Context, h *client.HTTP, room *client.RoomI
 		if err != nil {
 			return err
 		}
+		p.ran, steps = append(p.ran, step), steps[1:]
 		p.written += len(step.names) - step.deletes
 		p.deleted += step.deletes
 	}

@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"time"
 
 	"conclave/client"
 	"conclave/client/wire"
@@ -17,8 +15,9 @@ import (
 const undoAttempts = 10
 
 // isFinal reports whether a repeat of the import would be refused too.
-func isFinal(refusal *wire.Error) bool {
-	return refusal.Code == wire.Forbidden || refusal.Code == wire.LimitExceeded || refusal.Code == wire.BadRequest
+func isFinal(err error) bool {
+	return errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrLimitExceeded) ||
+		errors.Is(err, client.ErrBadRequest)
 }
 
 // takeBack undoes the steps that have run before a refusal that check could not foresee, such as one by the rules of a
@@ -34,13 +33,16 @@ func (f *roomFile) takeBack(ctx context.Context, h *client.HTTP, room *client.Ro
 	if err == nil {
 		return "; the import has undone its changes to the entries"
 	}
-	failed := fmt.Sprintf("; the import has written %d keys and deleted %d, and could not undo all of that (%v)",
-		p.written, p.deleted, err)
-	path, err := saveEntries(p.present)
-	if err != nil {
-		return fmt.Sprintf("%s, nor save the former entries: %v", failed, err)
+	former := map[string]map[string]client.Entry{}
+	for _, step := range p.ran {
+		for _, name := range step.names {
+			if e, existed := p.present[name.store][name.key]; existed {
+				setIn(former, name.store, name.key, e)
+			}
+		}
 	}
-	return failed + "; a backend restores the former entries with: conclave room import " + shellWords(room.Room, path, "--prune")
+	return fmt.Sprintf("; the import has written %d keys and deleted %d, and could not undo all of that (%v)%s",
+		p.written, p.deleted, err, rescue(room, former))
 }
 
 // undo restores the keys that are still as the import has left them. In reverse order, it frees space first too.
@@ -51,10 +53,7 @@ func (f *roomFile) undo(ctx context.Context, h *client.HTTP, room *client.RoomIn
 	}
 	var back importPlan
 	since := lastWrite(current, p.present)
-	for _, step := range slices.Backward(p.steps) {
-		if step.rev == 0 {
-			continue
-		}
+	for _, step := range slices.Backward(p.ran) {
 		for _, name := range slices.Backward(step.names) {
 			store, key := name.store, name.key
 			now, exists := current[store][key]
@@ -73,49 +72,4 @@ func (f *roomFile) undo(ctx context.Context, h *client.HTTP, room *client.RoomIn
 		}
 	}
 	return back.run(ctx, h, room)
-}
-
-// lastWrite stands in for the servers' clock. Unlike this machine's, it is never ahead, so no TTL gets shorter.
-func lastWrite(lists ...map[string]map[string]client.Entry) time.Time {
-	last := ""
-	for _, stores := range lists {
-		for _, entries := range stores {
-			for _, e := range entries {
-				last = max(last, e.At)
-			}
-		}
-	}
-	at, _ := time.Parse(time.RFC3339, last) // without entries, there is no TTL either
-	return at
-}
-
-// timeLeft returns the rest of an entry's TTL in ms, or nil if it has none.
-func timeLeft(e *client.Entry, since time.Time) *int64 {
-	expires, err := time.Parse(time.RFC3339, e.ExpiresAt)
-	if err != nil {
-		return nil
-	}
-	return new(min(max(1, expires.Sub(since).Milliseconds()), maxTTLMs))
-}
-
-// saveEntries writes a file like that of `room export`, which only its owner can read.
-func saveEntries(stores map[string]map[string]client.Entry) (path string, _ error) {
-	file := roomFile{Stores: map[string]map[string]json.RawMessage{}, TTLMs: map[string]map[string]int64{}}
-	since := lastWrite(stores)
-	for store, entries := range stores {
-		for key, e := range entries {
-			if e.BoundTo != "" {
-				continue
-			}
-			setIn(file.Stores, store, key, e.Value)
-			if ms := timeLeft(&e, since); ms != nil {
-				setIn(file.TTLMs, store, key, *ms)
-			}
-		}
-	}
-	out, err := os.CreateTemp("", "conclave-room-*.json")
-	if err != nil {
-		return "", err
-	}
-	return out.Name(), errors.Join(file.write(out), out.Close())
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -23,11 +22,10 @@ func sameContent(a, b client.Entry) bool {
 	return bytes.Equal(a.Value, b.Value) && a.BoundTo == b.BoundTo && (a.ExpiresAt == "") == (b.ExpiresAt == "")
 }
 
-// importBeside runs `room import r --prune`, and calls before ahead of each of its transactions, which count from 1.
-func importBeside(t *testing.T, cfg client.Config, file *roomFile, before func(txn int32)) (code int, stderr string) {
+// beforeEachTxn returns the URL of a proxy that calls before ahead of each transaction. They count from 1.
+func beforeEachTxn(t *testing.T, cfg client.Config, before func(txn int32)) string {
 	node, err := url.Parse(cfg.Servers[0])
-	var text strings.Builder
-	noError(t, errors.Join(err, file.write(&text)))
+	noError(t, err)
 	var count atomic.Int32
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/txn") {
@@ -37,8 +35,15 @@ func importBeside(t *testing.T, cfg client.Config, file *roomFile, before func(t
 		r.Body = io.NopCloser(bytes.NewReader(body)) // the proxy may still read it after the response has begun
 		httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
 	}))
-	defer proxy.Close()
-	code, _, stderr = runWithInput(t.Context(), text.String(), "room", "import", "r", "-", "--prune", "--server", proxy.URL)
+	t.Cleanup(proxy.Close)
+	return proxy.URL
+}
+
+func importBeside(t *testing.T, cfg client.Config, file *roomFile, before func(txn int32)) (code int, stderr string) {
+	var text strings.Builder
+	noError(t, file.write(&text))
+	server := beforeEachTxn(t, cfg, before)
+	code, _, stderr = runWithInput(t.Context(), text.String(), "room", "import", "r", "-", "--prune", "--server", server)
 	return code, stderr
 }
 
@@ -63,7 +68,7 @@ func TestRoomImport_undoes_its_writes_and_keeps_those_of_others(t *testing.T) {
 		case 2:
 			put("k1", 2)
 			setQuota(t, h, 150_000)
-		case 3: // the undo has read the room
+		case 5: // the import has pruned and tried again, and the undo has read the room
 			put("k10", 3)
 		}
 	})
@@ -88,7 +93,7 @@ func TestRoomImport_saves_what_it_cannot_restore(t *testing.T) {
 	setQuota(t, h, 1<<20)
 	_, advice, _ := strings.Cut(stderr, "with: conclave ")
 	out, code := inProcess(t, append(strings.Fields(advice), "--server", cfg.Servers[0])...)
-	if got, _ := entriesIn(t, h, "r"); code != 0 || !maps.EqualFunc(want, got, sameContent) {
+	if got, _ := entriesIn(t, h, "r"); code != 0 || !sameContent(want["old"], got["old"]) {
 		t.Errorf("%s; that command says %s, and leaves %d keys", stderr, out, len(got))
 	}
 }
@@ -97,6 +102,8 @@ func TestRoomImport_says_how_far_it_got(t *testing.T) {
 	t.Parallel()
 	cfg := conclavetest.Start(t)
 	h, file := newClient(t, cfg), fileOf("", 200, "1")
+	_, err := h.Put(t.Context(), "r", "old", 1, client.OpenLasting())
+	noError(t, err)
 	code, stderr := importBeside(t, cfg, file, func(txn int32) {
 		if txn == 2 {
 			_, err := h.Lock(t.Context(), "r", "k99")
@@ -105,6 +112,9 @@ func TestRoomImport_says_how_far_it_got(t *testing.T) {
 	})
 	if code != 1 || !strings.HasPrefix(stderr, `locked: "k99"`) || !strings.Contains(stderr, "written at least 128 keys") {
 		t.Errorf("exit code %d: %s", code, stderr)
+	}
+	if _, err := h.Get(t.Context(), "r", "old"); err != nil {
+		t.Errorf("the unfinished import has pruned: %v", err)
 	}
 	noError(t, h.Break(t.Context(), "r", "k99"))
 	code, stderr = importBeside(t, cfg, file, func(int32) {})

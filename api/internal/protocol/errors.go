@@ -129,6 +129,9 @@ func howToRaise(d *fsm.Details) string {
 	most, isData := map[string]int{
 		"session_keys": 0, "keys_per_store": large.KeysPerStore, "session_bytes": large.SessionBytes, "locks": large.Locks,
 	}[d.Limit]
+	if d.Limit == "value_bytes" && max(d.Actual, d.Max+1) > int64(large.ValueBytes) {
+		return numbers + "; no built-in profile allows that much, so split the value"
+	}
 	if isData && max(d.Actual, d.Max+1) > int64(most) {
 		return numbers + "; no built-in profile allows that much, so spread the data over several rooms"
 	}

@@ -15,7 +15,12 @@ import (
 
 // GetFit answers GET …/fit: it checks the quotas for content that takes several writes, and returns the room's limits.
 func (s *Handlers) GetFit(c *gin.Context, in *web.Input) error {
-	after, growing, lasting := takeExtent(in, ""), takeExtent(in, "growing_"), in.Flag("lasting")
+	fill := fsm.Fill{After: takeExtent(in, ""), Growing: takeExtent(in, "growing_"), Lasting: in.Flag("lasting")}
+	var open *fsm.Open
+	if profile, ok := in.Text("reopen"); ok {
+		open = s.front.OpenFor(in, profile, 0)
+		fill.Reopens, fill.Lasting = true, fill.Lasting || open.Lasting
+	}
 	x, err := s.front.SessionForRead(in, service.SeeAll)
 	if err != nil {
 		return err
@@ -29,10 +34,13 @@ func (s *Handlers) GetFit(c *gin.Context, in *web.Input) error {
 	if err != nil {
 		return err
 	}
-	if no := v.Fit(x.Room, &by, after, growing, lasting); no != nil {
+	if no := v.Fit(x.Room, &by, fill); no != nil {
 		return no
 	}
-	limits := s.limitsFor(in, sess.Limits, sess.Lasting || lasting)
+	limits := s.limitsFor(in, sess.Limits, sess.Lasting || fill.Lasting)
+	if open != nil {
+		limits = s.limitsFor(in, open.Limits, fill.Lasting)
+	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wire.Limits(limits)))
 }
 
