@@ -425,7 +425,7 @@ paths:
         <<: *read
         "413": {$ref: "#/components/responses/LimitExceeded"}
         "200":
-          description: The room's own limits, for the caller to compare.
+          description: The room's limits on this caller's entries, to compare.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Limits"}}}
   /v1/rooms/{room}/history:

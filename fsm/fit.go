@@ -53,6 +53,15 @@ func (v *View) Fit(room string, by *Caller, f Fill) *Refusal {
 	return c.mayHold(last)
 }
 
+// Unreserved returns the limits on entries without the part that the policy reserves for others.
+func (r *Rights) Unreserved(l Limits) Limits {
+	c := change{rights: *r}
+	for _, most := range []*int{&l.Stores, &l.KeysPerStore, &l.SessionBytes} {
+		*most = int(c.shareOf(int64(*most)))
+	}
+	return l
+}
+
 // assume adds n times so much to the sums of the cluster, the caller and the policy, in a private copy of the state.
 func (c *change) assume(n int, all, callers, underPolicy Totals) {
 	s, address := c.s, c.caller.Address

@@ -24,8 +24,8 @@ func checkReplacement(ctx context.Context, h *client.HTTP, s *fsm.Session) error
 		return withNote(err, fmt.Sprintf("; %s was not replaced", s.Room))
 	}
 	if refusal := size.exceeds(*limits); refusal != nil {
-		return withNote(refusal, fmt.Sprintf("; %s was not replaced. Check whether its policy now names a profile, "+
-			"and that the cluster has rules 8 and the same profile %s", s.Room, s.Profile))
+		return withNote(refusal, fmt.Sprintf("; %s was not replaced. Its limits are lower than they were: "+
+			"check the profile in its policy, and that the cluster's upgrade is finished", s.Room))
 	}
 	return nil
 }
@@ -42,6 +42,7 @@ func sizeOfSession(s *fsm.Session) (size roomSize) {
 			}
 			return true
 		})
+		size.hasOtherStore = size.hasOtherStore || store.Store != fsm.DefaultStore && keys > 0
 		size.stores += min(keys, 1)
 		size.keys, size.keysPerStore = size.keys+keys, max(size.keysPerStore, keys)
 	}
@@ -61,7 +62,7 @@ func replaceRoom(ctx context.Context, h *client.HTTP, live *client.RoomInfo, fil
 		return err
 	}
 	if err != nil {
-		return withNote(err, "; its former session may have ended"+rescue(live, former))
+		return withNote(err, "; its former session may have ended"+rescue(live, former, "--prune"))
 	}
 	return nil
 }

@@ -26,7 +26,8 @@ func newSnapshotRestore(conn *cli.Connection) *cobra.Command {
 		Short: "Restore rooms from a backup into a running cluster",
 		Long: `Reopen rooms with the entries that they have in a backup. The whole file is read and
 verified before anything changes. A room that has a live session is left unchanged,
-unless you pass --replace, which ends that session if the backup fits its limits.
+unless you pass --replace, which ends that session. Nodes from 0.8.0 first check that
+the backup fits.
 
 Restored: all stores and their entries, including the time left on each TTL; the room's
 limits profile, grace and linger; and whether the room is persistent.
@@ -64,9 +65,14 @@ whole cluster from a backup, which keeps versions, peers and users, see conclave
 				return true
 			})
 			err = runInterruptibly(cmd, func(ctx context.Context) error {
-				for _, s := range sessions {
-					if err := result.restore(ctx, h, view, s, replace); err != nil {
-						return withNote(err, result.progress())
+				for i, s := range sessions {
+					err := result.restore(ctx, h, view, s, replace)
+					if err != nil && len(sessions) > 1 {
+						err = withNote(err, fmt.Sprintf("; in the order of their names, %d rooms before %s were "+
+							"restored, and %d after it were not tried", len(result.Restored), s.Room, len(sessions)-i-1))
+					}
+					if err != nil {
+						return err
 					}
 				}
 				return nil
@@ -123,15 +129,6 @@ type restored struct {
 	Kept     []string `json:"kept"`
 
 	wereLasting []string // before they were replaced
-}
-
-// progress ends the message of an error.
-func (r *restored) progress() string {
-	if len(r.Restored) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("; rooms restored before, in the order of their names: %d, up to %s",
-		len(r.Restored), r.Restored[len(r.Restored)-1])
 }
 
 // leftOut counts what the backup has of the restored rooms, and does not come back. It has no locks.
@@ -203,7 +200,8 @@ func (r *restored) reopen(ctx context.Context, h *client.HTTP, view *fsm.View, s
 		err = rest.run(ctx, h, opened)
 	}
 	if err != nil {
-		return withNote(err, fmt.Sprintf("; %s is missing or incomplete: restore it again with --replace", s.Room))
+		return withNote(err, fmt.Sprintf("; %s is missing or incomplete. Remove the cause, and run: "+
+			"conclave snapshot restore BACKUP %s --replace", s.Room, shellWords(s.Room)))
 	}
 	r.Restored = append(r.Restored, s.Room)
 	r.Entries += s.Counts().Keys - out.BoundEntries

@@ -23,7 +23,7 @@ func (p *importPlan) check(ctx context.Context, h *client.HTTP, room *client.Roo
 		}
 		return err
 	}
-	if err := after.check(*limits); err != nil && (len(p.steps) > 1 || p.growing.Keys > 0) {
+	if err := after.check(*limits); err != nil && p.growing.Keys > 0 { // a room may always shrink
 		return err
 	}
 	if room.Counts.Locks == 0 {

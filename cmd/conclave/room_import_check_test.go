@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/conclavetest"
+	"conclave/internal/tier"
 )
 
 func kilobyte() string { return `"` + strings.Repeat("x", 998) + `"` }
@@ -109,5 +111,48 @@ func TestRoomFile_a_silence_out_of_range_is_refused(t *testing.T) {
 		if err := (&roomFile{Lasting: true, SilenceMs: ms}).check(); !errors.Is(err, client.ErrBadRequest) {
 			t.Errorf("%d: got %v", ms, err)
 		}
+	}
+}
+
+func TestRoomSize_a_single_store_is_the_default_one(t *testing.T) {
+	limits := wire.Limits{Stores: 1, KeysPerStore: 9, ValueBytes: 9, SessionBytes: 9}
+	for store, fits := range map[string]bool{"default": true, "other": false} {
+		size := newRoomSize(map[string]map[string]json.RawMessage{store: {"k": json.RawMessage("1")}})
+		if refusal := size.exceeds(limits); (refusal == nil) != fits {
+			t.Errorf("%s: got %v", store, refusal)
+		}
+	}
+}
+
+func TestRoomImport_a_user_prunes_nothing_for_a_refused_file(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	n, keys := withAuth(t)
+	as := func(role string) *client.HTTP {
+		cfg := clientConfig(t, n.url())
+		cfg.Token = client.StaticToken(signed(t, keys, role, role, time.Hour))
+		return newClient(t, cfg)
+	}
+	operator, guest, full := as("operator"), as("guest"), fileOf("", 0, "")
+	const policy = `{"reserve":"10%","roles":{"guest":{"read":true,"peers":true,"delete":true,"write":["k*"]}}}`
+	_, err := operator.SetPolicy(t.Context(), "*", json.RawMessage(policy), nil)
+	noError(t, err)
+	for i := range 1000 {
+		setIn(full.Stores, "default", fmt.Sprint("old", i), json.RawMessage("1"))
+	}
+	_, _, err = importRoom(t.Context(), operator, "r", full, false)
+	noError(t, err)
+	before, _ := entriesIn(t, operator, "r")
+
+	forbidden := fileOf("", 300, "1")
+	setIn(forbidden.Stores, "default", "z", json.RawMessage("1"))
+	for file, want := range map[*roomFile]error{forbidden: client.ErrForbidden, fileOf("", 901, "1"): client.ErrLimitExceeded} {
+		_, _, err := importRoom(t.Context(), guest, "r", file, true)
+		if after, _ := entriesIn(t, operator, "r"); !errors.Is(err, want) || !reflect.DeepEqual(before, after) {
+			t.Fatalf("got %v and %d keys, want %v", err, len(after), want)
+		}
+	}
+	if _, done, err := importRoom(t.Context(), guest, "r", fileOf("", 900, "1"), true); err != nil || done.Deleted != 1000 {
+		t.Errorf("a file that fits after the pruning: %+v, %v", done, err)
 	}
 }

@@ -22,7 +22,7 @@ type importPlan struct {
 	growing fsm.Extent // the entries that are new or larger
 
 	prunesLast bool // for an import that is not atomic, and should have deleted nothing if it fails
-	pruning    int  // so many of the first steps only delete, and wait until the end or until space is needed
+	pruning    int  // so many of the first steps only delete, and run after all others were tried
 
 	ran              []*importStep // in their order
 	written, deleted int           // by those
@@ -118,31 +118,39 @@ func (p *importPlan) stepFor(store, key string, value json.RawMessage) *importSt
 	return step
 }
 
-// run applies the steps in a session.
+// run applies the steps in a session. Writes that lack space wait until after the pruning. The servers check rights before
+// limits, so a file with a forbidden key prunes nothing, even in a full room.
 func (p *importPlan) run(ctx context.Context, h *client.HTTP, room *client.RoomInfo) error {
-	pruning, steps := p.steps[:p.pruning], p.steps[p.pruning:]
-	for len(pruning)+len(steps) > 0 {
-		if len(steps) == 0 {
-			pruning, steps = nil, pruning
-		}
-		step := steps[0]
-		err := step.send(ctx, h, room)
-		if errors.Is(err, client.ErrLimitExceeded) && len(pruning) > 0 {
-			pruning, steps = nil, slices.Concat(pruning, steps)
-			continue
-		}
-		if refusal, ok := errors.AsType[*wire.Error](err); ok {
-			if key, named := refusal.Details["key"].(string); named {
-				refusal.Message = fmt.Sprintf("%q in %q: %s", key, refusal.Details["store"], refusal.Message)
-			}
-		}
-		if err != nil {
+	last := slices.Clone(p.steps[:p.pruning])
+	for _, step := range p.steps[p.pruning:] {
+		err := p.apply(ctx, h, room, step)
+		if errors.Is(err, client.ErrLimitExceeded) && p.pruning > 0 {
+			last = append(last, step)
+		} else if err != nil {
 			return err
 		}
-		p.ran, steps = append(p.ran, step), steps[1:]
-		p.written += len(step.names) - step.deletes
-		p.deleted += step.deletes
 	}
+	for _, step := range last {
+		if err := p.apply(ctx, h, room, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *importPlan) apply(ctx context.Context, h *client.HTTP, room *client.RoomInfo, step *importStep) error {
+	err := step.send(ctx, h, room)
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
+		if key, named := refusal.Details["key"].(string); named {
+			refusal.Message = fmt.Sprintf("%q in %q: %s", key, refusal.Details["store"], refusal.Message)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	p.ran = append(p.ran, step)
+	p.written += len(step.names) - step.deletes
+	p.deleted += step.deletes
 	return nil
 }
 

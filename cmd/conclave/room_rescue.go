@@ -12,12 +12,12 @@ import (
 
 // rescue saves entries that a failed command has removed from a room, in a file that only its owner can read. It returns
 // the way back, as the end of a message.
-func rescue(room *client.RoomInfo, stores map[string]map[string]client.Entry) string {
+func rescue(room *client.RoomInfo, stores map[string]map[string]client.Entry, flags ...string) string {
 	if len(stores) == 0 {
 		return ""
 	}
 	file := roomFile{
-		Profile: room.Profile, Lasting: room.Lasting,
+		Profile: room.Profile, Lasting: room.Lasting, SilenceMs: room.SilenceMs,
 		Stores: map[string]map[string]json.RawMessage{}, TTLMs: map[string]map[string]int64{},
 	}
 	since := lastWrite(stores)
@@ -39,7 +39,8 @@ func rescue(room *client.RoomInfo, stores map[string]map[string]client.Entry) st
 	if err != nil {
 		return fmt.Sprintf("; the former entries could not be saved: %v", err)
 	}
-	return "; a backend brings back the former entries with: conclave room import " + shellWords(room.Room, out.Name())
+	args := append([]string{room.Room, out.Name()}, flags...)
+	return "; a backend brings back the former entries with: conclave room import " + shellWords(args...)
 }
 
 // lastWrite stands in for the servers' clock. Unlike this machine's, it is never ahead, so no TTL gets shorter.

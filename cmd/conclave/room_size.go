@@ -8,11 +8,16 @@ import (
 )
 
 // roomSize is what a room's limits count of its entries.
-type roomSize struct{ stores, keys, keysPerStore, valueBytes, bytes int }
+type roomSize struct {
+	stores, keys, keysPerStore, valueBytes, bytes int
+
+	hasOtherStore bool // than the default one
+}
 
 func newRoomSize(stores map[string]map[string]json.RawMessage) roomSize {
 	s := roomSize{stores: len(stores)}
-	for _, entries := range stores {
+	for store, entries := range stores {
+		s.hasOtherStore = s.hasOtherStore || store != fsm.DefaultStore && len(entries) > 0
 		s.keys, s.keysPerStore = s.keys+len(entries), max(s.keysPerStore, len(entries))
 		for key, value := range entries {
 			size := len(compactJSON(value))
@@ -40,6 +45,9 @@ func (s roomSize) exceeds(limits wire.Limits) *wire.Error {
 	large, keys := wire.Limits(fsm.LargeLimits()), s.keys
 	if hasBackendLimits(limits) && (limits != limitsIfLasting(large) || s.exceeds(large) != nil) {
 		keys = fsm.BackendKeys // the profile large itself allows more, in many stores
+	}
+	if limits.Stores == 1 && s.hasOtherStore { // the only store is the default one, even if that is empty
+		s.stores = max(s.stores, 2)
 	}
 	for _, l := range []struct {
 		name         string

@@ -41,7 +41,7 @@ func (s *Handlers) GetFit(c *gin.Context, in *web.Input) error {
 	if open != nil {
 		limits = s.limitsFor(in, open.Limits, fill.Lasting)
 	}
-	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wire.Limits(limits)))
+	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wire.Limits(x.May.Unreserved(limits))))
 }
 
 func takeExtent(in *web.Input, prefix string) fsm.Extent {
