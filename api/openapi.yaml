@@ -413,10 +413,10 @@ paths:
         Fails if the quota of the policy, cluster or caller would stop them. It reserves nothing, and needs the rights
         to get the room.
       parameters:
-        - {name: keys, in: query, description: The room's count afterwards., schema: &extent {type: integer, format: int64, minimum: 0, maximum: 2147483647}}
-        - {name: bytes, in: query, description: Likewise., schema: *extent}
-        - {name: growing_keys, in: query, description: How many are new or larger., schema: *extent}
-        - {name: growing_bytes, in: query, description: Their keys and values., schema: *extent}
+        - {name: keys, in: query, description: The number of the room's keys afterwards., schema: &extent {type: integer, format: int64, minimum: 0, maximum: 2147483647}}
+        - {name: bytes, in: query, description: The size of its keys and values afterwards., schema: *extent}
+        - {name: growing_keys, in: query, description: How many of its entries are new or larger., schema: *extent}
+        - {name: growing_bytes, in: query, description: The size of those., schema: *extent}
         - {name: lasting, in: query, description: The room also becomes persistent., schema: {type: boolean}}
         - {name: reopen, in: query, description: A new session with this profile replaces the live one., schema: {type: string}}
         - {$ref: "#/components/parameters/consistency"}

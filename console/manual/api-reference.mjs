@@ -52,17 +52,27 @@ function describeSchema(schema) {
   return [prose(schema.description), ...forms.flatMap((form, i) => [`**Form ${i + 1}**`, ...describeSchema(form)])]
 }
 
-function describeOperation(resolve, path, method, operation, shared) {
-  const bodies = content =>
-    Object.entries(content ?? {}).map(([type, { schema = {} }]) => `${typeOf(schema)} as \`${type}\``)
-  const parameters = [...shared, ...(operation.parameters ?? [])]
-    .map(resolve)
-    .map(({ name, in: place, required, schema = {}, description }) => [
+/** Parameters that many routes take. The page describes them once. */
+const commonNames = /^(Conclave-|Idempotency-|consistency$|min_rev$)/
+
+const isCommon = item => item.$ref && commonNames.test(nameOf(item))
+
+const parameterTable = parameters =>
+  table(
+    ['parameter', 'in', 'type', 'description'],
+    parameters.map(({ name, in: place, required, schema = {}, description }) => [
       `\`${name}${required ? '' : '?'}\``,
       place,
       typeOf(schema),
       description,
-    ])
+    ]),
+  )
+
+function describeOperation(resolve, path, method, operation, shared) {
+  const bodies = content =>
+    Object.entries(content ?? {}).map(([type, { schema = {} }]) => `${typeOf(schema)} as \`${type}\``)
+  const parameters = [...shared, ...(operation.parameters ?? [])]
+  const common = parameters.filter(isCommon).map(item => `\`${resolve(item).name}\``)
   const [successes, errors] = [[], []]
   for (const [status, response] of Object.entries(operation.responses)) {
     const { description, content } = resolve(response)
@@ -74,7 +84,8 @@ function describeOperation(resolve, path, method, operation, shared) {
     `### ${operation.summary}`,
     `\`${method.toUpperCase()} ${path}\``,
     prose(operation.description),
-    table(['parameter', 'in', 'type', 'description'], parameters),
+    parameterTable(parameters.filter(item => !isCommon(item)).map(resolve)),
+    common.length && `[Common parameters](#common-parameters): ${common.join(', ')}.`,
     request && `Request body: ${request}.`,
     table(['status', 'description', 'body'], successes),
     errors.length && `[Errors](../errors.md#errors): ${errors.join(', ')}.`,
@@ -92,7 +103,12 @@ function routes(document) {
         .flatMap(([method, operation]) => describeOperation(resolve, path, method, operation, parameters)),
     ),
   ])
-  return page('HTTP routes', 'A `?` marks what is optional. [The API](../api.md) explains the rules.', groups)
+  const common = Object.entries(document.components.parameters).filter(([name]) => commonNames.test(name))
+  return page('HTTP routes', 'A `?` marks what is optional. [The API](../api.md) explains the rules.', [
+    '## Common parameters',
+    parameterTable(common.map(([, parameter]) => parameter)),
+    ...groups,
+  ])
 }
 
 function frames({ components: { schemas } }) {
