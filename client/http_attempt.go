@@ -73,7 +73,7 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 		return notAnswered(ctx, c, base, err, unanswered.Load() > 0)
 	}
 	defer resp.Body.Close()
-	c.session = resp.Header.Get("Conclave-Session")
+	c.session, c.status = resp.Header.Get("Conclave-Session"), resp.StatusCode
 	if resp.StatusCode >= 300 {
 		c.refusal = answerError(resp)
 		return c.refusal

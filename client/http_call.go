@@ -34,6 +34,7 @@ type call struct {
 	slow      bool      // an attempt has reached responseLimit, so the cluster may just need longer
 	refusal   error     // the last response that was not a success
 	session   string    // that the last response has named
+	status    int       // of the last response
 
 	giveUp     time.Time // no attempt begins after it
 	failures   int       // attempts in a row that have failed

@@ -65,7 +65,8 @@ type opening struct {
 	Keep        map[string]int            `json:"keep,omitempty"`
 	Raise       bool                      `json:"raise,omitempty"`
 
-	err error // of an option
+	session string
+	err     error // of an option
 }
 
 // duration makes an option of a duration.
@@ -83,6 +84,9 @@ func Profile(name string) OpenOption { return openFunc(func(o *opening) { o.Prof
 // RaiseLimits gives a live session the limits of Profile, too. The error is ErrConflict if a limit would shrink, and
 // ErrForbidden if the room's policy names another profile. It is for servers and operators.
 func RaiseLimits() OpenOption { return openFunc(func(o *opening) { o.Raise = true }) }
+
+// OnlySession makes OpenRoom change this live session, and never open one. If it has ended, the error is ErrSessionEnded.
+func OnlySession(id string) OpenOption { return openFunc(func(o *opening) { o.session = id }) }
 
 // Grace is how long a peer whose connection is lost may take to come back, at most 10 minutes. With
 // 0 it leaves at once.
@@ -125,16 +129,24 @@ func Content(store string, data map[string]any) OpenOption {
 // OpenRoom opens a session before a peer joins. If the room has a live session already, that one
 // is returned. Only Lasting, LastingFor, RaiseLimits and Keep change it.
 func (h *HTTP) OpenRoom(ctx context.Context, room string, opts ...OpenOption) (*RoomInfo, error) {
+	info, _, err := h.EnsureRoom(ctx, room, opts...)
+	return info, err
+}
+
+// EnsureRoom is OpenRoom, and also reports whether this call has opened the session. If not, Content was not written.
+func (h *HTTP) EnsureRoom(ctx context.Context, room string, opts ...OpenOption) (_ *RoomInfo, opened bool, _ error) {
 	var body opening
 	for _, o := range opts {
 		o.open(&body)
 	}
 	if body.err != nil {
-		return nil, body.err
+		return nil, false, body.err
 	}
 	h.shortTimes.check(h.log, time.Duration(body.IdleTimeout)*time.Millisecond)
 	c := newCall(http.MethodPut, roomPath(room), body)
-	return answer[RoomInfo](ctx, h, c.write(""))
+	newRequestOptions([]RequestOption{InSession(body.session)}).set(c)
+	info, err := answer[RoomInfo](ctx, h, c)
+	return info, err == nil && c.status == http.StatusCreated, err
 }
 
 // EndRoom ends the session of a room now: its peers are disconnected, and its entries and locks are

@@ -152,7 +152,7 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 	present, err := h.Room(ctx, s.Room)
 	switch {
 	case errors.Is(err, client.ErrNoSession):
-		return r.reopen(ctx, h, view, s)
+		return r.reopen(ctx, h, view, s, replace)
 	case err != nil:
 		return err
 	case !replace:
@@ -165,11 +165,11 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 	if present.Lasting {
 		r.wereLasting = append(r.wereLasting, s.Room)
 	}
-	return replaceRoom(ctx, h, present, func() error { return r.reopen(ctx, h, view, s) })
+	return replaceRoom(ctx, h, present, func() error { return r.reopen(ctx, h, view, s, true) })
 }
 
 // reopen opens a room with the entries of a session.
-func (r *restored) reopen(ctx context.Context, h *client.HTTP, view *fsm.View, s *fsm.Session) error {
+func (r *restored) reopen(ctx context.Context, h *client.HTTP, view *fsm.View, s *fsm.Session, replace bool) error {
 	var rest importPlan
 	out := leftOut{Peers: s.Counts().Peers}
 	s.Barred(func(string) bool { out.Barred++; return true })
@@ -195,7 +195,21 @@ func (r *restored) reopen(ctx context.Context, h *client.HTTP, view *fsm.View, s
 	for store, entries := range first {
 		opts = append(opts, client.Content(store, entries))
 	}
-	opened, err := h.OpenRoom(ctx, s.Room, opts...)
+	opened, isNew, err := h.EnsureRoom(ctx, s.Room, opts...)
+	if err == nil && !isNew { // somebody else was first, so the content was ignored
+		if !replace {
+			r.Kept = append(r.Kept, s.Room)
+			return nil
+		}
+		for store, entries := range first {
+			for key, value := range entries {
+				rest.write(store, key, value.(json.RawMessage), 0)
+			}
+		}
+		if opened.Profile != s.Profile {
+			_, err = h.OpenRoom(ctx, s.Room, client.OnlySession(opened.Session), client.Profile(s.Profile), client.RaiseLimits())
+		}
+	}
 	if err == nil {
 		err = rest.run(ctx, h, opened)
 	}

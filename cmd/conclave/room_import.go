@@ -110,11 +110,15 @@ func (f *roomFile) intoNewRoom(
 	ctx context.Context, h *client.HTTP, name string, prune bool,
 ) (room *client.RoomInfo, done imported, err error) {
 	opts := append(f.lifetime(), client.Profile(f.Profile))
-	opened, err := h.OpenRoom(ctx, name, append(opts, f.content()...)...)
+	content := f.content()
+	opened, isNew, err := h.EnsureRoom(ctx, name, append(opts, content...)...)
+	if isNew && content != nil {
+		return opened, imported{Entries: opened.Counts.Keys, keys: opened.Counts.Keys}, nil
+	}
 	if err == nil {
 		room, done, err = f.into(ctx, h, opened, prune)
 	}
-	if opened != nil && exitcode.Of(err) == cli.ExitRefused {
+	if isNew && exitcode.Of(err) == cli.ExitRefused {
 		if now, _ := h.Room(ctx, name); now != nil && now.Counts.Keys+now.Counts.Locks+now.Counts.Peers == 0 {
 			if h.EndRoom(ctx, name, client.InSession(opened.Session)) != nil {
 				err = withNote(err, "; the new room stays empty until a backend runs: conclave room end "+shellWords(name))

@@ -9,20 +9,12 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
-	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // openRoom opens a room. If it is open already, stderr says which flags have changed nothing. That is no error:
 // programs open a room to be sure that it is there.
 func openRoom(cmd *cobra.Command, h *client.HTTP, name string, opts []client.OpenOption) (*client.RoomInfo, error) {
-	var before *client.RoomInfo
-	if stores, _ := cmd.Flags().GetString("stores"); stores != "" { // the answer does not show whether they were written
-		var err error
-		if before, err = h.Room(cmd.Context(), name); exitcode.Of(err) == cli.ExitUnavailable {
-			return nil, err
-		}
-	}
-	room, err := h.OpenRoom(cmd.Context(), name, opts...)
+	room, opened, err := h.EnsureRoom(cmd.Context(), name, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +34,8 @@ func openRoom(cmd *cobra.Command, h *client.HTTP, name string, opts []client.Ope
 			kept = append(kept, fmt.Sprintf("%s %v (not %v)", has.flag, millis(has.ms), asked))
 		}
 	}
-	if before != nil && before.Session == room.Session {
+	stores, _ := cmd.Flags().GetString("stores")
+	if stores != "" && !opened {
 		kept = append(kept, "its content (not --stores)")
 	}
 	if len(kept) > 0 {
