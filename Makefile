@@ -119,7 +119,7 @@ bin/conclave:
 	go build -o $@ ./cmd/conclave
 
 sim: ## the simulated cluster, and then the whole server, with many seeds: make sim SEEDS=10000
-	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Distant_NoRace|_Limping_NoRace|_Folders_Both)?$$' $(TESTFLAGS) ./cluster/sim
+	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Distant_NoRace|_Limping_NoRace|_Folders_Both|_Operators)?$$' $(TESTFLAGS) ./cluster/sim
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestStorm(_Backends)?_Both$$' $(TESTFLAGS) ./internal/stack
 
 faults: ## faults of real processes, disks and networks (some need root): make faults ROUNDS=100 SEED=7

@@ -1630,8 +1630,8 @@ paths:
               properties:
                 id: {$ref: "#/components/schemas/Store"}
                 peer_addr: {type: string, minLength: 1, maxLength: 256, description: "Optional with `replace`, if exactly one node with that id has asked to join."}
-                replica: {type: boolean}
-                replace: {type: boolean, description: Immediately replaces an unreachable member. A member that still responds is not replaced.}
+                replica: {type: boolean, description: "The node never votes. For a new id, its own `--replica` has the same effect."}
+                replace: {type: boolean, description: "Immediately replaces an unreachable member, and keeps its role unless `replica` is set. A member that still responds is not replaced."}
               required: [id]
               anyOf: [{required: [peer_addr]}, {required: [replace], properties: {replace: {type: boolean, const: true}}}]
               additionalProperties: false

@@ -13,7 +13,7 @@ import (
 	"conclave/fsm"
 )
 
-// Which nodes may join, and under which name. admit makes these checks on the leader.
+// Which nodes may join, and under which name. prepareAddition makes these checks on the leader.
 //
 // A name belongs to one node. If an operator gives two machines the same name, they must not replace each other
 // whenever one of them restarts. So when a node wants to join under the name of a member, but with another data
@@ -49,24 +49,51 @@ type newcomer struct {
 	firstAsked, lastAsked time.Time
 }
 
-// admit adds a node as non-voter. The node must answer at r.PeerAddr under the name r.ID, and must not belong to
-// another cluster. If a member has that name, replaceMember decides.
-func (m *memberManager) admit(ctx context.Context, r memberRequest) error {
+// applicant is a node that is to be added, as its probe has found it.
+type applicant struct {
+	Identity
+	addr string // where it has responded
+	says probeAnswer
+}
+
+// prepareAddition prepares adding a node as a non-voter. old is the member that has its name, or the zero Server.
+func (m *memberManager) prepareAddition(ctx context.Context, old raft.Server, r memberRequest) commitFunc {
+	a, err := m.probeApplicant(ctx, r)
+	if err != nil {
+		return failWith(err)
+	}
+	r.PeerAddr = a.addr
+	switch old.ID {
+	case "":
+		return func(t *turn) error {
+			if err := m.refuseTakenAddress(a.Node, a.addr); err != nil {
+				return err
+			}
+			return a.admit(ctx, t, r.Replica || a.says.Replica)
+		}
+	case a.ServerID():
+		return m.prepareRepeat(ctx, old, a, r)
+	}
+	return m.prepareReplacement(ctx, old, a, r)
+}
+
+// probeApplicant checks that a node answers at r.PeerAddr under the name r.ID, and belongs to no other cluster.
+func (m *memberManager) probeApplicant(ctx context.Context, r memberRequest) (*applicant, error) {
 	if r.ID == "" || strings.Contains(r.ID, ".") {
-		return refuseField("id", "a node id has 1 to 64 characters and no dot")
+		return nil, refuseField("id", "a node id has 1 to 64 characters and no dot")
 	}
 	if r.PeerAddr == "" && r.Replace {
 		addr, err := m.newcomerAddress(r.ID)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		r.PeerAddr = addr
 	}
 	if r.PeerAddr == "" {
-		return refuseField("peer_addr", "the address of the node's peer port is missing")
+		return nil, refuseField("peer_addr", "the address of the node's peer port is missing")
 	}
 	if r.Asker == string(m.self.ServerID()) && r.PeerAddr != m.cfg.PeerAddr {
-		return refuseConflict(reasonTaken, "%s", twinReason(r.ID, m.cfg.PeerAddr))
+		return nil, refuseConflict(reasonTaken, "%s", twinReason(r.ID, m.cfg.PeerAddr))
 	}
 	// The refusal must be in time for a follower that has passed the request on, and waits for two timeouts.
 	probe, cancel := context.WithTimeout(ctx, m.timeout*3/2)
@@ -74,64 +101,95 @@ func (m *memberManager) admit(ctx context.Context, r memberRequest) error {
 	who, data, err := m.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
 	if err != nil {
 		// It may start later, so the caller can ask again.
-		return refuse(fsm.CodeUnavailable, "no node responds at %s yet: %v", r.PeerAddr, err)
+		return nil, refuse(fsm.CodeUnavailable, "no node responds at %s yet: %v", r.PeerAddr, err)
 	}
 	var found probeAnswer
 	if err := decode(data, &found); err != nil {
-		return refuseField("peer_addr", "no node of this version responds at this address")
+		return nil, refuseField("peer_addr", "no node of this version responds at this address")
 	}
 	switch {
 	case who.Node != r.ID:
-		return refuseField("peer_addr", fmt.Sprintf("the node at this address is called %s, not %s", who.Node, r.ID))
+		return nil, refuseField("peer_addr", fmt.Sprintf("the node at this address is called %s, not %s", who.Node, r.ID))
 	case found.isOther(m.machine.View().Cluster()):
-		return refuseField("peer_addr", fmt.Sprintf("%s has the data directory of another cluster (%s): rename it",
+		return nil, refuseField("peer_addr", fmt.Sprintf("%s has the data directory of another cluster (%s): rename it",
 			who.Node, cmp.Or(found.Cluster, found.Logged)))
 	case slices.Contains(m.machine.View().Former(), string(who.ServerID())):
-		return refuseField("peer_addr", fmt.Sprintf(
+		return nil, refuseField("peer_addr", fmt.Sprintf(
 			"%s has the data of the cluster that this one has taken the place of: rename its directory", who.Node))
 	case r.Asker != "" && who.ServerID() != raft.ServerID(r.Asker): // the nodes have copies of one configuration
-		return refuseConflict(reasonTaken, "another node called %s, with another data directory, responds at %s: "+
+		return nil, refuseConflict(reasonTaken, "another node called %s, with another data directory, responds at %s: "+
 			"give one of them another --id and another --peer-advertise", r.ID, r.PeerAddr)
 	}
-	if old, ok := m.members.named(r.ID); ok {
-		if old.ID == who.ServerID() && string(old.Address) == r.PeerAddr {
-			if r.Replica != (old.Suffrage == raft.Nonvoter && m.machine.View().Replica(r.ID)) {
-				return refuse(fsm.CodeConflict, "%s is a member already: promote or demote it", r.ID)
-			}
-			return nil // the request came twice
-		}
-		if old.ID == who.ServerID() { // it has moved: change its address, do not remove and add it
-			return m.updateMember(old, r)
-		}
-		if err := m.replaceMember(ctx, old, who, r); err != nil {
-			return err
-		}
-		r.IfConfig = 0 // the removal has checked it, and changed the configuration
-	}
-	if err := m.refuseTakenAddress(r.PeerAddr); err != nil {
-		return err
-	}
-	select {
-	case m.adding <- struct{}{}:
-		defer func() { <-m.adding }()
-	case <-ctx.Done():
-		return errNotLeader // the caller asks again
-	}
-	if err := m.markReplica(ctx, r.ID, r.Replica); err != nil {
-		return err
-	}
-	return m.configure(m.raft.AddNonvoter(who.ServerID(), raft.ServerAddress(r.PeerAddr), r.IfConfig, m.deadline))
+	return &applicant{who, r.PeerAddr, found}, nil
 }
 
-// replaceMember removes the member old if the node newcomer, which has the same name and another data folder, may
-// replace it. newcomer answers at r.PeerAddr. It cannot take over the member's server id: it would vote without the
-// member's log.
-func (m *memberManager) replaceMember(ctx context.Context, old raft.Server, newcomer Identity, r memberRequest) error {
+// admit adds the node as a non-voter.
+func (a *applicant) admit(ctx context.Context, t *turn, replica bool) error {
+	if err := t.markReplica(ctx, a.Node, replica); err != nil {
+		return err
+	}
+	return t.put(raft.Server{ID: a.ServerID(), Address: raft.ServerAddress(a.addr), Suffrage: raft.Nonvoter})
+}
+
+// prepareRepeat prepares adding a node that is a member already. It keeps its role, and gets a new address if it has
+// moved.
+func (m *memberManager) prepareRepeat(ctx context.Context, old raft.Server, a *applicant, r memberRequest) commitFunc {
+	if a.addr != string(old.Address) && !m.isAlias(ctx, old, a) {
+		if err := m.refuseTwin(old, a.addr); err != nil {
+			return failWith(err)
+		}
+		old.Address = raft.ServerAddress(a.addr)
+		return func(t *turn) error { return t.put(old) }
+	}
+	return func(*turn) error {
+		// It succeeds if the same request could have given the member its role.
+		if replica := m.isReplica(old); r.Asker != "" || r.Replica == replica || replica && (r.Replace || a.says.Replica) {
+			return nil
+		}
+		return refuse(fsm.CodeConflict, "%s is a member already: promote or demote it", r.ID)
+	}
+}
+
+// isAlias reports whether the applicant's address is only another name for the member's: one process responds at both,
+// and does not advertise the new one.
+func (m *memberManager) isAlias(ctx context.Context, member raft.Server, a *applicant) bool {
+	if a.says.Addr == a.addr || a.says.Process == 0 {
+		return false
+	}
+	_, listed, err := m.members.probe(ctx, string(member.Address))
+	return err == nil && listed.Process == a.says.Process
+}
+
+// prepareReplacement prepares adding a node that has the name of the member old, and another data folder. It cannot take
+// over the member's server id: it would vote without the member's log.
+func (m *memberManager) prepareReplacement(
+	ctx context.Context, old raft.Server, a *applicant, r memberRequest,
+) commitFunc {
 	addr := cmp.Or(m.health.of(old.ID).Report.Addr, string(old.Address))
 	at := m.self
 	if old.ID != m.self.ServerID() {
 		at, _, _ = m.members.probe(ctx, addr) // the zero Identity if nobody answers
 	}
+	if err := m.refuseReplacement(old, addr, at, a.Identity, r); err != nil {
+		return failWith(err)
+	}
+	return m.keepingQuorum(ctx, old, false, func(t *turn) error {
+		err := cmp.Or(m.refuseReplacement(old, addr, at, a.Identity, r), m.refuseTakenAddress(a.Node, a.addr))
+		if err != nil {
+			return err
+		}
+		m.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr, "not_heard_since",
+			formatTime(m.health.of(old.ID).Heard), "by", a.ServerID(), "by_at", a.addr, "operator", r.Replace)
+		if err := t.remove(old); err != nil {
+			return err
+		}
+		return a.admit(ctx, t, r.Replica || m.isReplica(old) || a.says.Replica && !r.Replace)
+	})
+}
+
+// refuseReplacement returns a refusal unless newcomer may replace the member old. at has responded at addr, which is
+// the member's address.
+func (m *memberManager) refuseReplacement(old raft.Server, addr string, at, newcomer Identity, r memberRequest) error {
 	verdict := m.health.of(old.ID)
 	since, first := verdict.Heard, time.Now()
 	if r.Asker != "" {
@@ -157,11 +215,7 @@ func (m *memberManager) replaceMember(ctx context.Context, old raft.Server, newc
 			"and has been silent since %s: %s with conclave cluster join --replace %s %s",
 			r.ID, addr, formatTime(since), next, r.ID, r.PeerAddr)
 	}
-	return m.keepingQuorum(ctx, old, false, func() error {
-		m.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
-			"not_heard_since", formatTime(since), "by", newcomer.ServerID(), "by_at", r.PeerAddr, "operator", r.Replace)
-		return m.configure(m.raft.RemoveServer(old.ID, r.IfConfig, m.deadline))
-	})
+	return nil
 }
 
 func refuseConflict(reason, format string, args ...any) error {

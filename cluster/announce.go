@@ -37,7 +37,7 @@ func (an *announcer) describeSelf(ctx context.Context) (probeAnswer, error) {
 	view := an.machine.View()
 	a := probeAnswer{
 		Cluster: view.Cluster(), Logged: an.membership.loggedCluster, Promise: promise, Former: view.Former(),
-		Config: index, Addr: an.cfg.PeerAddr, CutOff: an.link.isCutOff(), Process: an.process,
+		Config: index, Addr: an.cfg.PeerAddr, CutOff: an.link.isCutOff(), Process: an.process, Replica: an.cfg.Replica,
 	}
 	if a.CutOff {
 		a.Reason = an.link.reason()

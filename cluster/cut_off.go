@@ -94,10 +94,25 @@ func (k *leaderLink) longWithoutLeader() bool {
 	return !since.IsZero() && time.Since(since) > k.deadline || k.isCutOff()
 }
 
-// askLeader asks the leader, and asks again until it gets an answer, ctx ends, there is no leader for long, or this
-// node is cut off from it. If this node leads, serve answers. An error of serve that is not terminal, such as
-// errNotLeader, also leads to another attempt.
+// askLeader sends a request to the leader with keepAsking. If this node leads, serve answers.
 func (k *leaderLink) askLeader(ctx context.Context, m Method, req, answer any, serve func(*leadership) error) error {
+	return k.keepAsking(ctx, func(changed, linkChanged <-chan struct{}) error {
+		if l := k.leader.leads(); l != nil {
+			return serve(l)
+		}
+		id := k.leader.id()
+		if id == "" || id == k.self.ServerID() {
+			return errNotLeader
+		}
+		ctx, cancel := context.WithTimeout(ctx, 2*k.timeout)
+		defer cancel()
+		return k.members.askUnless(ctx, changed, linkChanged, id, m, req, answer) // a silent leader would never answer
+	})
+}
+
+// keepAsking makes attempts until one succeeds or has a terminal error, ctx ends, there is no leader for long, or this
+// node is cut off from it. The channels of an attempt are closed when the leader or the link to it changes.
+func (k *leaderLink) keepAsking(ctx context.Context, attempt func(changed, linkChanged <-chan struct{}) error) error {
 	pause := k.timeout / 200
 	err := error(errNotLeader) // of the last attempt, which may have had an effect
 	for {
@@ -106,18 +121,7 @@ func (k *leaderLink) askLeader(ctx context.Context, m Method, req, answer any, s
 		if cutOff {
 			return err
 		}
-		err = errNotLeader
-		if l := k.leader.leads(); l != nil {
-			err = serve(l)
-		} else if id := k.leader.id(); id != "" && id != k.self.ServerID() {
-			attempt, cancel := context.WithTimeout(ctx, 2*k.timeout)
-			if m == methodMember { // it may itself change the leader, and must not be repeated without need
-				err = k.members.ask(attempt, id, m, req, answer)
-			} else { // a silent leader would never answer
-				err = k.members.askUnless(attempt, changed, linkChanged, id, m, req, answer)
-			}
-			cancel()
-		}
+		err = attempt(changed, linkChanged)
 		if err == nil || terminal(err) || k.longWithoutLeader() {
 			return err
 		}

@@ -211,7 +211,9 @@ func (j *joiner) askToJoin(ctx context.Context, addr string) error {
 
 // serveJoin answers askToJoin: it has the leader add the node that asks.
 func (j *joiner) serveJoin(ctx context.Context, from Identity, r joinRequest) (any, error) {
-	if server, ok := j.members.byID(from.ServerID()); ok && string(server.Address) == r.PeerAddr {
+	server, listed := j.members.byID(from.ServerID())
+	committed := server.Suffrage == raft.Voter || j.members.raft.CommitIndex() >= j.members.configIndex()
+	if listed && committed && string(server.Address) == r.PeerAddr {
 		return joinAnswer{}, nil // it is a member already, and the leader sends it the log
 	}
 	err := j.changeMembers(ctx, memberRequest{

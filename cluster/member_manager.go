@@ -16,6 +16,7 @@ import (
 // each timeout.
 //
 //	membership.go    requests; promotions and new addresses
+//	member_turn.go   one change at a time, and its commit
 //	admission.go     which nodes may join, and under which name
 //	remove_voter.go  removals that keep the quorum
 //	twin.go          clones of a member's disk
@@ -33,9 +34,8 @@ type memberManager struct {
 	start time.Time       // of the term
 	ctx   context.Context // ends with the term; it hides that of env
 
-	adding   chan struct{}                  // holds one while a node is added, so that it is not forgotten meanwhile
-	removing chan struct{}                  // holds one during keepingQuorum
-	checks   map[raft.ServerID]memberChecks // used by reconcile alone
+	turnTaken chan struct{}                  // holds one during a turn
+	checks    map[raft.ServerID]memberChecks // used by reconcile alone
 
 	mu        sync.Mutex
 	newcomers []newcomer
@@ -55,6 +55,6 @@ func newMemberManager(l *leadership) *memberManager {
 	return &memberManager{
 		env: l.env, machine: l.machine, raft: l.raft, channel: l.channel, members: l.members, leader: l.leader,
 		health: l.health, actions: l, term: l.term, start: l.start, ctx: l.ctx,
-		adding: make(chan struct{}, 1), removing: make(chan struct{}, 1), checks: map[raft.ServerID]memberChecks{},
+		turnTaken: make(chan struct{}, 1), checks: map[raft.ServerID]memberChecks{},
 	}
 }

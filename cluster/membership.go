@@ -42,7 +42,7 @@ func nodeOf(id raft.ServerID) string {
 // or an *UnknownError.
 
 // AddMember adds the node called id, which answers at peerAddr, as a non-voter. When it has caught up it becomes a
-// voter, unless replica is set.
+// voter, unless replica or its own Config.Replica is set.
 func (n *Node) AddMember(ctx context.Context, id, peerAddr string, replica bool, ifConfig uint64) error {
 	return n.changeMembers(ctx, memberRequest{
 		Op: memberAdd, ID: id, PeerAddr: peerAddr, Replica: replica, IfConfig: ifConfig,
@@ -50,7 +50,8 @@ func (n *Node) AddMember(ctx context.Context, id, peerAddr string, replica bool,
 }
 
 // ReplaceMember adds a node like AddMember, and removes the member of the same name if that does not answer. It does
-// not wait for the member to come back. peerAddr may be empty if exactly one such node has asked to join.
+// not wait for the member to come back. peerAddr may be empty if exactly one such node has asked to join. The node
+// gets the member's role, unless replica is set.
 func (n *Node) ReplaceMember(ctx context.Context, id, peerAddr string, replica bool, ifConfig uint64) error {
 	return n.changeMembers(ctx, memberRequest{
 		Op: memberAdd, ID: id, PeerAddr: peerAddr, Replica: replica, IfConfig: ifConfig, Replace: true,
@@ -86,89 +87,139 @@ func (n *Node) changeMembers(ctx context.Context, r memberRequest) error {
 			return err
 		}
 	}
-	var answer memberAnswer
-	err := n.link.askLeader(ctx, methodMember, r, &answer, func(l *leadership) error {
-		return l.manager.change(ctx, r)
+	var doubt *UnknownError // set once an attempt may have taken effect
+	err := n.link.keepAsking(ctx, func(_, _ <-chan struct{}) error {
+		err := n.attemptChange(ctx, r)
+		unknown, is := errors.AsType[*UnknownError](err)
+		switch {
+		case is && r.changesMembers():
+			doubt = unknown
+			return errNotLeader
+		case err != nil && !terminal(err) && !isNotLeader(err) && !errors.Is(err, ErrNotSent):
+			doubt = cmp.Or(doubt, &UnknownError{err.Error()})
+		}
+		return err
 	})
 	switch {
-	case err == nil && answer.Refusal != nil:
-		return answer.Refusal
-	case err == nil && answer.Unknown != "":
-		return &UnknownError{answer.Unknown}
 	case err == nil:
 		return nil
+	case doubt != nil && terminal(err): // the earlier attempt may be the cause of this refusal
+		return &UnknownError{fmt.Sprintf("%s; a later attempt got: %v", doubt.Reason, err)}
+	case doubt != nil:
+		return doubt
 	case terminal(err):
 		return err
-	case isNotLeader(err) || errors.Is(err, ErrNotSent):
-		return &UnavailableError{"no leader in time"}
 	}
-	return &UnknownError{err.Error()}
+	return &UnavailableError{"no leader in time"}
 }
 
-// change makes a membership change. It returns nil when the change is committed, and errNotLeader if the caller
-// should ask the next leader.
-func (m *memberManager) change(ctx context.Context, r memberRequest) error {
-	err := m.tryChange(ctx, r)
-	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
-		// A refusal is final, and a newer leader may have changed the members.
+func (r memberRequest) changesMembers() bool {
+	return r.Op != memberTransfer && r.Op != memberFinishUpgrade
+}
+
+// attemptChange asks the leader once. It keeps waiting when the leader changes, which the request may have caused.
+func (n *Node) attemptChange(ctx context.Context, r memberRequest) error {
+	if l := n.leader.leads(); l != nil {
+		return l.manager.change(ctx, r)
+	}
+	id := n.leader.id()
+	if id == "" || id == n.env.self.ServerID() {
+		return errNotLeader
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*n.env.timeout)
+	defer cancel()
+	var answer memberAnswer
+	switch err := n.members.ask(ctx, id, methodMember, r, &answer); {
+	case err != nil:
+		return err
+	case answer.Refusal != nil:
+		return answer.Refusal
+	case answer.Unknown != "":
+		return &UnknownError{answer.Unknown}
+	}
+	return nil
+}
+
+// change serves a request. It returns nil when the change is committed, and errNotLeader if nothing has changed and the
+// caller should ask again.
+func (m *memberManager) change(ctx context.Context, r memberRequest) (err error) {
+	repeated := false
+	switch member, known := m.members.named(r.ID); {
+	case r.changesMembers():
+		repeated, err = m.changeMember(ctx, member, r)
+	case r.Op == memberFinishUpgrade:
+		err = m.actions.finishUpgrade(ctx)
+	case r.ID != "" && !known:
+		err = unknownMember(r.ID)
+	default:
+		err = m.actions.transfer(ctx, member)
+	}
+	if _, refused := errors.AsType[*fsm.Refusal](err); refused || repeated {
+		// No commit confirms this response, and a newer leader may have changed the members.
 		return cmp.Or(m.actions.confirmLeading(ctx), err)
 	}
 	return err
 }
 
-// tryChange is like change, but its refusals rest on what this node knows.
-func (m *memberManager) tryChange(ctx context.Context, r memberRequest) error {
-	if r.IfConfig != 0 && r.IfConfig != m.members.configIndex() {
-		refusal := refuse(fsm.CodeConflict, "the configuration has changed")
-		refusal.Details.Rev = m.members.configIndex()
-		return refusal
-	}
-	server, known := m.members.named(r.ID)
-	switch r.Op {
-	case memberAdd:
-		return m.admit(ctx, r)
-	case memberFinishUpgrade:
-		return m.actions.finishUpgrade(ctx)
-	case memberTransfer:
-		if r.ID != "" && !known {
-			return unknownMember(r.ID)
+// changeMember prepares a change, and commits it in its turn. member has the name r.ID, or is the zero Server. repeated
+// reports that the members already were as requested.
+func (m *memberManager) changeMember(
+	ctx context.Context, member raft.Server, r memberRequest,
+) (repeated bool, err error) {
+	commit := m.prepare(ctx, member, r)
+	err = m.inTurn(ctx, func(t *turn) error {
+		if r.IfConfig != 0 && r.IfConfig != t.config {
+			refusal := refuse(fsm.CodeConflict, "the configuration has changed")
+			refusal.Details.Rev = t.config
+			return refusal
 		}
-		return m.actions.transfer(ctx, server)
-	}
-	if !known {
-		return unknownMember(r.ID)
-	}
-	switch r.Op {
-	case memberRemove:
-		return m.remove(ctx, server, r)
-	case memberPromote:
-		// A new leader has not heard of the member yet.
-		wait, cancel := context.WithTimeout(ctx, m.timeout)
-		defer cancel()
-		if m.actions.await(wait, func() bool { return m.nearlyCaughtUp(server.ID) }) != nil {
-			return refuse(fsm.CodeConflict, "%s has not caught up with the leader", r.ID)
+		if now, _ := m.members.named(r.ID); now != member {
+			return errNotLeader // another change came first, so this one is prepared again
 		}
-		return m.configure(m.raft.AddVoter(server.ID, server.Address, r.IfConfig, m.deadline))
-	case memberDemote:
-		return m.keepingQuorum(ctx, server, false, func() error {
-			if err := m.markReplica(ctx, r.ID, true); err != nil {
-				return err
-			}
-			return m.configure(m.raft.DemoteVoter(server.ID, r.IfConfig, m.deadline))
-		})
+		err := commit(t)
+		repeated = err == nil && !t.changed
+		return err
+	})
+	if errors.Is(err, errOwnVote) {
+		return false, cmp.Or[error](m.actions.transfer(ctx, raft.Server{}), errNotLeader)
 	}
-	return refuse(fsm.CodeBadRequest, "operation %d is not known to this node", r.Op)
+	return repeated, err
 }
 
-// markReplica logs whether a node must stay a non-voter, and returns when that is applied. Call it before the node
-// becomes a non-voter: if this leader dies, the next one may promote the node. The mark means nothing for a voter.
-func (m *memberManager) markReplica(ctx context.Context, node string, replica bool) error {
-	m.actions.queueControl(fsm.Control{Kind: fsm.ControlReplica, Node: node, Off: !replica})
-	marked := func() bool { return m.machine.View().Replica(node) == replica }
-	if m.actions.await(ctx, marked) != nil || !marked() {
-		return errNotLeader // nothing has changed for the members: the caller asks again
+// prepare does the part of a change that comes before its turn, and returns the rest.
+func (m *memberManager) prepare(ctx context.Context, member raft.Server, r memberRequest) commitFunc {
+	switch {
+	case r.Op == memberAdd:
+		return m.prepareAddition(ctx, member, r)
+	case member.ID == "":
+		return failWith(unknownMember(r.ID))
+	case r.Op == memberRemove:
+		return m.keepingQuorum(ctx, member, r.Force, func(t *turn) error { return t.remove(member) })
+	case r.Op == memberDemote:
+		return m.keepingQuorum(ctx, member, false, func(t *turn) error { return t.demote(ctx, member) })
+	case r.Op == memberPromote:
+		return m.preparePromotion(ctx, member)
 	}
-	return nil
+	return failWith(refuse(fsm.CodeBadRequest, "operation %d is not known to this node", r.Op))
+}
+
+// preparePromotion waits for a moment, because a new leader has not heard of the member yet.
+func (m *memberManager) preparePromotion(ctx context.Context, member raft.Server) commitFunc {
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
+	defer cancel()
+	_ = m.actions.await(ctx, func() bool { return m.nearlyCaughtUp(member.ID) }) // the turn checks it again
+	return func(t *turn) error {
+		if !m.nearlyCaughtUp(member.ID) {
+			return refuse(fsm.CodeConflict, "%s has not caught up with the leader", nodeOf(member.ID))
+		}
+		member.Suffrage = raft.Voter
+		return t.put(member)
+	}
+}
+
+// isReplica reports whether a member must stay a non-voter.
+func (m *memberManager) isReplica(s raft.Server) bool {
+	return s.Suffrage == raft.Nonvoter && m.machine.View().Replica(nodeOf(s.ID))
 }
 
 func refuse(code fsm.Code, format string, args ...any) *fsm.Refusal {
@@ -177,39 +228,6 @@ func refuse(code fsm.Code, format string, args ...any) *fsm.Refusal {
 
 func unknownMember(id string) error {
 	return refuse(fsm.CodeNotFound, "no member is called %q", id)
-}
-
-// configure waits until raft has committed a configuration.
-func (m *memberManager) configure(future raft.IndexFuture) error {
-	switch err := future.Error(); {
-	case err == nil:
-		return nil
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout):
-		return errNotLeader
-	case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrRaftShutdown):
-		return &UnknownError{"leadership was lost meanwhile"}
-	default: // raft refuses the change for the current configuration
-		return refuse(fsm.CodeConflict, "%v", err)
-	}
-}
-
-// updateMember sets a member's address, and promotes it if s is a voter. Raft refuses an address that another member
-// has. If s answers at that address now, the other member gets its server id as a placeholder until it reports its own
-// new address. So two members can swap addresses.
-func (m *memberManager) updateMember(s raft.Server, r memberRequest) error {
-	if err := m.refuseTwin(s, r.PeerAddr); err != nil {
-		return err
-	}
-	if o, taken := memberAt(m.members.configuration().Servers, r.PeerAddr); taken && o.ID != s.ID {
-		if !m.memberAnswersAt(s.ID, r.PeerAddr) {
-			return refuse(fsm.CodeConflict, "%s is the address of %s", r.PeerAddr, nodeOf(o.ID))
-		}
-		if err := m.setAddress(o, string(o.ID), r.IfConfig); err != nil {
-			return err
-		}
-		r.IfConfig = 0
-	}
-	return m.setAddress(s, r.PeerAddr, r.IfConfig)
 }
 
 // memberAnswersAt reports whether a member answers at an address.
@@ -221,31 +239,8 @@ func (m *memberManager) memberAnswersAt(id raft.ServerID, addr string) bool {
 	return err == nil && who.ServerID() == id
 }
 
-// setAddress sets a member's address if the configuration index is still ifConfig. Without that condition s may be
-// outdated, so it must not give a vote. AddNonvoter leaves a voter its vote.
-func (m *memberManager) setAddress(s raft.Server, addr string, ifConfig uint64) error {
-	if s.Suffrage == raft.Voter && ifConfig != 0 {
-		return m.configure(m.raft.AddVoter(s.ID, raft.ServerAddress(addr), ifConfig, m.deadline))
-	}
-	return m.configure(m.raft.AddNonvoter(s.ID, raft.ServerAddress(addr), ifConfig, m.deadline))
-}
-
 func refuseField(field, message string) error {
 	return &fsm.Refusal{Code: fsm.CodeBadRequest, Message: field + ": " + message, Details: fsm.Details{Field: field}}
-}
-
-func (m *memberManager) remove(ctx context.Context, server raft.Server, r memberRequest) error {
-	return m.keepingQuorum(ctx, server, r.Force, func() error {
-		return m.configure(m.raft.RemoveServer(server.ID, r.IfConfig, m.deadline))
-	})
-}
-
-// transferThenRetry transfers leadership, and has the caller ask the next leader to change this node.
-func (m *memberManager) transferThenRetry(ctx context.Context) error {
-	if err := m.actions.transfer(ctx, raft.Server{}); err != nil {
-		return err
-	}
-	return errNotLeader
 }
 
 // nearlyCaughtUp reports whether a member is healthy or keeps up, and lacked at most caughtUpLag entries at its last
@@ -258,16 +253,16 @@ func (m *memberManager) nearlyCaughtUp(id raft.ServerID) bool {
 // forgetRemoved deletes the registrations of nodes that are no members any more. It is not part of a removal: the
 // leader may die after that.
 func (m *memberManager) forgetRemoved() {
-	select {
-	case m.adding <- struct{}{}:
-		defer func() { <-m.adding }()
-	default:
-		return
-	}
+	ctx, cancel := context.WithTimeout(m.ctx, m.timeout)
+	defer cancel()
+	config := m.members.configIndex()
 	for _, info := range m.machine.View().Nodes() { // only members register
-		if _, member := m.members.named(info.ID); !member {
-			m.actions.queueControl(fsm.Control{Kind: fsm.ControlForget, Node: info.ID})
-		}
+		_ = m.ifTurnIsFree(config, func(t *turn) error { // the next call tries again
+			if _, member := m.members.named(info.ID); member {
+				return nil
+			}
+			return t.forget(ctx, info.ID)
+		})
 	}
 }
 
@@ -281,25 +276,37 @@ type memberChecks struct {
 // reconcile compares the members with what they should be, and makes at most one change. A non-voter that has caught
 // up becomes a voter, unless it is a replica. A member that reports a new address gets it.
 func (m *memberManager) reconcile() {
-	view := m.machine.View()
-	prev := m.members.configIndex()
+	config := m.members.configIndex()
 	for _, s := range m.members.configuration().Servers {
-		addr := m.health.of(s.ID).Report.Addr
-		if addr != "" && addr != string(s.Address) && !m.answersAsAdvertised(s.ID, addr) {
-			addr = string(s.Address)
+		wanted, v := s, m.health.of(s.ID)
+		if addr := v.Report.Addr; v.Responds() && addr != "" && addr != string(s.Address) &&
+			m.answersAsAdvertised(s.ID, addr) {
+			wanted.Address = raft.ServerAddress(addr)
 		}
-		promote := s.Suffrage == raft.Nonvoter && m.stablyCaughtUp(s.ID) && !view.Replica(nodeOf(s.ID))
-		if addr == "" || !promote && addr == string(s.Address) {
+		if s.Suffrage == raft.Nonvoter && m.stablyCaughtUp(s.ID) && !m.isReplica(s) {
+			wanted.Suffrage = raft.Voter
+		}
+		if wanted == s {
 			continue
 		}
-		if promote {
-			s.Suffrage = raft.Voter
-		}
-		if err := m.updateMember(s, memberRequest{PeerAddr: addr, IfConfig: prev}); err != nil {
+		if err := m.updateMember(config, s, wanted); err != nil {
 			m.log.Warn("change a member", "member", s.ID, "error", err)
 		}
 		return
 	}
+}
+
+// updateMember makes the change that reconcile wants, unless the member is no longer as reconcile has seen it.
+func (m *memberManager) updateMember(config uint64, seen, wanted raft.Server) error {
+	if err := m.refuseTwin(seen, string(wanted.Address)); err != nil {
+		return err
+	}
+	return m.ifTurnIsFree(config, func(t *turn) error {
+		if now, _ := m.members.byID(seen.ID); now != seen || wanted.Suffrage == raft.Voter && m.isReplica(now) {
+			return nil
+		}
+		return t.put(wanted)
+	})
 }
 
 // answersAsAdvertised reports whether a member answers at the new address that it advertises. Otherwise it keeps its

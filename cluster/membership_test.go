@@ -463,7 +463,7 @@ func TestG15_aLateChangeOfAddressUndoesNoDemotion(t *testing.T) {
 			t.Fatal(err)
 		}
 		err := leader.link.askLeader(t.Context(), methodMember, nil, nil, func(l *leadership) error {
-			return l.manager.updateMember(before, memberRequest{PeerAddr: moved.addr})
+			return l.manager.updateMember(leader.members.configIndex(), before, before)
 		})
 		if err != nil || g.voters() != 2 {
 			t.Errorf("got %v, and %d voters", err, g.voters())

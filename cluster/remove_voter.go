@@ -3,11 +3,13 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"conclave/cluster/internal/health"
 	"conclave/fsm"
 )
 
@@ -17,55 +19,39 @@ const removeDeadAfter = 60
 // removeAdvice ends the refusals that a dead member may have caused.
 const removeAdvice = "Remove each member that is gone for good with conclave cluster remove NAME"
 
-// keepingQuorum runs a change that removes or demotes a member, if the quorum allows it. Such changes take turns,
-// because two at once would each count on the other's voter. The leader leaves a change of itself to its successor.
-func (m *memberManager) keepingQuorum(ctx context.Context, server raft.Server, force bool, change func() error) error {
-	select {
-	case m.removing <- struct{}{}:
-		defer func() { <-m.removing }()
-	case <-ctx.Done():
-		return errNotLeader // nothing has changed, so the caller may ask again
-	}
-	if now, member := m.members.byID(server.ID); member { // it may have been promoted meanwhile
-		server = now
-	}
-	if err := m.checkQuorumWithout(ctx, server, force); err != nil {
-		return err
-	}
-	if server.ID == m.self.ServerID() {
-		return m.transferThenRetry(ctx)
-	}
-	return change()
-}
+// errOwnVote says that a change would take the leader's vote. It leaves that to its successor.
+var errOwnVote = errors.New("leadership must be transferred first")
 
-// checkQuorumWithout returns a refusal if a voter may not be removed, because the remaining current voters would be no
-// majority. force overrides this, but the last voter always stays.
+// keepingQuorum prepares a change that removes or demotes a member. commit runs only if the quorum allows it.
 //
 // In an idle cluster nobody notices a disk that hangs. So the voters also have to write a new entry.
-func (m *memberManager) checkQuorumWithout(ctx context.Context, server raft.Server, force bool) error {
-	if server.Suffrage != raft.Voter {
-		return nil
+func (m *memberManager) keepingQuorum(ctx context.Context, s raft.Server, force bool, commit commitFunc) commitFunc {
+	if s.Suffrage != raft.Voter {
+		return commit
 	}
-	left := m.health.all().Without(string(server.ID)).Voters()
-	if len(left) == 0 {
-		return refuseConflict("quorum", "%s is the last voter", nodeOf(server.ID))
+	others := func() health.Verdicts { return m.health.all().Without(string(s.ID)).Voters() }
+	var proof uint64
+	if !force && len(others()) > 0 {
+		proof = m.actions.requestEntry()
+		ctx, cancel := context.WithTimeout(ctx, m.timeout*5/4)
+		defer cancel()
+		_ = m.actions.await(ctx, func() bool { return others().HasQuorum(proof) }) // the turn checks it again
 	}
-	if force {
-		return nil
+	return func(t *turn) error {
+		switch left := others(); {
+		case len(left) == 0:
+			return refuseConflict("quorum", "%s is the last voter", nodeOf(s.ID))
+		case !force && !left.HasQuorum(proof):
+			return refuseLostQuorum(left, proof)
+		case s.ID == m.self.ServerID():
+			return errOwnVote
+		}
+		return commit(t)
 	}
-	proof := m.actions.requestEntry()
-	ctx, cancel := context.WithTimeout(ctx, m.timeout*5/4)
-	defer cancel()
-	err := m.actions.await(ctx, func() bool {
-		left = m.health.all().Without(string(server.ID)).Voters()
-		return left.HasQuorum(proof)
-	})
-	if !m.leader.leadsTerm(m.term) {
-		return errNotLeader
-	}
-	if err == nil {
-		return nil
-	}
+}
+
+// refuseLostQuorum explains why the voters that would be left are no majority.
+func refuseLostQuorum(left health.Verdicts, proof uint64) error {
 	why, advice := "", ""
 	for _, v := range left {
 		switch {
@@ -92,19 +78,29 @@ func (m *memberManager) removeReplaced() {
 	if !ok || !member {
 		return
 	}
-	if err := m.remove(m.ctx, server, memberRequest{IfConfig: config}); err != nil {
+	err := m.ifTurnIsFree(config, m.keepingQuorum(m.ctx, server, false, func(t *turn) error {
+		if now, ok := m.health.all().Replaced(m.cfg.KeepVoters, removeDeadAfter*m.timeout); !ok || now.ID != dead.ID {
+			return nil
+		}
+		if err := t.remove(server); err != nil {
+			return err
+		}
+		m.log.Warn("removed a dead voter, because another has taken its place",
+			"member", nameOf(dead), "silent_for", dead.Quiet.Round(time.Second))
+		return nil
+	}))
+	if err != nil {
 		m.log.Warn("remove a dead voter", "member", nameOf(dead), "error", err)
-		return
 	}
-	m.log.Warn("removed a dead voter, because another has taken its place",
-		"member", nameOf(dead), "silent_for", dead.Quiet.Round(time.Second))
 }
 
-// refuseTakenAddress returns a refusal if a member has the address with which another node wants to join.
-func (m *memberManager) refuseTakenAddress(addr string) error {
-	if o, taken := memberAt(m.members.configuration().Servers, addr); taken {
-		return refuse(fsm.CodeConflict, "%s is the address of the member %s. If that one is gone for good: "+
-			"conclave cluster remove %[2]s", addr, nodeOf(o.ID))
+// refuseTakenAddress returns a refusal if a member of another name has the address with which a node wants to join.
+// With Config.KeepVoters a silent member gives it up, because its removal waits for that node.
+func (m *memberManager) refuseTakenAddress(name, addr string) error {
+	o, taken := memberAt(m.members.configuration().Servers, addr)
+	if !taken || nodeOf(o.ID) == name || m.cfg.KeepVoters > 0 && m.health.of(o.ID).Condition >= health.Silent {
+		return nil
 	}
-	return nil
+	return refuse(fsm.CodeConflict, "%s is the address of the member %s. If that one is gone for good: "+
+		"conclave cluster remove %[2]s", addr, nodeOf(o.ID))
 }

@@ -80,7 +80,7 @@ func (n *Node) Status(ctx context.Context) Status {
 	}
 	if known {
 		s.Members, s.Leader, s.Term = theirs.Members, theirs.Leader, max(s.Term, theirs.Term)
-		s.FailureTolerance = theirs.FailureTolerance
+		s.ConfigIndex, s.FailureTolerance = theirs.ConfigIndex, theirs.FailureTolerance
 	}
 	n.settings.addTo(s.Members)
 	n.addReach(ctx, s.Members)

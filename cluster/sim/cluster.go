@@ -238,7 +238,7 @@ func (c *Cluster) AwaitVoter(i int) {
 		}
 		said := leader.Status(ctx)
 		node := c.Node(i)
-		if node == nil || node.Status(ctx).ConfigIndex != said.ConfigIndex {
+		if node == nil || node.OwnStatus().ConfigIndex != said.ConfigIndex {
 			return false
 		}
 		for _, m := range said.Members {

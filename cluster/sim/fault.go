@@ -106,6 +106,7 @@ var faultKinds = []struct {
 	{cloned, 0, (*activeFault).clone, nil},
 	{wiped, 0, (*activeFault).wipe, nil},
 	{moved, 0, (*activeFault).move, nil},
+	{operated, 0, (*activeFault).operate, nil},
 }
 
 // These kinds take long, so draw chooses them separately.

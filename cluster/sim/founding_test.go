@@ -45,8 +45,8 @@ func TestFounding_ANodeThatHasPromisedFoundsNoSecondCluster(t *testing.T) {
 		opts.Configure = func(cfg *cluster.Config) { cfg.BootstrapExpect = 3 }
 		c := launch(t, opts)
 		c.Net.Partition([]string{"n1", "n2", "n3"}, []string{"n4", "n5"})
-		c.Await("n1 to found", func() bool { return c.Node(0).Status(t.Context()).ConfigIndex > 0 })
-		if c.Node(2).Status(t.Context()).ConfigIndex > 0 {
+		c.Await("n1 to found", func() bool { return c.Node(0).OwnStatus().ConfigIndex > 0 })
+		if c.Node(2).OwnStatus().ConfigIndex > 0 {
 			t.Fatal("n3 has the cluster's log already")
 		}
 		c.Net.Heal()

@@ -178,9 +178,9 @@ func TestRegression_AnUncommittedConfigurationBelowASnapshot(t *testing.T) {
 		c.Isolate(old)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		before := c.Node(old).Status(t.Context()).ConfigIndex
+		before := c.Node(old).OwnStatus().ConfigIndex
 		err := c.Node(old).RemoveMember(ctx, "n2", true, 0)
-		if err == nil || c.Node(old).Status(t.Context()).ConfigIndex == before {
+		if err == nil || c.Node(old).OwnStatus().ConfigIndex == before {
 			t.Fatalf("a leader without followers is to begin a change of the membership: %v", err)
 		}
 		c.Kill(old) // or it would be sent what the others wrote first
@@ -188,8 +188,8 @@ func TestRegression_AnUncommittedConfigurationBelowASnapshot(t *testing.T) {
 		c.Net.Heal()
 		c.Restart(old)
 		c.lead(old)
-		want := c.Node(0).Status(t.Context()).ConfigIndex
-		got := c.Node(old).Status(t.Context()).ConfigIndex
+		want := c.Node(0).OwnStatus().ConfigIndex
+		got := c.Node(old).OwnStatus().ConfigIndex
 		if got != want {
 			t.Errorf("the configuration's index is %d, at another node %d", got, want)
 		}

@@ -186,10 +186,7 @@ func (s Storm) Run(c *Cluster, h *History) {
 func (c *Cluster) addReplica() {
 	name := c.Server(c.Add()).Name
 	c.Await(name+" to be a replica", func() bool {
-		ctx, leader := context.Background(), c.Node(c.Leader())
-		// A repeated request succeeds before the change is committed. A later write proves the commit.
-		return leader.AddMember(ctx, name, c.Net.Addr(name), true, 0) == nil &&
-			c.writesLarge(c.Leader()) && member(c.Node(c.Leader()).OwnStatus(), name)
+		return c.Node(c.Leader()).AddMember(context.Background(), name, c.Net.Addr(name), true, 0) == nil
 	})
 	c.AwaitReady()
 }

@@ -110,8 +110,8 @@ func newJoin(conn *cli.Connection) *cobra.Command {
 and is promoted once it has caught up. A node started with --join does this by itself.
 
 If the id belongs to an unreachable member, the new node waits, because the member may
-come back. --replace replaces the member immediately. In that case you can omit the
-address if only one such node is waiting.`,
+come back. --replace replaces the member immediately, and keeps its role unless you
+add --replica. You can then omit the address if only one such node is waiting.`,
 		Example: `  conclave cluster join n4 n4.internal:7500`,
 		Args:    cobra.RangeArgs(1, 2),
 	}
