@@ -19,7 +19,7 @@ export async function ask<V extends Verb>(core: Core, body: { do: V } & RequestO
 /** Like `ask`, for a request that must not overtake the writes that were made before it. */
 export async function askInOrder<V extends Verb>(core: Core, body: { do: V } & RequestOf) {
   checkOptions(body)
-  await core.writer.call(() => undefined)
+  await core.writer.call(() => undefined, {}, { isInternal: true })
   return ask<V>(core, body)
 }
 

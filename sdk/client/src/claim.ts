@@ -7,6 +7,7 @@ import { type Entry, isSamePerson } from './replica.js'
 import type { PeerOf } from './room-type.js'
 import { type Place, placeId } from './transaction.js'
 import { warnOfShortTtl } from './ttl.js'
+import { refuseWhile } from './while.js'
 
 /** Who has a claim, as the servers have confirmed it. */
 export interface ClaimState<S = object> {
@@ -141,6 +142,7 @@ export class Claim<S = object> implements ClaimState<S> {
       // `onClick={take}` passes an event, which is not meant as the value.
       const isEvent = typeof (value as Event | undefined)?.preventDefault === 'function'
       const own = value === undefined || isEvent ? undefined : copy(value, this.at.key)
+      refuseWhile(options)
       const ttl = options?.ttl
       if (ttl !== undefined && !(Number.isInteger(ttl) && ttl > 0))
         throw badRequest('ttl must be a positive whole number of milliseconds')

@@ -326,7 +326,7 @@ export class Connection {
   }
 
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  private lost(code = 1006, reason = '') {
+  lost(code = 1006, reason = '') {
     if (this.status === 'closed' || this.leaving) return
     if (code === 4105 && this.resume) {
       // Another page has taken over this peer: a copy of this tab, whose storage was copied, too. This one is a new peer.

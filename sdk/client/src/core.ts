@@ -3,6 +3,7 @@ import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
 import { Emitter } from './emitter.js'
 import { badRequest, ConclaveError, roomLeft } from './errors.js'
+import type { Item } from './items.js'
 import { freeze, type Obj, reuse } from './json.js'
 import { Lease } from './lease.js'
 import type { RequestOf, Schemas } from './protocol.js'
@@ -31,6 +32,8 @@ export interface StatusDetail {
   newSession?: boolean
 }
 
+const maxEarlyMessages = 1000
+
 /** The parts of a room together: the copy of the servers' state, the queue of writes, and the connection. */
 export class Core extends Emitter implements Base, Handler {
   readonly connection: Connection
@@ -42,8 +45,17 @@ export class Core extends Emitter implements Base, Handler {
   readonly heldFences = new Map<string, number>()
   /** The claims that the app uses or this peer holds, by place. */
   readonly claims = new WeakCache<Claim<any>>()
-  /** Counts the changes of each store, so that lists of it can be kept until the next one. */
+  /** Counts the changes of each store, so that its state can be kept until the next one. */
   readonly versions = new Map<string, number>()
+  /** The results of `entries`, by the place of their prefix, and those of them under which nothing has changed. */
+  readonly lists = new WeakCache<readonly Item[]>()
+  readonly freshLists = new WeakSet<readonly Item[]>()
+  /** The lengths of the names in `lists`, by which a place finds the lists that contain it. */
+  readonly prefixLengths = new Set<number>()
+  /** The last messages that no listener has got, oldest first. It ends once the app has had its chance to listen. */
+  earlyMessages? = new Set<[topic: string, data: unknown, from: Sender]>()
+  /** What the listeners of `onSaving` know. */
+  private wasSaving = false
   /** The node that serves this client. */
   node = ''
   nodeFeatures: string[] = []
@@ -99,6 +111,12 @@ export class Core extends Emitter implements Base, Handler {
       },
       isReady: () => this.connection?.status === 'connected' && this.complete,
       report: e => this.report(e),
+      savingChanged: () =>
+        queueMicrotask(() => {
+          if (this.wasSaving === this.writer.unsaved > 0) return
+          this.wasSaving = !this.wasSaving
+          this.emit('saving', this.wasSaving)
+        }),
       changed: places =>
         this.update(() => {
           for (const p of places) this.show(p)
@@ -155,6 +173,7 @@ export class Core extends Emitter implements Base, Handler {
   private outdate(place: string) {
     const store = storeOf(place)
     this.versions.set(store, (this.versions.get(store) ?? 0) + 1)
+    for (const length of this.prefixLengths) this.freshLists.delete(this.lists.get(place.slice(0, length))!)
   }
 
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
@@ -359,12 +378,15 @@ export class Core extends Emitter implements Base, Handler {
     return below
   }
 
-  private message(m: Schemas['Ephemeral']) {
+  private message(m: Schemas['Ephemeral'] & { id?: string }) {
     const peer = m.from.peer && this.replica.peers.get(m.from.peer)
-    this.emit(`message ${m.topic}`, m.data, {
-      ...m.from,
-      ...(peer && { name: peer.name, data: peer.data }),
-    } satisfies Sender)
+    const from: Sender = { ...m.from, ...(peer && { name: peer.name, data: peer.data }) }
+    const early = this.earlyMessages
+    if (early && !m.id && !this.listeners.has(`message ${m.topic}`)) {
+      const [oldest] = early.add([m.topic, m.data, from])
+      if (early.size > maxEarlyMessages) early.delete(oldest!)
+    }
+    this.emit(`message ${m.topic}`, m.data, from)
   }
 }
 

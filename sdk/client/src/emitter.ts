@@ -16,14 +16,16 @@ export class Emitter {
   }
 
   emit(topic: string, ...args: unknown[]) {
-    for (const f of [...(this.listeners.get(topic) ?? [])]) {
-      try {
-        f(...args)
-      } catch (e) {
-        setTimeout(() => {
-          throw e
-        }) // a fault of the app, which must not stop the others
-      }
-    }
+    for (const f of [...(this.listeners.get(topic) ?? [])]) callListener(f, args)
+  }
+}
+
+export function callListener(f: Listener, args: unknown[]) {
+  try {
+    f(...args)
+  } catch (e) {
+    setTimeout(() => {
+      throw e
+    }) // a fault of the app, which must not stop the others
   }
 }

@@ -3,7 +3,7 @@ import { Assigned, checkRead, Draft, type Patch } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
 import { byteLength, copy, equal, isObject, type Obj } from './json.js'
 import type { Entry } from './replica.js'
-import { type Place, refuseLate } from './transaction.js'
+import { type Place, refuseLate, Transaction } from './transaction.js'
 import { warnOfShortTtl } from './ttl.js'
 import type { CallOptions } from './writer.js'
 
@@ -33,6 +33,8 @@ export class KeyDraft {
   private written?: 'set' | 'changed' | 'deleted'
   private options: SetOptions & CallOptions = {}
   private read = false
+  /** The option `while` names the key. Its condition is never left out, and always needs the right to read. */
+  isInWhile = false
   /** A function has read the key through the room, not through its draft. */
   peeked = false
   /** A function depends on the entry being there, whatever its value. */
@@ -95,6 +97,7 @@ export class KeyDraft {
   }
 
   get(): unknown {
+    Transaction.hasRead = true
     this.adoptPrediction()
     if (this.written === 'deleted' && this.writtenBefore === 'deleted' && this.fallback !== undefined) {
       // This function starts from the default, as it would after the response to the delete.
@@ -213,7 +216,7 @@ export class KeyDraft {
   }
 
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  encode(ifs: Obj[], then: Obj[], peeks: Obj[], absentLeft: number) {
+  encode(ifs: Obj[], then: Obj[], peeks: Obj[], absentLeft: number, readsOnly?: boolean) {
     const { entry, draft, options, fence, written, changedInPlace } = this
     const value = this.value?.value
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
@@ -221,7 +224,9 @@ export class KeyDraft {
     const dependsOnRevision = this.read || this.peeked || !!(written && draft)
     const patch: Patch = { tests: [], edits: [], dependsOnRevision, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)
-    if (!written && !changedInPlace) {
+    if (this.isInWhile) ifs.push({ ...this.place, ...unchanged })
+    if (readsOnly || (!written && !changedInPlace)) {
+      if (this.isInWhile) return
       const { tests } = patch
       const fits = tests.length && JSON.stringify([ifs, tests]).length < testLength * absentLeft
       if (fits && !patch.dependsOnRevision) ifs.push({ ...this.place, tests })

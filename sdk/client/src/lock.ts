@@ -53,9 +53,19 @@ export class Locks {
   private readonly turns = new Map<string, Promise<void>>()
   private readonly held = new Map<string, Grant & { lose(why: string): void }>()
   private snapshotRev = 0
+  /** How often the page was frozen while it held a lock or waited for one. */
+  private freezes = 0
 
   constructor(private readonly core: Core) {
     core.on('locks lost', () => this.loseAll(notInRoom))
+    // The browser answers pings for a frozen page, so only a closed socket starts the grace period. A waiter closes it
+    // too, because a grant may already be on its way.
+    core.on('freeze', () => {
+      if (!this.turns.size) return
+      this.freezes++
+      core.connection.requests.cancelWaits()
+      core.connection.lost()
+    })
     core.on('lease', () => {
       const { status } = core.connection
       if (core.lease.over) this.loseAll(status === 'closed' || core.writer.ended ? notInRoom : unconfirmed)
@@ -101,7 +111,7 @@ export class Locks {
   private release(place: string, fence: number, wasLost?: () => void): Promise<void> {
     const [store, key] = place.split('\0')
     return this.core.writer
-      .call(tx => tx.add({ do: 'release', store, key, fence }), { deadline: Infinity })
+      .call(tx => tx.add({ do: 'release', store, key, fence }), { deadline: Infinity }, { isInternal: true })
       .catch(e => void (e.code === 'not_holder' && wasLost?.()))
   }
 
@@ -139,7 +149,8 @@ export class Locks {
       clearTimeout(timer)
       // The acquire must not overtake the writes that were made before it.
       if (writer.pending && !signal?.aborted) {
-        await Promise.race([writer.call(() => undefined, { deadline: wait + 1000 }).catch(() => undefined), aborted])
+        const written = writer.call(() => undefined, { deadline: wait + 1000 }, { isInternal: true })
+        await Promise.race([written.catch(() => undefined), aborted])
       }
       const left = () => Math.min(longest, Math.max(0, Math.round(wait - now() + begun)))
       timer = abortIn(left() + 2000) // without a connection, nobody answers
@@ -149,10 +160,12 @@ export class Locks {
         endedFence = 0 // after a restore, fences can be smaller
         replica = this.core.replica
         const askedAt = now()
+        const { freezes } = this
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           // The repeat of a request gets this refusal if its response was lost, and its grant has ended since.
           if (e.code === 'not_holder') return undefined
-          if (e.code === 'lock_timeout' && now() - askedAt > longest - 60_000 && left()) return undefined // a day is over
+          const wasCutShort = freezes < this.freezes || now() - askedAt > longest - 60_000 // or a day is over
+          if (e.code === 'lock_timeout' && wasCutShort && left()) return undefined
           throw e
         })
       }

@@ -36,6 +36,7 @@ export function watchPage(room: string, core: Core, self: Obj): () => void {
   addEventListener('online', connection.wake, { signal })
   addEventListener('offline', connection.offline, { signal })
   document.addEventListener('visibilitychange', seen, { signal })
+  document.addEventListener('freeze', () => core.emit('freeze'), { signal })
   document.addEventListener('securitypolicyviolation', blocked, { signal })
   return () => {
     stop.abort()

@@ -75,6 +75,11 @@ export class Requests {
     })
   }
 
+  /** Leaves the queues of all locks. The requests stay open, and their responses say how each wait has ended. */
+  cancelWaits() {
+    for (const r of this.open) if (r.sent && r.body.do === 'acquire') this.cast({ do: 'cancel', request: r.sent.id })
+  }
+
   /** Sends something that is lost if there is no connection. */
   cast(body: RequestOf) {
     if (this.line.isConnected()) this.write(stringify({ id: this.nextId(), ...body }), e => this.line.report(e))

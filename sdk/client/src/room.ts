@@ -2,6 +2,7 @@ import { ask, askAsWrite } from './ask.js'
 import { now } from './clock.js'
 import type { Status, WebSocketClass } from './connection.js'
 import { Core, type Sender, type StatusDetail } from './core.js'
+import { callListener } from './emitter.js'
 import { badRequest, type ConclaveError, roomLeft, sessionEnded } from './errors.js'
 import { checkOptions, copy, equal, freeze, getOrMake, type Obj } from './json.js'
 import { Locks } from './lock.js'
@@ -9,12 +10,13 @@ import { loadOlder } from './older.js'
 import { type BaseOptions, checkName, type RoomOptions, type SendOptions, warnOfUnknown } from './options.js'
 import { watchPage } from './page.js'
 import { Presence } from './presence.js'
-import { serverList, unreachable } from './reach.js'
+import { serverList, unavailable, unreachable } from './reach.js'
 import type { Entry, KeptMessage, Peer, RoomEvent } from './replica.js'
 import type { MessageOf, PeerDataOf, PeerOf, PresenceOf, RoleOf, TopicOf, UntypedTopicOf } from './room-type.js'
 import { recall } from './saved.js'
 import { Store } from './store.js'
 import { Watch } from './watch.js'
+import { refuseWhile, type WhileOption } from './while.js'
 import type { CallOptions } from './writer.js'
 
 /** A room, with its default store. */
@@ -30,6 +32,9 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /** Resolves when the first copy of the room is there, and rejects if the servers refuse this client. */
   readonly ready: Promise<this>
+
+  /** @internal Set by `@conclave/react`, whose listeners come later than `ready`. Messages are held until then. */
+  rendered?: Promise<void>
 
   /** @internal Use `joinRoom` or `openRoom`. */
   constructor(
@@ -71,7 +76,10 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
       core.on('complete', () => resolve(this))
       core.on('status', (s, { error }: StatusDetail) => s === 'closed' && reject(error ?? roomLeft))
     })
-    this.ready.catch(() => undefined)
+    void this.ready
+      .catch(() => undefined)
+      .then(() => this.rendered)
+      .then(() => setTimeout(() => (core.earlyMessages = undefined)))
     this.stopPage = watchPage(name, core, self)
     core.on('self differs', () => this.changeSelf({ name: '', data: null, ...this.wanted }).catch(() => undefined))
   }
@@ -84,6 +92,16 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error(): ConclaveError | undefined {
     return this.core.connection.lastError
+  }
+
+  /** True while one of the app's writes has no outcome: it has neither been applied nor failed. */
+  get saving(): boolean {
+    return this.core.writer.unsaved > 0
+  }
+
+  /** Calls the listener when `saving` changes. Returns a function that ends this. */
+  onSaving(listener: (saving: boolean) => void): () => void {
+    return this.core.on('saving', listener)
   }
 
   /** The node that this client is connected to, or was last. */
@@ -245,17 +263,25 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
-  send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options: SendOptions<RoleOf<S>> = {}): Promise<void> {
+  send<T extends TopicOf<S>>(
+    topic: T,
+    data: MessageOf<S, T>,
+    options: SendOptions<RoleOf<S>> & WhileOption<S> = {},
+  ): Promise<void> {
     const { to, echo, ephemeral, ...rest } = options
     return this.attempt(async () => {
       checkOptions({ topic, to, echo })
       const op = { do: 'send' as const, topic, data: copy(data, 'data'), to, echo }
-      if (ephemeral) this.core.connection.cast({ ...op, ephemeral })
-      else await this.core.writer.call(tx => tx.add(op), rest)
+      if (!ephemeral) return this.enqueue(tx => tx.add(op), rest)
+      refuseWhile(rest)
+      this.core.connection.cast({ ...op, ephemeral })
     })
   }
 
-  /** Calls the listener for each message with this topic. */
+  /**
+   * Calls the listener for each message with this topic. One that is added right after the join, before the app awaits
+   * anything else, first gets the messages since the join, unless the topic keeps them.
+   */
   onMessage<T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): () => void
   /** Calls the listener for each message with this topic. The room's type determines the type of `data`. */
   onMessage<T extends TopicOf<S>>(
@@ -263,8 +289,22 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void,
   ): () => void
   onMessage(topic: string, listener: (data: any, from: any) => void): () => void {
-    this.core.watch.checkTopic(topic)
-    return this.core.on(`message ${topic}`, listener)
+    const { core } = this
+    core.watch.checkTopic(topic)
+    const missed = [...(core.earlyMessages ?? [])].filter(m => m[0] === topic)
+    const catchUp = () => {
+      while (missed.length) {
+        core.earlyMessages?.delete(missed[0]!)
+        callListener(listener, missed.shift()!.slice(1))
+      }
+    }
+    queueMicrotask(catchUp)
+    // A new message may arrive before the microtask, and must not overtake the others.
+    const stops = [catchUp, listener].map(f => core.on(`message ${topic}`, f))
+    return () => {
+      missed.length = 0
+      stops.forEach(stop => stop())
+    }
   }
 
   /**
@@ -313,7 +353,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   deleteMessage(topic: TopicOf<S>, id: string, options?: CallOptions): Promise<void> {
     return this.attempt(async () => {
       const op = copy({ do: 'delete_message', topic, message: id })
-      await this.core.writer.call(tx => tx.add(op), options).catch((e: ConclaveError) => {
+      await this.enqueue(tx => tx.add(op), options).catch((e: ConclaveError) => {
         throw this.core.explain(e, 'kept_messages')
       })
     })
@@ -338,7 +378,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   /** @internal Stops trying to join. */
   giveUp() {
     const { connection } = this.core
-    connection.close(connection.lastError ?? unreachable(connection.options.servers))
+    connection.close(
+      this.status === 'connected'
+        ? unavailable('the room has not loaded in time; use watch to load a part of it, or a longer timeout')
+        : (connection.lastError ?? unreachable(connection.options.servers)),
+    )
     this.stopPage()
   }
 

@@ -26,7 +26,7 @@ import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
 import { type Tally, type TallyOptions, watchTally } from './tally.js'
 import { type Place, placeId, placeOf, type Transaction } from './transaction.js'
 import { type Tx, txArguments } from './tx.js'
-import { WeakCache } from './weak-cache.js'
+import { precondition, type WhileOption } from './while.js'
 import type { CallOptions, Traits } from './writer.js'
 
 /** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
@@ -44,13 +44,10 @@ export interface FencedLock<S extends object> extends HeldLock {
   storeNamed<T extends object = Record<string, any>>(name: string): Store<T>
 }
 
-/** The version of its store at which each list was last up to date. */
-const listVersions = new WeakMap<readonly Item[], number>()
-
 /** One store of a room: named values that everybody in the room shares. */
 export class Store<S extends object> {
   private state?: { version: number; value: Readonly<S> }
-  private lists?: WeakCache<readonly Item[]>
+  private hasLists?: boolean
 
   /** @internal */
   constructor(
@@ -119,18 +116,20 @@ export class Store<S extends object> {
     if (this.core.writer.running) {
       return this.list(prefix).map(item => this.lazily(item, 'value', item.key)) as readonly Item[] as Items<S, P>
     }
-    const version = this.core.versions.get(this.storeName) ?? 0
-    this.lists ??= new WeakCache()
-    const old = this.lists.get(prefix)
-    if (old && listVersions.get(old) === version) return old as Items<S, P>
+    const { lists, freshLists, prefixLengths } = this.core
+    const start = placeId({ store: this.storeName, key: prefix })
+    const old = lists.get(start)
+    this.hasLists = true
+    if (freshLists.has(old!)) return old as Items<S, P>
     const before = new Map(old?.map(i => [i.key, i]))
     const items = this.list(prefix).map(item => {
       const i = before.get(item.key)
       return i && i.value === item.value && equal(i, item) ? i : item
     })
     const same = old && items.length === old.length && items.every((item, i) => item === old[i])
-    const list = same ? old : this.lists.set(prefix, items)
-    listVersions.set(list, version)
+    const list = same ? old : lists.set(start, items)
+    freshLists.add(list)
+    prefixLengths.add(start.length)
     return list as Items<S, P>
   }
 
@@ -141,8 +140,8 @@ export class Store<S extends object> {
     const { entries, byAge } = core.replica
     const { running } = core.writer
     const start = placeId({ store, key: prefix })
-    return [...new Set([...entries.keys(), ...(running?.keys.keys() ?? []), ...core.shown.keys()])]
-      .filter(place => place.startsWith(start))
+    const places = [...entries.keys(), ...(running?.keys.keys() ?? []), ...core.shown.keys()]
+    return [...new Set(places.filter(place => place.startsWith(start)))]
       .sort(byAge)
       .map((place): Item => {
         const key = place.slice(store.length + 1)
@@ -182,7 +181,7 @@ export class Store<S extends object> {
   subscribeAll(listener: () => void): () => void {
     const stops = [
       this.listen(`store ${this.storeName}`, listener),
-      this.core.on(`metadata ${this.storeName}`, () => this.lists && listener()),
+      this.core.on(`metadata ${this.storeName}`, () => this.hasLists && listener()),
     ]
     return () => stops.forEach(stop => stop())
   }
@@ -216,19 +215,20 @@ export class Store<S extends object> {
   }
 
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
-  set<K extends KeyOf<S>>(key: K, value: S[K], options: SetOptions & CallOptions = {}): Promise<void> {
+  set<K extends KeyOf<S>>(key: K, value: S[K], options: SetOptions & CallOptions & WhileOption<S> = {}): Promise<void> {
     return this.attempt(async () => {
       const own = copy(value, key)
       checkOptions(options)
       if (options.absent) this.at(key)
-      const run = (tx: KeyDraft) => (options.absent && tx.isTaken()) || tx.set(own, options)
+      const how = { ...options, while: undefined }
+      const run = (tx: KeyDraft) => (options.absent && tx.isTaken()) || tx.set(own, how)
       const taken = await this.write(key, run, options, !options.absent)
       if (taken) throw keyExists(key)
     })
   }
 
   /** Deletes a key. */
-  delete<K extends KeyOf<S>>(key: K, options?: CallOptions): Promise<void> {
+  delete<K extends KeyOf<S>>(key: K, options?: CallOptions & WhileOption<S>): Promise<void> {
     return this.write(key, tx => tx.delete(), options, true)
   }
 
@@ -237,7 +237,7 @@ export class Store<S extends object> {
    * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
    * To delete the key, return `DELETE`. If many people change one value at once, use `add` or `append` instead.
    */
-  change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void> {
+  change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions & WhileOption<S>): Promise<void> {
     return this.write(
       key,
       tx => {
@@ -270,7 +270,7 @@ export class Store<S extends object> {
   add<K extends KeyOf<S>, P extends Path = []>(
     key: K,
     by: AmountFor<FieldAt<S[K], P>>,
-    options?: AddOptions<P> & CallOptions,
+    options?: AddOptions<P> & CallOptions & WhileOption<S>,
   ): Promise<number> {
     return this.atomic('add', key, by, options)
   }
@@ -279,7 +279,7 @@ export class Store<S extends object> {
   append<K extends KeyOf<S>, P extends Path = []>(
     key: K,
     items: ItemsFor<FieldAt<S[K], P>>,
-    options?: AppendOptions<P> & CallOptions,
+    options?: AppendOptions<P> & CallOptions & WhileOption<S>,
   ): Promise<void> {
     return this.atomic('append', key, items, options)
   }
@@ -288,23 +288,23 @@ export class Store<S extends object> {
   remove<K extends KeyOf<S>, P extends Path = []>(
     key: K,
     items: ItemsFor<FieldAt<S[K], P>>,
-    options?: PathOption<P> & CallOptions,
+    options?: PathOption<P> & CallOptions & WhileOption<S>,
   ): Promise<void> {
     return this.atomic('remove', key, items, options)
   }
 
   /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
-  update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: CallOptions): Promise<void> {
+  update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: CallOptions & WhileOption<S>): Promise<void> {
     return this.atomic('update', key, fields, options)
   }
 
   private atomic<T>(verb: Verb, key: string, operand: unknown, options?: CallOptions): Promise<T> {
     return this.attempt(async () => {
       const at = placeOf(this.storeName, key)
-      const op = operation(verb, operand, options)
+      const op = operation(verb, operand, { ...options, while: undefined })
       const fence = this.heldFences().get(placeId(at))
       const run = (tx: Transaction): unknown => tx.add(tx.key(at, fence).compute(op))
-      const value = await this.core.writer.call(run, options, { guards: this.guards, isAtomic: true })
+      const value = await this.enqueue(run, options, { isAtomic: true })
       return (verb === 'add' ? (value ?? Number.NaN) : undefined) as T
     })
   }
@@ -314,8 +314,16 @@ export class Store<S extends object> {
       const at = placeOf(this.storeName, key)
       const place = placeId(at)
       const fence = this.heldFences().get(place)
-      const traits: Traits = { guards: this.guards, overwrites: isBlind ? place : undefined }
-      return this.core.writer.call(tx => run(tx.key(at, fence)), options, traits)
+      return this.enqueue(tx => run(tx.key(at, fence)), options, { overwrites: isBlind ? place : undefined })
+    })
+  }
+
+  /** Puts a write of the app into the queue, under this handle's locks and the option `while`. */
+  protected enqueue<T>(run: (tx: Transaction) => T, options?: CallOptions & { while?: unknown }, traits?: Traits) {
+    return this.core.writer.call(run, options, {
+      ...traits,
+      guards: this.guards,
+      precondition: precondition(options?.while, key => this.at(key), this.core),
     })
   }
 
@@ -341,9 +349,12 @@ export class Store<S extends object> {
    * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
    * changed what it has read. The promise has what it returned. `Object.keys(state)` makes the transaction depend on
    * the whole store. The second argument has the atomic operations, lists and deletes prefixes, and writes with `bind`
-   * or `ttl`.
+   * or `ttl`. If the function throws, the call rejects with that error once the servers have confirmed what it read.
    */
-  transact<T>(change: (state: S, tx: Readonly<Tx<S> & TxOperations<S>>) => T, options?: CallOptions): Promise<T> {
+  transact<T>(
+    change: (state: S, tx: Readonly<Tx<S> & TxOperations<S>>) => T,
+    options?: CallOptions & WhileOption<S>,
+  ): Promise<T> {
     return this.attempt(() => {
       const fences = this.heldFences()
       const run = (tx: Transaction) => {
@@ -352,7 +363,7 @@ export class Store<S extends object> {
         const result = refusePromise(change(state as S, more as Tx<S> & TxOperations<S>))
         return isContainer(result) ? copy(result) : result
       }
-      return this.core.writer.call(run, options, { guards: this.guards })
+      return this.enqueue(run, options)
     })
   }
 

@@ -42,6 +42,8 @@ export function refuseLate() {
 export class Transaction {
   /** A function of the app runs. It may run again, so it must not write in any other way. */
   static running = false
+  /** The last function has read something, so its outcome may depend on the state. */
+  static hasRead = false
   readonly keys = new Map<string, KeyDraft>()
   /** The keys that were used by the last function. */
   readonly touched = new Set<string>()
@@ -62,7 +64,11 @@ export class Transaction {
   /** How many keys were read through the room, for which `encode` had no condition left. */
   unchecked = 0
 
-  constructor(private readonly base: Base) {}
+  constructor(
+    private readonly base: Base,
+    /** The conditions for what functions have read before they threw. Their writes are not in this transaction. */
+    private readonly failedReads: Obj[] = [],
+  ) {}
 
   key(at: Place, fence?: number): KeyDraft {
     const id = placeId(at)
@@ -89,12 +95,13 @@ export class Transaction {
   peek(at: Place): unknown {
     const key = this.key(at)
     key.adoptPrediction()
-    key.peeked = true
+    key.peeked = Transaction.hasRead = true
     return freeze(this.valueBefore(at))
   }
 
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
   dependOnPrefix(at: Place) {
+    Transaction.hasRead = true
     for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.adoptPrediction()
     const entries = this.base.entriesUnder(at)
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0)
@@ -115,6 +122,7 @@ export class Transaction {
   run<T>(call: (tx: Transaction) => T): T {
     this.touched.clear()
     this.earlier.clear()
+    Transaction.hasRead = false
     Transaction.running = true
     try {
       const { length } = this.laterOps
@@ -176,8 +184,9 @@ export class Transaction {
     return (this.sumsOnly ? 4 << 20 : 1 << 20) / [...this.keys.values()].reduce((sum, k) => sum + k.work, 0)
   }
 
-  encode(): { if?: Obj[]; then: Obj[] } {
-    const ifs = [...this.listed.values()]
+  /** With `readsOnly`, `if` also has the conditions that writes would carry, and `then` must not be sent. */
+  encode(readsOnly?: boolean): { if?: Obj[]; then: Obj[] } {
+    const ifs = [...(readsOnly ? [] : this.failedReads), ...this.listed.values()]
     const then = [...this.cleared.values()]
     const peeks: Obj[] = []
     for (const [id, k] of this.keys) {
@@ -185,7 +194,7 @@ export class Transaction {
       // The condition on a prefix replaces those on its keys.
       const [ownIfs, ownPeeks] = isUnder(this.listed) ? [[], []] : [ifs, peeks]
       const ops: Obj[] = []
-      k.encode(ownIfs, ops, ownPeeks, this.base.nodeFeatures?.includes('absent_fields') ? maxAbsentTests : 0)
+      k.encode(ownIfs, ops, ownPeeks, this.base.nodeFeatures?.includes('absent_fields') ? maxAbsentTests : 0, readsOnly)
       for (const op of ops) {
         if (isUnder(this.cleared)) {
           // The operation's own condition would be checked after the prefix is deleted.

@@ -16,6 +16,10 @@ export interface Traits {
   overwrites?: string
   /** It is one atomic operation, and resolves to the value that the servers return for it. */
   isAtomic?: boolean
+  /** Runs before the function, and throws unless the keys of the option `while` have their values. */
+  precondition?: (tx: Transaction) => void
+  /** It is no write of the app, and only keeps its order with those. */
+  isInternal?: boolean
 }
 
 /** A write of the app: a function that makes its operations on the newest state, each time that this state changes. */
@@ -27,6 +31,8 @@ interface Call extends Traits {
   wasDelayed?: boolean
   /** It is atomic, and a policy's `step` has refused it together with others. */
   isStep?: boolean
+  /** What its last run has thrown. The local copy may be behind, so it counts once the servers confirm the reads. */
+  thrown?: [unknown]
   optimistic: boolean
   settled: boolean
   resolve(value: unknown): void
@@ -66,6 +72,8 @@ export interface Link {
   changed(places: Iterable<string>): void
   /** The transaction under way was answered. Frames that waited for the answer can be applied. */
   answered(): void
+  /** `unsaved` has changed. No listener may be called at once, because the queue is being changed. */
+  savingChanged?(): void
 }
 
 const maxOperations = 100
@@ -102,6 +110,8 @@ export class Writer {
   private idlers: (() => void)[] = []
   /** Why no more writes are accepted. */
   ended?: ConclaveError
+  /** How many writes of the app have no outcome yet. */
+  unsaved = 0
 
   constructor(
     private readonly base: Base,
@@ -153,6 +163,7 @@ export class Writer {
         if (deadline < 2 ** 31) call.timer = setTimeout(() => this.expire(), deadline)
         if (!this.pending) this.splits = 0
         this.unsent.push(call)
+        this.countUnsaved(call, 1)
         if (optimistic) this.show(call)
         if (!call.settled) this.flush()
       },
@@ -160,10 +171,17 @@ export class Writer {
     )
   }
 
+  private countUnsaved(call: Call, change: number) {
+    if (!call.isInternal) this.unsaved += change
+    this.link.savingChanged?.()
+  }
+
   private run(tx: Transaction, call: Call) {
+    Transaction.hasRead = false
     for (const { loss } of call.guards ?? []) if (loss) throw loss
     this.running = tx
     try {
+      if (call.precondition) tx.run(call.precondition)
       return tx.run(call.run)
     } finally {
       this.running = undefined
@@ -175,10 +193,17 @@ export class Writer {
     try {
       this.run(this.shown, call)
     } catch (e) {
-      this.fail([call], e)
+      this.threw(call, e)
       return this.refresh()
     }
     this.link.changed(this.shown.touched)
+  }
+
+  /** Rejects a call whose function has just thrown, unless a newer state might let it pass. Then it awaits its turn. */
+  private threw(call: Call, e: unknown) {
+    call.thrown = [e]
+    call.optimistic = false
+    if (!Transaction.hasRead || (e instanceof ConclaveError && e.code === 'bad_request')) this.fail([call], e)
   }
 
   /** Runs the unanswered writes again, because the state below them has changed. */
@@ -190,11 +215,13 @@ export class Writer {
 
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
-   * again without it. It is rejected, unless it has been sent: then it may be applied.
+   * again without it. In a transaction that will be sent, it stays in the list, and only its reads go with the others.
    */
   private runAll(calls: Call[], enough = Infinity, base = this.base): Omit<Flight, 'calls'> {
+    const failed = new Set<Call>()
+    const failedReads = new Map<string, Obj>()
     for (;;) {
-      const tx = new Transaction(base)
+      const tx = new Transaction(base, [...failedReads.values()])
       const results: unknown[] = []
       const uses: unknown[][] = []
       try {
@@ -202,8 +229,10 @@ export class Writer {
         const mustSplit = () => (splits && tx.reorders) || (enough < Infinity && tx.hasGuessed)
         while (results.length < calls.length && tx.size < enough && !mustSplit()) {
           const before = tx.laterOps.length
-          results.push(this.run(tx, calls[results.length]!))
-          uses.push([...tx.touched, ...tx.laterOps.slice(before)])
+          const call = calls[results.length]!
+          results.push(failed.has(call) || this.run(tx, call))
+          uses.push(failed.has(call) ? [] : [...tx.touched, ...tx.laterOps.slice(before)])
+          if (!failed.has(call)) call.thrown = undefined
         }
         calls.length = results.length
         if (!mustSplit() || calls.length < 2) return { tx, results, uses }
@@ -214,8 +243,12 @@ export class Writer {
           calls.length = results.length // it runs again on the real value
           continue
         }
-        const [bad] = calls.splice(results.length, 1)
-        if (!this.sent.includes(bad!)) this.fail([bad!], e)
+        const bad = calls[results.length]!
+        if (!this.sent.includes(bad)) this.threw(bad, e) // one that has been sent may be applied
+        if (enough < Infinity && !bad.settled) {
+          failed.add(bad)
+          for (const read of tx.encode(true).if ?? []) failedReads.set(JSON.stringify(read), read)
+        } else calls.splice(results.length, 1)
       }
     }
   }
@@ -270,7 +303,7 @@ export class Writer {
     for (;;) {
       flight = { calls, ...this.runAll(calls, maxOperations, base) }
       body = flight.tx.encode()
-      const size = flight.tx.size + (guards?.length ?? 0)
+      const size = Math.max(flight.tx.size, body.if?.length ?? 0) + flight.tx.unchecked + (guards?.length ?? 0)
       // Calls that overwrite each other would take more bytes in several frames.
       const isDivisible = !this.hurried && 2 * body.then.length > calls.length
       const length = (isDivisible && this.link.frameLength?.()) || maxBytes
@@ -384,11 +417,17 @@ export class Writer {
     if (call.settled) return
     call.settled = true
     clearTimeout(call.timer)
-    how()
+    this.countUnsaved(call, -1)
+    if (call.thrown) call.reject(call.thrown[0])
+    else how()
   }
 
   private fail(calls: Call[], e: unknown) {
-    for (const c of calls) this.settle(c, () => c.reject(e))
+    for (const c of calls) {
+      // A hidden key reads as absent, which says nothing about `while`.
+      if (c.precondition && (e as ConclaveError)?.code === 'forbidden') c.thrown = undefined
+      this.settle(c, () => c.reject(e))
+    }
     this.unsent = this.unsent.filter(c => !c.settled)
     this.checkIdle()
   }

@@ -9,6 +9,15 @@ import { type BaseOptions, joinRoom } from '../src/index.js'
 
 const patiently = { timeout: 60_000 }
 
+/** Freezes a page as Chromium does with a background tab, and returns a function that wakes it. */
+async function freeze(page: Page) {
+  // Playwright's own session keeps each page visible, and a visible page does not freeze.
+  const session = (page as any)._connection.toImpl(page).delegate._mainFrameSession._client
+  await session.send('Emulation.setFocusEmulationEnabled', { enabled: false })
+  await session.send('Page.setWebLifecycleState', { state: 'frozen' })
+  return () => session.send('Page.setWebLifecycleState', { state: 'active' })
+}
+
 describe.skipIf(!hasBrowser)('in a browser', () => {
   let cluster: Cluster
   let browser: Browser
@@ -110,6 +119,31 @@ describe.skipIf(!hasBrowser)('in a browser', () => {
     expect([observer, before.includes(stranger)]).toEqual([undefined, false])
     await page.waitForFunction(() => (window as any).room.peers.some((p: any) => p.name === 'Kim'))
     await page.close()
+  })
+
+  test('a frozen holder loses its lock, a frozen waiter asks again, and any other frozen page stays', async () => {
+    await fetch(`${cluster.servers[0]}/v1/rooms/frozen`, { method: 'PUT', body: '{"grace_ms":4000}' })
+    const other = await witness('frozen')
+    const [holder, waiter, idler] = [await open(), await open(), await open()]
+    const [idlerPeer] = await joinIn(idler, 'frozen')
+    for (const page of [holder, waiter]) await joinIn(page, 'frozen')
+    await holder.evaluate(`new Promise(held => {
+      const work = ({ signal }) => new Promise(lost => held(void (signal.onabort = lost)))
+      window.outcome = room.fenced('stage', work).catch(e => e.code)
+    })`)
+    await waiter.evaluate(`void (window.outcome = room.fenced('stage', () => 'granted'))`)
+    await expect.poll(() => other.lockOf('stage')?.waiting, patiently).toBe(1)
+
+    const wakers = [await freeze(idler), await freeze(waiter)]
+    await expect.poll(() => other.lockOf('stage')?.waiting, patiently).toBe(0)
+    await wakers.pop()!()
+    await expect.poll(() => other.lockOf('stage')?.waiting, patiently).toBe(1)
+    wakers.push(await freeze(waiter), await freeze(holder))
+    await other.fenced('stage', () => undefined, { wait: 60_000 })
+    await expect.poll(() => other.others, patiently).toMatchObject([{ peer: idlerPeer, state: 'attached' }])
+    for (const wake of wakers) await wake()
+    expect([await holder.evaluate('outcome'), await waiter.evaluate('outcome')]).toEqual(['stale_fence', 'granted'])
+    await Promise.all([other.leave(), holder.close(), waiter.close(), idler.close()])
   })
 
   test('a public page that may not reach a private address is told so', async ({ skip }) => {
