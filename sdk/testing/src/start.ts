@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { findBinary } from './binary.js'
+import { type Link, type LinkOptions, openLink } from './link.js'
 import { launch } from './process.js'
 
 /** The options of {@link startConclave}. */
@@ -47,6 +48,8 @@ export interface TestConclave {
   readonly key: { id: string; secret: string }
   /** Returns a token that is valid for 12 hours. The role may also be `server` or `operator`. */
   tokenFor(user: string, role: string, options?: TokenOptions): string
+  /** Opens a connection that a test can delay and cut. Give its `servers` to one person's client. */
+  link(options?: LinkOptions): Promise<Link>
   /** Stops the nodes and deletes their temporary data. They also stop when this process ends. */
   stop(): Promise<void>
 }
@@ -72,6 +75,7 @@ export async function startConclave(options: StartOptions = {}): Promise<TestCon
       const { ready, stop } = await launch({ binary, args, cwd, env, timeout, log })
       const secret = ready.auth ? readFileSync(ready.auth.secret_file, 'utf8').trim() : 'unused'.repeat(6)
       const key = { id: ready.auth?.key ?? 'app', secret }
+      const links: Link[] = []
       return {
         servers: ready.servers,
         nodes: ready.nodes,
@@ -80,7 +84,14 @@ export async function startConclave(options: StartOptions = {}): Promise<TestCon
           const id = (role === 'operator' && ready.auth?.operator_key) || key.id
           return sign({ id, secret }, { sub: user, role, room, name, vars })
         },
-        stop: () => stop().finally(remove),
+        async link(options) {
+          const link = await openLink(ready.servers, options)
+          links.push(link)
+          return link
+        },
+        async stop() {
+          await Promise.all([stop().finally(remove), ...links.map(link => link.close())])
+        },
       }
     } catch (error) {
       // Another process can take a free port in the moment before the node listens on it.
