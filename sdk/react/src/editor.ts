@@ -34,11 +34,14 @@ export class Editor {
   /** While the lock is held: sends a text, and releases the lock if nothing is left to do. */
   private held?: { write(text: string): void; releaseIfDone(): void }
   private lastWrite?: Promise<void>
+  /** When the lock was granted, the entry had a deadline or a binding, which `set` would clear. */
+  private isTemporary = false
 
   constructor(
     private readonly room: Room<any>,
     private readonly key: string,
     private readonly store: Store<any> = room,
+    private readonly storeName = 'default',
   ) {}
 
   getState = () => this.state
@@ -130,6 +133,8 @@ export class Editor {
       })
       if (lock.signal.aborted) return lost()
       lock.signal.addEventListener('abort', lost, { once: true })
+      const entry = this.room.allEntries().find(e => e.store === this.storeName && e.key === this.key)
+      this.isTemporary = !!(entry?.expires_at || entry?.bound_to)
       this.set({ phase: 'editing' })
       const { draft } = this.state
       if (draft !== undefined) {
@@ -150,7 +155,12 @@ export class Editor {
       else if (this.state.draft === text) this.set({ draft: undefined })
       this.held?.releaseIfDone()
     }
-    const write: Promise<void> = this.store.set(this.key, text, { deadline: Infinity }).then(() => settle(), settle)
+    const { store, key } = this
+    const options = { deadline: Infinity }
+    const sent = this.isTemporary
+      ? store.transact(state => void Object.assign(state, { [key]: text }), options)
+      : store.set(key, text, options)
+    const write: Promise<void> = sent.then(() => settle(), settle)
     this.lastWrite = write
   }
 }

@@ -13,7 +13,7 @@ import { createStateHooks } from './state-hooks.js'
 import { createTallyHooks } from './tally-hooks.js'
 
 export { DELETE, type RoomType } from '@conclave/client'
-export type { EditLock, Messages, Queue, RoomHooks, StoreOption } from './hooks.js'
+export type { EditLock, Messages, Queue, RoomHooks, SetterOptions, StoreOption } from './hooks.js'
 export type { LockAccess, LockState, UseLockOptions } from './lock-hooks.js'
 export type { RoomProviderProps } from './provider.js'
 export type { SetValue } from './state-hooks.js'

@@ -156,7 +156,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
       () => store.get(key),
       key,
     )
-    const editor = useMemo(() => new Editor(room, key, store), [room, key, store])
+    const editor = useMemo(() => new Editor(room, key, store, options?.store), [room, key, store, options?.store])
     const { phase, draft, rejected } = useSyncExternalStore(editor.subscribe, editor.getState, editor.getState)
     useEffect(() => editor.blur, [editor])
     const holder = useHolder(room, store, key)

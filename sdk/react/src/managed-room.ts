@@ -24,6 +24,8 @@ export class ManagedRoom {
   probe?: Room
   /** Called when one of the fields above changes. */
   onChange: () => void = () => undefined
+  /** Call this when children have been mounted with the loaded room. Until then, it holds messages for them. */
+  markRendered: () => void = () => undefined
 
   private started = false
   private probed = false
@@ -44,6 +46,7 @@ export class ManagedRoom {
     this.self = { name: options.name, data: options.data }
     if (typeof options.token === 'string') this.token = options.token || undefined
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
+    Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
     this.room.ready.then(
       () => {
         this.ready = true

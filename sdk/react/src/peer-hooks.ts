@@ -58,8 +58,17 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
     )
   }
 
+  function useSaving(): boolean {
+    const room = useRoom()
+    return useWatched(
+      room,
+      changed => room.onSaving(changed),
+      () => room.saving,
+    )
+  }
+
   /** Why there is no connection, or `undefined`. */
   const useConnectionError = () => useReason(useRoom(), false)
 
-  return { useSelf, useOthers, usePeerCount, usePresence, useStatus, useConnectionError }
+  return { useSelf, useOthers, usePeerCount, usePresence, useStatus, useSaving, useConnectionError }
 }

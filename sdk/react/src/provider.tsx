@@ -62,6 +62,7 @@ export function createProvider<S extends object>() {
 
     let shown = managed && !managed.unverified && (optional || managed.ready) ? managed.room : undefined
     if (optional && onServer) shown = offlineRoom(request)
+    useEffect(() => void (shown && managed?.ready && managed.markRendered()))
     const connecting = managed?.waitsForToken ? managed.probe : managed?.room
     const reason = useReason(shown ? undefined : connecting, typeof fallback !== 'function')
     if (managed?.refusal) throw managed.refusal

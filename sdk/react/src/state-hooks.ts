@@ -1,6 +1,6 @@
-import type { Changer, Item, Items, KeyOf, PrefixOf, QueueOf, Room } from '@conclave/client'
+import type { Changer, Item, Items, KeyOf, PrefixOf, QueueOf, Room, Tx } from '@conclave/client'
 import { useCallback, useMemo, useRef, useSyncExternalStore } from 'react'
-import type { StoreOption } from './hooks.js'
+import type { SetterOptions, StoreOption } from './hooks.js'
 import { sameSelection } from './same-selection.js'
 import { storeOf, usePeers, useWatched } from './watch.js'
 
@@ -13,7 +13,7 @@ export type SetValue<V> = (value: V | undefined | Changer<V>) => Promise<void>
 /** The hooks that read and write the keys of a room. */
 export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   /** A shared value and how to change it, like `useState`. */
-  function useValue<K extends KeyOf<S>>(key: K, options?: StoreOption): [S[K], SetValue<S[K]>] {
+  function useValue<K extends KeyOf<S>>(key: K, options?: SetterOptions<S> & StoreOption): [S[K], SetValue<S[K]>] {
     const room = storeOf(useRoom(), options)
     const value = useWatched(
       room,
@@ -21,14 +21,18 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
       () => room.get(key),
       key,
     )
+    const how = { while: options?.while, optimistic: options?.optimistic }
+    // A setter keeps the values of its own render, which are what the user saw, even if it is called much later.
+    const seen = JSON.stringify(how, (_, field) => field ?? null)
+    // biome-ignore lint/correctness/useExhaustiveDependencies: `seen` stands for `how`, which is new in each render
     const set = useCallback<SetValue<S[K]>>(
       next => {
-        if (next === undefined) return room.delete(key)
+        if (next === undefined) return room.delete(key, how)
         return typeof next === 'function'
-          ? room.change(key, next as Changer<S[K]>)
-          : room.set(key, next as S[K])
+          ? room.change(key, next as Changer<S[K]>, how)
+          : room.set(key, next as S[K], how)
       },
-      [room, key],
+      [room, key, seen],
     )
     return [value, set]
   }
@@ -87,19 +91,22 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
       [items, peers, name],
     )
     const key = (peer: string) => `${name}/${peer}` as KeyOf<S>
+    // The key is looked up in the write's turn. Before the join there is no peer, and after an outage it may be another.
+    const withOwnKey = (change: (own: KeyOf<S>, state: S, tx: Tx<S>) => void) =>
+      store.transact((state, tx) => void (room.self && change(key(room.self.peer), state, tx)))
     return {
       /** Who stands in the line, the first one first. */
       list,
       /** The place of this client, from 1; 0 if it does not stand in the line. */
       place: list.findIndex(i => i.peer === self) + 1,
       /** Joins the line. Does nothing if this client stands in it already. */
-      join: (data?: D): Promise<void> => {
-        const { self } = room
-        if (!self || store.get(key(self.peer)) !== undefined) return Promise.resolve()
-        return store.set(key(self.peer), (data ?? true) as S[KeyOf<S>], { absent: true, bind: true })
-      },
+      join: (data?: D): Promise<void> =>
+        withOwnKey((own, state, tx) => {
+          if (state[own] === undefined) tx.set(own, (data ?? true) as S[KeyOf<S>], { bind: true })
+        }),
       /** Leaves the line, or takes somebody else out of it. */
-      leave: (peer = room.self?.peer): Promise<void> => (peer ? store.delete(key(peer)) : Promise.resolve()),
+      leave: (peer?: string): Promise<void> =>
+        peer ? store.delete(key(peer)) : withOwnKey((own, state) => void delete state[own]),
     }
   }
 

@@ -173,3 +173,13 @@ test('useLock reports a lost lock without waiting for the response to its releas
   await until(() => !stage.mine)
   expect(await act(() => stage.take({ wait: 0 }))).toBe(false)
 })
+
+test('an edited text keeps its deadline', async () => {
+  const { bob } = await start('deadline')
+  await act(() => bob.set('note', 'old', { ttl: 600_000 }))
+  const { expires_at } = bob.entries('note')[0]!
+  await until(() => input().value === 'old')
+  type('new')
+  await until(() => bob.get('note') === 'new')
+  expect(bob.entries('note')).toMatchObject([{ expires_at }])
+})
