@@ -456,6 +456,10 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
     get status(): Status;
     /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
     get error(): ConclaveError | undefined;
+    /** True while one of the app's writes has no outcome: it has neither been applied nor failed. */
+    get saving(): boolean;
+    /** Calls the listener when `saving` changes. Returns a function that ends this. */
+    onSaving(listener: (saving: boolean) => void): () => void;
     /** The node that this client is connected to, or was last. */
     get node(): string;
     /** The newest revision of the cluster that this client knows. */
@@ -524,8 +528,11 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
      */
     setRole(peer: string, role: RoleOf<S>): Promise<void>;
     /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
-    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: SendOptions<RoleOf<S>>): Promise<void>;
-    /** Calls the listener for each message with this topic. */
+    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: SendOptions<RoleOf<S>> & WhileOption<S>): Promise<void>;
+    /**
+     * Calls the listener for each message with this topic. One that is added right after the join, before the app awaits
+     * anything else, first gets the messages since the join, unless the topic keeps them.
+     */
     onMessage<T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): () => void;
     /** Calls the listener for each message with this topic. The room's type determines the type of `data`. */
     onMessage<T extends TopicOf<S>>(topic: T, listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void): () => void;
@@ -598,34 +605,34 @@ declare class Store<S extends object> {
      */
     onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void, options?: TallyOptions): () => void;
     /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
-    set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions & CallOptions): Promise<void>;
+    set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions & CallOptions & WhileOption<S>): Promise<void>;
     /** Deletes a key. */
-    delete<K extends KeyOf<S>>(key: K, options?: CallOptions): Promise<void>;
+    delete<K extends KeyOf<S>>(key: K, options?: CallOptions & WhileOption<S>): Promise<void>;
     /**
      * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
      * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
      * To delete the key, return `DELETE`. If many people change one value at once, use `add` or `append` instead.
      */
-    change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void>;
+    change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions & WhileOption<S>): Promise<void>;
     /**
      * Adds to a number, starting from the key's default or 0. The servers compute it, so any number of people can add at
      * once without a conflict. Resolves to this call's own sum. That is `NaN` if the caller may not read the key, or if
      * it is an integer that JavaScript would round.
      */
-    add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & CallOptions): Promise<number>;
+    add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & CallOptions & WhileOption<S>): Promise<number>;
     /** Appends items to a list, starting from the key's default or `[]`. Like `add`, it is computed by the servers. */
-    append<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: AppendOptions<P> & CallOptions): Promise<void>;
+    append<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: AppendOptions<P> & CallOptions & WhileOption<S>): Promise<void>;
     /** Removes all items from a list that equal one of these. Like `add`, it is computed by the servers. */
-    remove<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: PathOption<P> & CallOptions): Promise<void>;
+    remove<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: PathOption<P> & CallOptions & WhileOption<S>): Promise<void>;
     /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
-    update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: CallOptions): Promise<void>;
+    update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: CallOptions & WhileOption<S>): Promise<void>;
     /**
      * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
      * changed what it has read. The promise has what it returned. `Object.keys(state)` makes the transaction depend on
      * the whole store. The second argument has the atomic operations, lists and deletes prefixes, and writes with `bind`
-     * or `ttl`.
+     * or `ttl`. If the function throws, the call rejects with that error once the servers have confirmed what it read.
      */
-    transact<T>(change: (state: S, tx: Readonly<Tx<S> & TxOperations<S>>) => T, options?: CallOptions): Promise<T>;
+    transact<T>(change: (state: S, tx: Readonly<Tx<S> & TxOperations<S>>) => T, options?: CallOptions & WhileOption<S>): Promise<T>;
     /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
     claim(key: ClaimOf<S>): Claim<S>;
     /**
@@ -670,6 +677,17 @@ export interface Tally {
 export interface TallyOptions {
     /** `item`: count by what follows the prefix and one segment, so that under `up/`, `up/ada/q7` counts for `q7`. */
     by?: 'item';
+}
+/** The option with which a write says what the user saw. */
+export interface WhileOption<S = Record<string, any>> {
+    /**
+     * The write is applied only while these keys of the same store have these values, such as `{ round: 3 }`. Otherwise
+     * it rejects with `conflict`, whose `details` have the `key` and the reason `while`. An absent key matches its
+     * default, `null` and `undefined`. The keys must be watched and readable.
+     */
+    while?: {
+        readonly [K in KeyOf<S>]?: S[K] | null | undefined;
+    };
 }
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
 export type Changer<V> = (value: V) => V | typeof DELETE | void;

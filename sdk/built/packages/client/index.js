@@ -166,7 +166,7 @@ async function ask(core, body) {
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
     return await core.s.request(body, {
-      Oe: {
+      je: {
         signal: stop.signal,
         error
       }
@@ -177,13 +177,15 @@ async function ask(core, body) {
 }
 
 async function askInOrder(core, body) {
-  return checkOptions(body), await core.n.call(() => {}), ask(core, body);
+  return checkOptions(body), await core.r.call(() => {}, {}, {
+    Lt: !0
+  }), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
-  checkOptions(body), await core.n.call(() => {}, {}, {
-    Rs: () => (response = ask(core, body)).catch(() => {})
+  checkOptions(body), await core.r.call(() => {}, {}, {
+    Ds: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -203,48 +205,48 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.Ue = watched, this.Rt = 0, this.Mt = 0, this.K = 1 / 0, this.ne = 1 / 0, this.xe = -1 / 0, 
-    this.Ms = 0, this.$s = -1 / 0;
+    this.Ge = watched, this.It = 0, this.Wt = 0, this.K = 1 / 0, this.oe = 1 / 0, this.Te = -1 / 0, 
+    this.Vs = 0, this.zs = -1 / 0;
   }
-  get At() {
-    return now() - this.Mt < 1.25 * this.Rt;
+  get Nt() {
+    return now() - this.Wt < 1.25 * this.It;
   }
-  get As() {
-    return now() < this.$s + 6e4 ? this.Ms : 0;
+  get Bs() {
+    return now() < this.zs + 6e4 ? this.Vs : 0;
   }
-  get qt() {
-    return Math.min(3e3, Math.max(400, 4 * this.Ue.I()) * 2 ** this.As);
+  get Dt() {
+    return Math.min(3e3, Math.max(400, 4 * this.Ge.L()) * 2 ** this.Bs);
   }
-  Kt(pingEvery) {
-    this.Rt = pingEvery, this.xe = 1 / 0, this.qs();
+  Vt(pingEvery) {
+    this.It = pingEvery, this.Te = 1 / 0, this.Js();
   }
-  It() {
-    this.Ks(), this.xe = -1 / 0, clearTimeout(this.p);
+  zt() {
+    this.Us(), this.Te = -1 / 0, clearTimeout(this.p);
   }
-  Ks() {
-    this.Mt = now(), this.K = this.ne = 1 / 0, this.$t?.(), this.$t = void 0;
+  Us() {
+    this.Wt = now(), this.K = this.oe = 1 / 0, this.Ft?.(), this.Ft = void 0;
   }
-  qs() {
-    this.He(now() + this.qt);
+  Js() {
+    this.Qe(now() + this.Dt);
   }
-  Se(timeout2) {
-    const leavesAt = now() + this.Ue.Lt();
-    this.K === 1 / 0 && (this.ne = leavesAt + this.qt, this.Ue.Vn()), this.K = Math.min(this.K, leavesAt + timeout2), 
-    this.He(Math.min(this.ne, this.K));
+  Ce(timeout2) {
+    const leavesAt = now() + this.Ge.Bt();
+    this.K === 1 / 0 && (this.oe = leavesAt + this.Dt, this.Ge.ii()), this.K = Math.min(this.K, leavesAt + timeout2), 
+    this.Qe(Math.min(this.oe, this.K));
   }
-  Bn() {
-    this.Ms = this.As + 1, this.$s = now();
+  ri() {
+    this.Vs = this.Bs + 1, this.zs = now();
   }
-  He(time) {
-    time >= this.xe || (clearTimeout(this.p), this.xe = time, this.p = setTimeout(() => this.S(), Math.ceil(time - now())));
+  Qe(time) {
+    time >= this.Te || (clearTimeout(this.p), this.Te = time, this.p = setTimeout(() => this.x(), Math.ceil(time - now())));
   }
-  S() {
-    const {Mt: heardAt, Ue: watched} = this;
+  x() {
+    const {Wt: heardAt, Ge: watched} = this;
     const time = now();
-    if (this.xe = 1 / 0, time >= this.K) return watched.zn();
-    if (time >= this.ne && (this.ne = 1 / 0, this.$t = watched.Jn()), this.K < 1 / 0) return this.He(Math.min(this.ne, this.K));
-    const pingAt = Math.min(Math.max(heardAt, watched.Wt()) + this.qt, heardAt + this.Rt + 1e3);
-    time >= pingAt ? this.Se(5e3) : this.He(pingAt);
+    if (this.Te = 1 / 0, time >= this.K) return watched.oi();
+    if (time >= this.oe && (this.oe = 1 / 0, this.Ft = watched.ai()), this.K < 1 / 0) return this.Qe(Math.min(this.oe, this.K));
+    const pingAt = Math.min(Math.max(heardAt, watched.Jt()) + this.Dt, heardAt + this.It + 1e3);
+    time >= pingAt ? this.Ce(5e3) : this.Qe(pingAt);
   }
 };
 
@@ -328,7 +330,7 @@ async function probe(url, servers, signal) {
     const code = e?.cause?.code;
     const answers = url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code);
     return {
-      Ft: answers,
+      Ut: answers,
       error: unreachable(servers, await isDenied())
     };
   }
@@ -339,103 +341,109 @@ async function probe(url, servers, signal) {
     ...problem,
     message: problem.detail
   })), {
-    Ft: answer.status < 500,
+    Ut: answer.status < 500,
     error
   };
 }
 
 var Requests = class {
   constructor(line) {
-    this.T = line, this.Nt = 0, this.Ge = 8, this.P = /* @__PURE__ */ new Set;
+    this.T = line, this.Ht = 0, this.Xe = 8, this.w = /* @__PURE__ */ new Set;
   }
-  Dt() {
-    return ++this.Nt;
+  Gt() {
+    return ++this.Ht;
   }
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
       const r = {
         ...options,
-        U: body,
-        w: 0,
+        I: body,
+        k: 0,
         resolve,
         reject
       };
-      const {Oe: stop} = options;
-      this.P.add(r), this.T.Xe() && this.Pe(r), stop?.signal.addEventListener("abort", () => {
-        this.P.delete(r) && (reject(stop.error), r.o && "acquire" === body.do && this.add({
+      const {je: stop} = options;
+      this.w.add(r), this.T.Ze() && this.Ee(r), stop?.signal.addEventListener("abort", () => {
+        this.w.delete(r) && (reject(stop.error), r.o && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.o.id
         }, {
-          Is: !0
+          Hs: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Vt(body) {
-    this.T.Xe() && this.C(stringify({
-      id: this.Dt(),
+  hi() {
+    for (const r of this.w) r.o && "acquire" === r.I.do && this.et({
+      do: "cancel",
+      request: r.o.id
+    });
+  }
+  et(body) {
+    this.T.Ze() && this.C(stringify({
+      id: this.Gt(),
       ...body
     }), e => this.T.m(e));
   }
-  Un() {
-    this.Qe = void 0, this.Ge = 8;
-    const order = r => r.o?.id ?? this.Nt + 1;
-    for (const r of [ ...this.P ].sort((a, b) => order(a) - order(b))) this.Pe(r);
+  ci() {
+    this.Ye = void 0, this.Xe = 8;
+    const order = r => r.o?.id ?? this.Ht + 1;
+    for (const r of [ ...this.w ].sort((a, b) => order(a) - order(b))) this.Ee(r);
   }
-  Pe(r) {
+  Ee(r) {
     if (r.o) r.o.repeats++; else {
-      const id = this.Dt();
+      const id = this.Gt();
       r.o = {
         id,
         text: stringify({
           id,
-          ...r.U
+          ...r.I
         }),
         repeats: 0
-      }, r.Hn?.(id);
+      }, r.li?.(id);
     }
-    r.w = now(), this.C(r.o.text, e => this.P.delete(r) && r.reject(e));
+    r.k = now(), this.C(r.o.text, e => this.w.delete(r) && r.reject(e));
   }
   C(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.T.send(text);
   }
-  Gn(frame) {
-    const r = [ ...this.P ].find(r2 => r2.o?.id === frame.id);
-    if (r) if (frame.waiting) r.w = 1 / 0, r.waiting?.(); else if (frame.error) {
+  di(frame) {
+    const r = [ ...this.w ].find(r2 => r2.o?.id === frame.id);
+    if (r) if (frame.waiting) r.k = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.je(r, e), "unavailable" !== e.code || r.once || !this.T.Xe()) return;
-      this.Qe ?? (this.Qe = this.Nt), frame.id > this.Qe && this.T.Ls(e, 0);
-    } else r.once || (this.Qe = void 0), "txn" === r.U.do && (this.Ge = Math.min(512, Math.max(8, r.o.text.length / (now() - r.w + 1)))), 
-    this.P.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.m(fromWire(frame.error));
+      if (this._e(r, e), "unavailable" !== e.code || r.once || !this.T.Ze()) return;
+      this.Ye ?? (this.Ye = this.Ht), frame.id > this.Ye && this.T.Gs(e, 0);
+    } else r.once || (this.Ye = void 0), "txn" === r.I.do && (this.Xe = Math.min(512, Math.max(8, r.o.text.length / (now() - r.k + 1)))), 
+    this.w.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.m(fromWire(frame.error));
   }
-  je(r, e) {
+  _e(r, e) {
     const {repeats} = r.o;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.T.Ls(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if ("safe" === e.retry && !r.once && "txn" !== r.U.do) {
-      r.o = void 0, r.w = 1 / 0;
-      const again = () => this.T.Xe() && this.P.has(r) && !r.o && this.Pe(r);
-      return this.T.Te(again, (50 + wait) * (1 + Math.random()));
+    if (undecided && !r.once) return this.T.Gs(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if ("safe" === e.retry && !r.once && "txn" !== r.I.do) {
+      r.o = void 0, r.k = 1 / 0;
+      const again = () => this.T.Ze() && this.w.has(r) && !r.o && this.Ee(r);
+      return this.T.Re(again, (50 + wait) * (1 + Math.random()));
     }
-    this.P.delete(r);
+    this.w.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
-    repeats && "txn" === r.U.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
+    repeats && "txn" === r.I.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  Wt() {
-    return [ ...this.P ].reduce((oldest, r) => Math.min(oldest, r.w), 1 / 0);
+  Jt() {
+    return [ ...this.w ].reduce((oldest, r) => Math.min(oldest, r.k), 1 / 0);
+  }
+  Qt() {
+    return 2e3 * this.Xe;
   }
   Bt() {
-    return 2e3 * this.Ge;
-  }
-  Lt() {
-    const length = [ ...this.P ].reduce((sum, r) => sum + (r.o && r.w < 1 / 0 ? r.o.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.Ge / 2)));
+    const length = [ ...this.w ].reduce((sum, r) => sum + (r.o && r.k < 1 / 0 ? r.o.text.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.Xe / 2)));
   }
   y(which, e) {
-    for (const r of this.P) which(r) && this.P.delete(r) && r.reject(e);
+    for (const r of this.w) which(r) && this.w.delete(r) && r.reject(e);
   }
 };
 
@@ -445,32 +453,32 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.Ye = source, this.Ce = !0, this.zt = !1, this.Ws = !1;
+    this.tt = source, this.Me = !0, this.Xt = !1, this.Qs = !1;
   }
   async get(resumes) {
-    const {Ye: source} = this;
+    const {tt: source} = this;
     let token = source;
     if ("function" == typeof source) {
-      if (resumes && !this.Ce) return;
+      if (resumes && !this.Me) return;
       try {
-        token = await (this.H = Promise.race(this.H ? [ this.H, source() ] : [ source() ]));
+        token = await (this.G = Promise.race(this.G ? [ this.G, source() ] : [ source() ]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.H = void 0;
+        this.G = void 0;
       }
-      if (this.Ws || (this.Ws = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.Qs || (this.Qs = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return token?.trim();
   }
-  Qn() {
-    this.Ce = this.zt = !1;
+  fi() {
+    this.Me = this.Xt = !1;
   }
-  je(e) {
-    return "function" != typeof this.Ye ? e : this.Ce && this.Ws && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  _e(e) {
+    return "function" != typeof this.tt ? e : this.Me && this.Qs && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.zt ? e : (this.zt = this.Ce, void (this.Ce = !0));
+    }) : this.Xt ? e : (this.Xt = this.Me, void (this.Me = !0));
   }
 };
 
@@ -488,114 +496,114 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.W = handler, this.status = "connecting", this.client = randomId(), 
-    this._e = 0, this.re = Date.now() - now(), this.I = 1 / 0, this.oe = 0, this.et = 0, 
-    this.Fs = !0, this.Ns = now(), this.Jt = /* @__PURE__ */ new Set, this.st = !1, 
-    this.rr = () => {
-      "connected" === this.status && this.Re(1006, "the browser is offline");
+    this.options = options, this.F = handler, this.status = "connecting", this.client = randomId(), 
+    this.qe = 0, this.ae = Date.now() - now(), this.L = 1 / 0, this.ce = 0, this.nt = 0, 
+    this.Xs = !0, this.Ys = now(), this.Yt = /* @__PURE__ */ new Set, this.rt = !1, 
+    this.wi = () => {
+      "connected" === this.status && this.le(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.L.Se(2e3) : ("reconnecting" === status ? this.G || this.Ze : "connecting" !== status || !this.ir) || this.Ht();
-    }, this.Ee = new Tokens(options.token), this.k = new Requests({
-      Xe: () => "connected" === this.status,
+      "connected" === status ? this.W.Ce(2e3) : ("reconnecting" === status ? this.Q || this.st : "connecting" !== status || !this.ki) || this.es();
+    }, this.$e = new Tokens(options.token), this.g = new Requests({
+      Ze: () => "connected" === this.status,
       send: text => this.send(text),
-      Ls: (e, pause) => this.st || this.retry(e, pause),
-      Te: (f, ms) => this.Te(f, ms),
+      Gs: (e, pause) => this.rt || this.retry(e, pause),
+      Re: (f, ms) => this.Re(f, ms),
       m: e => handler.m(e)
-    }), this.L = new Liveness({
-      I: () => this.I,
-      Wt: () => this.k.Wt(),
-      Lt: () => this.k.Lt(),
-      Vn: () => this.Vs(0),
-      Jn: () => this.race(this.ie + 1, socket => this.Xn(socket)),
-      zn: () => this.Re()
-    }), this.ie = Math.floor(Math.random() * options.servers.length), this.Ds = setInterval(() => this.S(), 1e3), 
+    }), this.W = new Liveness({
+      L: () => this.L,
+      Jt: () => this.g.Jt(),
+      Bt: () => this.g.Bt(),
+      ii: () => this.en(0),
+      ai: () => this.race(this.he + 1, socket => this.ui(socket)),
+      oi: () => this.le()
+    }), this.he = Math.floor(Math.random() * options.servers.length), this.Zs = setInterval(() => this.x(), 1e3), 
     queueMicrotask(() => {
-      this.nt();
+      this.ot();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.Q ?? roomLeft) : this.k.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.X ?? roomLeft) : this.g.add(body, options);
   }
-  Vt(body) {
-    this.k.Vt(body);
+  et(body) {
+    this.g.et(body);
   }
-  get At() {
-    return "connected" === this.status && this.L.At;
+  get Nt() {
+    return "connected" === this.status && this.W.Nt;
   }
   send(text) {
-    const {G: socket} = this;
-    this.L.qs();
+    const {Q: socket} = this;
+    this.W.Js();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.G === socket && this.Re());
+      queueMicrotask(() => this.Q === socket && this.le());
     }
   }
-  Bs(server) {
-    const {Yn: room, servers} = this.options;
+  tn(server) {
+    const {pi: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async nt(opened) {
+  async ot(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
-    opened ? this.zs(opened) : this.ie++;
-    const url = this.Bs(this.ie);
-    this.a = new AbortController;
-    const {signal} = this.a;
+    opened ? this.sn(opened) : this.he++;
+    const url = this.tn(this.he);
+    this.h = new AbortController;
+    const {signal} = this.h;
     let found = {
-      Ft: !0,
+      Ut: !0,
       error: unreachable(servers)
     };
-    if (this.et >= 3) {
+    if (this.nt >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, servers, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.et;
-    if (!found.Ft && this.Fs && 7 !== tries && tries % 16) return this.retry(found.error);
+    const tries = ++this.nt;
+    if (!found.Ut && this.Xs && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.et--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const failed2 = e => (this.nt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.Ee.get(!!this.resume?.key);
+      token = await this.$e.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.Js?.(token)), options.Js = void 0, opened) return this.Us(token);
+    if (this.resume ?? (this.resume = options.nn?.(token)), options.nn = void 0, opened) return this.rn(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.ie, socket => {
-      this.zs(socket), this.Us(token);
+    const endRace = this.race(this.he, socket => {
+      this.sn(socket), this.rn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.Ze = endRace);
+    signal.aborted || (this.st = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Bs(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.ie = first + index, won(socket);
-    }, failed2, globalThis.location && this.oe % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
+    return race(servers.length, index => new WebSocket(this.tn(first + index).replace(/^http/, "ws")), (socket, index) => {
+      this.he = first + index, won(socket);
+    }, failed2, globalThis.location && this.ce % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  Xn(socket) {
-    if (this.st) return socket.close(4e3);
-    this.L.Bn(), this.y(), this.nt(socket), this.Hs(unavailable("the server has stopped responding"));
+  ui(socket) {
+    if (this.rt) return socket.close(4e3);
+    this.W.ri(), this.y(), this.ot(socket), this.on(unavailable("the server has stopped responding"));
   }
-  Us(token) {
+  rn(token) {
     const {options, client, resume} = this;
-    this.after(this.oe ? 1e4 : 5e3, () => this.Re()), this.et = 0, this.hello ?? (this.hello = {
-      id: this.k.Dt(),
+    this.after(this.ce ? 1e4 : 5e3, () => this.le()), this.nt = 0, this.hello ?? (this.hello = {
+      id: this.g.Gt(),
       ...resume && {
         resume: {
           ...resume,
-          rev: this.W.rev()
+          rev: this.F.rev()
         }
       }
-    }), this._e = now(), this.send(JSON.stringify({
+    }), this.qe = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
       agent: "js/0.8.0",
@@ -605,30 +613,30 @@ var Connection = class {
       token
     }));
   }
-  zs(socket) {
-    this.G = socket;
-    const isCurrent = () => this.G === socket;
+  sn(socket) {
+    this.Q = socket;
+    const isCurrent = () => this.Q === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.W.Ut(), this.L.Ks();
+        this.F.Zt(), this.W.Us();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.W.Zn(frame) : frame.id === this.hello?.id ? this.er(frame) : this.k.Gn(frame);
+          void 0 === frame.id ? this.F.mi(frame) : frame.id === this.hello?.id ? this.yi(frame) : this.g.di(frame);
         } catch (e2) {
           this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
         }
       }
-    }, socket.onclose = e => isCurrent() && this.Re(e.code, e.reason);
+    }, socket.onclose = e => isCurrent() && this.le(e.code, e.reason);
   }
   after(ms, f) {
-    clearTimeout(this.tt), this.tt = setTimeout(f, ms);
+    clearTimeout(this.it), this.it = setTimeout(f, ms);
   }
-  er(frame) {
-    if (clearTimeout(this.tt), frame.error) return this.tr(fromWire(frame.error));
-    this.hello = void 0, this.Ee.Qn();
+  yi(frame) {
+    if (clearTimeout(this.it), frame.error) return this.gi(fromWire(frame.error));
+    this.hello = void 0, this.$e.fi();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.k.y(r => r.Is, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.g.y(r => r.Hs, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -636,85 +644,85 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.L.Kt(ok.ping_ms ?? 2e4), this.oe = 0, this.Q = void 0, this.status = "connected", 
-    this.k.Un(), this.Gs(ok.now, this._e, 5), this.W.sr(ok, anew), this.W.status("connected");
+    } : void 0, this.W.Vt(ok.ping_ms ?? 2e4), this.ce = 0, this.X = void 0, this.status = "connected", 
+    this.g.ci(), this.an(ok.now, this.qe, 5), this.F.vi(ok, anew), this.F.status("connected");
   }
-  Gs(time, sentAt, more) {
+  an(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.re || most < this.re || took < this.I) && (this.I = took, this.re = most - took / 2), 
-    more && this.I > 250 && this.Vs(more - 1);
+    (most - took > this.ae || most < this.ae || took < this.L) && (this.L = took, this.ae = most - took / 2), 
+    more && this.L > 250 && this.en(more - 1);
   }
-  Vs(more) {
+  en(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Gs(ok.now, sentAt, more), () => {});
+    }).then(ok => this.an(ok.now, sentAt, more), () => {});
   }
-  tr(e) {
+  gi(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.k.y(() => !0, sessionEnded), this.W.nr(sessionEnded), this.Ht();
-    const error = "unauthenticated" === e.code ? this.Ee.je(e) : e;
-    if (!error) return this.Ht();
-    const mayBeBack = "call" === e.details.action && !resume && this.oe < 7;
+    this.g.y(() => !0, sessionEnded), this.F.bi(sessionEnded), this.es();
+    const error = "unauthenticated" === e.code ? this.$e._e(e) : e;
+    if (!error) return this.es();
+    const mayBeBack = "call" === e.details.action && !resume && this.ce < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
-  Re(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.st) return 4105 === code && this.resume ? (this.resume = {
+  le(code = 1006, reason = "") {
+    if ("closed" !== this.status && !this.rt) return 4105 === code && this.resume ? (this.resume = {
       session: this.resume.session
     }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
     if (this.y(), "closed" === this.status) return;
-    const pause = this.oe++ ? Math.min(3300, 50 * 2 ** this.oe) * (.5 + Math.random()) : 50 * Math.random();
+    const pause = this.ce++ ? Math.min(3300, 50 * 2 ** this.ce) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      this.nt();
-    }), this.Hs(e);
+      this.ot();
+    }), this.on(e);
   }
-  Hs(e) {
-    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.Q?.message;
-    this.Q = e, "connected" === this.status && (this.status = "reconnecting"), this.k.y(r => r.once, unavailable(e.message)), 
-    isNew && this.W.status(this.status, e);
+  on(e) {
+    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.X?.message;
+    this.X = e, "connected" === this.status && (this.status = "reconnecting"), this.g.y(r => r.once, unavailable(e.message)), 
+    isNew && this.F.status(this.status, e);
   }
   y(code = 4e3) {
-    const {G: socket} = this;
-    this.G = void 0, this.L.It(), this.Ze?.(), this.Ze = void 0, this.a?.abort(), clearTimeout(this.tt), 
+    const {Q: socket} = this;
+    this.Q = void 0, this.W.zt(), this.st?.(), this.st = void 0, this.h?.abort(), clearTimeout(this.it), 
     socket?.close(code);
   }
-  Ht() {
-    this.y(), this.nt();
+  es() {
+    this.y(), this.ot();
   }
-  get ir() {
-    return !!this.a?.signal.aborted;
+  get ki() {
+    return !!this.h?.signal.aborted;
   }
-  S() {
+  x() {
     const time = now();
-    const slept2 = time > this.Ns + 3e3;
-    this.Ns = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.Ys + 3e3;
+    this.Ys = time, slept2 && "connected" === this.status && this.wake();
   }
-  Te(f, ms) {
+  Re(f, ms) {
     const timer = setTimeout(() => {
-      this.Jt.delete(timer), f();
+      this.Yt.delete(timer), f();
     }, ms);
-    this.Jt.add(timer);
+    this.Yt.add(timer);
   }
   async leave() {
-    if (this.st = !0, "connected" === this.status) {
+    if (this.rt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.Te(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.Re(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Ds), this.Jt.forEach(clearTimeout), 
-    this.y(1e3), this.Q = error, this.k.y(() => !0, error ?? roomLeft), this.W.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.Zs), this.Yt.forEach(clearTimeout), 
+    this.y(1e3), this.X = error, this.g.y(() => !0, error ?? roomLeft), this.F.status("closed", error));
   }
 };
 
@@ -730,91 +738,95 @@ var randomId = () => [ Date.now(), Math.random(), Math.random() ].join("-");
 
 var Emitter = class {
   constructor() {
-    this.Me = /* @__PURE__ */ new Map;
+    this.de = /* @__PURE__ */ new Map;
   }
-  r(topic, f) {
-    const set = getOrMake(this.Me, topic, () => /* @__PURE__ */ new Set);
+  n(topic, f) {
+    const set = getOrMake(this.de, topic, () => /* @__PURE__ */ new Set);
     return set.add(f), () => {
-      set.delete(f), set.size || this.Me.get(topic) !== set || this.Me.delete(topic);
+      set.delete(f), set.size || this.de.get(topic) !== set || this.de.delete(topic);
     };
   }
-  h(topic, ...args) {
-    for (const f of [ ...this.Me.get(topic) ?? [] ]) try {
-      f(...args);
-    } catch (e) {
-      setTimeout(() => {
-        throw e;
-      });
-    }
+  a(topic, ...args) {
+    for (const f of [ ...this.de.get(topic) ?? [] ]) callListener(f, args);
   }
 };
 
+function callListener(f, args) {
+  try {
+    f(...args);
+  } catch (e) {
+    setTimeout(() => {
+      throw e;
+    });
+  }
+}
+
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.j = changed, this.hr = isDetached, this.ae = !1, this.grace = 15e3, 
-    this.until = 0, this.rt = -1 / 0, this.$e = -1 / 0, this.X = 1 / 0, this.F = /* @__PURE__ */ new Map, 
+    this.s = connection, this.S = changed, this.Si = isDetached, this.fe = !1, this.grace = 15e3, 
+    this.until = 0, this.ht = -1 / 0, this.Ae = -1 / 0, this.Y = 1 / 0, this.N = /* @__PURE__ */ new Map, 
     this.E = !1;
   }
-  get it() {
+  get ct() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get Ae() {
-    return this.ae || now() >= this.until && !this.or;
+  get Ke() {
+    return this.fe || now() >= this.until && !this.Oi;
   }
-  get or() {
-    return this.$e <= this.rt && this.s.At;
+  get Oi() {
+    return this.Ae <= this.ht && this.s.Nt;
   }
-  ar(sentAt) {
-    return now() - sentAt < this.it / 2;
+  xi(sentAt) {
+    return now() - sentAt < this.ct / 2;
   }
-  get Gt() {
-    return this.it / 3;
+  get ts() {
+    return this.ct / 3;
   }
-  ot(name, probe2) {
-    this.F.size || (this.$e = Math.max(this.$e, this.rt)), this.F.set(name, probe2), 
-    this.S();
+  lt(name, probe2) {
+    this.N.size || (this.Ae = Math.max(this.Ae, this.ht)), this.N.set(name, probe2), 
+    this.x();
   }
   y(name) {
-    this.F.delete(name) && this.S();
+    this.N.delete(name) && this.x();
   }
-  ht(sentAt) {
-    this.E || sentAt <= this.rt || this.hr() || (this.rt = sentAt, this.until = Math.max(this.until, sentAt + this.it), 
-    this.Qt(this.ae && now() >= this.until), this.S());
+  dt(sentAt) {
+    this.E || sentAt <= this.ht || this.Si() || (this.ht = sentAt, this.until = Math.max(this.until, sentAt + this.ct), 
+    this.ss(this.fe && now() >= this.until), this.x());
   }
-  Kt(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ae && this.F.size || this.ht(helloSentAt), this.Qs(), this.S();
+  Vt(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.fe && this.N.size || this.dt(helloSentAt), this.hn(), this.x();
   }
-  It() {
-    this.until = Math.min(this.until, now() + this.grace), this.S();
+  zt() {
+    this.until = Math.min(this.until, now() + this.grace), this.x();
   }
   end(forGood = !1) {
-    this.E || (this.E = forGood), this.until = 0, this.Qt(!0), this.S();
+    this.E || (this.E = forGood), this.until = 0, this.ss(!0), this.x();
   }
-  Ut() {
-    now() >= this.X && this.S();
+  Zt() {
+    now() >= this.Y && this.x();
   }
-  S() {
-    if (clearTimeout(this.p), this.X = 1 / 0, this.E || !this.F.size) return;
+  x() {
+    if (clearTimeout(this.p), this.Y = 1 / 0, this.E || !this.N.size) return;
     const time = now();
-    this.Ae ? this.Qt(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.it));
-    const askAt = () => this.$e + this.Gt;
-    time >= askAt() && this.Qs(), this.X = Math.min(this.ae ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
-    for (const probe2 of [ ...this.F.values() ]) {
-      const left = probe2.qe?.() ?? 1 / 0;
-      left > 0 ? this.X = Math.min(this.X, time + left) : (probe2.qe = void 0, this.j());
+    this.Ke ? this.ss(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.ct));
+    const askAt = () => this.Ae + this.ts;
+    time >= askAt() && this.hn(), this.Y = Math.min(this.fe ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
+    for (const probe2 of [ ...this.N.values() ]) {
+      const left = probe2.Le?.() ?? 1 / 0;
+      left > 0 ? this.Y = Math.min(this.Y, time + left) : (probe2.Le = void 0, this.S());
     }
-    clearTimeout(this.p), this.X < 1 / 0 && !this.E && (this.p = setTimeout(() => this.S(), this.X - time));
+    clearTimeout(this.p), this.Y < 1 / 0 && !this.E && (this.p = setTimeout(() => this.x(), this.Y - time));
   }
-  Qs() {
-    if ("connected" !== this.s.status || !this.F.size) return;
-    const sentAt = this.$e = now();
-    for (const probe2 of this.F.values()) this.Se(probe2.U, {
+  hn() {
+    if ("connected" !== this.s.status || !this.N.size) return;
+    const sentAt = this.Ae = now();
+    for (const probe2 of this.N.values()) this.Ce(probe2.I, {
       once: !0
     }).then(valid => {
-      valid || probe2.cr?.(), this.ht(sentAt);
+      valid || probe2.Pi?.(), this.dt(sentAt);
     }, () => {});
   }
-  async Se(body, options, unreadable) {
+  async Ce(body, options, unreadable) {
     try {
       const ok = await this.s.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -832,8 +844,8 @@ var Lease = class {
       return !1;
     }
   }
-  Qt(lapsed) {
-    lapsed !== this.ae && (this.ae = lapsed, this.j());
+  ss(lapsed) {
+    lapsed !== this.fe && (this.fe = lapsed, this.S());
   }
 };
 
@@ -866,8 +878,8 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.N = /* @__PURE__ */ new Map, this.Y = /* @__PURE__ */ new Map, 
-    this.Xs = (a, b) => {
+    this.locks = /* @__PURE__ */ new Map, this.D = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, 
+    this.cn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -879,51 +891,51 @@ var Replica = class {
       store: store2
     }));
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.N, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.D, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) this.locks.set(`${l.store}\0${l.key}`, {
       holders: l.holders,
       waiting: l.queue.length,
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  lr(last2) {
-    for (const [topic, list] of this.N) list.length === last2 && this.Y.set(topic, {
+  ji(last2) {
+    for (const [topic, list] of this.D) list.length === last2 && this.Z.set(topic, {
       before: list[0].id
     });
   }
-  Xt(e) {
+  ns(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.dr(at, e);
+      return this.Ti(at, e);
 
      case "message":
-      return void (e.id && this.N.set(e.topic, [ ...this.ct(e.topic), keptMessage(e) ]));
+      return void (e.id && this.D.set(e.topic, [ ...this.ft(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.Y.get(e.topic)?.Yt?.add(e.id), void this.N.set(e.topic, this.ct(e.topic).filter(m => m.id !== e.id));
+      return this.Z.get(e.topic)?.is?.add(e.id), void this.D.set(e.topic, this.ft(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.ur(at, e);
+      return this.Ci(at, e);
 
      case "session":
-      return this.N.clear(), this.Y.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.D.clear(), this.Z.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  dr(at, e) {
+  Ti(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
-  ct(topic) {
-    return this.N.get(topic) ?? none;
+  ft(topic) {
+    return this.D.get(topic) ?? none;
   }
-  ur(at, e) {
+  Ci(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -940,13 +952,13 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this._ = own, this.name = name, this.value = copy(own, name), this.A = copy(own, name);
+    this._ = own, this.name = name, this.value = copy(own, name), this.q = copy(own, name);
   }
-  q() {
+  A() {
     const own = copy(this._, this.name);
-    const changed = !equal(own, this.A);
-    if (changed && !equal(this.value, this.A)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this._ = this.A = 0;
+    const changed = !equal(own, this.q);
+    if (changed && !equal(this.value, this.q)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this._ = this.q = 0;
   }
 };
 
@@ -958,12 +970,12 @@ function checkRead(holder, member) {
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.c = base, this.ts = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.Zt = /* @__PURE__ */ new Set, this.ce = /* @__PURE__ */ new Map, this.es = /* @__PURE__ */ new Map, 
-    this.Ys = !1;
+    this.c = base, this.as = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.rs = /* @__PURE__ */ new Set, this.pe = /* @__PURE__ */ new Map, this.os = /* @__PURE__ */ new Map, 
+    this.ln = !1;
   }
   get proxy() {
-    if (this.he) return this.he.proxy;
+    if (this.ue) return this.ue.proxy;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.draft.get(k),
       set: (_, k, v) => lent.draft.set(k, v),
@@ -985,70 +997,70 @@ var Draft = class _Draft {
       proxy,
       draft: this
     };
-    return this.he = lent, proxy;
+    return this.ue = lent, proxy;
   }
   get(k, onlyOwn) {
     if (this.i.has(k)) return this.i.get(k)?.value;
-    if (!has(this.c, k)) return this.Zt.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    if (!has(this.c, k)) return this.rs.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.c[k];
-    return isObject(v) ? getOrMake(this.ce, k, () => new _Draft(v, this.ts)).proxy : (checkRead(this.c, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.es, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.pe, k, () => new _Draft(v, this.as)).proxy : (checkRead(this.c, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.os, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.ts?.(), this.i.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.as?.(), this.i.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.ts?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
-    this.Zt.add(k))), !0;
+    return "symbol" == typeof k || (this.as?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
+    this.rs.add(k))), !0;
   }
   keys() {
-    this.Ys = !0;
+    this.ln = !0;
     const all = /* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]);
     return [ ...all ].filter(k => !this.i.has(k) || this.i.get(k));
   }
-  ss() {
+  hs() {
     const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.es) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
+    for (const [k, {value}] of this.os) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
-  q() {
-    for (const part of [ this.ce, this.es, this.i ]) part.forEach(v => v?.q());
-    this.he && (this.he.draft = new _Draft(this.value())), this.he = void 0;
+  A() {
+    for (const part of [ this.pe, this.os, this.i ]) part.forEach(v => v?.A());
+    this.ue && (this.ue.draft = new _Draft(this.value())), this.ue = void 0;
   }
-  get j() {
-    return this.ss().size > 0 || [ ...this.ce ].some(([k, d]) => !this.i.has(k) && d.j);
+  get S() {
+    return this.hs().size > 0 || [ ...this.pe ].some(([k, d]) => !this.i.has(k) && d.S);
   }
   value() {
-    if (!this.j) return this.c;
+    if (!this.S) return this.c;
     const result = {
       ...this.c
     };
-    for (const [k, d] of this.ce) put(result, k, d.value());
-    for (const [k, v] of this.ss()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, d] of this.pe) put(result, k, d.value());
+    for (const [k, v] of this.hs()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Zs(patch, path, tested = !1, isReplaced = !1) {
+  dn(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
-      tested || (isInexact(value) ? patch.Ke = !0 : patch.tests.push({
+      tested || (isInexact(value) ? patch.Ie = !0 : patch.tests.push({
         op: "test",
         path: path2,
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.ss() ];
-    const used = [ ...this.read, ...this.ce.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this.Zt ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Ys || missing.length > patch.en || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ke = !0, 
+    const changes = isReplaced ? [] : [ ...this.hs() ];
+    const used = [ ...this.read, ...this.pe.keys(), ...changes.map(([k]) => k) ];
+    const missing = [ ...this.rs ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.ln || missing.length > patch.fn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ie = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.en--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.fn--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.ce) d.Zs(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
-    for (const [k, value] of changes) patch.tn.push({
+    for (const [k, d] of this.pe) d.dn(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
+    for (const [k, value] of changes) patch.un.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1123,70 +1135,71 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback) {
-    this.d = place, this.entry = entry, this.pt = fallback, this.options = {}, this.read = !1, 
-    this.Ie = !1, this.lt = !1, this.le = [], this.ns = 0, this.dt = !1, this.ft = !1;
+    this.d = place, this.entry = entry, this.gt = fallback, this.options = {}, this.read = !1, 
+    this.cs = !1, this.We = !1, this.ut = !1, this.me = [], this.ls = 0, this.pt = !1, 
+    this.yt = !1;
   }
-  get rs() {
-    return this.entry ? this.entry.value : this.pt;
+  get ds() {
+    return this.entry ? this.entry.value : this.gt;
   }
-  nn(own) {
+  mn(own) {
     const op = {
-      initial: initialFor(own, this.pt),
+      initial: initialFor(own, this.gt),
       ...own,
       ...this.d,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.rs), 1 === this.le.push(op) && (this.sn = this.is()), 
-    this.ns++, op;
+    return "remove" === own.do && checkRemoval(own, this.ds), 1 === this.me.push(op) && (this.pn = this.fs()), 
+    this.ls++, op;
   }
-  get fr() {
-    return this.ns && this.ns * byteLength(JSON.stringify([ this.R() ]));
+  get Ei() {
+    return this.ls && this.ls * byteLength(JSON.stringify([ this.R() ]));
   }
-  os() {
-    if (this.le.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
+  us() {
+    if (this.me.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
   }
-  D() {
-    if (this.os(), !this.de) return;
-    const {value} = this.de;
-    this.de = void 0, this.ft = !0, void 0 !== value && this.assign(value);
+  V() {
+    if (this.us(), !this.ye) return;
+    const {value} = this.ye;
+    this.ye = void 0, this.yt = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.D(), "deleted" === this.i && "deleted" === this.ut && void 0 !== this.pt && (this.i = this.ut = this.entry = this.draft = void 0, 
-    this.ft = !0);
-    const {entry, rs: old} = this;
-    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.pt), !this.i) {
+    Transaction.ee = !0, this.V(), "deleted" === this.i && "deleted" === this.mt && void 0 !== this.gt && (this.i = this.mt = this.entry = this.draft = void 0, 
+    this.yt = !0);
+    const {entry, ds: old} = this;
+    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.gt), !this.i) {
       const beforeWrite = () => {
-        refuseLate(), this.os();
+        refuseLate(), this.us();
       };
       if (entry && isObject(old)) return (this.draft ?? (this.draft = new Draft(old, beforeWrite))).proxy;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.d.key)));
     }
     return this.value?.value;
   }
-  pr() {
-    return this.D(), this.entry && !this.i && (this.lt = !0), this.exists;
+  _i() {
+    return this.V(), this.entry && !this.i && (this.ut = !0), this.exists;
   }
   set(value, options) {
-    if (this.D(), options.absent) {
+    if (this.V(), options.absent) {
       if (this.exists) throw keyExists(this.d.key);
       this.read = !0;
     }
     this.i = "set", this.value = new Assigned(value, this.d.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
-    this.D(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
+    this.V(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
     this.value = new Assigned(value, this.d.key);
   }
   delete(dependOnAll = !1) {
-    this.D(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
+    this.V(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
     this.options = {};
   }
-  q(hasOperations) {
-    this.ft || (this.ft = hasOperations && !this.entry && "set" === this.ut), this.ut = this.i, 
-    this.le.length && !equal(this.sn, this.is()) && this.os(), this.draft?.q(), this.value?.q(), 
-    this.le.length && (this.de = {
+  A(hasOperations) {
+    this.yt || (this.yt = hasOperations && !this.entry && "set" === this.mt), this.mt = this.i, 
+    this.me.length && !equal(this.pn, this.fs()) && this.us(), this.draft?.A(), this.value?.A(), 
+    this.me.length && (this.ye = {
       value: this.R()
-    }), this.le = [];
+    }), this.me = [];
   }
   get exists() {
     return void 0 !== this.R();
@@ -1195,32 +1208,32 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get mr() {
+  get Ri() {
     if ("set" === this.i) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
-  as(peer, self = peer) {
-    this.D(), this.read = !0;
+  ps(peer, self = peer) {
+    this.V(), this.read = !0;
     const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get rn() {
-    return !this.i && (this.draft ? this.draft.j : !!this.value && !equal(this.value.value, this.rs));
+  get yn() {
+    return !this.i && (this.draft ? this.draft.S : !!this.value && !equal(this.value.value, this.ds));
   }
   R() {
-    let value = this.de ? this.de.value : this.is();
-    for (const op of this.le) {
+    let value = this.ye ? this.ye.value : this.fs();
+    for (const op of this.me) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.dt || (this.dt = "remove" !== op.do);
+      void 0 !== next ? value = next : this.pt || (this.pt = "remove" !== op.do);
     }
     return value;
   }
-  is() {
+  fs() {
     if (this.draft && !this.i) return this.draft.value();
-    const value = this.i || this.rn ? this.value?.value : this.entry?.value;
+    const value = this.i || this.yn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  hs(ifs, then, peeks, absentLeft) {
-    const {entry, draft, options, fence, i: written, rn: changedInPlace} = this;
+  vt(ifs, then, peeks, absentLeft, readsOnly) {
+    const {entry, draft, options, fence, i: written, yn: changedInPlace} = this;
     const value = this.value?.value;
     const unchanged = entry ? entry.rev ? {
       rev: entry.rev
@@ -1229,42 +1242,46 @@ var KeyDraft = class {
     } : {
       absent: !0
     };
-    const dependsOnRevision = this.read || this.Ie || !(!written || !draft);
+    const dependsOnRevision = this.read || this.We || !(!written || !draft);
     const patch = {
       tests: [],
-      tn: [],
-      Ke: dependsOnRevision,
-      en: absentLeft
+      un: [],
+      Ie: dependsOnRevision,
+      fn: absentLeft
     };
-    if (draft?.Zs(patch, "", patch.Ke), !written && !changedInPlace) {
+    if (draft?.dn(patch, "", patch.Ie), this.cs && ifs.push({
+      ...this.d,
+      ...unchanged
+    }), readsOnly || !written && !changedInPlace) {
+      if (this.cs) return;
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
-      return void (fits && !patch.Ke ? ifs.push({
+      return void (fits && !patch.Ie ? ifs.push({
         ...this.d,
         tests
       }) : this.read || draft ? ifs.push({
         ...this.d,
         ...unchanged
-      }) : this.lt && !this.Ie ? ifs.push({
+      }) : this.ut && !this.We ? ifs.push({
         ...this.d,
         exists: !0
-      }) : this.Ie && (this.lt ? ifs : peeks).push({
+      }) : this.We && (this.ut ? ifs : peeks).push({
         ...this.d,
         ...unchanged
       }));
     }
-    this.lt && ifs.push({
+    this.ut && ifs.push({
       ...this.d,
       exists: !0
     });
     const rest = {
       ...this.d,
-      if: patch.Ke ? unchanged : void 0,
+      if: patch.Ie ? unchanged : void 0,
       fence
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.tn ],
+      ops: [ ...patch.tests, ...patch.un ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1305,35 +1322,36 @@ function refuseLate() {
 }
 
 var _Transaction = class _Transaction {
-  constructor(base) {
-    this.c = base, this.keys = /* @__PURE__ */ new Map, this.V = /* @__PURE__ */ new Set, 
-    this.Z = [], this.mt = /* @__PURE__ */ new Map, this.yt = /* @__PURE__ */ new Map, 
-    this.A = /* @__PURE__ */ new Map, this.yr = /* @__PURE__ */ new Map, this.on = !1, 
-    this.an = 0;
+  constructor(base, failedReads = []) {
+    this.c = base, this.Li = failedReads, this.keys = /* @__PURE__ */ new Map, this.z = /* @__PURE__ */ new Set, 
+    this.te = [], this.bt = /* @__PURE__ */ new Map, this.wt = /* @__PURE__ */ new Map, 
+    this.q = /* @__PURE__ */ new Map, this.Mi = /* @__PURE__ */ new Map, this.gn = !1, 
+    this.ms = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    this.V.has(id) || this.A.set(id, this.gt(at)), this.V.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.M(at), this.c.cs(at)));
+    this.z.has(id) || this.q.set(id, this.kt(at)), this.z.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.M(at), this.c.Ot(at)));
     return k.fence = fence ?? k.fence, k;
   }
-  gt(at) {
+  kt(at) {
     const id = placeId(at);
-    return this.V.has(id) ? this.A.get(id) : this.hn(at);
+    return this.z.has(id) ? this.q.get(id) : this.vn(at);
   }
-  hn(at) {
+  vn(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.R() : this.c.M(at)?.value;
   }
-  cn(at) {
+  ys(at) {
     const key = this.key(at);
-    return key.D(), key.Ie = !0, freeze(this.gt(at));
+    return key.V(), key.We = _Transaction.ee = !0, freeze(this.kt(at));
   }
-  gr(at) {
-    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.D();
-    const entries = this.c.vt(at);
+  $i(at) {
+    _Transaction.ee = !0;
+    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.V();
+    const entries = this.c.xt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.mt.set(placeId(at), {
+    this.bt.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1343,49 +1361,49 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.c.vt(at)) this.key({
+    for (const {key} of this.c.xt(at)) this.key({
       store: store2,
       key
     });
     for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.d).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.yt.set(start, {
+    this.wt.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  ee(call) {
-    this.V.clear(), this.A.clear(), _Transaction.O = !0;
+  B(call) {
+    this.z.clear(), this.q.clear(), _Transaction.ee = !1, _Transaction.O = !0;
     try {
-      const {length} = this.Z;
+      const {length} = this.te;
       const result = call(this);
-      for (const id of this.V) this.keys.get(id).q(this.Z.length > length);
-      return this.vr(), result;
+      for (const id of this.z) this.keys.get(id).A(this.te.length > length);
+      return this.qi(), result;
     } finally {
       _Transaction.O = !1;
     }
   }
-  vr() {
-    const {yr: created} = this;
-    const made = [ ...this.V ].filter(id => void 0 === this.A.get(id)).map(id => this.keys.get(id));
+  qi() {
+    const {Mi: created} = this;
+    const made = [ ...this.z ].filter(id => void 0 === this.q.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.on || (this.on = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
+    this.gn || (this.gn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
     for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.Z.push(op);
+    this.te.push(op);
   }
-  get ln() {
-    return [ ...this.keys.values() ].some(k => k.ft);
+  get bn() {
+    return [ ...this.keys.values() ].some(k => k.yt);
   }
-  br() {
+  Ai() {
     const {c: base, keys} = this;
     return {
-      cs: at => base.cs(at),
-      B: base.B,
-      vt: at => base.vt(at).map(e => ({
+      Ot: at => base.Ot(at),
+      J: base.J,
+      xt: at => base.xt(at).map(e => ({
         ...e,
         rev: 0
       })),
@@ -1400,57 +1418,57 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.Z.length + this.mt.size + this.yt.size;
+    return this.keys.size + this.te.length + this.bt.size + this.wt.size;
   }
-  get dn() {
-    return this.c.B?.includes("sums_only");
+  get wn() {
+    return this.c.J?.includes("sums_only");
   }
-  get wr() {
-    return (this.dn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.fr, 0);
+  get Ki() {
+    return (this.wn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Ei, 0);
   }
-  hs() {
-    const ifs = [ ...this.mt.values() ];
-    const then = [ ...this.yt.values() ];
+  vt(readsOnly) {
+    const ifs = [ ...readsOnly ? [] : this.Li, ...this.bt.values() ];
+    const then = [ ...this.wt.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.mt) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this.bt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.hs(ownIfs, ops, ownPeeks, this.c.B?.includes("absent_fields") ? 100 : 0);
-      for (const op of ops) isUnder(this.yt) && (op.if && ownIfs.push({
+      k.vt(ownIfs, ops, ownPeeks, this.c.J?.includes("absent_fields") ? 100 : 0, readsOnly);
+      for (const op of ops) isUnder(this.wt) && (op.if && ownIfs.push({
         ...k.d,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.an = peeks.length, then.push(...this.Z), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.ms = peeks.length, then.push(...this.te), 
     {
       ...ifs.length && {
         if: ifs
       },
       then,
-      ...this.dn && {
+      ...this.wn && {
         sums_only: !0
       }
     };
   }
 };
 
-_Transaction.O = !1;
+_Transaction.O = !1, _Transaction.ee = !1;
 
 var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.un = 0;
+    this.refs = /* @__PURE__ */ new Map, this.kn = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.un) {
+    if (refs.size > this.kn) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.un = 2 * refs.size;
+      this.kn = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -1460,38 +1478,38 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.fn = !1;
+    super(...arguments), this.On = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.fn = !0, super.then(ok, failed2);
+    return this.On = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.fn || report(e));
+      setTimeout(() => answer.On || report(e));
     }), answer;
   }
 };
 
 var Writer = class {
   constructor(base, link) {
-    this.c = base, this.$ = link, this.l = [], this.Le = [], this.We = !1, this.te = !1, 
-    this.ue = 0, this.Fe = 0, this.bt = 0, this.pn = [], this.u = new Transaction(base);
+    this.c = base, this.j = link, this.l = [], this.Fe = [], this.Ne = !1, this.se = !1, 
+    this.ge = 0, this.De = 0, this.St = 0, this.xn = [], this.gs = 0, this.f = new Transaction(base);
   }
-  get mn() {
-    return this.te;
+  get Sn() {
+    return this.se;
   }
-  get H() {
-    return this.te || this.l.length > 0;
+  get G() {
+    return this.se || this.l.length > 0;
   }
   get o() {
-    return this.Le.flatMap(f => f.Ne);
+    return this.Fe.flatMap(f => f.Ve);
   }
-  ls(place) {
-    return this.u.keys.get(place);
+  vs(place) {
+    return this.f.keys.get(place);
   }
   call(run, {deadline = 1e4, optimistic = !0} = {}, traits) {
     return Answer.of((resolve, reject) => {
@@ -1499,115 +1517,129 @@ var Writer = class {
       if (refused) return reject(refused);
       const call = {
         ...traits,
-        ee: run,
-        yn: 0,
+        B: run,
+        Pn: 0,
         optimistic,
-        me: !1,
+        ne: !1,
         until: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.p = setTimeout(() => this.ds(), deadline)), this.H || (this.bt = 0), 
-      this.l.push(call), optimistic && this.us(call), call.me || this.ye();
-    }, e => this.$.m(e));
+      deadline < 2 ** 31 && (call.p = setTimeout(() => this.bs(), deadline)), this.G || (this.St = 0), 
+      this.l.push(call), this.jn(call, 1), optimistic && this.ws(call), call.ne || this.we();
+    }, e => this.j.m(e));
   }
-  ee(tx, call) {
-    for (const {ge: loss} of call.g ?? []) if (loss) throw loss;
+  jn(call, change) {
+    call.Lt || (this.gs += change), this.j.Ii?.();
+  }
+  B(tx, call) {
+    Transaction.ee = !1;
+    for (const {ke: loss} of call.$ ?? []) if (loss) throw loss;
     this.O = tx;
     try {
-      return tx.ee(call.ee);
+      return call.ks && tx.B(call.ks), tx.B(call.B);
     } finally {
       this.O = void 0;
     }
   }
-  us(call) {
+  ws(call) {
     try {
-      this.ee(this.u, call);
+      this.B(this.f, call);
     } catch (e) {
-      return this.x([ call ], e), this.ve();
+      return this.Tn(call, e), this.Oe();
     }
-    this.$.j(this.u.V);
+    this.j.S(this.f.z);
   }
-  ve() {
-    const before2 = this.u;
-    this.u = this.gn([ ...this.o, ...this.l ].filter(c => c.optimistic)).be, this.$.j(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.u.keys.keys() ]));
+  Tn(call, e) {
+    call.Pt = [ e ], call.optimistic = !1, (!Transaction.ee || e instanceof ConclaveError && "bad_request" === e.code) && this.P([ call ], e);
   }
-  gn(calls, enough = 1 / 0, base = this.c) {
+  Oe() {
+    const before2 = this.f;
+    this.f = this.Cn([ ...this.o, ...this.l ].filter(c => c.optimistic)).ie, this.j.S(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.f.keys.keys() ]));
+  }
+  Cn(calls, enough = 1 / 0, base = this.c) {
+    const failed2 = /* @__PURE__ */ new Set;
+    const failedReads = /* @__PURE__ */ new Map;
     for (;;) {
-      const tx = new Transaction(base);
+      const tx = new Transaction(base, [ ...failedReads.values() ]);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < 1 / 0 && this.bt < 10;
-        const mustSplit = () => splits && tx.on || enough < 1 / 0 && tx.ln;
+        const splits = enough < 1 / 0 && this.St < 10;
+        const mustSplit = () => splits && tx.gn || enough < 1 / 0 && tx.bn;
         for (;results.length < calls.length && tx.size < enough && !mustSplit(); ) {
-          const before2 = tx.Z.length;
-          results.push(this.ee(tx, calls[results.length])), uses.push([ ...tx.V, ...tx.Z.slice(before2) ]);
+          const before2 = tx.te.length;
+          const call = calls[results.length];
+          results.push(failed2.has(call) || this.B(tx, call)), uses.push(failed2.has(call) ? [] : [ ...tx.z, ...tx.te.slice(before2) ]), 
+          failed2.has(call) || (call.Pt = void 0);
         }
         if (calls.length = results.length, !mustSplit() || calls.length < 2) return {
-          be: tx,
+          ie: tx,
           results,
-          vn: uses
+          En: uses
         };
-        this.bt++, calls.pop();
+        this.St++, calls.pop();
       } catch (e) {
-        if (enough < 1 / 0 && tx.ln) {
+        if (enough < 1 / 0 && tx.bn) {
           calls.length = results.length;
           continue;
         }
-        const [bad] = calls.splice(results.length, 1);
-        this.o.includes(bad) || this.x([ bad ], e);
+        const bad = calls[results.length];
+        if (this.o.includes(bad) || this.Tn(bad, e), enough < 1 / 0 && !bad.ne) {
+          failed2.add(bad);
+          for (const read of tx.vt(!0).if ?? []) failedReads.set(JSON.stringify(read), read);
+        } else calls.splice(results.length, 1);
       }
     }
   }
-  ye() {
-    if (this.$.fs() && this.l.length) return this.We ? queueMicrotask(() => this.ps(this.We)) : void (this.te || this.pe || (this.te = !0, 
+  we() {
+    if (this.j.Os() && this.l.length) return this.Ne ? queueMicrotask(() => this.xs(this.Ne)) : void (this.se || this.be || (this.se = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.kr || this.fe && this.dt(call);
-      for (;this.Le.length < 32 && isWary(this.l[0]); ) this.ms(!0);
-      this.Le.length || this.ms();
+      const isWary = call => call?.Wi || this.ve && this.pt(call);
+      for (;this.Fe.length < 32 && isWary(this.l[0]); ) this.Ss(!0);
+      this.Fe.length || this.Ss();
     })));
   }
-  dt(call) {
+  pt(call) {
     const tx = new Transaction(this.c);
     try {
-      call && this.ee(tx, call);
+      call && this.B(tx, call);
     } catch {
       return !1;
     }
-    return [ ...tx.keys.values() ].some(k => k.dt);
+    return [ ...tx.keys.values() ].some(k => k.pt);
   }
-  ps(on) {
-    for (this.We = on; on && this.$.fs() && this.l.length; ) this.ms();
-    this.wt(), this.ye();
+  xs(on) {
+    for (this.Ne = on; on && this.j.Os() && this.l.length; ) this.Ss();
+    this.jt(), this.we();
   }
-  async ms(expectsRefusal) {
-    const {Le: flights} = this;
-    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.be.br();
-    let calls = this.l.slice(0, expectsRefusal || this.ue > flights.length ? 1 : this.fe);
-    const guards = calls[0]?.g;
-    const otherAt = calls.findIndex(c => c.g !== guards);
+  async Ss(expectsRefusal) {
+    const {Fe: flights} = this;
+    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.ie.Ai();
+    let calls = this.l.slice(0, expectsRefusal || this.ge > flights.length ? 1 : this.ve);
+    const guards = calls[0]?.$;
+    const otherAt = calls.findIndex(c => c.$ !== guards);
     otherAt > 0 && (calls.length = otherAt);
-    const requestAt = calls.findIndex(c => c.Rs);
+    const requestAt = calls.findIndex(c => c.Ds);
     let body;
     let flight;
     for (requestAt >= 0 && (calls.length = requestAt || 1); ;) {
       flight = {
-        Ne: calls,
-        ...this.gn(calls, 100, base)
-      }, body = flight.be.hs();
-      const size = flight.be.size + (guards?.length ?? 0);
-      const isDivisible = !this.We && 2 * body.then.length > calls.length;
-      const length = isDivisible && this.$.Bt?.() || 1048576;
-      const fits = Math.min(length / JSON.stringify(body).length, flight.be.wr);
+        Ve: calls,
+        ...this.Cn(calls, 100, base)
+      }, body = flight.ie.vt();
+      const size = Math.max(flight.ie.size, body.if?.length ?? 0) + flight.ie.ms + (guards?.length ?? 0);
+      const isDivisible = !this.Ne && 2 * body.then.length > calls.length;
+      const length = isDivisible && this.j.Qt?.() || 1048576;
+      const fits = Math.min(length / JSON.stringify(body).length, flight.ie.Ki);
       if (calls.length < 2 || size <= 128 && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
     }
-    this.te = !0, flight.bn = body.then, flights.push(flight);
+    this.se = !0, flight._n = body.then, flights.push(flight);
     const sent = new Set(calls);
     this.l = this.l.filter(c => !sent.has(c));
     try {
-      if (0 === requestAt) await calls[0].Rs(); else if (body.then.length || body.if) {
+      if (0 === requestAt) await calls[0].Ds(); else if (body.then.length || body.if) {
         const hasRead = body.if;
         guards && (body.if = [ ...guards.map(({at, fence}) => ({
           ...at,
@@ -1615,102 +1647,102 @@ var Writer = class {
         })), ...hasRead ?? [] ]);
         const writesTooMuch = body.then.length > 128;
         if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-        const answer = await this.$.send({
+        const answer = await this.j.send({
           do: "txn",
           ...body
         });
         if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         for (const [i, c] of calls.entries()) {
-          const result = c.se && answer.results[body.then.indexOf(flight.vn[i][1])];
+          const result = c.re && answer.results[body.then.indexOf(flight.En[i][1])];
           result && !isRounded(result, "value", unsafe) && (flight.results[i] = result.value);
         }
-        flight.be.an && this.$.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+        flight.ie.ms && this.j.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.ys = !0, flights.every(f => f.ys) && this.Or();
+    flight.Ps = !0, flights.every(f => f.Ps) && this.Fi();
   }
-  Or() {
-    const flights = this.Le.splice(0);
-    flights.some(f => !f.error) && (this.fe = void 0);
-    for (const {Ne: calls, results} of flights.filter(f => !f.error)) {
-      this.Fe = 0, this.ue = Math.max(0, this.ue - 1);
-      for (const [i, c] of calls.entries()) this.q(c, () => c.resolve(results[i]));
+  Fi() {
+    const flights = this.Fe.splice(0);
+    flights.some(f => !f.error) && (this.ve = void 0);
+    for (const {Ve: calls, results} of flights.filter(f => !f.error)) {
+      this.De = 0, this.ge = Math.max(0, this.ge - 1);
+      for (const [i, c] of calls.entries()) this.A(c, () => c.resolve(results[i]));
     }
     let overtaken = !1;
     for (const flight of flights.reverse()) {
-      const {Ne: calls, error} = flight;
+      const {Ve: calls, error} = flight;
       if (error && overtaken) {
         const {code, message, details} = error;
-        isAtomicRefusal(flight, error) ? this.x(condemned(flight, error), error) : this.x(calls, isOutdated(error) ? new ConclaveError(code, message, "safe", details) : error), 
-        this.x(calls, notApplied());
-      } else error && this.je(flight, error);
+        isAtomicRefusal(flight, error) ? this.P(condemned(flight, error), error) : this.P(calls, isOutdated(error) ? new ConclaveError(code, message, "safe", details) : error), 
+        this.P(calls, notApplied());
+      } else error && this._e(flight, error);
       overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
     }
-    this.te = !1, this.$.ys(), this.l.some(c => c.gs) && this.ds(), this.ye(), this.wt();
+    this.se = !1, this.j.Ps(), this.l.some(c => c.js) && this.bs(), this.we(), this.jt();
   }
-  je(flight, e) {
-    const {Ne: calls} = flight;
-    const open = calls.filter(c => !c.me);
+  _e(flight, e) {
+    const {Ve: calls} = flight;
+    const open = calls.filter(c => !c.ne);
     const isFinal = isAtomicRefusal(flight, e);
     const isStale = isOutdated(e) && !isFinal;
-    if (isStale || "safe" === e.retry || "wrong_type" === e.code && !isFinal && this.Fe < 3) {
-      if (this.l.unshift(...open), this.Fe++, isStale) {
-        for (const c of open) c.wn || c.se || c.yn++;
-        for (const c of this.l) c.gs = !0;
-        const atomics = open.findIndex(c => !c.se);
-        atomics > 0 && (this.fe = atomics);
+    if (isStale || "safe" === e.retry || "wrong_type" === e.code && !isFinal && this.De < 3) {
+      if (this.l.unshift(...open), this.De++, isStale) {
+        for (const c of open) c.Rn || c.re || c.Pn++;
+        for (const c of this.l) c.js = !0;
+        const atomics = open.findIndex(c => !c.re);
+        atomics > 0 && (this.ve = atomics);
       }
       const wait = "safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.Fe > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Fe) : 0;
+      const more = this.De > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.De) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.pe), this.pe = setTimeout(() => {
-        this.pe = void 0, this.ye();
+      clearTimeout(this.be), this.be = setTimeout(() => {
+        this.be = void 0, this.we();
       }, wait + more);
     } else if (calls.length > 1 && "never" === e.retry && "session_ended" !== e.code && "unknown_outcome" !== e.code) {
       this.l.unshift(...open);
-      for (const c of this.l) c.gs = !0;
+      for (const c of this.l) c.js = !0;
       const bad = condemned(flight, e);
       const passed = isFinal && calls.indexOf(bad[0]);
-      if (bad.length ? this.fe = passed || Math.min(calls.length - bad.length, 32) || void 0 : /^(result|work)_bytes$/.test(e.details.limit) ? this.fe = calls.length >> 1 : this.ue = open.length, 
-      "step" === e.details.reason) for (const c of open) c.kr = c.se;
-      this.bt = 10, this.x(bad, e);
-    } else this.ue = Math.max(0, this.ue - 1), this.x(open, e);
+      if (bad.length ? this.ve = passed || Math.min(calls.length - bad.length, 32) || void 0 : /^(result|work)_bytes$/.test(e.details.limit) ? this.ve = calls.length >> 1 : this.ge = open.length, 
+      "step" === e.details.reason) for (const c of open) c.Wi = c.re;
+      this.St = 10, this.P(bad, e);
+    } else this.ge = Math.max(0, this.ge - 1), this.P(open, e);
   }
-  q(call, how) {
-    call.me || (call.me = !0, clearTimeout(call.p), how());
+  A(call, how) {
+    call.ne || (call.ne = !0, clearTimeout(call.p), this.jn(call, -1), call.Pt ? call.reject(call.Pt[0]) : how());
   }
-  x(calls, e) {
-    for (const c of calls) this.q(c, () => c.reject(e));
-    this.l = this.l.filter(c => !c.me), this.wt();
+  P(calls, e) {
+    for (const c of calls) c.ks && "forbidden" === e?.code && (c.Pt = void 0), this.A(c, () => c.reject(e));
+    this.l = this.l.filter(c => !c.ne), this.jt();
   }
-  ds() {
+  bs() {
     const due = c => performance.now() + 5 >= c.until;
-    const isHealthy = this.$.fs();
-    this.x(this.o.filter(due).filter(c => {
+    const isHealthy = this.j.Os();
+    this.P(this.o.filter(due).filter(c => {
       const left = c.until + 2e3 - performance.now();
-      return !(!c.me && c.gs && isHealthy && !(left <= 5) && (clearTimeout(c.p), c.p = setTimeout(() => this.ds(), left), 
+      return !(!c.ne && c.js && isHealthy && !(left <= 5) && (clearTimeout(c.p), c.p = setTimeout(() => this.bs(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.l.filter(due);
-    waiting.length && (this.x(waiting.filter(c => c.yn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
-    this.x(waiting, notApplied()), this.ve());
+    waiting.length && (this.P(waiting.filter(c => c.Pn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
+    this.P(waiting, notApplied()), this.Oe());
   }
   y(e) {
-    this.x(this.l, e), this.ve();
+    this.P(this.l, e), this.Oe();
   }
   end(e) {
-    this.E = e, clearTimeout(this.pe), this.pe = void 0, this.x(this.o, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.x(this.l, e), this.ve();
+    this.E = e, clearTimeout(this.be), this.be = void 0, this.P(this.o, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.P(this.l, e), this.Oe();
   }
-  xr() {
+  Ni() {
     return new Promise(done => {
-      this.pn.push(done), this.wt();
+      this.xn.push(done), this.jt();
     });
   }
-  wt() {
-    !this.We && this.te || this.l.length || this.pn.splice(0).forEach(done => done());
+  jt() {
+    !this.Ne && this.se || this.l.length || this.xn.splice(0).forEach(done => done());
   }
 };
 
@@ -1718,182 +1750,188 @@ var notApplied = () => unavailable("no server has applied the write in time");
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({bn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({_n: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {Ne: calls, vn: uses, bn: operations} = flight;
+  const {Ve: calls, En: uses, _n: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].se && calls[end]?.se && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].re && calls[end]?.re && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists|step)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.se ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.wn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.re ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.Rn);
 }
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt) {
-    super(), this.watch = watch, this.cs = defaultAt, this.t = new Replica, this.z = /* @__PURE__ */ new Map, 
-    this.vs = new WeakCache, this.kt = /* @__PURE__ */ new Map, this.node = "", this.B = [], 
-    this.Ot = 0, this.u = /* @__PURE__ */ new Map, this.De = /* @__PURE__ */ new Map, 
-    this.On = 0, this.Ve = [], this.xt = !1, this.J = !1, this.St = {}, this.n = new Writer(this, {
-      Bt: () => this.s.k.Bt(),
+    super(), this.watch = watch, this.Ot = defaultAt, this.t = new Replica, this.U = /* @__PURE__ */ new Map, 
+    this.Ts = new WeakCache, this.Cs = /* @__PURE__ */ new Map, this.Mn = new WeakCache, 
+    this.$n = /* @__PURE__ */ new WeakSet, this.qn = /* @__PURE__ */ new Set, this.Tt = /* @__PURE__ */ new Set, 
+    this.Ct = !1, this.node = "", this.J = [], this.Et = 0, this.f = /* @__PURE__ */ new Map, 
+    this.ze = /* @__PURE__ */ new Map, this.Kn = 0, this.Be = [], this._t = !1, this.H = !1, 
+    this.Rt = {}, this.r = new Writer(this, {
+      Qt: () => this.s.g.Qt(),
       send: async body => {
         try {
           const sentAt = now();
           const ok = await this.s.request(body);
-          return this.f.ht(sentAt), ok;
+          return this.u.dt(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
-          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Pt(e, "bounds");
-          throw lists ? this.Pt(e, "prefix_conditions") : e;
+          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Mt(e, "bounds");
+          throw lists ? this.Mt(e, "prefix_conditions") : e;
         } finally {
-          this.J || await new Promise(done => {
-            const stop = this.r("complete", () => done(stop()));
+          this.H || await new Promise(done => {
+            const stop = this.n("complete", () => done(stop()));
           });
         }
       },
-      fs: () => "connected" === this.s?.status && this.J,
+      Os: () => "connected" === this.s?.status && this.H,
       m: e => this.m(e),
-      j: places => this.update(() => {
-        for (const p of places) this.us(p);
+      Ii: () => queueMicrotask(() => {
+        this.Ct !== this.r.gs > 0 && (this.Ct = !this.Ct, this.a("saving", this.Ct));
       }),
-      ys: () => this.update(() => {
-        this.xt = !1, this.xn(), this.n.ve();
+      S: places => this.update(() => {
+        for (const p of places) this.ws(p);
+      }),
+      Ps: () => this.update(() => {
+        this._t = !1, this.Ln(), this.r.Oe();
       })
-    }), this.s = new Connection(options, this), this.f = new Lease(this.s, () => this.h("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
+    }), this.s = new Connection(options, this), this.u = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
   M(at) {
     return this.t.entries.get(placeId(at));
   }
-  vt({store: store2, key}) {
+  xt({store: store2, key}) {
     return [ ...this.t.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
-    return this.u.has(place) ? this.u.get(place) : this.t.entries.get(place)?.value;
+    return this.f.has(place) ? this.f.get(place) : this.t.entries.get(place)?.value;
   }
-  Sn(peer) {
+  In(peer) {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  us(place) {
-    this.ws(place);
-    const written = this.n.ls(place);
-    written ? this.u.set(place, written.R()) : this.u.delete(place);
-  }
   ws(place) {
-    this.De.has(place) || this.De.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.Pn(place);
+    this._s(place);
+    const written = this.r.vs(place);
+    written ? this.f.set(place, written.R()) : this.f.delete(place);
   }
-  Pn(place) {
+  _s(place) {
+    this.ze.has(place) || this.ze.set(place, [ this.value(place), this.t.entries.get(place) ]), 
+    this.Wn(place);
+  }
+  Wn(place) {
     const store2 = storeOf(place);
-    this.kt.set(store2, (this.kt.get(store2) ?? 0) + 1);
+    this.Cs.set(store2, (this.Cs.get(store2) ?? 0) + 1);
+    for (const length of this.qn) this.$n.delete(this.Mn.get(place.slice(0, length)));
   }
   update(change) {
-    this.On++;
+    this.Kn++;
     try {
       change();
     } finally {
-      --this.On || this.Sr();
+      --this.Kn || this.Di();
     }
   }
-  Sr() {
+  Di() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.De) {
+    for (const [place, [old, entry]] of this.ze) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
-      value !== fresh && (this.u.has(place) ? this.u.set(place, value) : this.t.entries.get(place).value = value), 
+      value !== fresh && (this.f.has(place) ? this.f.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.Pn(place);
+      this.Wn(place);
     }
-    const touched = [ ...this.De.keys() ];
-    this.De.clear();
+    const touched = [ ...this.ze.keys() ];
+    this.ze.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.vs.get(p)?.follow();
-    for (const p of changed) this.h(`key ${p}`);
-    for (const p of touched) this.h(`entry ${p}`);
-    for (const s of stores) this.h(`store ${s}`);
-    for (const s of rewritten) stores.has(s) || this.h(`metadata ${s}`);
+    for (const p of touched) this.Ts.get(p)?.follow();
+    for (const p of changed) this.a(`key ${p}`);
+    for (const p of touched) this.a(`entry ${p}`);
+    for (const s of stores) this.a(`store ${s}`);
+    for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
   }
-  jn(what) {
+  Fn(what) {
     if ("connected" !== this.s.status) return Promise.resolve();
     let stop;
-    const disconnected = new Promise(done => stop = this.r("status", done));
+    const disconnected = new Promise(done => stop = this.n("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
-  Pt(e, feature) {
-    return "bad_request" !== e.code || this.B.includes(feature) ? e : this.jt(feature);
+  Mt(e, feature) {
+    return "bad_request" !== e.code || this.J.includes(feature) ? e : this.$t(feature);
   }
-  jt(feature) {
+  $t(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   m(e) {
-    this.Me.has("error") ? this.h("error", e) : console.error(e);
+    this.de.has("error") ? this.a("error", e) : console.error(e);
   }
   rev() {
-    return this.J ? this.bs : void 0;
+    return this.H ? this.Es : void 0;
   }
-  sr(ok, anew) {
+  vi(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.B = ok.features ?? [], this.kn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.we.messages, 
-    this.Ot++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.m(this.jt("kept_messages")), 
-    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.m(this.jt("lasting, grace and linger")), 
-    anew && before2 && (this.St.newPeer = !0, this.h("locks lost")), ok.stream_resumed || (this.J = !1, 
-    this.Ve.push({
+    this.self = ok.peer, this.node = ok.node, this.J = ok.features ?? [], this.An = ok.ignored?.includes("kept_last") ? void 0 : this.watch.xe.messages, 
+    this.Et++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.m(this.$t("kept_messages")), 
+    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.m(this.$t("lasting, grace and linger")), 
+    anew && before2 && (this.Rt.newPeer = !0, this.a("locks lost")), ok.stream_resumed || (this.H = !1, 
+    this.Be.push({
       reset: "reconnected"
-    })), this.xt = this.n.mn, this.f.Kt(this.s._e, ok.grace_ms);
+    })), this._t = this.r.Sn, this.u.Vt(this.s.qe, ok.grace_ms);
   }
-  Ut() {
-    this.f.Ut();
+  Zt() {
+    this.u.Zt();
   }
-  nr(e) {
-    this.St.newSession = !0, this.f.end(), this.n.y(e), this.J = !1, this.Ve = [], this.xt = !1;
+  bi(e) {
+    this.Rt.newSession = !0, this.u.end(), this.r.y(e), this.H = !1, this.Be = [], this._t = !1;
   }
   status(status, error) {
-    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.f.It() : this.f.end("closed" === status), 
-    "closed" === status && this.n.end(error ?? roomLeft);
-    const detail = this.St;
-    "connecting" !== status && (this.St = {}), this.h("status", status, {
+    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.u.zt() : this.u.end("closed" === status), 
+    "closed" === status && this.r.end(error ?? roomLeft);
+    const detail = this.Rt;
+    "connecting" !== status && (this.Rt = {}), this.a("status", status, {
       ...detail,
       ...error && {
         error
       }
-    }), this.n.ye();
+    }), this.r.we();
   }
-  Zn(frame) {
-    if (frame.tally) return this.h("tally", frame);
+  mi(frame) {
+    if (frame.tally) return this.a("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.m(new ConclaveError("forbidden", "peerCount needs the right peers")), 
-    this.peerCount = frame.peer_count, this.h("peers");
-    for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
-    this.Ve.push(frame), frame.reset && (this.J = !1), "number" != typeof frame.rev || frame.more || (this.bs = frame.rev, 
-    frame.snapshot && (this.J = !0)), this.update(() => this.xn()), frame.snapshot && this.J && (this.h("complete"), 
-    this.n.ye());
+    this.peerCount = frame.peer_count, this.a("peers");
+    for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
+    this.Be.push(frame), frame.reset && (this.H = !1), "number" != typeof frame.rev || frame.more || (this.Es = frame.rev, 
+    frame.snapshot && (this.H = !0)), this.update(() => this.Ln()), frame.snapshot && this.H && (this.a("complete"), 
+    this.r.we());
   }
-  Pr(frame) {
-    return !!this.n.mn && (this.xt || this.watch.Tn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Vi(frame) {
+    return !!this.r.Sn && (this._t || this.watch.Nn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  xn() {
+  Ln() {
     let frame;
     let below = !1;
-    for (;(frame = this.Ve[0]) && !this.Pr(frame); ) this.Ve.shift(), below = this.Xt(frame) || below;
-    below && this.n.ve();
+    for (;(frame = this.Be[0]) && !this.Vi(frame); ) this.Be.shift(), below = this.ns(frame) || below;
+    below && this.r.Oe();
   }
-  Xt(frame) {
+  ns(frame) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.ws(at);
-        return this.t = next, next.lr(this.kn), this.Ot++, this.h("replaced", frame.rev), 
-        this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
+        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this._s(at);
+        return this.t = next, next.ji(this.An), this.Et++, this.a("replaced", frame.rev), 
+        this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
     }
@@ -1903,25 +1941,31 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.ws(at), below || (below = !!this.n.ls(at));
+        before2 = this.t.entries.get(at), this._s(at), below || (below = !!this.r.vs(at));
       }
-      return "peer" === e.type && this.Ot++, this.t.Xt(e), before2;
+      return "peer" === e.type && this.Et++, this.t.ns(e), before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && this.h("session"), 
-    "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
-    "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
+    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && this.a("session"), 
+    "peer" === e.type && this.a("peers", e.state), "lock" === e.type && this.a("locks", e), 
+    "message_deleted" !== e.type && this.a("event", e, entriesBefore[i]);
     return below;
   }
   message(m) {
     const peer = m.from.peer && this.t.peers.get(m.from.peer);
-    this.h(`message ${m.topic}`, m.data, {
+    const from = {
       ...m.from,
       ...peer && {
         name: peer.name,
         data: peer.data
       }
-    });
+    };
+    const early = this.Tt;
+    if (early && !m.id && !this.de.has(`message ${m.topic}`)) {
+      const [oldest] = early.add([ m.topic, m.data, from ]);
+      early.size > 1e3 && early.delete(oldest);
+    }
+    this.a(`message ${m.topic}`, m.data, from);
   }
 };
 
@@ -1937,102 +1981,114 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.Be = /* @__PURE__ */ new Map, this.ke = /* @__PURE__ */ new Map, 
-    this.Cn = 0, core.r("locks lost", () => this.En(notInRoom)), core.r("lease", () => {
+    this.e = core, this.Se = /* @__PURE__ */ new Map, this.Pe = /* @__PURE__ */ new Map, 
+    this.Dn = 0, this.Rs = 0, core.n("locks lost", () => this.Vn(notInRoom)), core.n("freeze", () => {
+      this.Se.size && (this.Rs++, core.s.g.hi(), core.s.le());
+    }), core.n("lease", () => {
       const {status} = core.s;
-      core.f.Ae && this.En("closed" === status || core.n.E ? notInRoom : unconfirmed);
-    }), core.r("lock received", e => {
-      const held = this.ke.get(placeId(e));
+      core.u.Ke && this.Vn("closed" === status || core.r.E ? notInRoom : unconfirmed);
+    }), core.n("lock received", e => {
+      const held = this.Pe.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
-    }), core.r("replaced", rev => {
-      this.Cn = rev;
-      for (const [place, held] of this.ke) this._n(place, held) && held.lose(gone);
-      for (const place of core.t.locks.keys()) this.ks(place);
-    }), core.r("locks", e => e && this.ks(placeId(e)));
+    }), core.n("replaced", rev => {
+      this.Dn = rev;
+      for (const [place, held] of this.Pe) this.zn(place, held) && held.lose(gone);
+      for (const place of core.t.locks.keys()) this.Ms(place);
+    }), core.n("locks", e => e && this.Ms(placeId(e)));
   }
-  Rn(place, fence) {
+  Bn(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  _n(place, grant) {
-    return grant.jr && grant.fence <= this.Cn && !this.Rn(place, grant.fence);
+  zn(place, grant) {
+    return grant.zi && grant.fence <= this.Dn && !this.Bn(place, grant.fence);
   }
-  En(why) {
-    for (const h of this.ke.values()) h.lose(why);
+  Vn(why) {
+    for (const h of this.Pe.values()) h.lose(why);
   }
-  ks(place) {
+  Ms(place) {
     const {t: replica, self} = this.e;
-    const stray = !this.Be.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Mn(place, this.release(place, stray.fence));
+    const stray = !this.Se.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
+    stray && this.Jn(place, this.release(place, stray.fence));
   }
-  async Mn(place, turn) {
-    this.Be.set(place, turn), await turn, this.Be.get(place) === turn && this.Be.delete(place);
+  async Jn(place, turn) {
+    this.Se.set(place, turn), await turn, this.Se.get(place) === turn && this.Se.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
-    return this.e.n.call(tx => tx.add({
+    return this.e.r.call(tx => tx.add({
       do: "release",
       store: store2,
       key,
       fence
     }), {
       deadline: 1 / 0
+    }, {
+      Lt: !0
     }).catch(e => {
       "not_holder" === e.code && wasLost?.();
     });
   }
-  async $n(at, work, {wait = 1 / 0, signal}, lends) {
+  async Un(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Be.get(place);
+    const before2 = this.Se.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Mn(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.Jn(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise(done => stop.signal.addEventListener("abort", () => done()));
-    const {s: connection, n: writer} = this.e;
+    const {s: connection, r: writer} = this.e;
     let grant;
     let endedFence = 0;
-    const stopListening = this.e.r("lock received", e => {
+    const stopListening = this.e.n("lock received", e => {
       endsGrant(e) && placeId(e) === place && (endedFence = Math.max(endedFence, e.fence));
     });
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Te(() => queued && this.Tr(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Re(() => queued && this.Bi(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
-      clearTimeout(timer), writer.H && !signal?.aborted && await Promise.race([ writer.call(() => {}, {
-        deadline: wait + 1e3
-      }).catch(() => {}), aborted ]);
+      if (clearTimeout(timer), writer.G && !signal?.aborted) {
+        const written = writer.call(() => {}, {
+          deadline: wait + 1e3
+        }, {
+          Lt: !0
+        });
+        await Promise.race([ written.catch(() => {}), aborted ]);
+      }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this._n(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.zn(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
+        const {Rs: freezes} = this;
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
-          if ("not_holder" !== e.code && !("lock_timeout" === e.code && now() - askedAt > 8634e4 && left())) throw e;
+          if ("not_holder" === e.code) return;
+          const wasCutShort = freezes < this.Rs || now() - askedAt > 8634e4;
+          if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.ks(place)), e;
+      throw release(), turnOver.then(() => this.Ms(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.ot(at, grant, stop, work, release, lends);
+    return this.lt(at, grant, stop, work, release, lends);
   }
-  Tr(at) {
-    this.ke.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+  Bi(at) {
+    this.Pe.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
-    const {s: connection, f: lease} = this.e;
+    const {s: connection, u: lease} = this.e;
     const options = {
-      Is: !0,
-      Oe: {
+      Hs: !0,
+      je: {
         signal,
         error: timeout
       }
@@ -2041,7 +2097,7 @@ var Locks = class {
     let visible = !0;
     let probes;
     let aliveAt = sentAt;
-    const {_e: helloSentAt} = connection;
+    const {qe: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -2052,7 +2108,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Gt));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.ts));
     let fence;
     try {
       fence = (await connection.request({
@@ -2067,23 +2123,23 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection._e || now() - sentAt > lease.Gt);
-    let unsure = isOldWait || !this.Rn(placeId(at), fence);
-    for (;unsure || !lease.ar(sentAt); ) {
+    const isOldWait = !!probes && (helloSentAt !== connection.qe || now() - sentAt > lease.ts);
+    let unsure = isOldWait || !this.Bn(placeId(at), fence);
+    for (;unsure || !lease.xi(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.Se({
+      if (sentAt = now(), !await lease.Ce({
         do: "validate",
         ...at,
         fence
       }, options, () => visible = !1)) return;
       unsure = !1;
     }
-    return lease.ht(sentAt), {
+    return lease.dt(sentAt), {
       fence,
-      jr: visible
+      zi: visible
     };
   }
-  async ot(at, grant, stop, work, endTurn, lends) {
+  async lt(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2092,51 +2148,51 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.ke.delete(place), core.f.y(place), released ?? (released = this.release(place, fence, () => guard.ge ?? (guard.ge = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Pe.delete(place), core.u.y(place), released ?? (released = this.release(place, fence, () => guard.ke ?? (guard.ke = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.ge = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.ke = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
-    this.ke.set(place, {
+    this.Pe.set(place, {
       ...grant,
       lose
-    }), lends && core.z.set(place, fence), core.f.ot(place, {
-      U: {
+    }), lends && core.U.set(place, fence), core.u.lt(place, {
+      I: {
         do: "validate",
         ...at,
         fence
       },
-      cr: () => lose(gone)
-    }), core.f.Ae && lose(unconfirmed);
+      Pi: () => lose(gone)
+    }), core.u.Ke && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), !lends && core.f.Ae && lose(unconfirmed);
+      }, guard), !lends && core.u.Ke && lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.ge || e;
+      throw !lends && guard.ke || e;
     } finally {
-      guard.Cr = !0, core.z.delete(place), await core.jn(release().then(endTurn));
+      guard.Ji = !0, core.U.delete(place), await core.Fn(release().then(endTurn));
     }
-    if (!lends && guard.ge) throw guard.ge;
+    if (!lends && guard.ke) throw guard.ke;
     return result;
   }
 };
 
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
-async function loadOlder(core, topic, limit = core.watch.we.messages) {
-  const older = core.t.Y.get(topic);
-  older && await (older.An ?? (older.An = loadPage(core, topic, older, limit)));
+async function loadOlder(core, topic, limit = core.watch.xe.messages) {
+  const older = core.t.Z.get(topic);
+  older && await (older.Hn ?? (older.Hn = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Yt = /* @__PURE__ */ new Set;
+  const deleted = older.is = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -2144,14 +2200,14 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.An = older.Yt = void 0, e;
+    throw older.Hn = older.is = void 0, e;
   });
-  older.An = older.Yt = void 0;
+  older.Hn = older.is = void 0;
   const {t: replica} = core;
-  if (replica.Y.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.Z.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.N.set(topic, [ ...page, ...replica.ct(topic) ]), next ? older.before = next : replica.Y.delete(topic), 
-  core.h(`kept ${topic}`);
+  replica.D.set(topic, [ ...page, ...replica.ft(topic) ]), next ? older.before = next : replica.Z.delete(topic), 
+  core.a(`kept ${topic}`);
 }
 
 function warnOfUnknown(options) {
@@ -2214,7 +2270,7 @@ function recall(room, self) {
 }
 
 function watchPage(room, core, self) {
-  const {s: connection, n: writer} = core;
+  const {s: connection, r: writer} = core;
   if (void 0 === globalThis.document || !globalThis.addEventListener) return () => {};
   const joinedAs = {
     ...self
@@ -2232,21 +2288,23 @@ function watchPage(room, core, self) {
   const stop = new AbortController;
   const {signal} = stop;
   return addEventListener("pagehide", () => {
-    writer.ps(!0), save();
+    writer.xs(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.ps(!1), takeStored(room), connection.wake();
+    writer.xs(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.rr, {
+  }), addEventListener("offline", connection.wi, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
+  }), document.addEventListener("freeze", () => core.a("freeze"), {
+    signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.Fs = !1);
+    "connect-src" === e.effectiveDirective && (connection.Xs = !1);
   }, {
     signal
   }), () => {
@@ -2256,43 +2314,43 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.w = -1 / 0, this.ze = [], 
-    this.Tt = !1, core.r("message ~presence", (data, {peer}) => {
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.k = -1 / 0, this.Je = [], 
+    this.qt = !1, core.n("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this.j());
-    }), core.r("peers", () => {
+      this.S());
+    }), core.n("peers", () => {
       for (const peer of this.values.keys()) core.t.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
-      const shown = this.u();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.j();
-    }), core.r("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Oe()), 
-    core.r("snapshot", () => this.retry()), core.r("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.B.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
+      const shown = this.f();
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.S();
+    }), core.n("status", status => "connected" === status ? this.send("all") : "closed" === status && this.je()), 
+    core.n("snapshot", () => this.retry()), core.n("event", e => {
+      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.J.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
   get others() {
-    return this.list ?? (this.list = this.u());
+    return this.list ?? (this.list = this.f());
   }
-  u() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.Sn(this.e.t.peers.get(peer))));
+  f() {
+    return new Map([ ...this.values ].filter(([peer]) => this.e.In(this.e.t.peers.get(peer))));
   }
-  j() {
-    this.list = void 0, this.e.h("presence");
+  S() {
+    this.list = void 0, this.e.a("presence");
   }
   set(value) {
     const own = copy(value, "presence");
     equal(own, this._) || (this._ = own, this.send("all"));
   }
   retry() {
-    this.Tt && this.send("all");
+    this.qt && this.send("all");
   }
-  send(to, pause = this.w + 50 - now()) {
-    void 0 !== this._ && "connected" === this.e.s.status && (this.ze = "all" === to || "all" === this.ze ? "all" : [ ...this.ze, ...to ], 
-    this.p ?? (this.p = setTimeout(() => this.Pe(), Math.max(0, pause))));
+  send(to, pause = this.k + 50 - now()) {
+    void 0 !== this._ && "connected" === this.e.s.status && (this.Je = "all" === to || "all" === this.Je ? "all" : [ ...this.Je, ...to ], 
+    this.p ?? (this.p = setTimeout(() => this.Ee(), Math.max(0, pause))));
   }
-  Pe() {
-    const {ze: audience, e: core} = this;
-    this.Oe(), this.w = now();
+  Ee() {
+    const {Je: audience, e: core} = this;
+    this.je(), this.k = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
     };
@@ -2305,16 +2363,36 @@ var Presence = class {
     };
     core.s.request(body, {
       once: !0
-    }).then(() => this.Tt = !1, e => {
+    }).then(() => this.qt = !1, e => {
       if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.s.status && ("forbidden" === e.code && this.Tt || core.m(e), 
-      this.Tt || (this.Tt = "forbidden" === e.code));
+      "connected" === core.s.status && ("forbidden" === e.code && this.qt || core.m(e), 
+      this.qt || (this.qt = "forbidden" === e.code));
     });
   }
-  Oe() {
-    clearTimeout(this.p), this.p = void 0, this.ze = [];
+  je() {
+    clearTimeout(this.p), this.p = void 0, this.Je = [];
   }
 };
+
+function precondition(values, placeOf2, base) {
+  if (void 0 === values) return;
+  if (!isObject(copy(values, "while"))) throw badRequest("while: must be an object");
+  const wanted = Object.entries(values).map(([key, value]) => [ placeOf2(key), copy(value ?? null) ]);
+  return tx => {
+    for (const [at, value] of wanted) {
+      const {key} = at;
+      const found = tx.ys(at);
+      if (tx.key(at).cs = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Ot(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+        key,
+        reason: "while"
+      });
+    }
+  };
+}
+
+function refuseWhile(options) {
+  if (options?.while) throw badRequest("while: a claim or an ephemeral message cannot have it");
+}
 
 var free = {
   mine: !1,
@@ -2325,38 +2403,39 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.a = attempt, this.Os = free, this.qn = !1, this.follow = () => {
+    this.e = core, this.at = at, this.h = attempt, this.$s = free, this.Gn = !1, this.follow = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.M(at)?.bound_to === core.self ? core.f.ot(name, {
-        U: {
+      core.self && core.M(at)?.bound_to === core.self ? core.u.lt(name, {
+        I: {
           do: "locks",
           ...at
         },
-        qe: () => this.qe,
-        $r: this
-      }) : core.f.y(name);
+        Le: () => this.Le,
+        Xi: this
+      }) : core.u.y(name);
     }, this.getState = () => {
-      const holder = this.Kn(this.e.M(this.at));
+      const holder = this.Qn(this.e.M(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.f.Ae || this.qe <= 0) ? free : {
+      const now2 = mine && (this.e.u.Ke || this.Le <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.Os) || (this.Os = now2), this.Os;
-    }, this.take = (value, options) => this.a(async () => {
+      return equal(now2, this.$s) || (this.$s = now2), this.$s;
+    }, this.take = (value, options) => this.h(async () => {
       const isEvent = "function" == typeof value?.preventDefault;
       const own = void 0 === value || isEvent ? void 0 : copy(value, this.at.key);
+      refuseWhile(options);
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
       const taken = await this.C((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.as(self.peer);
-        const holder = this.Kn(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.o || this.Ss) && sending(this.bind(key, key.exists ? key.R() : self.user ?? !0, ttl)), 
+        const mine = key.ps(self.peer);
+        const holder = this.Qn(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.o || this.As) && sending(this.bind(key, key.exists ? key.R() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2372,53 +2451,53 @@ var Claim = class {
         };
       });
       return taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.a(() => this.C((key, sending) => {
-      key.as(this.e.self) && (key.delete(), sending(0));
+    }), this.release = () => this.h(() => this.C((key, sending) => {
+      key.ps(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Rr(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Gi(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
-      const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.r(topic, tell));
+      const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.n(topic, tell));
       return queueMicrotask(tell), () => {
         for (const stop of stops.splice(0)) stop();
       };
     }, queueMicrotask(this.follow);
   }
-  get qe() {
+  get Le() {
     const {o: sent} = this;
-    const unanswered = sent ? sent.w + .999 * (sent.endsAt - sent.w) - now() : 1 / 0;
-    return Math.min(this.xs, unanswered);
+    const unanswered = sent ? sent.k + .999 * (sent.endsAt - sent.k) - now() : 1 / 0;
+    return Math.min(this.qs, unanswered);
   }
-  get xs() {
+  get qs() {
     const expiry = this.e.M(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {re: ahead, I: roundTrip} = this.e.s;
-    const counted = this.Je?.expiry === expiry ? this.Je.until : 1 / 0;
+    const {ae: ahead, L: roundTrip} = this.e.s;
+    const counted = this.Ue?.expiry === expiry ? this.Ue.until : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, o: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.M(this.at) ?? {};
-    sent && sent.Er !== rev && (this.o = void 0, expiry && expiry !== this.Je?.expiry && by?.peer === core.self && (this.Je = {
+    sent && sent.Ui !== rev && (this.o = void 0, expiry && expiry !== this.Ue?.expiry && by?.peer === core.self && (this.Ue = {
       expiry,
-      until: sent.w + .999 * (Date.parse(expiry) - Date.parse(at)),
+      until: sent.k + .999 * (Date.parse(expiry) - Date.parse(at)),
       endsAt: sent.endsAt
     }));
   }
-  get Ss() {
-    return this.xs < this.e.s.I + 250;
+  get As() {
+    return this.qs < this.e.s.L + 250;
   }
-  get _r() {
-    const {Je: counted} = this;
+  get Hi() {
+    const {Ue: counted} = this;
     const isCurrent = counted && counted.expiry === this.e.M(this.at)?.expires_at;
-    return isCurrent ? counted.endsAt - now() : this.xs;
+    return isCurrent ? counted.endsAt - now() : this.qs;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.mr ?? (key.exists && !this.Ss ? this._r : 1 / 0);
+    const kept = key.Ri ?? (key.exists && !this.As ? this.Hi : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2433,34 +2512,34 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Rr() {
-    if (this.qn || !this.self) return;
-    this.qn = !0;
+  Gi() {
+    if (this.Gn || !this.self) return;
+    this.Gn = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.as(holder.peer, this.e.self) && !this.Ss && this.bind(key, key.R()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.ps(holder.peer, this.e.self) && !this.As && this.bind(key, key.R()));
   }
   C(run) {
     const {e: core, at} = this;
-    const fence = core.z.get(placeId(at));
+    const fence = core.U.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
       key.entry === core.M(at) && (this.o = sent = {
-        Er: key.entry?.rev,
-        w: now(),
+        Ui: key.entry?.rev,
+        k: now(),
         endsAt: now() + ttl
       }, queueMicrotask(this.follow));
     });
-    return this.a(() => core.n.call(tx => attempt(tx.key(at, fence)), {
+    return this.h(() => core.r.call(tx => attempt(tx.key(at, fence)), {
       optimistic: !1
     }).catch(e => {
       throw this.o === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.o = void 0, 
-      this.follow(), core.h("lease")), e;
+      this.follow(), core.a("lease")), e;
     }));
   }
   get self() {
     return this.e.t.peers.get(this.e.self ?? "");
   }
-  Kn(entry) {
+  Qn(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2482,19 +2561,19 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Hn: given => id = given
+      li: given => id = given
     };
     connection.request({
       ...scope,
       do: "tally"
     }, options).catch(e => {
-      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.m("item" === scope.by ? core.Pt(e, "app_rules") : e), 
+      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.m("item" === scope.by ? core.Mt(e, "app_rules") : e), 
       isShown && stops.length && show()) : timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
     });
   };
-  const stops = [ core.r("status", (_, {newSession}) => {
+  const stops = [ core.n("status", (_, {newSession}) => {
     id = void 0, start(), newSession && show();
-  }), core.r("snapshot", start), core.r("tally", frame => {
+  }), core.n("snapshot", start), core.n("tally", frame => {
     const {counts, ...rest} = frame.tally;
     frame.for === id && show(counts ? freeze({
       ...rest,
@@ -2529,7 +2608,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.Ps(draft.d), draft;
+    return core.watch.Ks(draft.d), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -2538,8 +2617,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.gr(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).nn(operation(verb, operand, options)));
+  const entries = prefix => (tx.$i(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).mn(operation(verb, operand, options)));
   const state = new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -2551,7 +2630,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.Ie = !0;
+      draft.We = Transaction.ee = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -2579,23 +2658,21 @@ function txArguments(core, tx, store2, defaults, fences, list) {
 
 var DELETE = Symbol.for("conclave.delete");
 
-var listVersions = /* @__PURE__ */ new WeakMap;
-
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.e = core, this.locks = locks, this.b = storeName, this.defaults = defaults, 
-    this.g = guards;
+    this.$ = guards;
   }
   at(key) {
-    return this.e.watch.Ps(placeOf(this.b, key));
+    return this.e.watch.Ks(placeOf(this.b, key));
   }
   get(key) {
-    const {O: running} = this.e.n;
-    const value = running ? running.cn(this.at(key)) : this.e.value(placeId(this.at(key)));
+    const {O: running} = this.e.r;
+    const value = running ? running.ys(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value ? this.defaults?.[key] : value;
   }
   read(key) {
-    return this.a(async () => {
+    return this.h(async () => {
       const at = placeOf(this.b, key);
       const found = await askInOrder(this.e, {
         do: "get",
@@ -2607,15 +2684,15 @@ var Store = class _Store {
     });
   }
   getState() {
-    const {O: running} = this.e.n;
-    const version = this.e.kt.get(this.b) ?? 0;
+    const {O: running} = this.e.r;
+    const version = this.e.Cs.get(this.b) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.In(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Yn(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -2631,33 +2708,37 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.O) return this.list(prefix).map(item2 => this.In(item2, "value", item2.key));
-    const version = this.e.kt.get(this.b) ?? 0;
-    this.Ct ?? (this.Ct = new WeakCache);
-    const old = this.Ct.get(prefix);
-    if (old && listVersions.get(old) === version) return old;
+    if (this.e.r.O) return this.list(prefix).map(item2 => this.Yn(item2, "value", item2.key));
+    const {Mn: lists, $n: freshLists, qn: prefixLengths} = this.e;
+    const start = placeId({
+      store: this.b,
+      key: prefix
+    });
+    const old = lists.get(start);
+    if (this.Xn = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
     const same = old && items.length === old.length && items.every((item2, i) => item2 === old[i]);
-    const list = same ? old : this.Ct.set(prefix, items);
-    return listVersions.set(list, version), list;
+    const list = same ? old : lists.set(start, items);
+    return freshLists.add(list), prefixLengths.add(start.length), list;
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, b: store2} = this;
-    core.watch.Ps({
+    core.watch.Ks({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Xs: byAge} = core.t;
-    const {O: running} = core.n;
+    const {entries, cn: byAge} = core.t;
+    const {O: running} = core.r;
     const start = placeId({
       store: store2,
       key: prefix
     });
-    return [ .../* @__PURE__ */ new Set([ ...entries.keys(), ...running?.keys.keys() ?? [], ...core.u.keys() ]) ].filter(place => place.startsWith(start)).sort(byAge).map(place => {
+    const places = [ ...entries.keys(), ...running?.keys.keys() ?? [], ...core.f.keys() ];
+    return [ ...new Set(places.filter(place => place.startsWith(start))) ].sort(byAge).map(place => {
       const key = place.slice(store2.length + 1);
       const entry = entries.get(place);
       const {by, at} = entry ?? {
@@ -2666,12 +2747,12 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.n.ls(place);
-      const expires_at = draft ? draft.expiry(now() + core.s.re) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.hn({
+      const draft = running ? running.keys.get(place) : core.r.vs(place);
+      const expires_at = draft ? draft.expiry(now() + core.s.ae) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.vn({
         store: store2,
         key
-      }) : running?.gt({
+      }) : running?.kt({
         store: store2,
         key
       });
@@ -2686,26 +2767,26 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  In(holder, field, key) {
-    const {n: writer} = this.e;
+  Yn(holder, field, key) {
+    const {r: writer} = this.e;
     const tx = writer.O;
     const at = {
       store: this.b,
       key
     };
-    const value = tx.gt(at);
+    const value = tx.kt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.O === tx && tx.cn(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.O === tx && tx.ys(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Ln(`key ${place}`, () => listener(this.get(key)));
+    return this.Zn(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Ln(`store ${this.b}`, listener), this.e.r(`metadata ${this.b}`, () => this.Ct && listener()) ];
+    const stops = [ this.Zn(`store ${this.b}`, listener), this.e.n(`metadata ${this.b}`, () => this.Xn && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -2715,21 +2796,25 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Ln(topic, listener) {
+  Zn(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
     };
-    const stop = this.e.r(topic, call);
+    const stop = this.e.n(topic, call);
     return queueMicrotask(() => first && call()), () => {
       first = !1, stop();
     };
   }
   set(key, value, options = {}) {
-    return this.a(async () => {
+    return this.h(async () => {
       const own = copy(value, key);
       checkOptions(options), options.absent && this.at(key);
-      const taken = await this.C(key, tx => options.absent && tx.pr() || tx.set(own, options), options, !options.absent);
+      const how = {
+        ...options,
+        while: void 0
+      };
+      const taken = await this.C(key, tx => options.absent && tx._i() || tx.set(own, how), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
@@ -2751,76 +2836,81 @@ var Store = class _Store {
     }, options);
   }
   add(key, by, options) {
-    return this.Et("add", key, by, options);
+    return this.At("add", key, by, options);
   }
   append(key, items, options) {
-    return this.Et("append", key, items, options);
+    return this.At("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.Et("remove", key, items, options);
+    return this.At("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.Et("update", key, fields, options);
+    return this.At("update", key, fields, options);
   }
-  Et(verb, key, operand, options) {
-    return this.a(async () => {
+  At(verb, key, operand, options) {
+    return this.h(async () => {
       const at = placeOf(this.b, key);
-      const op = operation(verb, operand, options);
-      const fence = this.z().get(placeId(at));
-      const value = await this.e.n.call(tx => tx.add(tx.key(at, fence).nn(op)), options, {
-        g: this.g,
-        se: !0
+      const op = operation(verb, operand, {
+        ...options,
+        while: void 0
+      });
+      const fence = this.U().get(placeId(at));
+      const value = await this.He(tx => tx.add(tx.key(at, fence).mn(op)), options, {
+        re: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
   C(key, run, options, isBlind) {
-    return this.a(() => {
+    return this.h(() => {
       const at = placeOf(this.b, key);
       const place = placeId(at);
-      const fence = this.z().get(place);
-      const traits = {
-        g: this.g,
-        wn: isBlind ? place : void 0
-      };
-      return this.e.n.call(tx => run(tx.key(at, fence)), options, traits);
+      const fence = this.U().get(place);
+      return this.He(tx => run(tx.key(at, fence)), options, {
+        Rn: isBlind ? place : void 0
+      });
     });
   }
-  z() {
-    const fences = new Map(this.e.z);
-    for (const {at, fence, ge: loss, Cr: hasEnded} of this.g ?? []) {
+  He(run, options, traits) {
+    return this.e.r.call(run, options, {
+      ...traits,
+      $: this.$,
+      ks: precondition(options?.while, key => this.at(key), this.e)
+    });
+  }
+  U() {
+    const fences = new Map(this.e.U);
+    for (const {at, fence, ke: loss, Ji: hasEnded} of this.$ ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
     return fences;
   }
-  a(make) {
+  h(make) {
     return Answer.of((resolve, reject) => {
       make().then(resolve, reject);
     }, e => this.e.m(e));
   }
   transact(change, options) {
-    return this.a(() => {
-      const fences = this.z();
-      return this.e.n.call(tx => {
+    return this.h(() => {
+      const fences = this.U();
+      return this.He(tx => {
         const [state, more] = txArguments(this.e, tx, this.b, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
-      }, options, {
-        g: this.g
-      });
+      }, options);
     });
   }
   claim(key) {
-    if (this.g) throw badRequest("the handle of a lock has no claims; use the room");
+    if (this.$) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.vs.get(placeId(at)) ?? core.vs.set(placeId(at), new Claim(core, at, make => this.a(make)));
+    return core.Ts.get(placeId(at)) ?? core.Ts.set(placeId(at), new Claim(core, at, make => this.h(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, b: storeName, defaults} = this;
     const run = (lock, guard) => {
-      const guards = [ ...this.g ?? [], guard ];
+      const guards = [ ...this.$ ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       return work({
         ...lock,
@@ -2828,14 +2918,14 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.a(() => locks.$n(this.Wn(key), run, options, !1));
+    return this.h(() => locks.Un(this.ei(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.a(() => this.locks.$n(this.Wn(key), lock => work(lock), options, !0));
+    return this.h(() => this.locks.Un(this.ei(key), lock => work(lock), options, !0));
   }
   breakLock(key) {
-    return this.a(async () => {
-      if (this.g) throw badRequest("the handle of a lock cannot break locks; use the room");
+    return this.h(async () => {
+      if (this.$) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         return await askAsWrite(this.e, {
           do: "release",
@@ -2848,9 +2938,9 @@ var Store = class _Store {
       }
     });
   }
-  Wn(key) {
+  ei(key) {
     const at = this.at(key);
-    const isHeld = this.g?.some(g => placeId(g.at) === placeId(at));
+    const isHeld = this.$?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
@@ -2868,8 +2958,8 @@ var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.sta
 
 var Watch = class {
   constructor(options = {}) {
-    this.we = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.we;
+    this.xe = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.xe;
     const lists = [ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ];
     const valid = lists.every(Array.isArray) && "count" === (peers ?? "count") && "own" === (locks ?? "own");
     if (!valid || Object.keys(unknown).length) {
@@ -2895,7 +2985,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.js = patterns, this.Tn = !!interval2, this.hello = {
+    }), this.Ls = patterns, this.Nn = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       kept: !0,
@@ -2905,19 +2995,19 @@ var Watch = class {
       own_locks: locks && !0
     };
   }
-  Ps(at) {
-    if (!this.js || matches(this.js[at.store], at.key)) return at;
+  Ks(at) {
+    if (!this.Ls || matches(this.Ls[at.store], at.key)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  _t(topic) {
-    if (!matches(this.we.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  Kt(topic) {
+    if (!matches(this.xe.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Fn() {
-    if (this.we.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  ti() {
+    if (this.xe.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Mr() {
-    this.Fn(), this._t("~presence");
+  Qi() {
+    this.ti(), this.Kt("~presence");
   }
 };
 
@@ -2948,7 +3038,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      Yn: name,
+      pi: name,
       servers,
       WebSocket,
       token: options.token,
@@ -2957,44 +3047,51 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      Js: token => {
+      nn: token => {
         const saved = savedFor(token);
-        return saved && !equal(saved.self, self) && core.h("self differs"), saved?.resume;
+        return saved && !equal(saved.self, self) && core.a("self differs"), saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this._ = self, this._s = copy({
+    this._ = self, this.Ns = copy({
       name: options.name,
       ref,
       data
-    }), this.Cs = new Presence(core), this.ready = new Promise((resolve, reject) => {
-      core.r("complete", () => resolve(this)), core.r("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}), this.Es = watchPage(name, core, self), core.r("self differs", () => this.Nn({
+    }), this.Ws = new Presence(core), this.ready = new Promise((resolve, reject) => {
+      core.n("complete", () => resolve(this)), core.n("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
+    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Tt = void 0)), 
+    this.Fs = watchPage(name, core, self), core.n("self differs", () => this.si({
       name: "",
       data: null,
-      ...this._s
+      ...this.Ns
     }).catch(() => {}));
   }
   get status() {
     return this.e.s.status;
   }
   get error() {
-    return this.e.s.Q;
+    return this.e.s.X;
+  }
+  get saving() {
+    return this.e.r.gs > 0;
+  }
+  onSaving(listener) {
+    return this.e.n("saving", listener);
   }
   get node() {
     return this.e.node;
   }
   get rev() {
-    return this.e.bs ?? 0;
+    return this.e.Es ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.s.re);
+    return Math.round(now() + this.e.s.ae);
   }
   onStatus(listener) {
-    return this.e.r("status", listener);
+    return this.e.n("status", listener);
   }
   onError(listener) {
-    return this.e.r("error", listener);
+    return this.e.n("error", listener);
   }
   wake() {
     this.e.s.wake();
@@ -3003,71 +3100,71 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Dn().peers;
+    return this.ni().peers;
   }
   get others() {
-    return this.e.watch.Fn(), this.Dn().others;
+    return this.e.watch.ti(), this.ni().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.t.peers.size;
   }
-  Dn() {
-    const {Ot: version, t: replica} = this.e;
-    if (this.Ts?.version !== version) {
+  ni() {
+    const {Et: version, t: replica} = this.e;
+    if (this.Is?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Ts = {
+      this.Is = {
         version,
         peers,
-        others: peers.filter(p => this.e.Sn(p))
+        others: peers.filter(p => this.e.In(p))
       };
     }
-    return this.Ts;
+    return this.Is;
   }
   get self() {
     return this.e.t.peers.get(this.e.self);
   }
   onPeers(listener) {
-    return this.e.r("peers", listener);
+    return this.e.n("peers", listener);
   }
   onLocks(listener) {
-    return this.e.r("locks", listener);
+    return this.e.n("locks", listener);
   }
   get session() {
     return this.e.t.session;
   }
   allEntries() {
-    const {entries, Xs: byAge} = this.e.t;
+    const {entries, cn: byAge} = this.e.t;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
-    return this.e.r("event", listener);
+    return this.e.n("event", listener);
   }
   onSnapshot(listener) {
-    return this.e.r("snapshot", listener);
+    return this.e.n("snapshot", listener);
   }
   setSelf(self) {
-    return this.a(() => this.Nn(self));
+    return this.h(() => this.si(self));
   }
-  async Nn(self) {
+  async si(self) {
     const own = copy(self, "self");
-    Object.assign(this._s, own), await ask(this.e, {
+    Object.assign(this.Ns, own), await ask(this.e, {
       ...own,
       do: "set_self"
     }), Object.assign(this._, own);
   }
   auth(token) {
-    return this.a(async () => {
+    return this.h(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
       const {role} = await ask(this.e, {
         do: "auth",
         token: token.trim()
       });
-      const {Ee: tokens2} = this.e.s;
-      return "string" == typeof tokens2.Ye && (tokens2.Ye = token), role;
+      const {$e: tokens2} = this.e.s;
+      return "string" == typeof tokens2.tt && (tokens2.tt = token), role;
     });
   }
   end() {
-    return this.a(async () => {
+    return this.h(async () => {
       await askAsWrite(this.e, {
         do: "end"
       }).catch(e => {
@@ -3076,7 +3173,7 @@ var Room = class extends Store {
     });
   }
   removePeer(peer, options = {}) {
-    return this.a(() => askAsWrite(this.e, {
+    return this.h(() => askAsWrite(this.e, {
       bar: !0,
       ...options,
       do: "remove_peer",
@@ -3084,7 +3181,7 @@ var Room = class extends Store {
     }));
   }
   setRole(peer, role) {
-    return this.a(() => askAsWrite(this.e, {
+    return this.h(() => askAsWrite(this.e, {
       do: "set_role",
       peer,
       role
@@ -3092,7 +3189,7 @@ var Room = class extends Store {
   }
   send(topic, data, options = {}) {
     const {to, echo, ephemeral, ...rest} = options;
-    return this.a(async () => {
+    return this.h(async () => {
       checkOptions({
         topic,
         to,
@@ -3105,61 +3202,73 @@ var Room = class extends Store {
         to,
         echo
       };
-      ephemeral ? this.e.s.Vt({
+      if (!ephemeral) return this.He(tx => tx.add(op), rest);
+      refuseWhile(rest), this.e.s.et({
         ...op,
         ephemeral
-      }) : await this.e.n.call(tx => tx.add(op), rest);
+      });
     });
   }
   onMessage(topic, listener) {
-    return this.e.watch._t(topic), this.e.r(`message ${topic}`, listener);
+    const {e: core} = this;
+    core.watch.Kt(topic);
+    const missed = [ ...core.Tt ?? [] ].filter(m => m[0] === topic);
+    const catchUp = () => {
+      for (;missed.length; ) core.Tt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
+    };
+    queueMicrotask(catchUp);
+    const stops = [ catchUp, listener ].map(f => core.n(`message ${topic}`, f));
+    return () => {
+      missed.length = 0, stops.forEach(stop => stop());
+    };
   }
   messages(topic) {
-    return this.e.watch._t(topic), this.e.t.ct(topic);
+    return this.e.watch.Kt(topic), this.e.t.ft(topic);
   }
   keptTopics() {
-    return [ ...this.e.t.N ].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [ ...this.e.t.D ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.t.Y.has(topic);
+    return this.e.t.Z.has(topic);
   }
   loadOlder(topic, limit) {
-    return this.a(() => loadOlder(this.e, topic, limit));
+    return this.h(() => loadOlder(this.e, topic, limit));
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch._t(topic);
-    const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.r(event, listener));
-    return this.ready.then(() => core.B.includes("kept_messages") || core.m(core.jt("kept_messages")), () => {}), 
+    core.watch.Kt(topic);
+    const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.n(event, listener));
+    return this.ready.then(() => core.J.includes("kept_messages") || core.m(core.$t("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
-    return this.a(async () => {
+    return this.h(async () => {
       const op = copy({
         do: "delete_message",
         topic,
         message: id
       });
-      await this.e.n.call(tx => tx.add(op), options).catch(e => {
-        throw this.e.Pt(e, "kept_messages");
+      await this.He(tx => tx.add(op), options).catch(e => {
+        throw this.e.Mt(e, "kept_messages");
       });
     });
   }
   setPresence(value) {
-    this.Cs.set(value);
+    this.Ws.set(value);
   }
   get presence() {
-    return this.e.watch.Mr(), this.Cs.others;
+    return this.e.watch.Qi(), this.Ws.others;
   }
   onPresence(listener) {
-    return this.e.r("presence", listener);
+    return this.e.n("presence", listener);
   }
   giveUp() {
     const {s: connection} = this.e;
-    connection.close(connection.Q ?? unreachable(connection.options.servers)), this.Es();
+    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.X ?? unreachable(connection.options.servers)), 
+    this.Fs();
   }
   async leave() {
-    this.e.n.E = roomLeft, await this.e.jn(this.e.n.xr()), this.e.f.end(!0), this.Es(), 
+    this.e.r.E = roomLeft, await this.e.Fn(this.e.r.Ni()), this.e.u.end(!0), this.Fs(), 
     await this.e.s.leave();
   }
 };

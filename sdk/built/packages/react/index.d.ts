@@ -5,6 +5,7 @@ import type { ConclaveError } from '../client/index.js';
 import type { JSX } from 'react';
 import type { Room } from '../client/index.js';
 import type { KeyOf } from '../client/index.js';
+import type { WhileOption } from '../client/index.js';
 import type { Changer } from '../client/index.js';
 import type { PrefixOf } from '../client/index.js';
 import type { Items } from '../client/index.js';
@@ -40,9 +41,15 @@ export interface RoomHooks<S extends object> {
     RoomProvider: (props: RoomProviderProps<S>) => JSX.Element;
     /** Returns the room itself, for everything that has no hook, such as `add`, `append`, `transact` and `send`. */
     useRoom: () => Room<S>;
-    /** Returns a shared value and its setter, like `useState`. An absent key reads as its default. */
+    /**
+     * Returns a shared value and its setter, like `useState`. An absent key reads as its default. With
+     * `{ while: { round } }`, the setter writes only while `round` has the value that this render shows.
+     */
     useValue: {
-        <K extends KeyOf<S>>(key: K, options: StoreOption): [S[K] | undefined, SetValue<S[K]>];
+        <K extends KeyOf<S>>(key: K, options: SetterOptions<S> & {
+            store?: undefined;
+        }): [S[K], SetValue<S[K]>];
+        <K extends KeyOf<S>>(key: K, options: SetterOptions<S> & StoreOption): [S[K] | undefined, SetValue<S[K]>];
         <K extends KeyOf<S>>(key: K): [S[K], SetValue<S[K]>];
     };
     /**
@@ -81,7 +88,10 @@ export interface RoomHooks<S extends object> {
     usePeerCount: () => number;
     /** Returns the presence of the others by peer id, and a function that sets this peer's presence. */
     usePresence: <T extends PresenceOf<S> = PresenceOf<S>>() => [ReadonlyMap<string, T>, (value: T) => void];
-    /** Calls a function for each message with a topic that arrives while the component is mounted. */
+    /**
+     * Calls a function for each message with a topic that arrives while the component is mounted. A component of the
+     * provider's first render also gets the messages since the join.
+     */
     useMessage: {
         <T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): void;
         <T extends TopicOf<S>>(topic: T, listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void): void;
@@ -102,6 +112,8 @@ export interface RoomHooks<S extends object> {
     useCountdown: (endsAt: number | null | undefined, step?: number) => number;
     /** Returns the state of the connection. During server rendering it is always `connecting`. */
     useStatus: () => Status;
+    /** Returns true while one of the app's writes has no outcome: it has neither been applied nor failed. */
+    useSaving: () => boolean;
     /** Returns the reason why there is no connection, or `undefined`. */
     useConnectionError: () => ConclaveError | undefined;
 }
@@ -125,16 +137,21 @@ export type RoomProviderProps<S extends object> = RoomOptions<S> & {
     ref?: never;
     children?: ReactNode;
 };
-/** The option of the hooks that take a key or a prefix. */
-export interface StoreOption {
-    /** Another store than `default`. The room's type describes its keys too, but `defaults` do not apply to it. */
-    store?: string;
+/** The options of `useValue` that apply to each call of its setter. */
+export interface SetterOptions<S> extends WhileOption<S> {
+    /** With `false`, the page shows a new value only when the servers have applied it. */
+    optimistic?: boolean;
 }
 /**
  * Writes a value, or changes it by a function that gets a draft. Passing `undefined` deletes the key. A function that
  * returns `undefined` keeps its draft; to delete the key, it returns `DELETE`.
  */
 export type SetValue<V> = (value: V | undefined | Changer<V>) => Promise<void>;
+/** The option of the hooks that take a key or a prefix. */
+export interface StoreOption {
+    /** Another store than `default`. The room's type describes its keys too, but `defaults` do not apply to it. */
+    store?: string;
+}
 /** What `useQueue` returns. */
 export interface Queue<S = object, D = true> {
     /** The people in the queue, first in line first. Everybody sees the same order. */
@@ -145,7 +162,7 @@ export interface Queue<S = object, D = true> {
     }[];
     /** This client's position, starting at 1, or 0 if it is not in the queue. */
     place: number;
-    /** Joins the queue, unless this client is in it already. */
+    /** Joins the queue, unless this client is in it already. Like `leave`, it waits until the room has loaded. */
     join: (data?: D) => Promise<void>;
     /** Leaves the queue, or removes another peer from it. */
     leave: (peer?: string) => Promise<void>;

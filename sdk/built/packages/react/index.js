@@ -50,10 +50,11 @@ var lockWait = 500;
 var retryDelay = 200;
 var asText = (value) => value && typeof value === "object" ? JSON.stringify(value) : String(value ?? "");
 var Editor = class {
-  constructor(room, key, store = room) {
+  constructor(room, key, store = room, storeName = "default") {
     this.room = room;
     this.key = key;
     this.store = store;
+    this.storeName = storeName;
     __publicField(this, "state", { phase: "idle" });
     __publicField(this, "listeners", /* @__PURE__ */ new Set());
     /** The person is in the field, so the lock is kept also without a draft. */
@@ -64,6 +65,8 @@ var Editor = class {
     /** While the lock is held: sends a text, and releases the lock if nothing is left to do. */
     __publicField(this, "held");
     __publicField(this, "lastWrite");
+    /** When the lock was granted, the entry had a deadline or a binding, which `set` would clear. */
+    __publicField(this, "isTemporary", false);
     __publicField(this, "getState", () => this.state);
     __publicField(this, "subscribe", (listener) => {
       this.listeners.add(listener);
@@ -143,6 +146,8 @@ var Editor = class {
       };
       if (lock.signal.aborted) return lost();
       lock.signal.addEventListener("abort", lost, { once: true });
+      const entry = this.room.allEntries().find((e) => e.store === this.storeName && e.key === this.key);
+      this.isTemporary = !!(entry?.expires_at || entry?.bound_to);
       this.set({ phase: "editing" });
       const { draft } = this.state;
       if (draft !== void 0) {
@@ -162,7 +167,10 @@ var Editor = class {
       else if (this.state.draft === text) this.set({ draft: void 0 });
       this.held?.releaseIfDone();
     };
-    const write = this.store.set(this.key, text, { deadline: Infinity }).then(() => settle(), settle);
+    const { store, key } = this;
+    const options = { deadline: Infinity };
+    const sent = this.isTemporary ? store.transact((state) => void Object.assign(state, { [key]: text }), options) : store.set(key, text, options);
+    const write = sent.then(() => settle(), settle);
     this.lastWrite = write;
   }
 };
@@ -294,7 +302,7 @@ function createLockHooks(useRoom) {
       () => store.get(key),
       key
     );
-    const editor = useMemo2(() => new Editor(room, key, store), [room, key, store]);
+    const editor = useMemo2(() => new Editor(room, key, store, options?.store), [room, key, store, options?.store]);
     const { phase, draft, rejected } = useSyncExternalStore3(editor.subscribe, editor.getState, editor.getState);
     useEffect2(() => editor.blur, [editor]);
     const holder = useHolder(room, store, key);
@@ -427,8 +435,16 @@ function createPeerHooks(useRoom) {
       () => "connecting"
     );
   }
+  function useSaving() {
+    const room = useRoom();
+    return useWatched(
+      room,
+      (changed) => room.onSaving(changed),
+      () => room.saving
+    );
+  }
   const useConnectionError = () => useReason(useRoom(), false);
-  return { useSelf, useOthers, usePeerCount, usePresence, useStatus, useConnectionError };
+  return { useSelf, useOthers, usePeerCount, usePresence, useStatus, useSaving, useConnectionError };
 }
 
 // src/provider.tsx
@@ -499,6 +515,8 @@ var ManagedRoom = class {
     __publicField(this, "probe");
     /** Called when one of the fields above changes. */
     __publicField(this, "onChange", () => void 0);
+    /** Call this when children have been mounted with the loaded room. Until then, it holds messages for them. */
+    __publicField(this, "markRendered", () => void 0);
     __publicField(this, "started", false);
     __publicField(this, "probed", false);
     __publicField(this, "joinsWithoutToken", false);
@@ -516,6 +534,7 @@ var ManagedRoom = class {
     this.self = { name: options.name, data: options.data };
     if (typeof options.token === "string") this.token = options.token || void 0;
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() });
+    Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
     this.room.ready.then(
       () => {
         this.ready = true;
@@ -811,6 +830,7 @@ function createProvider() {
     useEffect4(() => () => slot.release(), [slot]);
     let shown = managed && !managed.unverified && (optional || managed.ready) ? managed.room : void 0;
     if (optional && onServer) shown = offlineRoom(request);
+    useEffect4(() => void (shown && managed?.ready && managed.markRendered()));
     const connecting = managed?.waitsForToken ? managed.probe : managed?.room;
     const reason = useReason(shown ? void 0 : connecting, typeof fallback !== "function");
     if (managed?.refusal) throw managed.refusal;
@@ -873,12 +893,14 @@ function createStateHooks(useRoom) {
       () => room.get(key),
       key
     );
+    const how = { while: options?.while, optimistic: options?.optimistic };
+    const seen = JSON.stringify(how, (_, field) => field ?? null);
     const set = useCallback6(
       (next) => {
-        if (next === void 0) return room.delete(key);
-        return typeof next === "function" ? room.change(key, next) : room.set(key, next);
+        if (next === void 0) return room.delete(key, how);
+        return typeof next === "function" ? room.change(key, next, how) : room.set(key, next, how);
       },
-      [room, key]
+      [room, key, seen]
     );
     return [value, set];
   }
@@ -929,19 +951,18 @@ function createStateHooks(useRoom) {
       [items, peers, name]
     );
     const key = (peer) => `${name}/${peer}`;
+    const withOwnKey = (change) => store.transact((state, tx) => void (room.self && change(key(room.self.peer), state, tx)));
     return {
       /** Who stands in the line, the first one first. */
       list,
       /** The place of this client, from 1; 0 if it does not stand in the line. */
       place: list.findIndex((i) => i.peer === self) + 1,
       /** Joins the line. Does nothing if this client stands in it already. */
-      join: (data) => {
-        const { self: self2 } = room;
-        if (!self2 || store.get(key(self2.peer)) !== void 0) return Promise.resolve();
-        return store.set(key(self2.peer), data ?? true, { absent: true, bind: true });
-      },
+      join: (data) => withOwnKey((own, state, tx) => {
+        if (state[own] === void 0) tx.set(own, data ?? true, { bind: true });
+      }),
       /** Leaves the line, or takes somebody else out of it. */
-      leave: (peer = room.self?.peer) => peer ? store.delete(key(peer)) : Promise.resolve()
+      leave: (peer) => peer ? store.delete(key(peer)) : withOwnKey((own, state) => void delete state[own])
     };
   }
   return { useValue, useSelect, useEntries, useQueue };

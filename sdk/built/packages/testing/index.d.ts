@@ -5,4 +5,5 @@
  * @packageDocumentation
  */
 export { findBinary } from './binary.js';
+export type { Link, LinkOptions } from './link.js';
 export { type StartOptions, startConclave, type TestConclave, type TokenOptions } from './start.js';

@@ -50,6 +50,66 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join as join2, resolve as resolve2 } from "node:path";
 
+// src/link.ts
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import timers from "node:timers";
+var realTimeout = timers.setTimeout;
+async function openLink(nodes, { delay = 0 } = {}) {
+  if (!(Number.isFinite(delay) && delay >= 0)) throw new RangeError(`delay: ${delay} is not a number of milliseconds`);
+  let state = "up";
+  const sockets = /* @__PURE__ */ new Set();
+  const damaged = /* @__PURE__ */ new Set();
+  const later = (step) => delay ? void realTimeout(step, delay / 2) : step();
+  function forward(from, to, isResponse) {
+    const deliver = (step) => later(() => {
+      if (to.destroyed) return;
+      if (isResponse && state === "losing") damaged.add(to);
+      else step();
+    });
+    sockets.add(from);
+    from.on("data", (data) => deliver(() => to.write(data) || from.pause()));
+    to.on("drain", () => from.resume());
+    from.on("end", () => deliver(() => to.end()));
+    from.on("error", () => void 0);
+    from.on("close", () => {
+      sockets.delete(from);
+      damaged.delete(from);
+      deliver(() => to.destroySoon());
+    });
+  }
+  const options = { noDelay: true, allowHalfOpen: true };
+  const proxies = nodes.map((url) => {
+    const { hostname, port } = new URL(url);
+    return createServer(options, (client) => {
+      if (state === "cut") return void client.resetAndDestroy();
+      const node = connect({ host: hostname, port: Number(port), ...options });
+      forward(client, node, false);
+      forward(node, client, true);
+    }).unref();
+  });
+  await Promise.all(proxies.map((proxy) => once(proxy.listen(0, "127.0.0.1"), "listening")));
+  function cut() {
+    state = "cut";
+    for (const socket of sockets) socket.destroy();
+  }
+  return {
+    servers: proxies.map((proxy) => `http://127.0.0.1:${proxy.address().port}`),
+    cut,
+    loseResponses() {
+      state = "losing";
+    },
+    restore() {
+      state = "up";
+      for (const socket of damaged) socket.destroy();
+    },
+    async close() {
+      cut();
+      await Promise.all(proxies.map((proxy) => new Promise((closed) => proxy.close(closed))));
+    }
+  };
+}
+
 // src/process.ts
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
@@ -111,6 +171,7 @@ async function startConclave(options = {}) {
       const { ready, stop } = await launch({ binary, args, cwd, env, timeout, log });
       const secret = ready.auth ? readFileSync(ready.auth.secret_file, "utf8").trim() : "unused".repeat(6);
       const key = { id: ready.auth?.key ?? "app", secret };
+      const links = [];
       return {
         servers: ready.servers,
         nodes: ready.nodes,
@@ -119,7 +180,14 @@ async function startConclave(options = {}) {
           const id = role === "operator" && ready.auth?.operator_key || key.id;
           return sign({ id, secret }, { sub: user, role, room, name, vars });
         },
-        stop: () => stop().finally(remove)
+        async link(options2) {
+          const link = await openLink(ready.servers, options2);
+          links.push(link);
+          return link;
+        },
+        async stop() {
+          await Promise.all([stop().finally(remove), ...links.map((link) => link.close())]);
+        }
       };
     } catch (error) {
       if (attempt < 3 && /did not start.*listen/.test(String(error))) continue;

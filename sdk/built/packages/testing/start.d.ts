@@ -1,3 +1,4 @@
+import { type Link, type LinkOptions } from './link.js';
 /** The options of {@link startConclave}. */
 export interface StartOptions {
     /** The policy of all rooms: a file's path, YAML text, or an object. Default: the built-in roles. */
@@ -49,6 +50,8 @@ export interface TestConclave {
     };
     /** Returns a token that is valid for 12 hours. The role may also be `server` or `operator`. */
     tokenFor(user: string, role: string, options?: TokenOptions): string;
+    /** Opens a connection that a test can delay and cut. Give its `servers` to one person's client. */
+    link(options?: LinkOptions): Promise<Link>;
     /** Stops the nodes and deletes their temporary data. They also stop when this process ends. */
     stop(): Promise<void>;
 }
