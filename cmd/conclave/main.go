@@ -21,6 +21,7 @@ func main() {
 	cli.Version = cmp.Or(version, cli.Version)
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
 		node.CoarsenTimers()
+		node.AbortOnCrash()
 	}
 	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -85,7 +85,8 @@ Exit codes:
      than --disk-limit, or its state differs from that of the majority
   4  the data directory is damaged, is a copy, or belongs to another node or to a
      second cluster
-Restart the node after exit code 3. Codes 2 and 4 need an operator's attention first.`,
+Restart the node after exit code 3. Codes 2 and 4 need an operator's attention first.
+On Linux, a crash prints its stack and ends with SIGABRT, so restart after a signal too.`,
 		Example: `  conclave serve --id n1 --data n1 --bootstrap-expect 1
   conclave serve --id n2 --data n2 --http 127.0.0.1:7401 --peer 127.0.0.1:7501 --join 127.0.0.1:7500`,
 		Args: cli.OnlyFlags,

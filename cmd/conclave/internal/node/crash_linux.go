@@ -1,0 +1,22 @@
+package node
+
+import (
+	"os"
+	"runtime/debug"
+
+	"golang.org/x/sys/unix"
+)
+
+// AbortOnCrash makes a panic or a failed allocation end the process with SIGABRT, after it has printed its stacks. By
+// default Go exits with 2, which a supervisor takes for an invalid setting, and so does not restart the node.
+//
+// A core dump would contain the rooms' data, so there is none unless GOTRACEBACK=crash asks for it. Call this function
+// after CoarsenTimers, because exec makes a process dumpable again.
+func AbortOnCrash() {
+	if os.Getenv("GOTRACEBACK") == "crash" {
+		return
+	}
+	if unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0) == nil {
+		debug.SetTraceback("crash")
+	}
+}
