@@ -129,7 +129,7 @@ func (s *Stream) Next(ctx context.Context) (Update, error) {
 		if e, ok := errors.AsType[*wire.Error](err); !s.opened && (!ok || e.Retry == wire.RetryNever) {
 			return Update{}, err
 		}
-		s.h.log.Info("watch interrupted", "path", s.path, "position", s.position, "err", err)
+		s.h.log.Info("watch interrupted", "path", s.path, "position", s.position, "failures", n+1, "err", err)
 		s.h.leave(s.server)
 		if sleep(ctx, backoff(n)) != nil {
 			return Update{}, fmt.Errorf("watch %s: %w: %w", s.path, ctx.Err(), err)

@@ -37,7 +37,8 @@ A KEY that ends in * matches all keys with that prefix. Without KEY, everything 
 printed: the keys of all stores, locks, peers, messages and sessions.
 
 If the node stops, the watch resumes on the next node in --server without missing an
-event. If that is not possible, it prints "reset" and the whole state again.`,
+event. If that is not possible, it prints "reset" and the whole state again. If no
+node responds for three seconds, it warns on stderr and keeps trying.`,
 		Example: `  conclave watch demo
   conclave watch demo spotlight 'poll/*' --server http://127.0.0.1:7401,http://127.0.0.1:7402`,
 		Args: cobra.MinimumNArgs(1),
@@ -52,15 +53,15 @@ event. If that is not possible, it prints "reset" and the whole state again.`,
 			if len(args) > 1 {
 				filter.Keys = args[1:]
 			}
-			notice.to, notice.done = cmd.ErrOrStderr(), conn.AsJSON
-			notice.after = time.Now().Add(min(conn.Patience, 3*time.Second))
+			notice.to, notice.asJSON = cmd.ErrOrStderr(), conn.AsJSON
+			notice.patience = min(conn.Patience, 3*time.Second)
 			stream := h.Watch(args[0], filter)
 			defer stream.Close()
 			out := cmd.OutOrStdout()
 			if conn.AsJSON {
 				out = cli.ForJSON(out)
 			}
-			err := follow(ctx, stream, &conn, io.MultiWriter(out, notice), count)
+			err := follow(ctx, stream, &conn, out, count)
 			if errors.Is(err, context.DeadlineExceeded) {
 				return &exitcode.Error{
 					Code: cli.ExitTimedOut,
