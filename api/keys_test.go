@@ -38,6 +38,9 @@ func testKeys_putGetDelete(t *testing.T) {
 	if got.header.Get("Cache-Control") != "no-cache" || got.header.Get("X-Content-Type-Options") != "nosniff" {
 		t.Errorf("got %v", got.header)
 	}
+	if missing := s.do("GET", keys+"missing", "").want(404); missing.header.Get("Cache-Control") != "no-store" {
+		t.Errorf("a cache may keep an error: %v", missing.header)
+	}
 	tag := created.header.Get("ETag")
 	for _, match := range []string{tag, "*", "W/" + tag, `"1", ` + tag} {
 		if r := s.do("GET", keys+"poll%2F1", "", "If-None-Match", match).want(304); r.body != "" || r.header.Get("ETag") != tag {

@@ -43,6 +43,7 @@ func writeProblemStatus(w http.ResponseWriter, status int, e *wire.Error) {
 		w.Header().Set("WWW-Authenticate", "Bearer") // RFC 9110 requires it
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Cache-Control", "no-store") // otherwise a CDN may keep a 404
 	w.Header().Del("ETag")
 	w.WriteHeader(status)
 	// The client may be gone; ignore the write error.
