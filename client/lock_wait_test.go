@@ -64,3 +64,15 @@ func TestLock_a_wait_without_a_limit_asks_again(t *testing.T) {
 		k.leave(r)
 	})
 }
+
+func TestHTTP_a_wait_that_may_still_be_granted_has_an_unknown_outcome(t *testing.T) {
+	waits := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	unavailable := slices.Repeat([]http.HandlerFunc{refuses(wire.Errorf(wire.Unavailable, "no leader"))}, 1000)
+	httpBubble(t, append([]http.HandlerFunc{waits}, unavailable...), func(t *testing.T, h *HTTP, _ *[]heard) {
+		h.bases, h.patience = h.bases[:1], time.Second // with one server, it sends no probes
+		_, err := h.Acquire(t.Context(), "room", "stage", Wait(waitRound+2*waitOverlap))
+		if !errors.Is(err, ErrUnknownOutcome) {
+			t.Errorf("got %v, although the first request has had no response", err)
+		}
+	})
+}
