@@ -67,6 +67,7 @@ On Linux, the job is COMMAND and its descendants in the same session or under a 
 su. To stop other users' processes, put sudo before conclave lock. On other Unix systems,
 the job is COMMAND's process group, which timeout leaves unless given --foreground. On
 Windows, a lost lock kills the process tree at once, and what outlives COMMAND runs on.
+The job there also outlives a killed conclave lock.
 
 The exit code is COMMAND's, or 128 + N after signal N. It is 124 if the lock did not
 become free within --wait, 1 if a node refused it or reported it lost, and 3 if no node
