@@ -14,7 +14,7 @@ import (
 // The bounds of a policy as a text.
 const (
 	maxDocument = 64 << 10
-	maxDepth    = 8
+	maxDepth    = 16 // allows five levels of fields in a value
 )
 
 // node is a JSON value. Its type is that of token: nil, bool, json.Number, string, or json.Delim '{' or '['.

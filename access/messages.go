@@ -34,7 +34,7 @@ func (p *Policy) JudgeSend(who Who, topic string, data []byte, bypass string, st
 		}
 		switch {
 		case !r.allows(&who, defaultStore, topic, state):
-		case !given.fits(&who, r.value):
+		case !given.fits(&who, r.value, state):
 			if v.Line == "" {
 				v = Verdict{r.line, MemberValue}
 			}

@@ -67,15 +67,6 @@ func difference(before []byte, after *value) *value {
 // isBounded reports whether the rule, which may be nil, has a min or a max.
 func (r *valueRule) isBounded() bool { return r != nil && (r.min != nil || r.max != nil) }
 
-// within reports whether a value is within the rule's min and max.
-func (r *valueRule) within(v *value) bool {
-	if !r.isBounded() {
-		return true
-	}
-	return v.number != nil &&
-		(r.min == nil || r.min.compare(v.number) <= 0) && (r.max == nil || r.max.compare(v.number) >= 0)
-}
-
 func parseNumber(at string, n node) (*number, error) {
 	text, _ := n.token.(json.Number)
 	if parsed := readValue([]byte(text)).number; parsed != nil {

@@ -242,6 +242,9 @@ func (p *Policy) parseRule(at string, do Action, n node) (rule, error) {
 			return r, err
 		}
 	}
+	if r.value.isNested() {
+		p.nestedValue = cmp.Or(p.nestedValue, join(at, MemberValue))
+	}
 	if r.isQuota(do) {
 		p.quotaRule = cmp.Or(p.quotaRule, at)
 	}

@@ -110,15 +110,15 @@ func TestParse_names_the_line(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		``:                                   "policy: not JSON, at line 1: unexpected end",
-		"{\n\"roles\": {\n x":                "policy: not JSON, at line 3: ",
-		`[]`:                                 `policy: want an object with "roles"`,
-		`{"roles": {}} {}`:                   "policy: not JSON, at line 1: invalid character",
-		`{"roles": {"a": {}, "a": {}}}`:      "roles.a: is there twice",
-		"{\"roles\": {\"\xff\": {}}}":        "policy: want UTF-8",
-		`{"roles": [[[[[[[[[[]]]]]]]]]]}`:    "roles[0][0][0][0][0][0][0]: is nested too deep",
-		strings.Repeat(" ", 64<<10) + `{}`:   "policy: 65538 bytes, more than 65536",
-		`{"roles": {"a": {"rea\u0007": 1}}}`: "roles.a.",
+		``:                              "policy: not JSON, at line 1: unexpected end",
+		"{\n\"roles\": {\n x":           "policy: not JSON, at line 3: ",
+		`[]`:                            `policy: want an object with "roles"`,
+		`{"roles": {}} {}`:              "policy: not JSON, at line 1: invalid character",
+		`{"roles": {"a": {}, "a": {}}}`: "roles.a: is there twice",
+		"{\"roles\": {\"\xff\": {}}}":   "policy: want UTF-8",
+		`{"roles": [[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]}`: "roles" + strings.Repeat("[0]", 15) + ": is nested too deep",
+		strings.Repeat(" ", 64<<10) + `{}`:            "policy: 65538 bytes, more than 65536",
+		`{"roles": {"a": {"rea\u0007": 1}}}`:          "roles.a.",
 	} {
 		if _, err := access.Parse([]byte(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%.40q: %v, want %s", text, err, want)

@@ -71,6 +71,7 @@ type Policy struct {
 	tallyLine    string // see TallyLine
 	appRule      string // see AppRule
 	quotaRule    string // see QuotaRule
+	nestedValue  string // see NestedValue
 }
 
 // Limits are bounds of all rooms under a policy together; 0: no bound.

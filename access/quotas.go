@@ -44,7 +44,7 @@ func (p *Policy) allowsStep(r *rule, who *Who, store, key string, given *lazyVal
 			given.step = difference(numbers.Value(store, key), given.value())
 		}
 	}
-	return given.step != nil && (given.step.text == "0" || r.step.fits(who, given.step))
+	return given.step != nil && (given.step.text == "0" || r.step.violated(who, given.step) == "")
 }
 
 // HasSteps reports whether any line has the member "step".

@@ -19,6 +19,8 @@ const (
 	typeNumber  = "number"
 	typeBoolean = "boolean"
 	typeNull    = "null"
+	typeObject  = "object"
+	typeList    = "list"
 )
 
 func isType(name string) bool { return name == typeText || name == typeNumber || name == typeBoolean }
@@ -34,9 +36,14 @@ type valueRule struct {
 	maxBytes  int    // of the JSON; 0: no bound
 
 	min, max *number // nil: no bound
+
+	object   *objectRule // is set if kind is typeObject
+	items    *valueRule  // nil allows any items
+	maxItems int         // 0 allows any number
+	nullable bool
 }
 
-// scalar is a JSON value in a form that is the same for equal values. It is zero for arrays and objects.
+// scalar is a JSON value in a form that is the same for equal values. Arrays and objects have no text.
 type scalar struct{ kind, text string }
 
 // value is a value that a caller wants to store. It is read once, however many lines look at it.
@@ -53,7 +60,10 @@ func readValue(data []byte) value {
 		return v
 	}
 	switch data[0] {
-	case '{', '[':
+	case '{':
+		v.kind = typeObject
+	case '[':
+		v.kind = typeList
 	case 't', 'f':
 		v.scalar = scalar{typeBoolean, string(data)}
 	case 'n':
@@ -90,12 +100,27 @@ func canonicalNumber(number string) string {
 	return sign + strings.TrimLeft(digits, "0") + "e" + strconv.FormatInt(power+int64(len(whole)-len(digits)), 10)
 }
 
-// fits reports whether a caller may store the value. A variable without a value fits nothing.
-func (r *valueRule) fits(who *Who, v *value) bool {
-	if r.oneOf == nil {
-		return (r.kind == "" || r.kind == v.kind) && r.within(v) &&
-			(r.maxLength == 0 || v.length <= r.maxLength) && (r.maxBytes == 0 || v.bytes <= r.maxBytes)
+// violated returns the kind of constraint that a value breaks, or "". It does not look at fields and items.
+func (r *valueRule) violated(who *Who, v *value) string {
+	switch {
+	case r.oneOf != nil && !r.lists(who, v):
+		return "one_of"
+	case r.kind != "" && r.kind != v.kind, r.isBounded() && v.number == nil:
+		return "type"
+	case r.min != nil && r.min.compare(v.number) > 0:
+		return "min"
+	case r.max != nil && r.max.compare(v.number) < 0:
+		return "max"
+	case r.maxLength > 0 && v.length > r.maxLength:
+		return "max_length"
+	case r.maxBytes > 0 && v.bytes > r.maxBytes:
+		return "max_bytes"
 	}
+	return ""
+}
+
+// lists reports whether the value is in the rule's list. A variable without a value matches nothing.
+func (r *valueRule) lists(who *Who, v *value) bool {
 	if len(v.text) <= r.longest && r.oneOf[v.scalar] {
 		return true
 	}
@@ -164,11 +189,12 @@ func parseShape(at string, n node) (r *valueRule, err error) {
 		return nil, errorAt(at, "the object is empty; leave value out to allow any")
 	}
 	r = &valueRule{}
+	var optional *node
 	for _, m := range n.members {
 		switch at := join(at, m.name); m.name {
 		case "type":
 			if r.kind, _ = m.value.token.(string); !isType(r.kind) {
-				err = errorAt(at, "want text, number or boolean")
+				err = errorAt(at, "want text, number or boolean; an object is described by fields, and a list by items")
 			}
 		case "max_length":
 			r.maxLength, err = parseSize(at, m.value)
@@ -178,10 +204,29 @@ func parseShape(at string, n node) (r *valueRule, err error) {
 			r.min, err = parseNumber(at, m.value)
 		case "max":
 			r.max, err = parseNumber(at, m.value)
+		case "fields":
+			r.object, err = parseFields(at, m.value)
+		case "optional":
+			optional = &m.value
+		case "items":
+			r.items, err = parsePart(at, m.value)
+		case "max_items":
+			r.maxItems, err = parseSize(at, m.value)
+		case "nullable":
+			r.nullable = true
+			if m.value.token != true {
+				err = errorAt(at, "want true; leave it out to refuse null")
+			}
 		default:
-			err = errorAt(at, "no such member; there are type, max_length, max_bytes, min and max")
+			err = errorAt(at, "no such member; there are type, max_length, max_bytes, min, max, fields, optional, "+
+				"items, max_items and nullable")
 		}
 		if err != nil {
+			return nil, err
+		}
+	}
+	if optional != nil {
+		if err := r.object.parseOptional(join(at, "optional"), *optional); err != nil {
 			return nil, err
 		}
 	}
@@ -200,7 +245,7 @@ func parseShape(at string, n node) (r *valueRule, err error) {
 		}
 		r.kind = typeText
 	}
-	return r, nil
+	return r, r.setNestedKind(at)
 }
 
 func parseSize(at string, n node) (int, error) {

@@ -54,7 +54,7 @@ func (p *Policy) JudgeWrite(who Who, do Action, store, key string, data []byte, 
 		case !r.allows(&who, store, key, state):
 		case !r.counterpartExists(&who, store, key, state):
 			v = cmp.Or(v, Verdict{r.line, MemberExists})
-		case !given.fits(&who, r.value):
+		case !given.fits(&who, r.value, state):
 			if v.Member != MemberValue && v.Member != MemberStep {
 				v = Verdict{r.line, MemberValue}
 			}
@@ -103,7 +103,8 @@ func (p *Policy) KeyLimits(who Who, store, key string, data []byte, state State)
 
 // allowsValue reports whether a line allows a write, apart from its step and its limits.
 func (r *rule) allowsValue(who *Who, store, key string, given *lazyValue, state State) bool {
-	return r.allows(who, store, key, state) && r.counterpartExists(who, store, key, state) && given.fits(who, r.value)
+	return r.allows(who, store, key, state) && r.counterpartExists(who, store, key, state) &&
+		given.fits(who, r.value, state)
 }
 
 // counterpartExists checks the member "exists" for a key that matches the rule.
@@ -143,11 +144,12 @@ func (v *lazyValue) value() *value {
 }
 
 // fits reports whether a rule, which may be nil, allows the value.
-func (v *lazyValue) fits(who *Who, r *valueRule) bool {
+func (v *lazyValue) fits(who *Who, r *valueRule, state State) bool {
 	if r == nil || v.data == nil {
 		return r == nil
 	}
-	return r.fits(who, v.value())
+	c := valueCheck{who: *who, state: state}
+	return c.allows(r, v.value(), v.data)
 }
 
 func parseExists(at string, do Action, n node) (*pattern, error) {

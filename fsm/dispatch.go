@@ -123,7 +123,7 @@ func (c *change) perform(cmd *Command) Result {
 		no = c.makeLasting(cmd.Open, "")
 	}
 	if no == nil {
-		no = c.dispatch(cmd, &r)
+		no = c.blameWork(c.dispatch(cmd, &r))
 	}
 	if no == nil && c.makesLasting(cmd) {
 		no = c.makeLasting(cmd.Open, r.Peer)

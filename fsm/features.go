@@ -48,6 +48,7 @@ var features = []feature{
 	{"sums_only", valuesCanBeOmitted, sumsOnlyIn},
 	{"quota_rules", quotaRules, quotaRuleIn},
 	{"policy_grace", policiesSetGrace, policyGraceIn},
+	{"nested_values", nestedValues, nestedValueIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

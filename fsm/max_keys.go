@@ -55,7 +55,7 @@ func (c *change) limitCreation(k *createdKey, value []byte) bool {
 	}
 	limits := r.policy.KeyLimits(r.Who, k.store, k.key, value, c)
 	k.limits = append(k.limits, limits...)
-	return limits != nil
+	return limits != nil || c.valueCheckAborted()
 }
 
 // resultWithinMaxKeys checks max_keys after the last operation of a transaction. It returns the one that is at fault.

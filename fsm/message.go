@@ -17,7 +17,7 @@ func (c *change) send(m *Message) *Refusal {
 	}
 	pace, no := c.rights.maySend(m, c.ses, false, c)
 	if no != nil {
-		return no
+		return c.s.nameField(no, &c.rights, access.Send, m.Data, c)
 	}
 	if pace.Every == 0 {
 		return c.publishMessage(m)
@@ -111,7 +111,7 @@ func (v *View) Ephemeral(s *Session, m *Message, caller Caller) (By, *Refusal) {
 		if pace, no = r.maySend(m, s, true, asOf{s}); pace.Every > 0 {
 			no = forbiddenBy(access.BypassEphemeral, access.Send, "", m.Topic)
 		}
-		no = v.s.nameCondition(no, &r, s)
+		no = v.s.nameField(v.s.nameCondition(no, &r, s), &r, access.Send, m.Data, asOf{s})
 	}
 	if no != nil {
 		return By{}, no

@@ -75,6 +75,9 @@ func (c *change) setPolicy(set *SetPolicy) *Refusal {
 		if line := policy.QuotaRule(); line != "" && !c.has(quotaRules) {
 			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
 		}
+		if line := policy.NestedValue(); line != "" && !c.has(nestedValues) {
+			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
+		}
 		if err != nil {
 			no := badRequest("policy", err.Error())
 			if at := (*access.Error)(nil); errors.As(err, &at) {

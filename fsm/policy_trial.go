@@ -17,11 +17,14 @@ type Trial struct {
 
 // Try reports whether a caller may do something in a room now. value is that of the entry or message, nil for any.
 func (v *View) Try(room string, by *Caller, do access.Action, store, name string, value []byte) Trial {
+	r, _ := v.Rights(room, by)
 	line, no := v.Why(room, by, do, store, name)
 	if no != nil {
+		if no.Details.Reason == "" {
+			no.Message += r.closestRule(store, name, do)
+		}
 		return Trial{Reason: cmp.Or(v.WhyNot(room, by, do, store, name), no.Message)}
 	}
-	r, _ := v.Rights(room, by)
 	if !r.bound || builtIn(r.Who.Role) {
 		return Trial{Allowed: true, Line: line}
 	}
@@ -49,6 +52,10 @@ func (v *View) Try(room string, by *Caller, do access.Action, store, name string
 		return Trial{Allowed: true, Line: verdict.Line, Reason: "only for some values"}
 	case verdict.Member == access.MemberOwn:
 		return Trial{Allowed: true, Line: verdict.Line, Reason: "only for the user's own messages"}
+	case verdict.Member == access.MemberValue:
+		if line, m := r.policy.ExplainValue(r.Who, do, store, name, value, asOf{ses}); line != "" {
+			verdict.Line, detail = line, ": "+m.String()
+		}
 	}
 	return Trial{Reason: wouldAllow(verdict.Line, verdict.Member) + detail}
 }

@@ -42,6 +42,8 @@ func (c *change) allowedEdits(op *Operation) (edits []edit, no *Refusal) {
 			no = c.mayEditAll(op.Store, edits)
 		}
 		return edits, no
+	case op.Kind == OpSend: // the refusal must equal that of send, or it would reveal an earlier one
+		return nil, c.s.nameField(c.rights.mayUse(op, c.ses, c), &c.rights, access.Send, op.Message.Data, c)
 	case op.Kind != OpPut && op.Kind != OpDelete && !op.Kind.Computes():
 		return nil, c.rights.mayUse(op, c.ses, c)
 	}

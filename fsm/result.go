@@ -47,7 +47,7 @@ type Details struct {
 	Actual  int64  `cbor:"11,keyasint,omitempty"`
 	Type    string `cbor:"12,keyasint,omitempty"` // wrong_type
 	Reason  string `cbor:"13,keyasint,omitempty"`
-	Field   string `cbor:"14,keyasint,omitempty"` // bad_request
+	Field   string `cbor:"14,keyasint,omitempty"` // bad_request; forbidden, with Constraint
 	Index   *int   `cbor:"15,keyasint,omitempty"` // the refused operation of a transaction
 	Action  string `cbor:"16,keyasint,omitempty"` // forbidden: as in a policy
 	Topic   string `cbor:"17,keyasint,omitempty"` // forbidden
@@ -58,6 +58,8 @@ type Details struct {
 	ConditionKey   string `cbor:"19,keyasint,omitempty"`
 
 	RetryAfter int64 `cbor:"20,keyasint,omitempty"` // ms; forbidden, with the reason every
+
+	Constraint string `cbor:"21,keyasint,omitempty"` // forbidden, with the reason value: see access.Mismatch
 }
 
 // Error makes *Refusal an error.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"maps"
 
 	"conclave/access"
 )
@@ -39,6 +40,15 @@ func (r *Rights) SeesAlike(other *Rights) bool {
 // to read them.
 func (r *Rights) SeesOwnAlike(other *Rights) bool {
 	return r.SeesAlike(other) && (r.Everywhere(access.Read) || r.policy.ClaimsAlike(r.Who, other.policy, other.Who))
+}
+
+// Hints returns the part of its rules that the caller may know: see access.Policy.Hints.
+func (r *Rights) Hints() map[string][]access.Hint { return r.policy.Hints(r.Who) }
+
+// Equal reports whether one caller has the same role, variables and policy at two times.
+func (r *Rights) Equal(other *Rights) bool {
+	return r.bound == other.bound && r.policy == other.policy && r.Who.Role == other.Who.Role &&
+		r.Who.Opens == other.Who.Opens && maps.Equal(r.Who.Vars, other.Who.Vars)
 }
 
 // NoRights returns the rights of somebody who is not there.
@@ -322,8 +332,9 @@ func (c *change) mayStore(do access.Action, store, key string, value []byte) *Re
 	}
 	if do != access.Claim && !c.mayRead(store, key) { // the action would tell whether there is an entry
 		no.Details.Action = "write"
+		return c.nameHiddenField(no, value)
 	}
-	return no
+	return c.s.nameField(no, r, do, value, c)
 }
 
 // writeOver returns the action that gives a key a value, if it has the entry old.

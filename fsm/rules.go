@@ -16,7 +16,8 @@ const (
 	FifthRules   = 5 // of the release ca49010
 	SixthRules   = 6 // of the release e2a427a
 	SeventhRules = 7 // of the release 6364b94
-	NewestRules  = 8 // of this program, which knows all earlier ones, too
+	EighthRules  = 8 // of the release 02c15bf
+	NewestRules  = 9 // of this program, which knows all earlier ones, too
 )
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.
@@ -115,6 +116,10 @@ const (
 
 	oneRuleAllowsAll = 8 // a request needs one rule of the policy whose conditions all hold
 	policiesSetGrace = 8 // see access.Policy.Grace
+
+	nestedValues = 9 // see access.Policy.NestedValue; the refusal of a value also names its constraint
+
+	peersCanBeBackends = 9 // see Peer.IsBackend
 )
 
 // has reports whether a rule is in force.

@@ -21,6 +21,9 @@ func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name str
 	if line, ok := r.policy.Why(r.Who, do, store, name, conditions); ok && conditions.last != "" {
 		return line + " would allow this, but its condition does not hold: " + conditions.last
 	}
+	if line, ok := r.policy.Why(r.Who, access.Create, store, name, access.Whatever); ok && do == access.Change {
+		return line + " allows only creating this key, and not changing it"
+	}
 	writes := do == access.Create || do == access.Change || do == access.Delete
 	if line, ok := r.policy.Why(r.Who, access.Claim, store, name, access.Whatever); ok && writes {
 		return line + " allows this only for an entry that is bound to the user's own peer: test the action claim"
@@ -61,7 +64,18 @@ func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name s
 	if r.May(actions[0], store, name, asOf{v.Session(room)}) {
 		return "" // the room has changed since
 	}
-	return fmt.Sprintf("no line of roles.%s allows %s here", r.Who.Role, actions[0])
+	return fmt.Sprintf("no line of roles.%s allows %s here", r.Who.Role, actions[0]) + r.closestRule(store, name, actions...)
+}
+
+// closestRule continues the explanation of a request that matches no rule. It returns "" if the role has no rule for
+// any of these actions.
+func (r *Rights) closestRule(store, name string, actions ...access.Action) string {
+	for _, do := range actions {
+		if why := r.policy.ClosestRule(r.Who, do, store, name); why != "" {
+			return "; " + why
+		}
+	}
+	return ""
 }
 
 // WhyValue returns the line that allows a value, for a Create, Change or Claim that Why allows. A nil value stands for

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -96,6 +97,12 @@ func (d *Document) noteLines(path string, node ast.Node) {
 // switchWords are what older versions of YAML took as true and false.
 var switchWords = map[string]string{"yes": "true", "on": "true", "no": "false", "off": "false"}
 
+// typeWords are the names of types in other schema languages.
+var typeWords = []string{"string", "int", "integer", "float", "bool", "any", "object", "array", "list"}
+
+// partOfValue matches the path of a constraint on a field or an item. A field may be named like an action.
+var partOfValue = regexp.MustCompile(`\.value\.(fields|items)\b`)
+
 // checkWords looks at values without quotes. In JSON, the word yes and the key "yes" are the same. So `read: yes` is
 // refused here: a server that gets JSON cannot tell.
 func (d *Document) checkWords(root ast.Node) error {
@@ -103,7 +110,9 @@ func (d *Document) checkWords(root ast.Node) error {
 		member := node.(*ast.MappingValueNode)
 		name, value := member.Key.GetToken().Value, member.Value.GetToken()
 		isCondition := strings.Contains(member.GetPath(), ".while.")
-		isAction := !isCondition && !strings.HasPrefix(member.GetPath(), "$.limits") && access.Actions(name) != nil
+		isPart := partOfValue.MatchString(member.GetPath())
+		isAction := !isCondition && !isPart && !strings.HasPrefix(member.GetPath(), "$.limits") &&
+			access.Actions(name) != nil
 		word := strings.ToLower(value.Value)
 		remark := func(format string, args ...any) *Remark {
 			return &Remark{value.Position.Line, fmt.Sprintf("%q ", value.Value) + fmt.Sprintf(format, args...)}
@@ -119,7 +128,9 @@ func (d *Document) checkWords(root ast.Node) error {
 			d.Warnings = append(d.Warnings, *remark("is one name; true allows all, and no line allows none"))
 		case isAction && strings.Contains(word, ","):
 			d.Warnings = append(d.Warnings, *remark("is one name; a list is written as [a, b]"))
-		case isCondition && switchWords[word] != "":
+		case isPart && name != "type" && slices.Contains(typeWords, word):
+			d.Warnings = append(d.Warnings, *remark("allows only this word; a type is written as {type: text}"))
+		case (isCondition || isPart) && switchWords[word] != "":
 			d.Warnings = append(d.Warnings, *remark("is text, and not the value %s", switchWords[word]))
 		}
 	}

@@ -34,7 +34,7 @@ type pkg struct {
 var allowed = map[string][]string{
 	"conclave":        {},
 	"conclave/lock":   {},
-	"conclave/access": {},
+	"conclave/access": {"conclave/fsm/jsontext"},
 	// Tokens need a clock, files and other people's keys, which replicated state must not.
 	"conclave/access/token":      {"conclave/access", "conclave/access/usertext"},
 	"conclave/access/usertext":   {},

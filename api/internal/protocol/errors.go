@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"conclave/access"
 	"conclave/access/token"
 	"conclave/client/wire"
 	"conclave/cluster"
@@ -63,6 +64,10 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 	case code == wire.NoSession:
 		message = "the room has no live session; add ?lasting=true to a write to open a persistent one, " +
 			"or ?open_ms= for a temporary one, or use PUT /v1/rooms/{room}"
+	case r.Details.Constraint != "":
+		message += ": " + access.Mismatch{Field: r.Details.Field, Constraint: r.Details.Constraint}.String()
+	case r.Details.ConditionKey != "":
+		message += fmt.Sprintf("; the condition is on the key %q", r.Details.ConditionKey)
 	case r.Details.Limit == "request_memory":
 		message += ": each Idempotency-Key is kept for ten minutes; let a current client choose the keys, " +
 			"or number them and send Idempotency-Floor"
@@ -96,6 +101,7 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 		{"action", d.Action},
 		{"topic", d.Topic},
 		{"field", d.Field},
+		{"constraint", d.Constraint},
 		{"feature", d.Feature},
 		{"condition_store", d.ConditionStore},
 		{"condition_key", d.ConditionKey},

@@ -1,0 +1,50 @@
+package fsm
+
+import "conclave/access"
+
+// Spend implements access.Budget. Checking objects and lists counts towards the work of the transaction.
+func (c *change) Spend(bytes int) bool { return c.work.spend(bytes) }
+
+// valueCheckAborted reports whether a rule may have refused a value only because the transaction had no work left.
+func (c *change) valueCheckAborted() bool { return c.work < 0 && c.rights.policy.NestedValue() != "" }
+
+// blameWork replaces a refusal by the policy if the policy could not be checked to the end. no may be nil.
+func (c *change) blameWork(no *Refusal) *Refusal {
+	if no == nil || no.Code != CodeForbidden || !c.valueCheckAborted() {
+		return no
+	}
+	no = c.overWork()
+	no.Details.Actual = 0 // it may include the size of values that the caller may not read
+	return no
+}
+
+// nameField adds the field and the kind of constraint to the refusal of a value. The caller has either sent that value,
+// or may read the one from which it was computed. no may be nil.
+func (s *State) nameField(no *Refusal, r *Rights, do access.Action, value []byte, state access.State) *Refusal {
+	if no == nil || no.Details.Reason != access.MemberValue || value == nil || !s.has(nestedValues) {
+		return no
+	}
+	d := &no.Details
+	_, m := r.policy.ExplainValue(r.Who, do, d.Store, d.Key+d.Topic, value, state)
+	d.Field, d.Constraint = m.Field, m.Constraint
+	return no
+}
+
+// nameHiddenField is nameField for a key that the caller may not read. It gives the same result for create and change,
+// because a difference would tell whether the key exists.
+func (c *change) nameHiddenField(no *Refusal, value []byte) *Refusal {
+	for _, do := range [...]access.Action{access.Create, access.Change} {
+		if no.Details.Constraint == "" {
+			c.s.nameField(no, &c.rights, do, value, c)
+		}
+	}
+	return no
+}
+
+func nestedValueIn(cmd *Command) string {
+	if cmd.Policy == nil {
+		return ""
+	}
+	policy, _ := access.Parse(cmd.Policy.Text)
+	return policy.NestedValue()
+}
