@@ -129,7 +129,10 @@ var lazyPut = &Event{Type: EventPut}
 
 // emitPut adds the event of an entry that this change has made.
 func (c *change) emitPut(p packedEntry, e, old *Entry) {
-	put := stored{p, replacedBy(e, old)}
+	put := stored{entry: p, replaced: replacedBy(e, old)}
+	if old != nil {
+		put.previousRev = old.Rev
+	}
 	if old != nil && old.Bound != "" && old.Binding() != e.Binding() {
 		c.emit(new(put.event()).replacing(old))
 		return

@@ -50,7 +50,8 @@ type Event struct {
 	ID      MessageID   // message, if it is kept; message_deleted
 	Name    string      // message, if it is kept: see KeptMessage.Name
 
-	was *Binding // put, delete: see FormerBinding
+	was         *Binding // put, delete: see FormerBinding
+	previousRev uint64   // put, delete: the revision of the former entry, or 0
 
 	once    sync.Once
 	encoded []byte

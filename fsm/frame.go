@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"conclave/access"
 )
@@ -19,14 +20,17 @@ type Frame struct {
 	several  *unfilled // if it has more events, and some are puts
 	fillOnce sync.Once
 
+	sortedPuts atomic.Pointer[[]int] // see putsByKey
+
 	encodeOnce sync.Once
 	encoded    []byte
 }
 
 // stored is an entry that was put into a store. Its event can be made from it.
 type stored struct {
-	entry    packedEntry
-	replaced *Replaced
+	entry       packedEntry
+	replaced    *Replaced
+	previousRev uint64
 }
 
 func (s stored) event() Event {
@@ -39,6 +43,7 @@ func (s stored) event() Event {
 	}
 	return Event{
 		Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: store, Key: e.Key, Entry: entry, Replaced: s.replaced,
+		previousRev: s.previousRev,
 	}
 }
 

@@ -52,7 +52,7 @@ func TestFrame_OfAPut(t *testing.T) {
 // A ring treats a frame alike before and after its event is made.
 func TestFrame_CountsAsMuchUnread(t *testing.T) {
 	tier.RaceSample(t)
-	put := stored{pack(DefaultStore, &Entry{Key: "key", Value: []byte("12345"), Rev: 7, At: 123_456}), nil}
+	put := stored{entry: pack(DefaultStore, &Entry{Key: "key", Value: []byte("12345"), Rev: 7, At: 123_456})}
 	unread, plain := newRing("s", 0), newRing("s", 0)
 	unread.append(&Frame{Rev: 7, only: [1]stored{put}}, 0, 0, false)
 	plain.append(&Frame{Rev: 7, Events: []*Event{new(put.event())}}, 0, 0, false)

@@ -359,7 +359,7 @@ func (c *change) delete(store string, e *Entry, reason string) {
 	c.noteEndedHold(store, e)
 	c.remove(store, e)
 	c.addChurn(0)
-	c.emit((&Event{Type: EventDelete, Store: store, Key: e.Key, Reason: reason}).replacing(e))
+	c.emit((&Event{Type: EventDelete, Store: store, Key: e.Key, Reason: reason, previousRev: e.Rev}).replacing(e))
 }
 
 // checkWrite checks the peer to bind to, then the lock on the key, then the condition of the operation.

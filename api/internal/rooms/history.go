@@ -2,7 +2,6 @@ package rooms
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strconv"
 
@@ -34,56 +33,36 @@ func (s *Handlers) GetHistory(c *gin.Context, in *web.Input) error {
 	if before > 0 {
 		upTo = min(upTo, uint64(before-1))
 	}
-	frames, floor := keptFrames(s.node.Ring(x.Room), x.Session, upTo)
 	wanted := func(e *fsm.Event) bool {
 		return (all && e.For(nil) || isChange(e)) && (store == "" || e.Store == store) && (key == "" || e.Key == key)
 	}
-	var previous map[*fsm.Event][]byte
-	if all {
-		previous = previousValues(frames)
+	page := historyPage{floor: x.LastEventRev}
+	if ring := s.node.Ring(x.Room); ring != nil && ring.Session() == x.ID {
+		page = latestEvents(ring, upTo, int(cmp.Or(limit, defaultHistory)), wanted, all)
 	}
-	events, size, next := latestEvents(frames, int(cmp.Or(limit, defaultHistory)), wanted, previous)
-	return in.AnswerLarge(x.View.Rev(), size, func(b []byte) []byte {
+	return in.AnswerLarge(x.View.Rev(), page.size, func(b []byte) []byte {
 		b = append(b, `{"events":[`...)
-		for i, e := range events {
+		for i, e := range page.events {
 			if i > 0 {
 				b = append(b, ',')
 			}
 			if b = protocol.AppendEvent(b, e); all {
-				b = append(appendCircumstances(b[:len(b)-1], e, previous[e]), '}')
+				b = append(appendCircumstances(b[:len(b)-1], e, page.previous[e]), '}')
 			}
 		}
-		whole := floor < x.StartedRev
+		whole := page.floor < x.StartedRev
 		b = strconv.AppendBool(append(b, `],"whole":`...), whole)
 		if all && !whole {
-			b = protocol.AppendNumber(b, "forgotten", floor)
+			b = protocol.AppendNumber(b, "forgotten", page.floor)
 		}
-		if next > 0 {
-			b = protocol.AppendNumber(b, "next", next)
+		if page.next > 0 {
+			b = protocol.AppendNumber(b, "next", page.next)
 		}
 		return append(b, '}')
 	})
 }
 
 func isChange(e *fsm.Event) bool { return e.Type == fsm.EventPut || e.Type == fsm.EventDelete }
-
-// previousValues returns the value before each put and delete, as far as the frames have it.
-func previousValues(frames []*fsm.Frame) map[*fsm.Event][]byte {
-	previous, values := map[*fsm.Event][]byte{}, map[[2]string][]byte{}
-	for _, f := range frames {
-		for _, e := range f.Events {
-			if !isChange(e) {
-				continue
-			}
-			at := [2]string{e.Store, e.Key}
-			previous[e], values[at] = values[at], nil
-			if e.Type == fsm.EventPut {
-				values[at] = e.Entry.Value
-			}
-		}
-	}
-	return previous
-}
 
 // appendCircumstances appends the members of an event that watchers do not get, because they see it happen.
 func appendCircumstances(b []byte, e *fsm.Event, previous []byte) []byte {
@@ -100,46 +79,46 @@ func appendCircumstances(b []byte, e *fsm.Event, previous []byte) []byte {
 	return b
 }
 
-// keptFrames returns the frames of a session up to a revision, and the newest revision that is forgotten.
-func keptFrames(ring *fsm.Ring, sess *fsm.Session, upTo uint64) (frames []*fsm.Frame, floor uint64) {
-	if ring == nil || ring.Session() != sess.ID {
-		return nil, sess.LastEventRev
-	}
-	for ok := false; !ok; { // again if a frame is dropped between the two calls
-		floor = ring.Floor()
-		frames, _, ok = ring.After(floor, upTo, math.MaxInt)
-	}
-	return frames, floor
+// historyPage has the latest events that a request wants, the oldest first.
+type historyPage struct {
+	events   []*fsm.Event
+	previous map[*fsm.Event][]byte // the values that they have replaced, as far as the ring has them
+	size     int                   // estimates the bytes of the response
+	next     uint64                // the events before this revision are left out; 0 if none is
+	floor    uint64                // the newest revision that the node has forgotten
 }
 
-// latestEvents returns the last events that are wanted, oldest first, and about their size with the previous values. It
-// does not cut a transaction, so there may be more than limit. If it leaves some out, they are those before the
-// revision next.
-func latestEvents(
-	frames []*fsm.Frame, limit int, wanted func(*fsm.Event) bool, previous map[*fsm.Event][]byte,
-) (events []*fsm.Event, size int, next uint64) {
+// latestEvents reads a ring backwards until a page is full. It does not cut a transaction, so the page may have more
+// than limit events.
+func latestEvents(ring *fsm.Ring, upTo uint64, limit int, wanted func(*fsm.Event) bool, withPrevious bool) historyPage {
 	const eventHead = 320 // as in EncodeFrame
+	p := historyPage{previous: map[*fsm.Event][]byte{}}
 collect:
-	for _, f := range slices.Backward(frames) {
-		full := len(events) >= limit || size > protocol.MaxPageBytes
-		for _, e := range slices.Backward(f.Events) {
+	for f := range ring.Backward(upTo) {
+		full := len(p.events) >= limit || p.size > protocol.MaxPageBytes
+		for i, e := range slices.Backward(f.Events) {
 			if !wanted(e) {
 				continue
 			}
 			if full {
-				next = events[len(events)-1].Rev
+				p.next = p.events[len(p.events)-1].Rev
 				break collect
 			}
-			events = append(events, e)
-			if size += eventHead + len(e.Key) + len(e.Data) + len(previous[e]); e.Entry != nil {
-				size += len(e.Entry.Value)
+			if withPrevious {
+				p.previous[e] = ring.PreviousValue(f, i)
+			}
+			p.events = append(p.events, e)
+			p.size += eventHead + len(e.Key) + len(e.Data) + len(p.previous[e])
+			if e.Entry != nil {
+				p.size += len(e.Entry.Value)
 			} else if e.Peer != nil {
-				size += protocol.WhoBytes + len(e.Peer.Data)
+				p.size += protocol.WhoBytes + len(e.Peer.Data)
 			}
 		}
 	}
-	slices.Reverse(events)
-	return events, size, next
+	slices.Reverse(p.events)
+	p.floor = ring.Floor() // comes last, because frames may have been dropped meanwhile
+	return p
 }
 
 // optionalName takes a query parameter that is a name, "" if it is absent.
