@@ -131,8 +131,8 @@ func (c *Client) Join(ctx context.Context, room string, opts JoinOptions) (*Room
 	return c.open(ctx, room, opts, false)
 }
 
-// Observe joins a room only to read and watch it. An observer is not a peer: others do not see it,
-// it cannot take locks, and the room's session ends without regard to it. onStatus may be nil; see
+// Observe connects to a room without becoming a peer. An observer reads, watches and writes as its role allows, but it
+// cannot take locks. Others do not see it, and it does not keep the room's session open. onStatus may be nil; see
 // JoinOptions.OnStatus.
 func (c *Client) Observe(ctx context.Context, room string, onStatus func(Status)) (*Room, error) {
 	return c.open(ctx, room, JoinOptions{OnStatus: onStatus}, true)

@@ -50,8 +50,8 @@ type Config struct {
 	// Agent names the program in its requests, for proxies and for people who read the traffic. The servers do not
 	// log it; "" means "conclave-go".
 	Agent string
-	// Logger gets messages about connections that are lost and opened again, and a warning about
-	// the first TTL below a second; nil discards them.
+	// Logger gets messages about connections that are lost and opened again, and one warning each about
+	// a TTL below a second and a rate limit that slows the client down; nil discards them.
 	Logger *slog.Logger
 
 	// Config takes another Config, which has what this one leaves out. It is there for programs

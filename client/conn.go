@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"runtime"
 	"strconv"
@@ -31,8 +32,9 @@ const maxWrite = 64 << 10
 // The queue is bounded by the number of requests in flight, which the window of the room bounds.
 type conn struct {
 	ws      *websocket.Conn
-	frame   bytes.Buffer // the last frame; belongs to the reader
-	written wire.Frame   // the last answer that decodeWritten took; likewise
+	part    io.LimitedReader // see readFrame; it is a field to save an allocation
+	frame   bytes.Buffer     // the last frame; belongs to the reader
+	written wire.Frame       // the last answer that decodeWritten took; likewise
 
 	wake        chan struct{}
 	stop        chan struct{}
@@ -224,8 +226,7 @@ func (c *conn) move(ago time.Duration) {
 func (c *conn) read() (*wire.Frame, error) {
 	kind, reader, err := c.ws.NextReader()
 	if err == nil {
-		c.frame.Reset()
-		_, err = c.frame.ReadFrom(reader)
+		err = c.readFrame(reader)
 	}
 	if err != nil {
 		var closed *websocket.CloseError
@@ -248,6 +249,20 @@ func (c *conn) read() (*wire.Frame, error) {
 		c.frame = bytes.Buffer{}
 	}
 	return f, nil
+}
+
+// readFrame reads a message into frame. On a slow link, a large one may take longer than the server may be silent, so
+// each part of it counts as a sign of life.
+func (c *conn) readFrame(r io.Reader) error {
+	const partBytes = 16 << 10
+	c.frame.Reset()
+	for {
+		c.part = io.LimitedReader{R: r, N: partBytes}
+		if n, err := c.frame.ReadFrom(&c.part); err != nil || n < partBytes {
+			return err
+		}
+		c.heard(0)
+	}
 }
 
 // close closes the connection and waits for its goroutine.

@@ -36,6 +36,7 @@ type HTTP struct {
 	health map[string]*serverHealth // by URL
 
 	shortTimes shortTimes
+	throttled  throttleWarning
 	sequences  sequences
 	abandoned  *sync.Map // a set of grantID: those whose release may still arrive
 

@@ -129,6 +129,7 @@ func (h *HTTP) backOff(ctx context.Context, c *call, server uint32, err error, m
 	if !errors.Is(err, ErrRateLimited) {
 		h.leave(server)
 	}
+	h.throttled.note(h.log, err)
 	h.log.Debug("trying again", "call", c.name(), "server", h.base(server).url, "err", err)
 	if sleep(ctx, pause) != nil {
 		return &InterruptedError{Do: c.name(), MayHaveApplied: c.unsure, Err: ctx.Err(), Last: err}

@@ -22,10 +22,6 @@ import (
 // after two missed ones the connection counts as lost.
 const streamSilence = 45 * time.Second
 
-// maxEvent bounds a Server-Sent Event: a page of a snapshot has 256 KiB or one entry, and the
-// events of a transaction are not much larger than its 2 MiB.
-const maxEvent = 16 << 20
-
 // Stream watches a room over HTTP and delivers the same Updates as a Watch. When its connection
 // breaks, it goes on at the next server: no event is missing and none comes twice, or the next
 // Update is a Snapshot with the Reset that says why.
@@ -42,7 +38,7 @@ type Stream struct {
 	server uint32        // of the latest request
 	body   io.ReadCloser // of the running request, nil between two
 	cancel context.CancelFunc
-	lines  *bufio.Scanner
+	lines  *bufio.Reader
 	quiet  *time.Timer // ends the request when the server goes silent
 
 	position string // where to resume: after the last update returned
@@ -186,6 +182,9 @@ func (s *Stream) read(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, s.cancel)
 	defer stop()
 	id, data, err := s.message()
+	if errors.Is(err, bufio.ErrTooLong) {
+		s.position, s.received = "", "" // resuming would bring the same frame again, but a snapshot comes in pages
+	}
 	if err != nil {
 		return wire.Errorf(wire.Unavailable, "stream broke: %v", err)
 	}
@@ -238,16 +237,17 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 	}
 	quiet.Reset(streamSilence)
 	s.body, s.cancel, s.quiet = resp.Body, cancel, quiet
-	s.lines = bufio.NewScanner(resp.Body)
-	s.lines.Buffer(make([]byte, 0, 4096), maxEvent)
+	s.lines = bufio.NewReader(resp.Body)
 	return nil
 }
 
 // message reads the lines of one event, up to the empty line that ends it.
 func (s *Stream) message() (id string, data []byte, err error) {
-	for s.lines.Scan() {
-		s.quiet.Reset(streamSilence)
-		line := s.lines.Bytes()
+	for {
+		line, err := s.readLine(maxFrame - len(data))
+		if err != nil {
+			return "", nil, err
+		}
 		if len(line) == 0 {
 			if data != nil {
 				return id, data, nil
@@ -267,10 +267,24 @@ func (s *Stream) message() (id string, data []byte, err error) {
 			data = append(data, value...)
 		}
 	}
-	if err = s.lines.Err(); err == nil {
-		err = io.ErrUnexpectedEOF
+}
+
+// readLine returns the next line without its end, or bufio.ErrTooLong. On a slow link, a long line may take longer than
+// streamSilence, so each part of it counts as a sign of life.
+func (s *Stream) readLine(most int) (line []byte, _ error) {
+	for {
+		part, err := s.lines.ReadSlice('\n')
+		s.quiet.Reset(streamSilence)
+		line = append(line, part...)
+		switch {
+		case len(line) > most:
+			return nil, bufio.ErrTooLong
+		case err == nil:
+			return bytes.TrimRight(line, "\r\n"), nil
+		case !errors.Is(err, bufio.ErrBufferFull):
+			return nil, err
+		}
 	}
-	return "", nil, err
 }
 
 // receive turns a frame into updates.

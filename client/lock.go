@@ -17,8 +17,8 @@ var ErrReleased = errors.New("lock released")
 // has confirmed the lock for the whole length of the lease.
 var ErrExpired = errors.New("lock lease expired: not confirmed in time")
 
-// Lock is a lock that this program holds. It is renewed in the background, each time a third of the
-// lease has passed, until Unlock.
+// Lock is a lock that this program holds. It is renewed in the background, at least once in each third of
+// the lease, until Unlock.
 //
 // As long as Err returns nil, the servers keep the lock: its lease is counted on this process's
 // clocks, from the moment when the last confirmed renewal was sent, and includes the time for which
@@ -34,6 +34,7 @@ type Lock struct {
 	overHTTP          bool             // writes under it must name its owner
 	named             bool             // the caller has chosen the owner, so other processes may use it too
 	instance          string
+	group             *lockGroup // nil over HTTP
 
 	held    context.Context // ends, with its cause, when the lock is lost or released
 	end     context.CancelCauseFunc
@@ -170,11 +171,18 @@ func (l *Lock) age() time.Duration {
 	return requestAge(l.confirmed)
 }
 
+// untilRenewal returns how long it is until the next confirmation is due.
+func (l *Lock) untilRenewal() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.group.pause(l.confirmed, l.lease/3) - requestAge(l.confirmed)
+}
+
 // keep renews the lease until the lock is lost or released.
 func (l *Lock) keep() {
 	defer close(l.stopped)
 	for l.Err() == nil {
-		if due := l.lease/3 - l.age(); due > 0 {
+		if due := l.untilRenewal(); due > 0 {
 			_ = sleep(l.held, min(due, clockCheck))
 		} else {
 			l.renew()

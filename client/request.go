@@ -141,6 +141,7 @@ func (r *Room) await(ctx context.Context, req *request) (json.RawMessage, error)
 		if req.once || e.Retry != wire.RetrySafe && !(req.read && unknown(e)) {
 			return nil, req.err
 		}
+		r.throttled.note(r.log, e)
 		if sleep(ctx, pauseFor(e, n)) != nil {
 			return nil, &InterruptedError{Do: req.do, Err: ctx.Err(), Last: e}
 		}

@@ -56,7 +56,8 @@ type Room struct {
 	data    json.RawMessage
 	log     *slog.Logger
 
-	window *window // requests in flight
+	window    *window // requests in flight
+	throttled throttleWarning
 
 	ctx    context.Context // ends, with its cause, when the room is to end
 	cancel context.CancelCauseFunc
@@ -87,6 +88,7 @@ type Room struct {
 	locks       map[*Lock]bool // held by the peer; true if they end on detach
 	lossWatches int            // how many of them are watched for their loss
 	turns       map[lockName]*turn
+	groups      lockGroups
 
 	statuses []Status // that OnStatus has not been told yet
 	telling  bool     // a goroutine tells it

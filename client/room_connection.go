@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"conclave/client/wire"
 )
 
@@ -195,6 +197,7 @@ func (r *Room) detach(err error) {
 	r.conn, r.away = nil, err
 	r.dropOnce(err)
 	r.stream.detached()
+	r.stream.unreadable = errors.Is(err, websocket.ErrReadLimit)
 	for l, onDetach := range r.locks {
 		if onDetach {
 			delete(r.locks, l)
@@ -216,7 +219,7 @@ func (r *Room) receive(f *wire.Frame) (backlog bool) {
 	if r.observe {
 		r.session = r.stream.session
 	}
-	return slices.ContainsFunc(r.stream.watches, func(w *Watch) bool { return w.bytes > watchBytes/4 })
+	return slices.ContainsFunc(r.stream.watches, func(w *Watch) bool { return w.bytes > w.maxBytes()/4 })
 }
 
 // end ends everything that depends on the room. It sets err first, so that later requests end at

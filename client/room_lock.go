@@ -225,7 +225,8 @@ func (r *Room) confirmed(
 	l := &Lock{
 		store: name.store, key: name.key, owner: owner, holder: owner, fence: fence, lease: lease, onStatus: o.onStatus,
 	}
-	r.locks[l] = o.onDetach
+	r.locks[l], r.turns[name].held = o.onDetach, l
+	l.group = r.groups.join(sent)
 	l.begin(context.Background(), &r.work, k, sent)
 	r.work.Go(func() { r.watchForLoss(l) })
 	return l, nil
@@ -255,10 +256,8 @@ func (r *Room) noteEndedGrants(events []wire.Event) {
 			continue
 		}
 		t.endedFence = max(t.endedFence, e.Fence)
-		for l := range r.locks {
-			if l.fence == e.Fence && l.store == e.Store && l.key == e.Key {
-				l.endAs(e.State)
-			}
+		if t.held != nil && t.held.fence == e.Fence {
+			t.held.endAs(e.State)
 		}
 	}
 }

@@ -19,6 +19,8 @@ type roomStream struct {
 	pages   pages // received so far of a snapshot
 	reset   bool  // the next snapshot is for every watch that the server knows
 
+	unreadable bool // the frame after rev is too large, so the next connection starts with a snapshot
+
 	options       StreamOptions // that the node honours
 	tallies       []*Tally
 	peerCount     json.RawMessage // nil until a node has sent one

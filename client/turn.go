@@ -19,6 +19,8 @@ type turn struct {
 	// endedFence is the peer's newest grant of the lock whose end an event has reported since the last acquire was sent.
 	// Guarded by mu of the Room.
 	endedFence uint64
+
+	held *Lock // the lock that the present turn has been granted, or nil. Guarded by mu of the Room
 }
 
 // takeTurn waits until no other goroutine of the room asks for or holds the lock.
@@ -51,6 +53,10 @@ func (r *Room) giveTurn(name lockName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if t := r.turns[name]; t != nil {
+		if t.held != nil {
+			r.groups.leave(t.held.group)
+			t.held = nil
+		}
 		t.window.leave()
 		r.dropTurn(name, t)
 	}

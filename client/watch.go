@@ -11,8 +11,8 @@ import (
 )
 
 // watchBytes bounds, about, the size of the events that wait for the consumer of a Watch. If there
-// are more, the watch starts anew from a snapshot when the consumer comes back. Other watches on
-// the connection do not notice.
+// are more, and they also exceed a snapshot, the watch starts anew from a snapshot when the consumer
+// comes back. Other watches on the connection do not notice.
 const watchBytes = 1 << 20
 
 // watchState is the state of a watch.
@@ -45,8 +45,9 @@ type Watch struct {
 	reset   string // why it starts anew; "" for the first time
 	begun   bool   // the consumer was given a snapshot
 	queue   []Update
-	bytes   int    // about, of the events in queue
-	rev     uint64 // of the last update that the consumer was given
+	bytes   int       // about, of the events in queue
+	known   stateSize // after the last snapshot and the events that the consumer has taken
+	rev     uint64    // of the last update that the consumer was given
 
 	ephemeral      []wire.Ephemeral // delivered when queue is empty
 	ephemeralBytes int              // of their data
@@ -127,6 +128,7 @@ func (w *Watch) pop() (*Update, watchState, error) {
 	u := w.queue[0]
 	w.queue = w.queue[1:]
 	w.bytes -= size(&u)
+	w.known.follow(u.Events)
 	w.rev = u.Rev
 	w.begun = w.begun || u.Snapshot != nil
 	return &u, w.state, nil
@@ -222,6 +224,7 @@ func (w *Watch) load(whole *wire.Snapshot, rev uint64) {
 		u.Reset = w.reset
 	}
 	w.queue, w.bytes = []Update{u}, 0
+	w.known = sizeOfSnapshot(u.Snapshot)
 	w.state, w.reset = live, ""
 	w.wakeConsumer()
 }
@@ -233,7 +236,7 @@ func (w *Watch) event(u Update) {
 		return
 	}
 	n := size(&u)
-	if len(w.queue) > 0 && w.bytes+n > watchBytes {
+	if len(w.queue) > 0 && w.bytes+n > w.maxBytes() {
 		w.queue, w.bytes = nil, 0
 		w.unwatch()
 		w.reset = "slow"
@@ -251,7 +254,7 @@ func size(u *Update) int {
 	n := 0
 	for i := range u.Events {
 		e := &u.Events[i]
-		n += 400 + len(e.Key) + len(e.Value) + len(e.Data)
+		n += eventBytes + len(e.Key) + len(e.Value) + len(e.Data)
 		if e.Peer != nil {
 			n += 200 + len(e.Peer.Data)
 		}

@@ -27,6 +27,8 @@ type Hello struct {
 	PeerCount  bool  `json:"peer_count,omitempty"`
 	OwnLocks   bool  `json:"own_locks,omitempty"`
 
+	Rights bool `json:"rights,omitempty"` // asks for Welcome.Rights
+
 	// Settings of the session, as in the PUT of a room.
 	Lasting   bool   `json:"lasting,omitempty"`
 	SilenceMs *int64 `json:"silence_ms,omitempty"`
@@ -65,6 +67,8 @@ type Welcome struct {
 	Options       []string `json:"options,omitempty"` // the options of the hello that are in force
 
 	MaxWrites int `json:"max_writes,omitempty"` // of the request `writes`; 0 if the node does not have it
+
+	Rights json.RawMessage `json:"rights,omitempty"` // the rules of the caller's role, if the hello has asked for them
 }
 
 // Frame is any frame that a server sends. The members that are set tell its kind. An answer has ID and one of
@@ -82,6 +86,7 @@ type Frame struct {
 	Ephemeral []Ephemeral     `json:"ephemeral,omitempty"`
 	Tally     *Tally          `json:"tally,omitempty"`      // with For
 	PeerCount json.RawMessage `json:"peer_count,omitempty"` // a number, or null without the right to see peers
+	Rights    json.RawMessage `json:"rights,omitempty"`     // replaces Welcome.Rights
 	Reset     string          `json:"reset,omitempty"`
 	Rev       *uint64         `json:"rev,omitempty"`
 }
