@@ -70,7 +70,7 @@ type Config struct {
 	RequestBytes int
 	// BytesOutPerS bounds how many bytes of answers and snapshots one client address may read; 0 means 64 MiB. The
 	// bytes of 16 seconds may be read at once.
-	// With 0, HTTP requests with a backend's token do not count.
+	// With 0, callers with a backend's token do not count.
 	BytesOutPerS int
 	// Backlog is how many bytes of events one watcher may be behind before it gets a snapshot instead; 0 means 1 MiB.
 	// If the session is larger than that, its size is the bound.
@@ -93,6 +93,8 @@ type Config struct {
 	DebugFiles func() map[string][]byte
 	// Logger receives internal errors; nil discards them.
 	Logger *slog.Logger
+	// LogRefusals logs the requests that a policy refuses, with the closest rule, at a limited rate.
+	LogRefusals bool
 	// LogLevel is the level of Logger, which operators can change.
 	LogLevel *slog.LevelVar
 

@@ -2029,7 +2029,12 @@ components:
     Details:
       type: object
       properties:
-        field: {type: string, description: "The invalid part of the request: a field such as `then[2].if.rev`, a parameter or a header."}
+        field: {type: string, description: "The invalid part of the request: a field such as `then[2].if.rev`, a parameter or a header. With `constraint`, the refused part of the value, such as `tags[2]`."}
+        constraint:
+          type: string
+          description: >-
+            With the reason `value`, the kind of constraint that the value breaks: `type`, `one_of`, `max_length`, `min`,
+            `max`, `max_bytes` or `max_items`; or that a field is `missing`, `unknown` or a `duplicate`.
         feature: {type: string, description: The feature that the request needs and the cluster lacks.}
         reason: {type: string}
         action: {type: string}
@@ -2069,7 +2074,7 @@ components:
           items: {type: string}
           description: >-
             The features that the cluster supports beyond version 1. Policies: `claims_and_values`, `tally`, `app_rules`,
-            `quota_rules`, `policy_grace`.
+            `quota_rules`, `policy_grace`, `nested_values`.
             Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
             `conflict_skips` (`stop_on_conflict` costs no extra log entry), `stop_unless_bound`, `sums_only`,
             `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch; also `tests` in a condition),
@@ -2961,6 +2966,12 @@ components:
           properties:
             reset: {type: string, enum: [compacted, session, restored, policy, slow]}
           required: [reset]
+        - description: The caller's rules after a change of its role, token or policy, on a socket with `rights`.
+          type: object
+          properties:
+            rights: {$ref: "#/components/schemas/Rights"}
+          required: [rights]
+          additionalProperties: false
         - description: The number of peers, on a socket with `peer_count`. Null without the `peers` permission.
           type: object
           properties:
@@ -3197,6 +3208,7 @@ components:
         interval_ms: {type: integer, format: int64, minimum: 10, maximum: 10000, description: "At most one frame of events per interval, with only the last change of each key."}
         peer_count: {type: boolean, description: Send the number of peers in place of the other peers.}
         own_locks: {type: boolean, description: Send only the locks that this peer holds or waits for.}
+        rights: {type: boolean, description: "Send the rules of the caller's role in the response, and again when they change."}
         lasting: {type: boolean, description: Make the room persistent.}
         silence_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
         grace_ms: {type: integer, format: int64, minimum: 0, maximum: 600000}
@@ -3574,7 +3586,27 @@ components:
         max_writes: {type: integer, format: int64, description: "How many items the request `writes` may have. A node without this field lacks that request."}
         ignored: {type: array, items: {type: string}, description: The unknown fields of the request.}
         options: {type: array, items: {type: string, enum: [deltas, interval_ms, own_locks, peer_count]}, description: The options of the request that are in effect.}
+        rights: {$ref: "#/components/schemas/Rights"}
       required: [v, features, session, rev, now, node, peer_resumed, stream_resumed, ping_ms, window]
+    Rights:
+      description: >-
+        The rules of the caller's role, with its variables filled in, as a hint for a page. They have no `value` or quotas,
+        and no condition on a key that the caller may not read, or may write. A server without tokens sends none.
+      type: object
+      properties:
+        role: {type: string}
+        allow:
+          description: The rules by action. An action that is missing is not allowed.
+          type: object
+          additionalProperties:
+            type: array
+            items:
+              type: object
+              properties:
+                store: {type: string, description: "A pattern of stores. If it is absent, the rule is for the default store."}
+                name: {type: string, description: "A pattern of keys, topics or roles. If it is absent, all of them match."}
+                while: {type: object, additionalProperties: true, description: The values that keys of the same store must have.}
+      required: [role, allow]
     Empty: {type: object, additionalProperties: false}
     GetResult:
       type: object

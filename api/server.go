@@ -64,7 +64,7 @@ func New(cfg Config, node Node) *Server {
 		NodeID: node.ID(),
 		Auth:   cfg.Auth, Profile: cfg.Profile, Profiles: protocol.Profiles(cfg.Profiles), AddressShare: cfg.AddressShare,
 		TokenQuota: limit.Quota{PerS: cfg.TokenWritesPerS, Burst: cfg.TokenWritesBurst}, Log: cfg.Logger,
-		Wall: cfg.wall, NeedsPolicy: cfg.NeedsPolicy, LimitsBackends: limitsBackends,
+		Wall: cfg.wall, NeedsPolicy: cfg.NeedsPolicy, LimitsBackends: limitsBackends, LogRefusals: cfg.LogRefusals,
 	}, node, limits)
 	hub := watch.NewHub(watch.Config{
 		MaxSockets: cfg.MaxSockets, AddressShare: cfg.AddressShare, Backlog: cfg.Backlog, Pace: cfg.Pace,
@@ -75,7 +75,9 @@ func New(cfg Config, node Node) *Server {
 		Tracer: cfg.Tracer, MetersBackends: metersBackends,
 	}, node, svc, limits, m)
 	s := &Server{cfg: cfg, node: node, metrics: m, limits: limits, svc: svc, hub: hub, front: front, Closing: svc.Closing}
-	s.sockets = socket.New(socket.Config{Tracer: cfg.Tracer, Clock: cfg.clock}, node, front, hub, svc, limits, m)
+	s.sockets = socket.New(socket.Config{
+		Tracer: cfg.Tracer, Clock: cfg.clock, MetersBackends: metersBackends,
+	}, node, front, hub, svc, limits, m)
 	s.rooms = rooms.New(rooms.Config{
 		Admin: cfg.Admin, NoClientJS: cfg.NoClientJS, Clock: cfg.clock, Wall: cfg.wall,
 	}, node, front, hub, svc, limits, m)

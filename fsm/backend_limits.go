@@ -33,6 +33,26 @@ func (c *Caller) IsBackend() bool {
 	return c.Kind == CallerServer && (c.Token == nil || builtIn(c.Token.Role))
 }
 
+// IsBackend reports whether the peer, which may be nil, now has the role server or operator. Without a token, a peer can
+// name its own role, so it is no backend.
+func (p *Peer) IsBackend() bool { return p != nil && p.Token != nil && builtIn(p.Role) }
+
+// BackendPeer returns the caller's peer if it has a backend's limits, and otherwise nil. The session may be nil.
+func (v *View) BackendPeer(s *Session, by *Caller) *Peer {
+	if s == nil || by.Kind != CallerPeer || !v.s.has(peersCanBeBackends) {
+		return nil
+	}
+	if p := s.Peer(by.Peer); p.IsBackend() {
+		return p
+	}
+	return nil
+}
+
+// HasDefaultLimits reports whether a session has the built-in profile standard or large, without a policy choosing it.
+func (v *View) HasDefaultLimits(s *Session) bool {
+	return (s.Profile == "standard" || s.Profile == "large") && isDefault(&s.Limits, v.s.policyFor(s.Room, s))
+}
+
 // BackendLimits returns the limits for a backend in a room whose session has, or would have, these settings.
 func (v *View) BackendLimits(room string, profile Limits, lasting bool) Limits {
 	if v.s.mayOutgrow(&profile, lasting, v.s.policyFor(room, v.Session(room))) {
@@ -43,15 +63,19 @@ func (v *View) BackendLimits(room string, profile Limits, lasting bool) Limits {
 
 // limits returns the limits of the session for the caller.
 func (c *change) limits() Limits {
-	if c.caller.IsBackend() && c.s.mayOutgrow(&c.ses.Limits, c.ses.Lasting, c.policy) {
+	isBackend := c.caller.IsBackend() || c.asker.IsBackend() && c.has(peersCanBeBackends)
+	if isBackend && c.s.mayOutgrow(&c.ses.Limits, c.ses.Lasting, c.policy) {
 		return c.ses.Limits.forBackend()
 	}
 	return c.ses.Limits
 }
 
 func (s *State) mayOutgrow(profile *Limits, lasting bool, policy *policyRecord) bool {
-	return lasting && s.has(backendRoomsGrow) && policy.policyOrNil().Profile() == "" &&
-		(*profile == StandardLimits() || *profile == LargeLimits())
+	return lasting && s.has(backendRoomsGrow) && isDefault(profile, policy)
+}
+
+func isDefault(profile *Limits, policy *policyRecord) bool {
+	return policy.policyOrNil().Profile() == "" && (*profile == StandardLimits() || *profile == LargeLimits())
 }
 
 func (l Limits) forBackend() Limits {

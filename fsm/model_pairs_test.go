@@ -34,14 +34,20 @@ func (l like) sum() (n int) {
 	return n
 }
 
-// try makes the request in a new room, and returns why it is refused. With bind, its first write is a bound put.
-func (l like) try(w *world, room string, bind bool) string {
+// enter prepares a new room, and returns the guest.
+func (l like) enter(w *world, room string) Caller {
 	ada := w.joinedAs(room, "ada", "guest")
 	for key, exists := range map[string]bool{"open": l.open, "q/1": l.listed, "like/ada/0": l.own > 0, "like/bob/0": l.others > 0} {
 		if exists {
 			w.must(single(room, Caller{}, putOp(key, "1")))
 		}
 	}
+	return ada
+}
+
+// try makes the request in a new room, and returns why it is refused. With bind, its first write is a bound put.
+func (l like) try(w *world, room string, bind bool) string {
+	ada := l.enter(w, room)
 	var ops []Operation
 	for _, by := range l.adds {
 		ops = append(ops, Operation{Kind: OpAdd, Store: DefaultStore, Key: "like/ada/1", Value: fmt.Append(nil, by)})

@@ -42,7 +42,12 @@ func (c *change) hasLockPlace(o lock.Owner) *Refusal {
 		return nil
 	}
 	if n, _ := c.ses.peerPlaces.get(o.Peer); n >= maxPeerLocks {
-		return overLimit("peer_locks", maxPeerLocks, n+1)
+		if !c.has(peersCanBeBackends) || !c.ses.Peer(o.Peer).IsBackend() {
+			return overLimit("peer_locks", maxPeerLocks, n+1)
+		}
+		if n >= BackendLocks {
+			return overLimit("peer_locks", BackendLocks, n+1)
+		}
 	}
 	return c.withinShare("lock_places", c.ses.Limits.lockPlaces(), c.ses.lockPlaces+1)
 }

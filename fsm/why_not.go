@@ -37,6 +37,9 @@ func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name str
 func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name string) string {
 	r, no := v.Rights(room, by)
 	actions := actionsBehind(action)
+	if action == "room" && no == nil && r.None() != nil {
+		return fmt.Sprintf("the policy of this room allows the role %q nothing", r.Who.Role)
+	}
 	if no != nil || !r.bound || actions == nil {
 		return ""
 	}

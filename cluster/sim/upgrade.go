@@ -57,15 +57,12 @@ func (p *programs) upgraded() bool {
 }
 
 // Upgrades keeps making a request that the last release's rules and the newest ones apply differently: only the newest
-// drop the inactivity timeout when a backend makes a temporary room persistent. Once the last nodes are
-// being upgraded, it also tries to finish the upgrade.
+// let a backend that has joined a room exceed its keys_per_store. Once the last nodes are being upgraded, it also tries
+// to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
-	k.caller.Token = &fsm.Token{Role: "server", Opens: true}
 	for i := 0; !stopped(stop); i++ {
-		for _, lasting := range []bool{false, true} {
-			write := single(fmt.Sprint("annex", i), fsm.Operation{Kind: fsm.OpPut, Key: "flag", Value: k.value()})
-			write.Open.Lasting, write.Open.AlsoLive, write.Open.Chosen = lasting, lasting, lasting
-			k.Do(write)
+		if i%16 == 0 { // the request is large
+			k.outgrowAsPeer(fmt.Sprint("annex", i))
 		}
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -74,4 +71,23 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 		}
 		k.pause()
 	}
+}
+
+// outgrowAsPeer joins a new room with the role server, writes one key too many for a guest, and ends the room.
+func (k *Client) outgrowAsPeer(room string) {
+	merge := fsm.Operation{Kind: fsm.OpMerge}
+	for i := range Limits.KeysPerStore + 1 {
+		merge.Set = append(merge.Set, fsm.KeyValue{Key: fmt.Sprintf("%04d", i), Value: []byte("1")})
+	}
+	write := single(room, merge)
+	write.Open.Lasting = true
+	_, joined := k.perform(&fsm.Command{
+		Kind: fsm.CommandJoin, Room: room, Caller: fsm.Caller{User: k.Name, Token: &fsm.Token{Role: "server"}},
+		Open: write.Open, Join: &fsm.Join{Key: room, TTL: 60_000},
+	})
+	if joined != nil && joined.Refusal == nil {
+		write.Open, write.Caller = nil, fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, User: k.Name}
+		k.perform(write)
+	}
+	k.perform(&fsm.Command{Kind: fsm.CommandEnd, Room: room})
 }

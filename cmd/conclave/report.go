@@ -44,6 +44,12 @@ func report(w io.Writer, err error, asJSON bool) {
 		shown.Message = strings.Replace(shown.Message, "client.OpenLasting()", "--lasting", 1)
 		refused = &shown
 	}
+	if refused.Code == wire.Unauthenticated && refused.Details["reason"] == "missing" {
+		shown := *refused
+		shown.Message += ": set " + cli.TokenVariable + ", or pass --token-file; with CONCLAVE_KEY and CONCLAVE_SECRET, " +
+			"the command signs its own"
+		refused = &shown
+	}
 	if asJSON {
 		line, _ := marshalPlain(refused) // of strings and decoded JSON: cannot fail
 		fmt.Fprintf(cli.ForJSON(w), "%s\n", line)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"conclave/client/wire"
@@ -18,6 +19,13 @@ type Remote struct {
 	limits    *Limits
 	Addr      netip.Addr
 	Unmetered bool // the rate limit does not apply, but the budget does
+
+	// UnmeteredNow is Unmetered for a socket, whose peer may get another role. It may be nil.
+	UnmeteredNow *atomic.Bool
+}
+
+func (r Remote) isUnmetered() bool {
+	return r.Unmetered || r.UnmeteredNow != nil && r.UnmeteredNow.Load()
 }
 
 // RemoteOf returns the client of a request.
@@ -43,7 +51,7 @@ const MetricsBytes = 1 << 20
 
 // MayRead refuses a read if the caller has been sent too much.
 func (r Remote) MayRead() *wire.Error {
-	if r.Unmetered {
+	if r.isUnmetered() {
 		return nil
 	}
 	return r.limits.Meter.Take(0, r.draw(1))
@@ -51,7 +59,7 @@ func (r Remote) MayRead() *wire.Error {
 
 // Charge counts bytes that the caller is sent.
 func (r Remote) Charge(bytes int) {
-	if bytes > smallAnswer && !r.Unmetered {
+	if bytes > smallAnswer && !r.isUnmetered() {
 		r.limits.Meter.Correct(r.draw(bytes))
 	}
 }

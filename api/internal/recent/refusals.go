@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"conclave/access"
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
@@ -121,10 +120,7 @@ func describe(v *fsm.View, c *fsm.Command, e *wire.Error) wire.RefusedWrite {
 	if e.Code == wire.Unavailable || e.Code == wire.UnknownOutcome { // they say nothing about the write
 		return wire.RefusedWrite{}
 	}
-	detail := func(name string) string {
-		text, _ := e.Details[name].(string)
-		return text
-	}
+	detail := func(name string) string { return detailOf(e, name) }
 	index, _ := e.Details["index"].(int)
 	w := subjectOf(c, index, detail("key"))
 	w.Code, w.Message, w.User, w.Peer = string(e.Code), e.Message, c.Caller.User, c.Caller.Peer
@@ -139,11 +135,7 @@ func describe(v *fsm.View, c *fsm.Command, e *wire.Error) wire.RefusedWrite {
 			w.Name = s.Peer(w.Peer).Name
 		}
 	}
-	if e.Code == wire.Forbidden {
-		w.Why = v.WhyRefused(c.Room, &c.Caller, detail("action"), detail("reason"), w.Store, w.Key+w.Topic)
-	} else if limit := detail("limit"); limit == access.MemberMaxKeys || limit == access.MemberMaxTotal {
-		w.Why = v.WhyRefused(c.Room, &c.Caller, access.Create.String(), limit, w.Store, w.Key)
-	}
+	w.Why = Explain(v, c.Room, &c.Caller, e)
 	for _, text := range textsOf(&w) {
 		*text = strings.Clone(*text) // it may be a part of a large request
 	}

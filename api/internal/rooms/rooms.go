@@ -28,8 +28,10 @@ func (s *Handlers) GetRoom(c *gin.Context, in *web.Input) error {
 
 // limitsFor returns the limits that apply to the sender of a request, in a session with these settings.
 func (s *Handlers) limitsFor(in *web.Input, profile fsm.Limits, lasting bool) fsm.Limits {
-	if who := s.front.SenderOf(in.Request()); who.IsBackend() && !who.IsPeer() {
-		return s.node.View().BackendLimits(in.Room(), profile, lasting)
+	who, v := s.front.SenderOf(in.Request()), s.node.View()
+	asPeer := fsm.Caller{Kind: fsm.CallerPeer, Peer: who.PeerID()}
+	if who.IsBackend() && !who.IsPeer() || v.BackendPeer(v.Session(in.Room()), &asPeer) != nil {
+		return v.BackendLimits(in.Room(), profile, lasting)
 	}
 	return profile
 }

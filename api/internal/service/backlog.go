@@ -21,8 +21,8 @@ type backlog struct {
 	work map[string]int
 }
 
-func isBulk(c *fsm.Command, work int) bool {
-	return work >= bulkWork && c.Txn != nil && c.Caller.Token != nil && c.Caller.IsBackend()
+func isBulk(c *fsm.Command, payer *fsm.Caller, work int) bool {
+	return work >= bulkWork && c.Txn != nil && payer.Token != nil && payer.IsBackend()
 }
 
 // take adds work of any size, unless the key's backlog is full.

@@ -23,6 +23,7 @@ type Config struct {
 	Profiles       map[string]protocol.Profile // all of them, also the built-in ones
 	TokenQuota     limit.Quota
 	LimitsBackends bool // TokenQuota also applies to the logged writes of backends
+	LogRefusals    bool
 	AddressShare   int
 	Log            *slog.Logger
 	Wall           func() int64 // Unix ms
@@ -39,6 +40,7 @@ type Service struct {
 	node     Node
 	limits   *limit.Limits
 	backlog  backlog
+	refusals refusalLog
 	log      *slog.Logger
 	auth     Authenticator
 	profiles map[string]protocol.Profile

@@ -44,25 +44,27 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 	t.work = sess.Cost(c.Txn, func(store, key string) int {
 		return s.limits.Meter.Pending(c.Room, store, key)
 	}) + v.PolicyCost(c) + t.logWork
+	t.backend = v.BackendPeer(sess, by)
+	payer := payerOf(by, t.backend)
 	var draws [limit.MaxDraws]limit.Draw
 	list := draws[:0]
 	if a.Place <= 1 {
 		var quota limit.Quota
-		if sess != nil { // as it is now, because a backend may have raised it
-			quota = limit.QuotaOf(sess)
+		if sess != nil && (t.backend == nil || !v.HasDefaultLimits(sess)) {
+			quota = limit.QuotaOf(sess) // as it is now, because a backend may have raised it
 		}
-		list = limit.AppendWrites(list, by, c.Room, a.Session, quota, s.tokenQuotaOf(by), false)
+		list = limit.AppendWrites(list, by, c.Room, a.Session, quota, s.tokenQuotaOf(&payer), false)
 	}
-	list = s.AppendWork(list, by, c.Room, a.Session, t.used, t.used+t.work)
-	bulk := slack == 0 && isBulk(c, t.work)
-	if bulk && !s.backlog.take(by.Token.Key, t.work) {
+	list = s.AppendWork(list, &payer, c.Room, a.Session, t.used, t.used+t.work)
+	bulk := slack == 0 && isBulk(c, &payer, t.work)
+	if bulk && !s.backlog.take(payer.Token.Key, t.work) {
 		bad := s.limits.Meter.Refuse(limit.CountTokenWork, RoomWork, backlogPause)
 		bad.Message = "work_per_s: this app's earlier bulk writes are not applied yet; repeat the request"
 		return bad
 	}
 	if bad := s.limits.Meter.Take(slack, list...); bad != nil {
 		if bulk {
-			s.backlog.give(by.Token.Key, t.work)
+			s.backlog.give(payer.Token.Key, t.work)
 		}
 		return bad
 	}
@@ -71,6 +73,15 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		s.limits.Meter.TrackPending(c.Room, c.Txn, 1)
 	}
 	return nil
+}
+
+// payerOf returns the caller whose budgets a command draws on. A backend that has joined the room draws on the same ones
+// as over HTTP. backend is the result of fsm.View.BackendPeer.
+func payerOf(by *fsm.Caller, backend *fsm.Peer) fsm.Caller {
+	if backend == nil {
+		return *by
+	}
+	return fsm.Caller{Kind: fsm.CallerServer, User: backend.User, Token: backend.Token}
 }
 
 // tokenQuotaOf returns the rate limit for the logged writes of a token's user. The zero Quota is no limit.
@@ -88,9 +99,9 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 	if r != nil && r.Refusal != nil && !r.Repeated {
 		s.Recent.Refused(s.node.View(), c, r.Refusal)
 	}
-	session, charged := t.session, t.work
+	session, charged, payer := t.session, t.work, payerOf(&c.Caller, t.backend)
 	if t.bulk {
-		s.backlog.give(c.Caller.Token.Key, charged)
+		s.backlog.give(payer.Token.Key, charged)
 	}
 	if charged > 0 && c.Txn != nil {
 		s.limits.Meter.TrackPending(c.Room, c.Txn, -1)
@@ -103,13 +114,15 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 	}
 	if work := r.Cost + t.logWork; work != charged {
 		var draws [limit.MaxDraws]limit.Draw
-		s.limits.Meter.Correct(s.AppendWork(draws[:0], &c.Caller, c.Room, session, t.used+charged, t.used+work)...)
+		s.limits.Meter.Correct(s.AppendWork(draws[:0], &payer, c.Room, session, t.used+charged, t.used+work)...)
 	}
 }
 
 // ChargeWork charges the caller of a command for work that the node cannot refuse.
 func (s *Service) ChargeWork(c *fsm.Command, work int) {
-	s.limits.Meter.Correct(s.AppendWork(nil, &c.Caller, c.Room, c.Session, PlainWork, PlainWork+work)...)
+	v := s.node.View()
+	payer := payerOf(&c.Caller, v.BackendPeer(v.Session(c.Room), &c.Caller))
+	s.limits.Meter.Correct(s.AppendWork(nil, &payer, c.Room, c.Session, PlainWork, PlainWork+work)...)
 }
 
 // refund gives back the write that a command was charged, because it was forbidden. It is in the log all the same,

@@ -95,7 +95,16 @@ func (w *writer) sendOK(r *request, body func([]byte) []byte) error {
 
 func (w *writer) sendError(r *request, e *wire.Error) error {
 	w.k.handler.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
+	if w.stream != nil { // before that, only the reader may use the caller
+		w.k.logRefusal(e)
+	}
 	return w.respond(r, r.valueBytes, func(b []byte) []byte { return append(append(b, `,"error":`...), protocol.Marshal(e)...) })
+}
+
+func (k *Socket) logRefusal(e *wire.Error) {
+	if k.handler.svc.LogsRefusals() {
+		k.handler.svc.LogRefusal(k.room, &k.caller, e)
+	}
 }
 
 // respond waits for a place for about so many bytes in the node's budget, and sends a response with one more field.

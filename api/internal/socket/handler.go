@@ -21,6 +21,8 @@ import (
 type Config struct {
 	Tracer service.Tracer       // nil records nothing
 	Clock  func() time.Duration // monotonic
+
+	MetersBackends bool // the rate limit for reads also applies to backends
 }
 
 // Handler serves the WebSockets of one node. Its methods may be called from any goroutine.

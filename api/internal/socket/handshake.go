@@ -75,6 +75,10 @@ func (h *handshake) authenticate() error {
 		return err
 	}
 	k.helloTimer.noteKnown()
+	k.isBackend.Store(h.who.HasToken() && h.who.IsBackend())
+	if bad := k.remote.MayRead(); bad != nil && len(h.watch) > 0 {
+		return bad
+	}
 	return nil
 }
 
@@ -319,7 +323,7 @@ func (h *handshake) sendWelcome(v *fsm.View, session *fsm.Session, resumed bool)
 		V: wire.Version, Features: k.handler.node.View().Features(), Node: k.handler.node.ID(),
 		Rev: v.Rev(), Now: protocol.FormatTime(protocol.WallNow()), StreamResumed: resumed,
 		PingMs: k.hub.Pace.Ping.Milliseconds(), Window: protocol.Window, Ignored: h.ignored, Options: h.options.Names(),
-		MaxWrites: protocol.MaxWrites,
+		MaxWrites: protocol.MaxWrites, Rights: k.writer.stream.Hints(),
 	}
 	if session != nil {
 		ok.Session = &session.ID

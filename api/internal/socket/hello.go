@@ -117,10 +117,6 @@ func (rd *reader) answerHello(r *request) {
 		return
 	}
 	rd.helloBucket = bucket
-	if bad := k.remote.MayRead(); bad != nil && len(h.watch) > 0 {
-		rd.refuseHello(r, bad)
-		return
-	}
 	k.client, k.helloID, k.forgetsRepeats = h.client, r.ID, h.forgetsRepeats
 	// An overloaded node must not blame the client with a final close code. Each step has a deadline of its own.
 	k.helloTimer.pause(true)
@@ -148,6 +144,7 @@ func (rd *reader) withExample(bad *wire.Error) *wire.Error {
 func (rd *reader) refuseHello(r *request, e *wire.Error) {
 	k := rd.k
 	k.helloTimer.noteRefusal(e.Code == wire.Unauthenticated)
+	k.logRefusal(e)
 	k.refuse(r, e)
 	switch {
 	case e.Code == wire.SessionEnded:

@@ -117,6 +117,9 @@ func (rd *reader) charge(took time.Duration) time.Duration {
 	if rd.fate = notEphemeral; fate == heldBack {
 		least = limit.SkippedFrameTime
 	}
+	if fate == notEphemeral && rd.k.isBackend.Load() && !throttle.Saturated() {
+		least = 0 // as over HTTP: see limit.Throttle.Excuse
+	}
 	wait := throttle.Request(u.Addr, u.Caller, took, least)
 	switch {
 	case fate == notEphemeral:

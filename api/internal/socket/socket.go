@@ -70,6 +70,7 @@ type Socket struct {
 	attachment   attachment
 	sender       ephemeralSender
 	lastActivity atomic.Int64 // Unix ms; when the client last sent or took something
+	isBackend    atomic.Bool  // the caller now has the role server or operator
 
 	mu        sync.Mutex // may be held while a lock of the parts above is taken, but not the reverse
 	changed   sync.Cond  // signals a change of tasks or closed
@@ -115,6 +116,9 @@ func (s *Handler) ServeSocket(c *gin.Context) {
 		connection: c.Request.RemoteAddr,
 	}
 	k.changed.L = &k.mu
+	if !s.cfg.MetersBackends {
+		k.remote.UnmeteredNow = &k.isBackend
+	}
 	k.reader.k, k.reader.token, k.reader.local = k, service.Bearer(c.Request.Header), web.OnThisMachine(c)
 	k.writer.k, k.attachment.k = k, k
 	k.reader.ctx, k.writer.ctx = k.reader.In(s.hub.Ctx), k.writer.In(s.hub.Ctx)

@@ -127,6 +127,9 @@ func (w *writer) writeRound(rnd *round) error {
 		if session = now; session != nil {
 			w.held = v
 		}
+		if w.stream.Self != "" {
+			w.k.isBackend.Store(w.stream.Peer.IsBackend())
+		}
 		w.stream.HoldView()
 		defer func() {
 			w.held = nil

@@ -13,12 +13,13 @@ const (
 	maxIntervalMs = 10_000
 )
 
-// Options are the fields of hello that make a stream cheaper. Each narrows or shortens what the filters select.
+// Options are the fields of hello that shape a stream. Most narrow or shorten what the filters select.
 type Options struct {
 	Deltas    bool          // puts of large values may carry only the difference
 	Interval  time.Duration // at most one frame of events per interval; 0 sends every revision
 	PeerCount bool          // the number of peers in place of the other peers
 	OwnLocks  bool          // only the locks that the watcher's peer holds or waits for
+	Rights    bool          // the watcher gets its own rules: see Stream.Hints
 }
 
 // ParseOptions takes the options from a hello. Errors are left in the object.
@@ -26,7 +27,7 @@ func ParseOptions(o *protocol.Object) Options {
 	ms, _ := o.Number("interval_ms", minIntervalMs, maxIntervalMs)
 	return Options{
 		Deltas: o.Flag("deltas"), Interval: time.Duration(ms) * time.Millisecond,
-		PeerCount: o.Flag("peer_count"), OwnLocks: o.Flag("own_locks"),
+		PeerCount: o.Flag("peer_count"), OwnLocks: o.Flag("own_locks"), Rights: o.Flag("rights"),
 	}
 }
 

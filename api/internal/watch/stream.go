@@ -204,6 +204,9 @@ func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
 		if err := s.Rights.look(v, s.room, session); err != nil {
 			return nil, nil, err
 		}
+		if err := s.sendChangedHints(); err != nil {
+			return nil, nil, err
+		}
 		next := s.skip(v, all || s.cannotWait(ring))
 		why, err := s.sendStretch(v, session, ring, next)
 		switch {

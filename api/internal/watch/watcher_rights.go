@@ -24,6 +24,7 @@ type watcherRights struct {
 	at      service.Sight // as of the last frame
 	had     service.Sight // with which the watcher's snapshot was made
 	moved   bool          // some frames were filtered with other rights than those of the snapshot
+	hinted  *fsm.Rights   // the watcher has the hints of these rights; nil if it gets none
 
 	since, policiesRev uint64 // the revision from which now is unchanged; the PoliciesRev of its view
 }

@@ -92,7 +92,7 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 		defer in.release()
 		sender, throttle := s.SenderOf(c.Request), s.limits.Throttle
 		user := limit.User{Addr: in.Remote.Addr, Caller: sender.Share(in.Remote.Addr), Name: c.Request.RemoteAddr}
-		if sender.HasToken() && sender.IsBackend() && !sender.IsPeer() { // without tokens, it could be any guest
+		if sender.HasToken() && sender.IsBackend() { // without tokens, it could be any guest
 			throttle.Excuse(user.Addr, limit.HttpRequestTime)
 			in.Remote.Unmetered = !s.cfg.MetersBackends
 		}
@@ -102,11 +102,21 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 		}
 		pause(c.Request.Context(), throttle.Spare(debtor, throttle.Debt(user.Caller), 0, 0))
 		if err := in.serve(h); err != nil {
+			s.logRefusal(c, err)
 			s.Fail(c, err)
 		}
 		in.Remote.Charge(c.Writer.Size())
 		took := m.work.Lap()
 		throttle.Spare(user, throttle.Request(user.Addr, user.Caller, took, 0), took, 0)
+	}
+}
+
+func (s *Front) logRefusal(c *gin.Context, err error) {
+	if !s.svc.LogsRefusals() {
+		return
+	}
+	if by, unknown := s.Caller(c.Request, roomOf(c), ""); unknown == nil {
+		s.svc.LogRefusal(roomOf(c), &by, protocol.WireError(err))
 	}
 }
 

@@ -53,7 +53,8 @@ func Command() *cobra.Command {
 		Short: "Run a local three-node cluster for development and tests",
 		Long: `Run a three-node cluster on loopback until Ctrl-C, with one process for each node.
 Clients need no tokens, and pages from any localhost origin may connect. With --auth,
-clients need tokens, and dev prints two of them.
+clients need tokens, and dev prints two of them. It then also prints each request that
+the policy refuses, with the closest rule and the reason.
 
 The built-in demo is a page on which two people share a room and can kill the leader.
 --static serves your own pages instead, and --lan lets phones and emulators connect.
@@ -185,7 +186,7 @@ func runNodes(ctx context.Context, o *options, stdout io.Writer) (err error) {
 			node.args = append(node.args, "--cors-origin", "http://"+withHost(page.addr, host))
 		}
 		if auth != nil {
-			node.args = append(node.args, "--auth", "jwt")
+			node.args = append(node.args, "--auth", "jwt", "--log-refusals")
 		}
 		if keys != "" {
 			node.args = append(node.args, "--keys", keys)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -107,6 +108,9 @@ func (n *devNode) killProcess() bool {
 	return p != nil && p.Kill() == nil // a process that has ended is an error
 }
 
+// refusalLine matches a log line of --log-refusals, in which the logger has escaped the users' text.
+var refusalLine = regexp.MustCompile(`^time=\S+ level=WARN msg="(refused by the policy[^"]*)" node=\S+(.*)`)
+
 // copyLines copies the output of the process, line by line.
 func (n *devNode) copyLines(log io.Writer, r io.Reader) {
 	lines := bufio.NewReader(r)
@@ -117,6 +121,8 @@ func (n *devNode) copyLines(log io.Writer, r io.Reader) {
 			io.WriteString(log, line) // ignore the error: if the disk is full, the node reports it
 			if n.logs {
 				n.out.print("%s | %s", n.id, n.last)
+			} else if m := refusalLine.FindStringSubmatch(n.last); m != nil {
+				n.out.print("%s%s", m[1], strings.ReplaceAll(m[2], `\"`, "'"))
 			}
 		}
 		if err != nil {

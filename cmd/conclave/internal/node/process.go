@@ -128,7 +128,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr},
 		TrustedProxies: o.proxies.trusted, NotReady: o.files.whyNotReady, NeedsPolicy: o.files.policy != "",
 		Admin: o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,
-		Exposed: node.Exposed, MonitorSecrets: o.monitorSecrets,
+		Exposed: node.Exposed, MonitorSecrets: o.monitorSecrets, LogRefusals: o.logRefusals,
 		DebugFiles: func() map[string][]byte {
 			return map[string][]byte{"settings.txt": o.settings, "log.txt": o.recent.text()}
 		},

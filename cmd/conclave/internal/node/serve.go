@@ -39,6 +39,7 @@ type serveOptions struct {
 	timeout, deadline, diskLimit   time.Duration
 	compareInterval                time.Duration
 	snapshotThreshold, trailingLog uint64
+	logRefusals                    bool
 	untilStdinEnds                 bool
 	stopWait                       time.Duration
 	stopTimeout, drainDelay        time.Duration
@@ -177,6 +178,8 @@ On Linux, a crash prints its stack and ends with SIGABRT, so restart after a sig
 		"number of log entries to keep after a snapshot, for lagging nodes; at most 256 MiB are kept")
 	o.limits.Flags(cmd)
 	o.older.flags(f)
+	f.BoolVar(&o.logRefusals, "log-refusals", false,
+		"log the requests that a policy refuses, with the closest rule; at most 20 in 5 s")
 	f.BoolVar(&o.untilStdinEnds, cli.UntilStdinEnds, false,
 		"stop when standard input closes, for programs that run a node as a child process")
 	f.DurationVar(&o.stopTimeout, "stop-timeout", 15*time.Second, "how long a graceful shutdown may take")
