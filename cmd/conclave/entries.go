@@ -62,7 +62,7 @@ every node, unless you pass --stale.`,
 			}
 			entry, err := h.Get(cmd.Context(), args[0], args[1], read...)
 			if refusal, ok := errors.AsType[*wire.Error](err); ok && strings.HasSuffix(args[1], "*") {
-				refusal.Message += "; to list keys: conclave get " + shellWords(args[0], "--prefix", strings.TrimRight(args[1], "*"))
+				refusal.Message += "; to list keys: conclave get " + cli.ShellWords(args[0], "--prefix", strings.TrimRight(args[1], "*"))
 			}
 			if err != nil {
 				return err

@@ -54,7 +54,7 @@ func deletion(r *client.RoomInfo) string {
 	case r.EndsAt == "":
 		when = cli.FormatSilence(millis(cmp.Or(r.SilenceMs, r.IdleMs))) + " after its last use"
 	}
-	return when + "; to keep it: conclave room open " + shellWords(r.Room) + " --silence never"
+	return when + "; to keep it: conclave room open " + cli.ShellWords(r.Room) + " --silence never"
 }
 
 // warnOfDeletion follows a command with --lasting, whose user expects the room to stay.

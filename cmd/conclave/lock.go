@@ -92,7 +92,7 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 			// Check this before the lock is taken: others should not wait for a misspelt command.
 			path, err := exec.LookPath(args[2])
 			if err != nil && len(args) == 3 && strings.Contains(args[2], " ") {
-				return cli.Usagef("%w; a shell line needs a shell: -- sh -c %s", err, shellWords(args[2]))
+				return cli.Usagef("%w; a shell line needs a shell: -- sh -c %s", err, cli.ShellWords(args[2]))
 			}
 			if err != nil {
 				return &cli.UsageError{Err: err}

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/cmd/conclave/internal/roomfile"
 	"conclave/conclavetest"
 )
 
 // outdatedBackup saves the room r with the content of a file. Then r is a temporary room with only the key "newer".
-func outdatedBackup(t *testing.T, cfg client.Config, file *roomFile) (backup string, saved map[string]client.Entry) {
+func outdatedBackup(t *testing.T, cfg client.Config, file *roomfile.File) (backup string, saved map[string]client.Entry) {
 	h, backup := newClient(t, cfg), filepath.Join(t.TempDir(), "backup")
-	_, _, err := importRoom(t.Context(), h, "r", file, false)
+	_, err := importRoom(t.Context(), h, "r", file, false)
 	noError(t, err)
 	if out, code := inProcess(t, "snapshot", "save", backup, "--server", cfg.Servers[0]); code != 0 {
 		t.Fatal(out)
@@ -31,7 +32,7 @@ func TestRestore_ends_a_room_only_if_the_backup_fits(t *testing.T) {
 	t.Parallel()
 	for _, profile := range []string{"standard", "large"} {
 		cfg, file := conclavetest.Start(t), fileOf(profile, 1500, "1")
-		setIn(file.Stores, "default", "deep", nestedValue(127, "1"))
+		file.Set("default", "deep", nestedValue(127, "1"), 0)
 		backup, saved := outdatedBackup(t, cfg, file)
 		h := newClient(t, cfg)
 		_, err := h.OpenRoom(t.Context(), "other")

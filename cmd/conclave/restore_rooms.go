@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -13,8 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/roomfile"
 	"conclave/fsm"
 )
 
@@ -27,7 +27,8 @@ func newSnapshotRestore(conn *cli.Connection) *cobra.Command {
 		Long: `Reopen rooms with the entries that they have in a backup. The whole file is read and
 verified before anything changes. A room that has a live session is left unchanged,
 unless you pass --replace, which ends that session. Nodes from 0.8.0 first check that
-the backup fits.
+the backup fits. If an app opens the room again first, --replace writes the entries into
+that session, whose other keys stay, and warns of settings that differ from the backup's.
 
 Restored: all stores and their entries, including the time left on each TTL; the room's
 limits profile, grace and linger; and whether the room is persistent.
@@ -64,16 +65,25 @@ whole cluster from a backup, which keeps versions, peers and users, see conclave
 				}
 				return true
 			})
-			err = runInterruptibly(cmd, func(ctx context.Context) error {
-				for i, s := range sessions {
-					err := result.restore(ctx, h, view, s, replace)
-					if err != nil && len(sessions) > 1 {
-						err = withNote(err, fmt.Sprintf("; in the order of their names, %d rooms before %s were "+
-							"restored, and %d after it were not tried", len(result.Restored), s.Room, len(sessions)-i-1))
-					}
+			var last roomfile.Outcome
+			explain := func(err error) string {
+				if len(sessions) == 1 {
+					return last.Explain(err)
+				}
+				untried := len(sessions) - len(result.Restored) - len(result.Kept) - 1
+				return fmt.Sprintf("%s; in the order of their names, %d rooms before %s were restored, and %d after it "+
+					"were not tried", last.Explain(err), len(result.Restored), last.Room, untried)
+			}
+			err = runInterruptibly(cmd, explain, func(ctx context.Context) (err error) {
+				for _, s := range sessions {
+					last, err = roomfile.Fill(ctx, h, restoreRequest(view, s, replace))
 					if err != nil {
 						return err
 					}
+					if warning := last.Warning(); warning != "" {
+						cli.PrintLine(cmd.ErrOrStderr(), "warning: %s", warning)
+					}
+					result.add(s, &last)
 				}
 				return nil
 			})
@@ -141,95 +151,36 @@ type leftOut struct {
 // unusedFor is how long a restored room lasts at least if nobody comes back to it.
 const unusedFor = time.Hour
 
-// openingBytes is how much content a room is opened with, in one step. The rest follows in transactions.
-const openingBytes = 1 << 20
-
-// openingEntryBytes bounds what each of those entries takes in the log besides its key and value.
-const openingEntryBytes = 256
-
-// restore brings back a session, unless its room has a live one that should stay.
-func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, s *fsm.Session, replace bool) error {
-	present, err := h.Room(ctx, s.Room)
-	switch {
-	case errors.Is(err, client.ErrNoSession):
-		return r.reopen(ctx, h, view, s, replace)
-	case err != nil:
-		return err
-	case !replace:
-		r.Kept = append(r.Kept, s.Room)
-		return nil
-	}
-	if err := checkReplacement(ctx, h, s); err != nil {
-		return err
-	}
-	if present.Lasting {
-		r.wereLasting = append(r.wereLasting, s.Room)
-	}
-	return replaceRoom(ctx, h, present, func() error { return r.reopen(ctx, h, view, s, true) })
-}
-
-// reopen opens a room with the entries of a session.
-func (r *restored) reopen(ctx context.Context, h *client.HTTP, view *fsm.View, s *fsm.Session, replace bool) error {
-	var rest importPlan
-	out := leftOut{Peers: s.Counts().Peers}
-	s.Barred(func(string) bool { out.Barred++; return true })
-	first, bytes := map[string]map[string]any{}, 0
+// restoreRequest returns what can be restored of a session.
+func restoreRequest(view *fsm.View, s *fsm.Session, replace bool) roomfile.Request {
+	file := roomfile.New(s.Profile, s.Lasting, s.Idle)
 	for _, store := range s.Stores() {
-		first[store.Store] = map[string]any{}
 		s.Entries(store.Store, "", "", func(e *fsm.Entry) bool {
-			switch {
-			case e.Bound != "":
-				out.BoundEntries++
-			case e.Expires == 0 && bytes+len(e.Value) < openingBytes && !isDeep(e.Value):
-				bytes += openingEntryBytes + len(e.Key) + len(e.Value)
-				first[store.Store][e.Key] = json.RawMessage(e.Value)
-			case e.Expires == 0:
-				rest.write(store.Store, e.Key, e.Value, 0)
-			default:
-				rest.write(store.Store, e.Key, e.Value, max(1000, e.Expires-view.Now()))
+			if e.Bound == "" && e.Expires == 0 {
+				file.Set(store.Store, e.Key, e.Value, 0)
+			} else if e.Bound == "" {
+				file.Set(store.Store, e.Key, e.Value, max(1000, e.Expires-view.Now()))
 			}
 			return true
 		})
 	}
-	opts := settingsOfSession(s)
-	for store, entries := range first {
-		opts = append(opts, client.Content(store, entries))
-	}
-	opened, isNew, err := h.EnsureRoom(ctx, s.Room, opts...)
-	if err == nil && !isNew { // somebody else was first, so the content was ignored
-		if !replace {
-			r.Kept = append(r.Kept, s.Room)
-			return nil
-		}
-		for store, entries := range first {
-			for key, value := range entries {
-				rest.write(store, key, value.(json.RawMessage), 0)
-			}
-		}
-		if opened.Profile != s.Profile {
-			_, err = h.OpenRoom(ctx, s.Room, client.OnlySession(opened.Session), client.Profile(s.Profile), client.RaiseLimits())
-		}
-	}
-	if err == nil {
-		err = rest.run(ctx, h, opened)
-	}
-	if err != nil {
-		return withNote(err, fmt.Sprintf("; %s is missing or incomplete. Remove the cause, and run: "+
-			"conclave snapshot restore BACKUP %s --replace", s.Room, shellWords(s.Room)))
-	}
-	r.Restored = append(r.Restored, s.Room)
-	r.Entries += s.Counts().Keys - out.BoundEntries
-	r.LeftOut.Peers += out.Peers
-	r.LeftOut.BoundEntries += out.BoundEntries
-	r.LeftOut.Barred += out.Barred
-	return nil
+	return roomfile.Request{Room: s.Room, File: file, Replace: replace, Backup: &roomfile.Settings{
+		Grace: millis(s.Grace), Linger: millis(s.Linger), Idle: max(unusedFor, millis(s.Idle)), Limits: wire.Limits(s.Limits),
+	}}
 }
 
-// settingsOfSession returns the options that open a session like s.
-func settingsOfSession(s *fsm.Session) []client.OpenOption {
-	opts := []client.OpenOption{client.Profile(s.Profile), client.Grace(millis(s.Grace))}
-	if s.Lasting {
-		return append(opts, client.LastingFor(millis(s.Idle)))
+// add counts a room that was restored or kept.
+func (r *restored) add(s *fsm.Session, done *roomfile.Outcome) {
+	if done.Kept {
+		r.Kept = append(r.Kept, s.Room)
+		return
 	}
-	return append(opts, client.Linger(millis(s.Linger)), client.IdleTimeout(max(unusedFor, millis(s.Idle))))
+	if done.Ended != nil && done.Ended.Lasting {
+		r.wereLasting = append(r.wereLasting, s.Room)
+	}
+	r.Restored = append(r.Restored, s.Room)
+	r.Entries += done.File.Len()
+	r.LeftOut.Peers += s.Counts().Peers
+	r.LeftOut.BoundEntries += s.Counts().Keys - done.File.Len()
+	s.Barred(func(string) bool { r.LeftOut.Barred++; return true })
 }

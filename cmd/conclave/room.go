@@ -7,10 +7,11 @@ import (
 	"io"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
-
-	"github.com/spf13/cobra"
+	"conclave/cmd/conclave/internal/roomfile"
 )
 
 // newRoom makes `conclave room`.
@@ -178,7 +179,7 @@ func printRoom(w io.Writer, r *client.RoomInfo) {
 	cli.Row(w, "", "NOW", "LIMIT")
 	cli.Row(w, "peers", r.Counts.Peers, r.Limits.Peers)
 	cli.Row(w, "stores", r.Counts.Stores, r.Limits.Stores)
-	if hasBackendLimits(r.Limits) {
+	if roomfile.HasBackendLimits(r.Limits) {
 		cli.Row(w, "keys", r.Counts.Keys, fmt.Sprintf("%d in all, for a backend", r.Limits.KeysPerStore))
 	} else {
 		cli.Row(w, "keys", r.Counts.Keys, fmt.Sprintf("%d a store", r.Limits.KeysPerStore))

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -11,6 +10,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/roomfile"
 )
 
 // defaultSilence is not exported to the file, so that an imported room stays.
@@ -44,7 +44,7 @@ chosen --silence. Locks, peers and the entries bound to peers are left out.`,
 			if bound > 0 {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: entries that are bound to peers are left out: %d", bound)
 			}
-			return file.write(cli.ForJSON(cmd.OutOrStdout()))
+			return file.Write(cli.ForJSON(cmd.OutOrStdout()))
 		},
 	}
 	conn.Completes(cmd, cli.CompleteRooms)
@@ -52,13 +52,13 @@ chosen --silence. Locks, peers and the entries bound to peers are left out.`,
 }
 
 // exportRoom reads a room, and counts the entries that it leaves out because they are bound to peers.
-func exportRoom(ctx context.Context, cfg client.Config, room string) (_ *roomFile, bound int, _ error) {
+func exportRoom(ctx context.Context, cfg client.Config, room string) (_ *roomfile.File, bound int, _ error) {
 	h, err := client.NewHTTP(cfg)
 	if err != nil {
 		return nil, 0, &cli.UsageError{Err: err}
 	}
 	defer h.Close()
-	info, err := h.Room(ctx, room) // it also refuses a caller who may read only a part of the room
+	_, err = h.Room(ctx, room) // it also refuses a caller who may read only a part of the room
 	if err != nil {
 		return nil, 0, err
 	}
@@ -66,13 +66,14 @@ func exportRoom(ctx context.Context, cfg client.Config, room string) (_ *roomFil
 	if err != nil {
 		return nil, 0, err
 	}
+	info, err := h.Room(ctx, room) // limits only rise, so later settings hold the snapshot
+	if err != nil {
+		return nil, 0, err
+	}
 	if snapshot.Session != info.Session {
 		return nil, 0, errors.New("the room's session has ended during the export")
 	}
-	file := &roomFile{
-		Profile: info.Profile, Lasting: info.Lasting,
-		Stores: map[string]map[string]json.RawMessage{}, TTLMs: map[string]map[string]int64{},
-	}
+	file := roomfile.New(info.Profile, info.Lasting, 0)
 	if millis(info.SilenceMs) != defaultSilence {
 		file.SilenceMs = info.SilenceMs
 	}
@@ -82,15 +83,15 @@ func exportRoom(ctx context.Context, cfg client.Config, room string) (_ *roomFil
 				bound++
 				continue
 			}
-			setIn(file.Stores, store, e.Key, e.Value)
 			if e.ExpiresAt == "" {
+				file.Set(store, e.Key, e.Value, 0)
 				continue
 			}
 			expires, err := time.Parse(time.RFC3339, e.ExpiresAt)
 			if err != nil {
 				return nil, 0, fmt.Errorf("the expiry of %q: %w", e.Key, err)
 			}
-			setIn(file.TTLMs, store, e.Key, min(max(1, expires.Sub(now).Milliseconds()), maxTTLMs))
+			file.Set(store, e.Key, e.Value, max(1, expires.Sub(now).Milliseconds()))
 		}
 	}
 	return file, bound, nil
@@ -120,11 +121,4 @@ func observeOnce(ctx context.Context, cfg client.Config, room string) (_ *client
 	}
 	now, err = observer.Time(ctx)
 	return first.Snapshot, now, err
-}
-
-func setIn[T any](stores map[string]map[string]T, store, key string, value T) {
-	if stores[store] == nil {
-		stores[store] = map[string]T{}
-	}
-	stores[store][key] = value
 }

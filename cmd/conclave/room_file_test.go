@@ -13,27 +13,13 @@ import (
 	"pgregory.net/rapid"
 
 	"conclave/client"
+	"conclave/cmd/conclave/internal/roomfile"
 	"conclave/conclavetest"
 	"conclave/internal/tier"
 )
 
 func nestedValue(depth int, items string) json.RawMessage {
 	return json.RawMessage(strings.Repeat("[", depth) + items + strings.Repeat("]", depth))
-}
-
-func TestRoomFile_a_duplicate_is_refused_with_its_line(t *testing.T) {
-	for _, text := range []string{
-		`{"stores":{},|"Stores":{}}`,
-		`{"stores":{"default":{"a":1},|"default":{"b":1}}}`,
-		` { "stores" : { "default" : { "a" : 1 ,|"\u0061" : 2 } } }`,
-		`{"stores":{"default":{"a":[0,{"x":1,|"x":2}]}}}`,
-		`{"stores":{"default":{"a":1,"A":1}},"ttl_ms":{"default":{"a":1,|"a":2}}}`,
-	} {
-		_, err := readRoomFile("-", strings.NewReader("\n"+strings.ReplaceAll(text, "|", "\n")+"\n"))
-		if got := fmt.Sprint(err); !strings.HasPrefix(got, "line 3: ") || !strings.Contains(got, "twice") {
-			t.Errorf("%s: got %v", text, err)
-		}
-	}
 }
 
 // copyRoom exports a room, imports the text into another one, and returns the difference between the two.
@@ -65,16 +51,16 @@ func TestRoomImport_takes_exactly_what_a_room_can_hold(t *testing.T) {
 		key := rapid.StringMatching(`k[a"\\<*/\x{85}\x{2028}😀]{0,2}|k{255,257}`).Draw(r, "key")
 		value := nestedValue(rapid.SampledFrom([]int{0, 1, 124, 125, 128, 129}).Draw(r, "depth"),
 			rapid.SampledFrom([]string{"null", "1.50", "1e400", `"<\ud800"`, `{"a":1,"A":2}`}).Draw(r, "item"))
-		ttl := rapid.SampledFrom([]int64{0, 3_600_000, maxTTLMs, maxTTLMs + 1}).Draw(r, "ttl")
+		ttl := rapid.SampledFrom([]int64{0, 3_600_000, roomfile.MaxTTLMs, roomfile.MaxTTLMs + 1}).Draw(r, "ttl")
 		file, opts := fileOf("", 0, ""), []client.WriteOption{client.InStore(store)}
-		setIn(file.Stores, store, key, value)
+		file.Set(store, key, value, 0)
 		if ttl != 0 {
-			setIn(file.TTLMs, store, key, ttl)
+			file.TTLMs[store] = map[string]int64{key: ttl}
 			opts = append(opts, client.TTL(millis(ttl)))
 		}
 		_, err := h.Put(t.Context(), "from", key, value, opts...)
-		if (err == nil) != (file.check() == nil) {
-			r.Fatalf("the node says %v, and import says %v", err, file.check())
+		if (err == nil) != (file.Check() == nil) {
+			r.Fatalf("the node says %v, and import says %v", err, file.Check())
 		}
 		if err != nil {
 			return
@@ -107,13 +93,13 @@ func TestRoomImport_reads_the_largest_exports(t *testing.T) {
 				tier.Exhaustive(t)
 			}
 			cfg := conclavetest.Start(t)
-			if _, _, err := importRoom(t.Context(), newClient(t, cfg), "from", fileOf("", room.keys, string(room.value)), false); err != nil {
+			if _, err := importRoom(t.Context(), newClient(t, cfg), "from", fileOf("", room.keys, string(room.value)), false); err != nil {
 				t.Fatal(err)
 			}
 			if diff := copyRoom(t, cfg, "from", "to"); diff != "" {
 				t.Errorf("%.1000s", diff)
 			}
-			_, done, err := importRoom(t.Context(), newClient(t, cfg), "to", fileOf("", 1, "1"), true)
+			done, err := importRoom(t.Context(), newClient(t, cfg), "to", fileOf("", 1, "1"), true)
 			if err != nil || done.Deleted != room.keys-1 {
 				t.Errorf("--prune: %+v, %v", done, err)
 			}
@@ -129,9 +115,9 @@ func TestRoomImport_a_refused_file_changes_nothing(t *testing.T) {
 	}
 	for key, value := range map[string]string{strings.Repeat("z", 257): "1", "z": strings.Repeat("1", 70_000)} {
 		file := fileOf("", 300, "1")
-		setIn(file.Stores, "default", key, json.RawMessage(value))
+		file.Set("default", key, json.RawMessage(value), 0)
 		for _, name := range []string{"live", "new"} {
-			if _, _, err := importRoom(t.Context(), h, name, file, true); err == nil {
+			if _, err := importRoom(t.Context(), h, name, file, true); err == nil {
 				t.Errorf("%s takes the file", name)
 			}
 		}
@@ -151,14 +137,8 @@ func TestRoomImport_frees_space_first(t *testing.T) {
 	for _, stores := range []map[string]map[string]json.RawMessage{
 		{"z": {"k": large}}, {"m": {"k": large}, "z": {"k": small}}, {"a": {"k": large}},
 	} {
-		if _, _, err := importRoom(t.Context(), h, "r", &roomFile{Profile: "daily", Stores: stores}, true); err != nil {
+		if _, err := importRoom(t.Context(), h, "r", &roomfile.File{Profile: "daily", Stores: stores}, true); err != nil {
 			t.Fatal(err)
 		}
-	}
-}
-
-func TestRoomFile_ANullStoreIsRefused(t *testing.T) {
-	if _, err := readRoomFile("-", strings.NewReader(`{"stores":{"default":null}}`)); err == nil {
-		t.Error("it is taken for an empty store")
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"conclave/client"
-	"conclave/client/wire"
+	"conclave/cmd/conclave/internal/roomfile"
 	"conclave/conclavetest"
 	"conclave/internal/tier"
 )
@@ -28,9 +28,12 @@ func entriesIn(t *testing.T, h *client.HTTP, name string) (entries map[string]cl
 	t.Helper()
 	room, err := h.Room(t.Context(), name)
 	noError(t, err)
-	all, err := allEntries(t.Context(), h, room)
-	noError(t, err)
-	return all["default"], room.Lasting
+	entries = map[string]client.Entry{}
+	for e, err := range h.AllEntries(t.Context(), name) {
+		noError(t, err)
+		entries[e.Key] = e
+	}
+	return entries, room.Lasting
 }
 
 func TestRoomImport_a_foreseeable_refusal_writes_nothing(t *testing.T) {
@@ -68,13 +71,13 @@ func TestRoomImport_a_foreseeable_refusal_writes_nothing(t *testing.T) {
 			c.set(t, h)
 			for name, was := range rooms {
 				before, _ := entriesIn(t, h, name)
-				_, _, err := importRoom(t.Context(), h, name, file, true)
+				_, err := importRoom(t.Context(), h, name, file, true)
 				after, lasting := entriesIn(t, h, name)
 				if !strings.Contains(fmt.Sprint(err), c.want) || lasting != was || !reflect.DeepEqual(before, after) {
 					t.Errorf("%s: %v; it has %d keys, old is %+v, and lasting %v", name, err, len(after), after["old"], lasting)
 				}
 			}
-			_, _, refused := importRoom(t.Context(), h, "new", file, true)
+			_, refused := importRoom(t.Context(), h, "new", file, true)
 			if _, err := h.Room(t.Context(), "new"); (refused != nil) != errors.Is(err, client.ErrNoSession) {
 				t.Errorf("a new room: the import says %v, and the room %v", refused, err)
 			}
@@ -86,41 +89,27 @@ func TestRoomImport_a_quota_counts_to_the_byte(t *testing.T) {
 	t.Parallel()
 	h := newClient(t, conclavetest.Start(t))
 	old, file := fileOf("", 400, kilobyte()), fileOf("", 300, `[`+kilobyte()+`]`)
-	_, _, err := importRoom(t.Context(), h, "r", old, false)
+	_, err := importRoom(t.Context(), h, "r", old, false)
 	noError(t, err)
 	before, _ := entriesIn(t, h, "r")
 
+	size := 0
+	for key, value := range file.Stores["default"] {
+		size += len(key) + len(value)
+	}
 	// The room shrinks, but its values grow, and it is over the quota already.
-	setQuota(t, h, newRoomSize(file.Stores).bytes-1)
-	_, _, err = importRoom(t.Context(), h, "r", file, true)
+	setQuota(t, h, size-1)
+	_, err = importRoom(t.Context(), h, "r", file, true)
 	if after, _ := entriesIn(t, h, "r"); !errors.Is(err, client.ErrLimitExceeded) || !reflect.DeepEqual(before, after) {
 		t.Errorf("a byte too many: %v, with %d keys left", err, len(after))
 	}
-	setQuota(t, h, newRoomSize(file.Stores).bytes)
-	_, _, err = importRoom(t.Context(), h, "r", file, true)
+	setQuota(t, h, size)
+	_, err = importRoom(t.Context(), h, "r", file, true)
 	noError(t, err)
 
 	setQuota(t, h, 100)
-	if _, _, err := importRoom(t.Context(), h, "r", fileOf("", 300, "1"), true); err != nil {
+	if _, err := importRoom(t.Context(), h, "r", fileOf("", 300, "1"), true); err != nil {
 		t.Errorf("an import that only frees space: %v", err)
-	}
-}
-
-func TestRoomFile_a_silence_out_of_range_is_refused(t *testing.T) {
-	for _, ms := range []int64{-1, minSilenceMs - 1, maxSilenceMs + 1} {
-		if err := (&roomFile{Lasting: true, SilenceMs: ms}).check(); !errors.Is(err, client.ErrBadRequest) {
-			t.Errorf("%d: got %v", ms, err)
-		}
-	}
-}
-
-func TestRoomSize_a_single_store_is_the_default_one(t *testing.T) {
-	limits := wire.Limits{Stores: 1, KeysPerStore: 9, ValueBytes: 9, SessionBytes: 9}
-	for store, fits := range map[string]bool{"default": true, "other": false} {
-		size := newRoomSize(map[string]map[string]json.RawMessage{store: {"k": json.RawMessage("1")}})
-		if refusal := size.exceeds(limits); (refusal == nil) != fits {
-			t.Errorf("%s: got %v", store, refusal)
-		}
 	}
 }
 
@@ -138,21 +127,21 @@ func TestRoomImport_a_user_prunes_nothing_for_a_refused_file(t *testing.T) {
 	_, err := operator.SetPolicy(t.Context(), "*", json.RawMessage(policy), nil)
 	noError(t, err)
 	for i := range 1000 {
-		setIn(full.Stores, "default", fmt.Sprint("old", i), json.RawMessage("1"))
+		full.Set("default", fmt.Sprint("old", i), json.RawMessage("1"), 0)
 	}
-	_, _, err = importRoom(t.Context(), operator, "r", full, false)
+	_, err = importRoom(t.Context(), operator, "r", full, false)
 	noError(t, err)
 	before, _ := entriesIn(t, operator, "r")
 
 	forbidden := fileOf("", 300, "1")
-	setIn(forbidden.Stores, "default", "z", json.RawMessage("1"))
-	for file, want := range map[*roomFile]error{forbidden: client.ErrForbidden, fileOf("", 901, "1"): client.ErrLimitExceeded} {
-		_, _, err := importRoom(t.Context(), guest, "r", file, true)
+	forbidden.Set("default", "z", json.RawMessage("1"), 0)
+	for file, want := range map[*roomfile.File]error{forbidden: client.ErrForbidden, fileOf("", 901, "1"): client.ErrLimitExceeded} {
+		_, err := importRoom(t.Context(), guest, "r", file, true)
 		if after, _ := entriesIn(t, operator, "r"); !errors.Is(err, want) || !reflect.DeepEqual(before, after) {
 			t.Fatalf("got %v and %d keys, want %v", err, len(after), want)
 		}
 	}
-	if _, done, err := importRoom(t.Context(), guest, "r", fileOf("", 900, "1"), true); err != nil || done.Deleted != 1000 {
+	if done, err := importRoom(t.Context(), guest, "r", fileOf("", 900, "1"), true); err != nil || done.Deleted != 1000 {
 		t.Errorf("a file that fits after the pruning: %+v, %v", done, err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/cmd/conclave/internal/roomfile"
 	"conclave/conclavetest"
 )
 
@@ -24,11 +25,16 @@ func sameContent(a, b client.Entry) bool {
 
 // beforeEachTxn returns the URL of a proxy that calls before ahead of each transaction. They count from 1.
 func beforeEachTxn(t *testing.T, cfg client.Config, before func(txn int32)) string {
+	return beforeEach(t, cfg, "POST", "/txn", before)
+}
+
+// beforeEach is beforeEachTxn for the requests with any method and end of their path.
+func beforeEach(t *testing.T, cfg client.Config, method, suffix string, before func(int32)) string {
 	node, err := url.Parse(cfg.Servers[0])
 	noError(t, err)
 	var count atomic.Int32
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/txn") {
+		if r.Method == method && strings.HasSuffix(r.URL.Path, suffix) {
 			before(count.Add(1))
 		}
 		body, _ := io.ReadAll(r.Body)
@@ -39,9 +45,9 @@ func beforeEachTxn(t *testing.T, cfg client.Config, before func(txn int32)) stri
 	return proxy.URL
 }
 
-func importBeside(t *testing.T, cfg client.Config, file *roomFile, before func(txn int32)) (code int, stderr string) {
+func importBeside(t *testing.T, cfg client.Config, file *roomfile.File, before func(txn int32)) (code int, stderr string) {
 	var text strings.Builder
-	noError(t, file.write(&text))
+	noError(t, file.Write(&text))
 	server := beforeEachTxn(t, cfg, before)
 	code, _, stderr = runWithInput(t.Context(), text.String(), "room", "import", "r", "-", "--prune", "--server", server)
 	return code, stderr

@@ -9,6 +9,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/roomfile"
 )
 
 // openRoom opens a room. If it is open already, stderr says which flags have changed nothing. That is no error:
@@ -22,7 +23,7 @@ func openRoom(cmd *cobra.Command, h *client.HTTP, name string, opts []client.Ope
 	remedy := ""
 	if asked, _ := cmd.Flags().GetString("profile"); asked != "" && asked != room.Profile {
 		kept = append(kept, fmt.Sprintf("profile %s (not %s)", room.Profile, asked))
-		remedy = howToRaise(asked)
+		remedy = roomfile.HowToRaise(cmd.Context(), h, room, asked)
 	}
 	for _, has := range []struct {
 		flag string
@@ -43,9 +44,4 @@ func openRoom(cmd *cobra.Command, h *client.HTTP, name string, opts []client.Ope
 			strings.Join(kept, ", "), remedy)
 	}
 	return room, nil
-}
-
-// howToRaise ends a message about a room whose profile is too small.
-func howToRaise(profile string) string {
-	return "; to raise its limits, run: conclave room open ROOM --profile " + profile + " --raise"
 }

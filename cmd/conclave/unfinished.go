@@ -14,25 +14,18 @@ import (
 	"conclave/cmd/conclave/internal/job"
 )
 
-// notedError also says what a command of many requests has changed before it failed.
-type notedError struct {
+// explainedError also says what a command of many requests has changed before it failed.
+type explainedError struct {
 	error
-	note string
+	message string
 }
 
-func (e *notedError) Error() string { return e.error.Error() + e.note }
-func (e *notedError) Unwrap() error { return e.error }
+func (e *explainedError) Error() string { return e.message }
+func (e *explainedError) Unwrap() error { return e.error }
 
-// withNote appends to the message of an error.
-func withNote(err error, note string) error {
-	if noted, ok := errors.AsType[*notedError](err); ok {
-		return &notedError{noted.error, noted.note + note}
-	}
-	return &notedError{err, note}
-}
-
-// runInterruptibly ends the context of work at a signal, so that the notes of its error are shown then too.
-func runInterruptibly(cmd *cobra.Command, work func(context.Context) error) error {
+// runInterruptibly gives the error of work the message from explain. A signal ends the context of work, so that this
+// message is shown then too.
+func runInterruptibly(cmd *cobra.Command, explain func(error) string, work func(context.Context) error) error {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	ctx, stop := untilSignal(cmd.Context(), signals)
@@ -40,18 +33,18 @@ func runInterruptibly(cmd *cobra.Command, work func(context.Context) error) erro
 	stop()
 	signal.Stop(signals)
 
-	note := ""
-	if noted, ok := errors.AsType[*notedError](err); ok {
-		note = noted.note
+	if err == nil {
+		return nil
 	}
-	if err == nil || len(signals) == 0 {
+	if len(signals) == 0 {
 		if refusal, ok := errors.AsType[*wire.Error](err); ok { // only its message is shown
-			refusal.Message += note
+			refusal.Message = explain(err)
+			return err
 		}
-		return err
+		return &explainedError{err, explain(err)}
 	}
 	asJSON, _ := cmd.Flags().GetBool("json")
-	report(cmd.ErrOrStderr(), &wire.Error{Code: "interrupted", Message: "stopped by a signal" + note}, asJSON)
+	report(cmd.ErrOrStderr(), &wire.Error{Code: "interrupted", Message: explain(errors.New("stopped by a signal"))}, asJSON)
 	sig := <-signals
 	if sig == os.Interrupt {
 		job.InterruptedHere.Raise()

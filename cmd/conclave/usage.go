@@ -59,22 +59,8 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		}
 		if _, notNumber := strconv.ParseFloat(short, 64); notNumber == nil && len(before) > 0 && cmd.Name() != "lock" {
 			return fmt.Errorf("a negative number goes after all flags and --, as in: %s %s -- -%s",
-				cmd.CommandPath(), shellWords(before...), short)
+				cmd.CommandPath(), cli.ShellWords(before...), short)
 		}
 	}
 	return cli.ExplainFlag(cmd, err)
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:@+-]+$`)
-
-// shellWords quotes names for a command that people will copy.
-func shellWords(words ...string) string {
-	quoted := make([]string, len(words))
-	for i, word := range words {
-		if !plainWord.MatchString(word) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		quoted[i] = word
-	}
-	return strings.Join(quoted, " ")
 }

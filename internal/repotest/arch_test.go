@@ -86,6 +86,7 @@ var allowed = map[string][]string{
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
 		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
+		"conclave/cmd/conclave/internal/roomfile",
 		"conclave/cmd/conclave/internal/job", "conclave/cmd/conclave/internal/setup", "conclave", "conclave/docs/site",
 	},
 	// Only this package runs a node.
@@ -104,6 +105,10 @@ var allowed = map[string][]string{
 		"conclave/api", "conclave/access/token", "conclave/access/usertext", "conclave/client/wire", "conclave/cluster/cert",
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/autotls", "conclave/cmd/conclave/internal/declared",
 		"conclave/client", "conclave/cmd/conclave/internal/backupfile",
+	},
+	"conclave/cmd/conclave/internal/roomfile": {
+		"conclave/access/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/cli", "conclave/fsm",
+		"conclave/fsm/jsontext",
 	},
 	"conclave/cmd/conclave/internal/balancer": {},
 	"conclave/cmd/conclave/internal/logqueue": {},

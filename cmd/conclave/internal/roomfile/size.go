@@ -1,8 +1,11 @@
-package main
+package roomfile
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 
+	"conclave/client"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -27,23 +30,9 @@ func newRoomSize(stores map[string]map[string]json.RawMessage) roomSize {
 	return s
 }
 
-// check refuses content that a room cannot hold, and names the remedy if there is one.
-func (s roomSize) check(limits wire.Limits) error {
-	refusal := s.exceeds(limits)
-	if refusal == nil {
-		return nil
-	}
-	if s.fitsLarge(hasBackendLimits(limits)) {
-		refusal.Message += howToRaise("large")
-	} else if s.exceeds(limitsIfLasting(limits)) == nil {
-		refusal.Message += "; a backend can store more in a persistent room (--lasting)"
-	}
-	return refusal
-}
-
 func (s roomSize) exceeds(limits wire.Limits) *wire.Error {
 	large, keys := wire.Limits(fsm.LargeLimits()), s.keys
-	if hasBackendLimits(limits) && (limits != limitsIfLasting(large) || s.exceeds(large) != nil) {
+	if HasBackendLimits(limits) && (limits != limitsIfLasting(large) || s.exceeds(large) != nil) {
 		keys = fsm.BackendKeys // the profile large itself allows more, in many stores
 	}
 	if limits.Stores == 1 && s.hasOtherStore { // the only store is the default one, even if that is empty
@@ -67,12 +56,12 @@ func (s roomSize) exceeds(limits wire.Limits) *wire.Error {
 	return nil
 }
 
-func (s roomSize) fitsLarge(lasting bool) bool {
-	limits := wire.Limits(fsm.LargeLimits())
-	if lasting {
-		limits = limitsIfLasting(limits)
+// fits reports whether a profile holds the entries, with or without what a backend gets in a persistent room.
+func (s roomSize) fits(profile fsm.Limits, asBackend bool) bool {
+	if asBackend {
+		return s.exceeds(limitsIfLasting(wire.Limits(profile))) == nil
 	}
-	return s.exceeds(limits) == nil
+	return s.exceeds(wire.Limits(profile)) == nil
 }
 
 // limitsIfLasting returns the most that a backend may get by making a room persistent.
@@ -83,5 +72,20 @@ func limitsIfLasting(l wire.Limits) wire.Limits {
 	return l
 }
 
-// hasBackendLimits relies on the fact that no profile allows so many keys.
-func hasBackendLimits(l wire.Limits) bool { return l.KeysPerStore == fsm.BackendKeys }
+// HasBackendLimits relies on the fact that no profile allows so many keys.
+func HasBackendLimits(l wire.Limits) bool { return l.KeysPerStore == fsm.BackendKeys }
+
+// checkFit refuses entries beyond the quotas or the limits. Nodes before 0.8.0 lack the route, and have olderLimits.
+func (f *filler) checkFit(ctx context.Context, query client.FitQuery, olderLimits wire.Limits) error {
+	query.Keys, query.Bytes = f.size.keys, f.size.bytes
+	limits, err := f.h.Fit(ctx, f.Room, query)
+	if errors.Is(err, client.ErrNotFound) {
+		limits = &olderLimits
+	} else if err != nil {
+		return err
+	}
+	if refusal := f.size.exceeds(*limits); refusal != nil && query.GrowingKeys > 0 { // a room may always shrink
+		return refusal
+	}
+	return nil
+}

@@ -1,4 +1,4 @@
-package main
+package roomfile
 
 import (
 	"bytes"
@@ -30,7 +30,7 @@ const (
 // The servers' bounds, which an import checks before its first change.
 const (
 	maxDepth = 128 // of a request
-	maxTTLMs = 365 * 24 * 3_600_000
+	MaxTTLMs = 365 * 24 * 3_600_000
 
 	minSilenceMs = 1000
 	maxSilenceMs = 3650 * 24 * 3_600_000
@@ -41,9 +41,9 @@ var (
 	keyForm   = regexp.MustCompile(`^[^*\p{Cc}]+$`)
 )
 
-// roomFile is what `room export` writes and `room import` reads. It has no revisions or times, so that it changes only
+// File is what `room export` writes and `room import` reads. It has no revisions or times, so that it changes only
 // with the room's content.
-type roomFile struct {
+type File struct {
 	Profile   string                                `json:"profile,omitempty"`
 	Lasting   bool                                  `json:"lasting,omitempty"`
 	SilenceMs int64                                 `json:"silence_ms,omitempty"` // only one that somebody has chosen
@@ -51,8 +51,21 @@ type roomFile struct {
 	TTLMs     map[string]map[string]int64           `json:"ttl_ms,omitempty"`     // the time left, by store and key
 }
 
+// New returns a file without entries.
+func New(profile string, lasting bool, silenceMs int64) *File {
+	return &File{profile, lasting, silenceMs, map[string]map[string]json.RawMessage{}, map[string]map[string]int64{}}
+}
+
+// Len counts the entries of all stores.
+func (f *File) Len() (n int) {
+	for _, entries := range f.Stores {
+		n += len(entries)
+	}
+	return n
+}
+
 // keys yields the stores and keys of the file in order.
-func (f *roomFile) keys() iter.Seq2[string, string] {
+func (f *File) keys() iter.Seq2[string, string] {
 	return func(yield func(store, key string) bool) {
 		for _, store := range slices.Sorted(maps.Keys(f.Stores)) {
 			for _, key := range slices.Sorted(maps.Keys(f.Stores[store])) {
@@ -64,8 +77,16 @@ func (f *roomFile) keys() iter.Seq2[string, string] {
 	}
 }
 
-// write indents the file, unless that could make it too large: each item of a deeply nested array grows by 260 bytes.
-func (f *roomFile) write(w io.Writer) error {
+// Set adds an entry. ttlMs is the time that it has left, 0 if it has no TTL.
+func (f *File) Set(store, key string, value json.RawMessage, ttlMs int64) {
+	setIn(f.Stores, store, key, value)
+	if ttlMs != 0 {
+		setIn(f.TTLMs, store, key, min(ttlMs, MaxTTLMs))
+	}
+}
+
+// Write indents the file, unless that could make it too large: each item of a deeply nested array grows by 260 bytes.
+func (f *File) Write(w io.Writer) error {
 	var size int64
 	for store, key := range f.keys() {
 		value := f.Stores[store][key]
@@ -81,7 +102,8 @@ func (f *roomFile) write(w io.Writer) error {
 	return out.Encode(f)
 }
 
-func readRoomFile(path string, stdin io.Reader) (*roomFile, error) {
+// Read decodes the file at path, or stdin if path is "-".
+func Read(path string, stdin io.Reader) (*File, error) {
 	text, err := readLargeText(path, stdin)
 	if err != nil {
 		return nil, err
@@ -93,7 +115,7 @@ func readRoomFile(path string, stdin io.Reader) (*roomFile, error) {
 	if at, name := findDuplicate(text, true); name != nil {
 		return nil, fmt.Errorf("line %d: %s occurs twice in its object", 1+bytes.Count(text[:at], []byte("\n")), name)
 	}
-	var file roomFile
+	var file File
 	strict := json.NewDecoder(bytes.NewReader(text))
 	strict.DisallowUnknownFields()
 	if err := strict.Decode(&file); err != nil {
@@ -160,8 +182,8 @@ func findDuplicate(text []byte, top bool) (at int, name []byte) {
 	return start + at, name
 }
 
-// check refuses, with the servers' code, what no room accepts.
-func (f *roomFile) check() error {
+// Check refuses, with the servers' code, what no room accepts.
+func (f *File) Check() error {
 	if f.SilenceMs != 0 && (f.SilenceMs < minSilenceMs || f.SilenceMs > maxSilenceMs) {
 		return wire.Errorf(wire.BadRequest, "silence_ms must be from %d to %d", minSilenceMs, int64(maxSilenceMs))
 	}
@@ -176,12 +198,25 @@ func (f *roomFile) check() error {
 			wrong = "a key must have 1 to 256 bytes, without * and control characters"
 		case !ok || depth > maxDepth:
 			wrong = fmt.Sprintf("a value must not be nested more than %d deep", maxDepth)
-		case f.TTLMs[store][key] > maxTTLMs:
-			wrong = fmt.Sprintf("ttl_ms must be at most %d", int64(maxTTLMs))
+		case f.TTLMs[store][key] > MaxTTLMs:
+			wrong = fmt.Sprintf("ttl_ms must be at most %d", int64(MaxTTLMs))
 		default:
 			continue
 		}
 		return wire.Errorf(wire.BadRequest, "%.300q in %.80q: %s", key, store, wrong)
 	}
 	return nil
+}
+
+func setIn[T any](stores map[string]map[string]T, store, key string, value T) {
+	if stores[store] == nil {
+		stores[store] = map[string]T{}
+	}
+	stores[store][key] = value
+}
+
+func compactJSON(value json.RawMessage) []byte {
+	var b bytes.Buffer
+	_ = json.Compact(&b, value) // it was decoded from JSON
+	return b.Bytes()
 }

@@ -1,0 +1,66 @@
+package roomfile
+
+import (
+	"context"
+	"slices"
+
+	"conclave/client"
+	"conclave/client/wire"
+	"conclave/cmd/conclave/cli"
+)
+
+// importFile writes what differs from the file. It refuses a file that the room cannot hold before it changes an entry.
+func (f *filler) importFile(ctx context.Context, present entries) error {
+	p, after := newPlan(f.File, present, f.Prune)
+	f.size = newRoomSize(after)
+	persists := f.File.Lasting && !f.Session.Lasting
+	if persists || len(p.writes)+len(p.prunes) > 1 {
+		if err := f.checkImport(ctx, p, persists); err != nil {
+			return err
+		}
+	}
+	// A room cannot become temporary again. So it becomes persistent last, unless the file needs the higher limits.
+	if persists && f.size.exceeds(f.Session.Limits) != nil {
+		if err := f.change(ctx, f.lifetime(true)...); err != nil {
+			return err
+		}
+		f.MadeLasting, persists = true, false
+	}
+	err := f.run(ctx, p)
+	if err == nil && persists {
+		err = f.change(ctx, f.lifetime(true)...)
+	}
+	f.count(p.ran)
+	f.Partial = len(p.ran) > 0 || client.MayHaveApplied(err)
+	if isFinal(err) && len(p.ran) > 0 {
+		f.takeBack(ctx, p.ran, present)
+	}
+	return err
+}
+
+// checkImport refuses a plan before its first step, because the servers would refuse only the step that is at fault.
+func (f *filler) checkImport(ctx context.Context, p *plan, persists bool) error {
+	query := client.FitQuery{GrowingKeys: p.growing.Keys, GrowingBytes: p.growing.Bytes, Lasting: persists}
+	if err := f.checkFit(ctx, query, f.Session.Limits); err != nil || f.Session.Counts.Locks == 0 {
+		return err
+	}
+	held, err := f.heldLocks(ctx)
+	for _, c := range changesOf(slices.Concat(p.writes, p.prunes)) {
+		if l := held[entryName{c.Store, c.Key}]; l != nil {
+			return wire.Errorf(wire.Locked, "the key is locked; see conclave locks %s", cli.ShellWords(f.Room)).
+				With("store", l.Store).With("key", l.Key).With("owner", l.Holders[0].Owner).With("fence", l.Holders[0].Fence)
+		}
+	}
+	return err
+}
+
+// discardIfEmpty ends a room that was opened for a file which it then refused.
+func (f *filler) discardIfEmpty(ctx context.Context, cause error) {
+	if !f.Opened || !isFinal(cause) {
+		return
+	}
+	now, _ := f.h.Room(ctx, f.Room) // a room that cannot be read stays
+	if now != nil && now.Session == f.Session.Session && now.Counts.Keys+now.Counts.Locks+now.Counts.Peers == 0 {
+		f.LeftEmpty = f.h.EndRoom(ctx, f.Room, client.InSession(now.Session)) != nil
+	}
+}

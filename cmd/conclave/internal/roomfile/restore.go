@@ -1,0 +1,93 @@
+package roomfile
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"conclave/client"
+	"conclave/client/wire"
+)
+
+// A restore waits for about ten seconds for keys that an app has locked in the new session.
+const (
+	lockAttempts = 100
+	lockPause    = 100 * time.Millisecond
+)
+
+// replace ends the live session and fills a new one. If that fails, it saves the entries that the session had.
+func (f *filler) replace(ctx context.Context) error {
+	live := f.Session
+	err := f.checkFit(ctx, client.FitQuery{
+		GrowingKeys: f.size.keys, GrowingBytes: f.size.bytes, Lasting: f.File.Lasting, Reopen: f.File.Profile,
+	}, f.Backup.Limits)
+	if err != nil {
+		return err
+	}
+	former, err := f.allEntries(ctx)
+	if err != nil {
+		return err
+	}
+	err = f.h.EndRoom(ctx, f.Room, client.InSession(live.Session))
+	if err != nil && !client.MayHaveApplied(err) {
+		return err
+	}
+	f.Ended, f.Partial = live, true
+	if err == nil {
+		err = f.openAndWrite(ctx)
+	}
+	if err != nil {
+		f.rescue(live, former)
+	}
+	return err
+}
+
+// restore gives the session the backup's settings as far as it can, and then writes the entries.
+func (f *filler) restore(ctx context.Context, rest *File, present entries) error {
+	if !f.Opened && f.Session.Profile != f.File.Profile {
+		// A policy, a larger profile or an older node may refuse this. The entries may fit anyway, and Warning tells.
+		err := f.change(ctx, client.Profile(f.File.Profile), client.RaiseLimits())
+		if err != nil && !isFinal(err) && !errors.Is(err, client.ErrConflict) {
+			return err
+		}
+	}
+	if f.File.Lasting && (!f.Session.Lasting || f.Session.SilenceMs != f.File.SilenceMs) {
+		if err := f.change(ctx, f.lifetime(true)...); err != nil {
+			return err
+		}
+	}
+	p, _ := newPlan(rest, present, false)
+	for attempt := 1; ; attempt++ {
+		err := f.run(ctx, p)
+		f.count(p.ran)
+		waiting := changesOf(p.writes[len(p.ran):])
+		if !errors.Is(err, client.ErrLocked) {
+			return err
+		}
+		if attempt == lockAttempts {
+			f.Unwritten = len(waiting)
+			return err
+		}
+		p, err = f.lockedLast(ctx, waiting, err)
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// lockedLast plans changes again after a lock has refused one. Those of locked keys come last, and each by itself.
+func (f *filler) lockedLast(ctx context.Context, changes []change, cause error) (*plan, error) {
+	refusal, _ := errors.AsType[*wire.Error](cause)
+	time.Sleep(lockPause) // the next request notices a signal
+	held, err := f.heldLocks(ctx)
+	var free []change
+	var locked []*step
+	for _, c := range changes {
+		if held[entryName{c.Store, c.Key}] != nil || refusal.Details["key"] == c.Key {
+			locked = append(locked, &step{changes: []change{c}})
+		} else {
+			free = append(free, c)
+		}
+	}
+	return &plan{writes: append(divide(free), locked...)}, err
+}
