@@ -185,7 +185,7 @@ func TestServer_unknownRoutesAndMethods(t *testing.T) {
 
 func testServer_unknownRoutesAndMethods(t *testing.T) {
 	s := newTestServer(t, Config{})
-	for _, path := range []string{"/v2", "/v1/rooms/r/stores/s/keys/a/b", "/v1/nothing"} {
+	for _, path := range []string{"/v2", "/v1/rooms/r/nothing", "/v1/nothing"} {
 		s.do("GET", path, "").refused("not_found")
 	}
 	for _, path := range []string{"/v1/", "/v1/rooms/r/", "/v1/rooms/r/stores/s/keys/"} {

@@ -52,7 +52,8 @@ func (s *Server) engine(first ...gin.HandlerFunc) *gin.Engine {
 		if where == "" && s.cfg.Admin {
 			where = "; this node serves those for operators at its --admin address"
 		}
-		return wire.Errorf(wire.NotFound, "there is no such route; GET /openapi.json describes all routes%s", where)
+		return wire.Errorf(web.NoRouteCode(c.Request),
+			"there is no such route; GET /openapi.json describes all routes%s", where)
 	}))
 	g.NoMethod(func(c *gin.Context) {
 		s.front.FailStatus(c, http.StatusMethodNotAllowed,

@@ -180,7 +180,7 @@ test('a ttl below a second works, with one warning', async () => {
 test('an address with a wrong path is told from servers that are down', async () => {
   const servers = `${cluster.servers[0]}/v1`
   await expect(joinRoom('path', { servers, WebSocket: new Network().WebSocket, timeout: 60_000 })).rejects.toMatchObject(
-    { code: 'not_found', message: expect.stringContaining('no such route') },
+    { code: 'bad_request', message: expect.stringContaining('no such route') },
   )
 })
 

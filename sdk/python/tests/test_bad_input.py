@@ -87,7 +87,7 @@ async def test_one_server_that_is_down_does_no_harm(use, node, backend, dead_ser
 
 
 async def test_a_wrong_path(use, node):
-    with pytest.raises(ConclaveError, match=r"404|not_found"):
+    with pytest.raises(ConclaveError, match=r"404|bad_request.*prefix"):
         await use(f"{node.servers[0]}/wrong", "r", lambda room: room.get("k"))
 
 

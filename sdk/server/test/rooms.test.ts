@@ -468,3 +468,13 @@ test('atomic operations have bounds and fields, also in a transaction and under 
   await room.fenced('show', ({ store }) => store.update('show', { open: false }))
   expect([await room.get('show'), await room.get('sold')]).toEqual([{ stock: 0, open: false }, ['x']])
 })
+
+test('a wrong prefix or a decoded slash is an error, and no absent key', async () => {
+  const { name } = await open({ k: 1 })
+  const prefixed = createBackend({ servers: `${conclave.servers[0]}/conclave`, key: conclave.key }).room(name)
+  await expect(prefixed.get('k')).rejects.toMatchObject({ code: 'bad_request', message: expect.stringMatching(/prefix/) })
+
+  const decoding = (url: string, init: RequestInit) => fetch(url.replaceAll('%2F', '/'), init)
+  const decoded = createBackend({ servers: conclave.servers, key: conclave.key, fetch: decoding }).room(name)
+  await expect(decoded.get('k')).rejects.toMatchObject({ code: 'bad_request', message: expect.stringMatching(/%2F/) })
+})
