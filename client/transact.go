@@ -24,6 +24,7 @@ type Tx struct {
 	cleared []listing           // the prefixes that this run deletes; they have no entries
 	ops     []Op
 	err     error // the first write that could not be made
+	stale   bool  // a key was read with Stale
 	over    bool  // the function has returned
 }
 
@@ -74,11 +75,11 @@ func transact(ctx context.Context, room roomAccess, txn txnFunc, f func(tx *Tx) 
 			given = tx.err
 		}
 		if given != nil {
-			if len(tx.read) < 2 && len(tx.lists) == 0 {
+			if len(tx.read) < 2 && len(tx.lists) == 0 && !tx.stale {
 				return 0, given
 			}
 			// Keys that were read one after the other may never have had these values at the same
-			// time. If so, the error may be wrong: check it without writing.
+			// time, and a stale read may be outdated. If so, the error may be wrong: check it without writing.
 			tx.ops = nil
 		}
 		rev, known, err = tx.commit(ctx, txn)
@@ -168,6 +169,7 @@ func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, 
 	}
 	if !done {
 		if e, done = tx.known[k]; !done {
+			tx.stale = tx.stale || q.Consistency == "stale"
 			var err error
 			if e, err = tx.room.Get(ctx, key, opts...); err != nil && !errors.Is(err, ErrNotFound) {
 				return nil, err
