@@ -218,3 +218,23 @@ async def test_a_bound_is_final_also_in_a_transaction(call, backend):
     with pytest.raises(ConclaveError) as refused:
         await call("transact", buy)
     assert (refused.value.details["reason"], runs, backend.get("sold")) == ("bound", [1], None)
+
+
+async def test_an_edit_keeps_the_deadline_and_the_binding(call, room, backend):
+    assert await room.claim("k").take(ttl=600)
+    before = backend.entry("k")
+    await call("change", "k", lambda _: [1])
+    await call("mutate", "k", lambda items: items.append(2))
+    entry = backend.entry("k")
+    assert (entry.value, entry.expires_at, entry.bound_to) == ([1, 2], before.expires_at, room.peer_id)
+    await call("change", "k", lambda _: 3, ttl=6000)
+    assert backend.entry("k").expires_at > before.expires_at
+    assert backend.entry("k").bound_to == room.peer_id
+    await call("set", "k", 4)
+    assert (backend.entry("k").expires_at, backend.entry("k").bound_to) == (None, None)
+
+
+async def test_an_edit_keeps_the_deadline_of_a_write_in_its_batch(room):
+    await asyncio.gather(room.set("k", 0, ttl=600), *(room.change("k", lambda n: n + 1) for _ in range(3)))
+    assert room["k"] == 3
+    assert room.entry("k").expires_at

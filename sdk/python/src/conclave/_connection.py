@@ -20,6 +20,7 @@ from ._requests import Kind, RedialError, Request, Requests
 from ._socket import Connect, Socket, SocketClosed, is_misconfigured
 from ._tasks import Signal, finishes
 from ._time import backoff, now
+from ._unreadable import GIVE_UP_AFTER, SNAPSHOT_AFTER, UNREADABLE, UnreadableFrames
 
 VERSION = "0.8.0"
 AGENT = f"python/{VERSION}"
@@ -73,6 +74,7 @@ class Connection:
         self._failures = 0
         self._misconfigured: set[str] = set()  # if all URLs are, the first join fails without waiting
         self._liveness = Liveness(self)
+        self._unreadable = UnreadableFrames()
         self._leaving = False
         self._link = Link(random.randrange(len(urls)))
         self._woken: asyncio.Future[None] | None = None  # ends the pause between two attempts
@@ -188,10 +190,14 @@ class Connection:
 
     def _receive(self, text: str) -> None:
         self._liveness.heard()
-        frame = loads(text)
-        if "id" not in frame:
-            self._handler.on_frame(frame)
-        elif not self._unanswered or frame["id"] != self._unanswered["id"]:
+        try:
+            frame = loads(text)
+            if "id" not in frame:
+                self._handler.on_frame(frame)
+                return
+        except Exception as error:
+            raise SocketClosed(UNREADABLE, f"the server has sent an unreadable frame: {describe(error)}") from error
+        if not self._unanswered or frame["id"] != self._unanswered["id"]:
             self.requests.receive(frame)
         elif "error" in frame:
             raise self._turned_away(from_wire(frame["error"]), resumed="resume" in self._unanswered)
@@ -246,6 +252,12 @@ class Connection:
             self._misconfigured.add(url)
             if self._misconfigured.issuperset(self._urls):
                 error = ConclaveError(error.code, error.message)
+        if self.status == "connected" and isinstance(cause, SocketClosed) and cause.code == UNREADABLE:
+            count = self._unreadable.count(self._handler.resume_rev())
+            if count >= GIVE_UP_AFTER:
+                error = ConclaveError("internal", error.message)
+            elif count >= SNAPSHOT_AFTER:
+                self._handler.on_frame({"reset": "unreadable"})
         if isinstance(cause, RedialError):
             pause = cause.pause
         elif error.retry == "never":

@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection, Iterable
 from typing import Any
 
 from ._connection import Connection, Handler, room_left
+from ._early import EarlyMessages
 from ._errors import ConclaveError
 from ._json import Object
 from ._lease import Lease
@@ -38,6 +39,7 @@ class Core:
         self.complete = False  # false from a reset until the last page of the next snapshot
         self.changes: Feed[Collection[Place]] = Feed()
         self.messages: Feed[Object] = Feed()
+        self.early = EarlyMessages()
         self.kept_changes: Feed[None] = Feed()
         self.statuses: Feed[StatusChange] = Feed()
         self.peer_changes: Feed[None] = Feed()
@@ -107,6 +109,7 @@ class Core:
         self.statuses.end(None)
         feeds: list[Feed[Any]] = [self.changes, self.messages, self.peer_changes, self.presence_changes]
         self.tallies.end(error)
+        self.early.end()
         for feed in [*feeds, self.kept_changes]:
             feed.end(error)
 
@@ -153,6 +156,7 @@ class Core:
             self.locks.review(place)
         self.lease.deadlines.count()
         self.holdings.notify()
+        self.early.joined()
         self.connection.changed.notify()
 
     def _apply(self, events: Iterable[Object], rev: int) -> None:
@@ -193,6 +197,7 @@ class Core:
 
     def _deliver(self, message: Object) -> None:
         if message["topic"] != TOPIC:
+            self.early.hold(message)
             self.messages.publish(message)
         elif (peer := message["from"].get("peer")) in self.replica.peers and peer != self.peer:
             self.presence.others[peer] = message["data"]

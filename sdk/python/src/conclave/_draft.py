@@ -9,6 +9,7 @@ from typing import Any, Protocol
 from ._errors import bad_request
 from ._json import Object, clone, dumps, loads
 from ._model import Place
+from ._operations import may_end
 
 ABSENT: Any = object()
 
@@ -22,11 +23,17 @@ class Operation:
     store: str | None
     key: str | None
     prefix: str | None
+    sets_end: bool  # a deadline or a binding
 
     @classmethod
     def of(cls, write: Object) -> Operation:
         store, key, prefix = write.get("store"), write.get("key"), write.get("prefix")
-        return cls(dumps(write), write["do"], store, key, prefix)
+        return cls(dumps(write), write["do"], store, key, prefix, "ttl_ms" in write or "bind" in write)
+
+    def value(self) -> Any:
+        """Return a copy of what a `put`, a `delete` or the `patch` of a `change` leaves."""
+        write = loads(self.text)
+        return (write["ops"][0] if self.do == "patch" else write).get("value", ABSENT)
 
     def affects(self, place: Place) -> bool:
         store, key = place
@@ -70,15 +77,19 @@ class Draft:
             if not any(store == place[0] and place[1].startswith(prefix) for store, prefix in self.lists):
                 self.keys[place] = entry["rev"] if entry else 0
             return clone(entry["value"]) if entry else ABSENT
-        if last.do not in ("put", "delete"):
+        if last.do not in ("put", "patch", "delete"):
             if any(op is last for op in self.operations):
                 raise bad_request(f"the key {place[1]!r} cannot be read after an atomic operation on it")
             self.undecided = True  # in case the function catches the exception
             raise UndecidedError
-        value = loads(last.text).get("value", ABSENT)
+        value = last.value()
         if not any(op is last for op in self.operations):
-            self._expected[place] = {"absent": True} if value is ABSENT else {"value": loads(last.text)["value"]}
+            self._expected[place] = {"absent": True} if value is ABSENT else {"value": last.value()}
         return value
+
+    def may_end(self, place: Place) -> bool:
+        """Report whether a key may have a deadline or a binding, whichever of the earlier writes are applied."""
+        return may_end(self._source.entry(place)) or any(op.sets_end and op.affects(place) for op in self._earlier)
 
     def read_all(self, store: str, prefix: str) -> dict[str, Any]:
         if any(op.overlaps(store, prefix) for op in self._earlier):

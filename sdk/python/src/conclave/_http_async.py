@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
+import socket
 import ssl
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Coroutine
 from typing import Any
+from weakref import WeakSet
 
 import aiohttp
 from yarl import URL
@@ -34,6 +36,22 @@ class _Resolver(aiohttp.ThreadedResolver):
         return self._order(await super().resolve(*args, **options))
 
 
+class _Connector(aiohttp.TCPConnector):
+    """Notes its sockets, because asyncio cannot close them once their event loop is closed."""
+
+    def __init__(self, order: Order, sockets: WeakSet[socket.socket]) -> None:
+        # With a limit, waits for locks could take all connections, and keep the holder from releasing.
+        super().__init__(limit=0, resolver=_Resolver(order))
+        self._noted = sockets
+
+    async def connect(self, *args: Any, **options: Any) -> aiohttp.connector.Connection:
+        connection = await super().connect(*args, **options)
+        wrapper = connection.transport and connection.transport.get_extra_info("socket")
+        if raw := getattr(wrapper, "_sock", None):
+            self._noted.add(raw)
+        return connection
+
+
 class _Pool:
     """The connections of one event loop. aiohttp cannot drop the idle ones, so each move starts a new session."""
 
@@ -41,13 +59,13 @@ class _Pool:
         self._order = order
         self._newest: aiohttp.ClientSession | None = None
         self._moves = 0
+        self.sockets: WeakSet[socket.socket] = WeakSet()
         self._requests: Counter[aiohttp.ClientSession] = Counter()  # has all open sessions
 
     @contextlib.asynccontextmanager
     async def borrow(self, moves: int) -> AsyncIterator[aiohttp.ClientSession]:
         if self._newest is None or moves != self._moves:
-            # With a limit, waits for locks could take all connections, and keep the holder from releasing.
-            connector = aiohttp.TCPConnector(limit=0, resolver=_Resolver(self._order))
+            connector = _Connector(self._order, self.sockets)
             self._newest, self._moves = aiohttp.ClientSession(connector=connector), moves
             self._newest._retry_connection = False  # its own repeat of a DELETE would hide an unknown outcome
         session = self._newest
@@ -118,6 +136,7 @@ class AsyncTransport(Transport):
         connect = min(timeout, CONNECT_TIMEOUT)
         limits = aiohttp.ClientTimeout(total=connect + timeout, connect=connect, sock_read=timeout)
         url = URL(server + path, encoded=True)
+        await self._close_abandoned()
         try:
             async with (
                 self._pool().borrow(self._moves) as session,
@@ -151,9 +170,20 @@ class AsyncTransport(Transport):
         """Close the connections when this task is cancelled: by `close`, or at the end of `asyncio.run`."""
         try:
             await asyncio.Event().wait()
-        finally:
+        except asyncio.CancelledError:
             del self._sessions[asyncio.get_running_loop()]
             await pool.close()
+            raise
+
+    async def _close_abandoned(self) -> None:
+        """Close the connections of the event loops that were closed without cancelling their tasks."""
+        for loop in list(self._sessions):
+            if loop.is_closed() and (abandoned := self._sessions.pop(loop, None)):  # threads may race
+                pool, keeper = abandoned
+                keeper._log_destroy_pending = False  # type: ignore[attr-defined]
+                for raw in list(pool.sockets):
+                    raw.close()
+                await pool.close()
 
     def clean_up(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Start work that must finish even if its caller is cancelled."""
@@ -164,10 +194,11 @@ class AsyncTransport(Transport):
 
     async def close(self) -> None:
         loop = asyncio.get_running_loop()
+        await self._close_abandoned()
         if cleanups := [task for task in list(self._cleanups) if task.get_loop() is loop]:
             await asyncio.wait(cleanups)
         if loop in self._sessions:
             keeper = self._sessions[loop][1]
-            await asyncio.sleep(0)  # a task that is cancelled before it has started runs no finally
+            await asyncio.sleep(0)  # a task that is cancelled before it has started cannot clean up
             keeper.cancel()
             await asyncio.wait([keeper])

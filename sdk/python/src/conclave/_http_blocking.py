@@ -10,6 +10,7 @@ import contextlib
 import http.client
 import io
 import os
+import selectors
 import socket
 import ssl
 import threading
@@ -80,6 +81,13 @@ def _hang_up(connection: http.client.HTTPConnection) -> bool:
     return False
 
 
+def _was_closed(idle: http.client.HTTPConnection) -> bool:
+    """Report whether the server has closed a connection. A write on it would count as possibly applied."""
+    with selectors.DefaultSelector() as selector:
+        selector.register(idle.sock, selectors.EVENT_READ)
+        return bool(selector.select(0))
+
+
 class BlockingTransport(Transport):
     def __init__(
         self, servers: list[str], token: str | Callable[[], str] | None, timeout: float, tls: ssl.SSLContext | None
@@ -139,7 +147,7 @@ class BlockingTransport(Transport):
         with self._mutex:
             while self._idle:
                 to, moves, connection = self._idle.pop()
-                if (to, moves) == (server, self._moves):
+                if (to, moves) == (server, self._moves) and not _was_closed(connection):
                     return connection
                 connection.close()
         return None

@@ -59,6 +59,16 @@ def conditional(write: Object, rev: int) -> Object:
     return {**write, "if": {"rev": rev} if rev else {"absent": True}}
 
 
+def may_end(entry: Object | None) -> bool:
+    """Report whether an entry has a deadline or a binding."""
+    return bool(entry and (entry.get("expires_at") or entry.get("bound_to")))
+
+
+def replacing(value: object) -> Object:
+    """Return the fields of a `patch` that replaces a value. Unlike a `put`, it keeps the deadline and the binding."""
+    return {"ops": [{"op": "replace", "path": "", "value": value}]}
+
+
 def computed(do: str, key: str, fields: Object, result: Object) -> Any:
     """Return the value that the servers have computed for a write.
 

@@ -17,7 +17,7 @@ from ._http_blocking import finish
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, Peer, Place, Tally, to_kept, to_peer
-from ._operations import WriteOptions, computed, message, operation, was_held
+from ._operations import WriteOptions, computed, may_end, message, operation, replacing, was_held
 from ._time import OVERTIME, backoff, now
 
 T = TypeVar("T")
@@ -161,6 +161,8 @@ class Remote:
                 once: WriteOptions = {**options, "if_rev": entry["rev"] if entry else 0, "timeout": left()}
                 if result is DELETE:
                     await remote.write("delete", key, {**once, "ttl": None})
+                elif may_end(entry):
+                    await remote.write("patch", key, once, **replacing(result))
                 else:
                     await remote.write("put", key, once, value=result)
             return returned(result, old)
@@ -178,7 +180,11 @@ class Remote:
             except Exception as error:
                 # The reads are separate requests, so the function may have failed on a state that never existed.
                 if len(draft.conditions) > 1 and not isinstance(error, ConclaveError):
-                    await remote._commit([], draft.conditions, left())
+                    try:
+                        await remote._commit([], draft.conditions, left())
+                    except ConclaveError as refusal:
+                        if is_stale(refusal):
+                            raise
                 raise
             finally:
                 draft.over = True

@@ -130,14 +130,19 @@ class ConclaveRoom(Store):
                     raise
 
     def messages(self, topic: str = "*") -> Stream[Message]:
-        """Yield the later messages on a topic, or on all topics that match a prefix and `*`."""
+        """Yield the later messages on a topic, or on all topics that match a prefix and `*`.
+
+        Right after the join, it begins with the messages since the join, except those that their topic keeps.
+        """
         if topic != "*":
             self._core.selection.check_topic(topic)
 
         def select(m: Object) -> list[Message]:
             return [Message(m["topic"], clone(m["data"]), to_author(m["from"]))] if matches(topic, m["topic"]) else []
 
-        return self._core.messages.subscribe(select, None)
+        stream = self._core.messages.subscribe(select, None)
+        self._core.early.replay(topic, stream)
+        return stream
 
     def kept(self, topic: str) -> list[KeptMessage]:
         """Return the messages that a topic keeps, oldest first. They include this client's own."""

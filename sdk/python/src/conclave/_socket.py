@@ -9,6 +9,8 @@ from typing import Any, Protocol
 import aiohttp
 from yarl import URL
 
+from ._unreadable import UNREADABLE
+
 _MAX_FRAME_BYTES = 128 << 20  # one revision can replace a whole session
 
 
@@ -71,6 +73,8 @@ class AiohttpSocket:
             return str(frame.data)
         if frame.type is aiohttp.WSMsgType.CLOSE:
             raise SocketClosed(frame.data, frame.extra or "")
+        if frame.type is aiohttp.WSMsgType.BINARY or isinstance(frame.data, aiohttp.WebSocketError):
+            raise SocketClosed(UNREADABLE, "the server has sent a frame that is too large, or is not text")
         raise SocketClosed(reason="the connection has broken")
 
     async def close(self, code: int) -> None:

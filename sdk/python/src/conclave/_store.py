@@ -11,11 +11,21 @@ from ._batch import Write
 from ._change import DELETE, KEEP, changed, in_place, returned
 from ._claim import Claim
 from ._draft import ABSENT, Draft, Operation
-from ._errors import bad_request
+from ._errors import ConclaveError, bad_request
 from ._json import Object, clone, dumps, same
 from ._locks import Lock
 from ._model import Change, Entry, Place, Tally, to_entry
-from ._operations import WriteOptions, at_field, computed, conditional, item_list, message, operation, was_held
+from ._operations import (
+    WriteOptions,
+    at_field,
+    computed,
+    conditional,
+    item_list,
+    message,
+    operation,
+    replacing,
+    was_held,
+)
 from ._scope import Scope
 from ._streams import Stream
 from ._transaction import Transaction, not_async
@@ -25,6 +35,8 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 T = TypeVar("T")
+
+_OWN_CODES = ("bad_request", "wrong_type", "limit_exceeded")  # that the client itself raises inside a function
 
 
 class Store:
@@ -178,6 +190,8 @@ class Store:
         The function gets a copy of the value, or of `default` if the key is absent. It returns the new value, `DELETE`
         or `KEEP`. It may run several times, so it must have no side effects. If it raises an exception, nothing is
         written and `change` raises it. To edit a list or dict in place, use `mutate`.
+
+        The entry keeps its binding, and its deadline unless `ttl` sets a new one.
         """
         if options.get("if_rev") is not None:
             raise bad_request("if_rev: change sets its own condition")
@@ -191,11 +205,17 @@ class Store:
             old = default if (stored := draft.read(place)) is ABSENT else stored
             result = changed(key, function, old)
             value = returned(result, old)
-            if result is not KEEP:
-                write = delete if result is DELETE else {**put, "value": result}
-                draft.write(conditional(write, draft.keys.pop(place)) if place in draft.keys else write)
+            if result is KEEP:
+                return
+            if result is DELETE:
+                write = delete
+            elif stored is not ABSENT and draft.may_end(place):
+                write = {**put, "do": "patch", **replacing(result)}
+            else:
+                write = {**put, "value": result}
+            draft.write(conditional(write, draft.keys.pop(place)) if place in draft.keys else write)
 
-        await scope.submit(Write(build, rebuilds=True), options.get("timeout"))
+        await _run_function(scope, build, options.get("timeout"))
         return value
 
     async def mutate(
@@ -212,13 +232,14 @@ class Store:
 
         The function reads the local copy, and must not be async. It runs again if something that it has read has
         changed, so it must have no side effects. If that goes on until the timeout, `conflict` is raised.
+        An exception of the function is raised once the servers have confirmed what it has read, or cannot do so.
         """
         fences, results = self._scope.fences(), list[T]()
 
         def build(draft: Draft) -> None:
             results[:] = [not_async(function(Transaction(draft, self._store, fences)))]
 
-        await self._scope.submit(Write(build, rebuilds=True), timeout)
+        await _run_function(self._scope, build, timeout)
         return results[0]
 
     def fenced(self, key: str, *, wait: float | None = None) -> Fencing:
@@ -259,6 +280,32 @@ class Store:
         place, scope = (self._store, key), self._scope.under(options.get("under"))
         fence = scope.fences().get(place) if isinstance(key, str) else None
         return await scope.submit(single(operation(do, place, options, fence, fields)), options.get("timeout"))
+
+
+async def _run_function(scope: Scope, build: Callable[[Draft], None], timeout: float | None) -> None:
+    """Submit a write that runs the application's function.
+
+    That may fail only because the local copy is outdated. So a failed run sends its reads without its writes.
+    """
+    failures: list[Exception] = []  # of the last run
+
+    def run(draft: Draft) -> None:
+        failures.clear()
+        try:
+            build(draft)
+        except Exception as error:
+            if (isinstance(error, ConclaveError) and error.code in _OWN_CODES) or not draft.conditions:
+                raise
+            failures.append(error)
+            draft.operations.clear()
+
+    try:
+        await scope.submit(Write(run, rebuilds=True), timeout)
+    except ConclaveError:
+        if not failures:
+            raise
+    if failures:
+        raise failures[0]
 
 
 def single(write: Object) -> Write:

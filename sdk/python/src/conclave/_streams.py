@@ -34,6 +34,7 @@ class Stream(AsyncIterator[T]):
         self._key = key
         self._items: deque[T] = deque()
         self._compact_above = _COMPACT_ABOVE
+        self._largest = 0  # the items of one event, such as the first state, arrive at once and are no backlog
         self._changed = Signal()
         self._ended = False
         self._error: ConclaveError | None = None
@@ -59,14 +60,18 @@ class Stream(AsyncIterator[T]):
         self._end(None)
 
     def _push(self, event: object) -> None:
+        before = len(self._items)
         self._items.extend(self._select(event))
+        self._largest = max(self._largest, len(self._items) - before)
+        backlog = 0 if self._key else len(self._items)
         if self._key and len(self._items) > self._compact_above:
             latest: dict[Hashable, T] = {}
             for item in reversed(self._items):
                 latest.setdefault(self._key(item), item)
             self._items = deque(reversed(latest.values()))
             self._compact_above = 2 * len(latest) + _COMPACT_ABOVE
-        if len(self._items) >= _MAX_BACKLOG:
+            backlog = len(latest) - self._largest
+        if backlog >= _MAX_BACKLOG:
             self._end(ConclaveError("limit_exceeded", f"the consumer of this stream is {_MAX_BACKLOG} items behind"))
         elif self._items:
             self._changed.notify()
