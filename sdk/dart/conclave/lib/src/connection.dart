@@ -12,6 +12,7 @@ import 'race.dart';
 import 'replica.dart';
 import 'requests.dart';
 import 'socket.dart';
+import 'unreadable.dart';
 
 const _agent = 'dart/0.8.0';
 const _attemptTimeout = 10000;
@@ -70,6 +71,7 @@ final class Connection {
 
   ConclaveSocket? _socket;
   Race? _race;
+  final _unreadable = UnreadableFrames();
 
   /// Grows whenever a socket or an attempt is given up, so that its late callbacks do nothing.
   int _attempt = 0;
@@ -209,8 +211,15 @@ final class Connection {
       if (frame['error'] case final Json error) return _turnedAway(errorFromWire(error));
       _greeted(frame['ok'] as Json);
     } catch (e) {
-      _retry(unavailable('the server has sent an unreadable frame: $e'));
+      _cannotRead('the server has sent an unreadable frame: $e');
     }
+  }
+
+  void _cannotRead(String message) {
+    final count = isConnected ? _unreadable.count(_replica.rev) : 0;
+    if (count >= UnreadableFrames.giveUpAfter) return close(ConclaveException('internal', message));
+    if (count >= UnreadableFrames.snapshotAfter) _replica.reset();
+    _retry(unavailable(message));
   }
 
   void _greeted(Json ok) {
@@ -257,6 +266,7 @@ final class Connection {
 
   void _ended(int code, String reason) {
     final message = reason.isEmpty ? 'the connection has ended with code $code' : reason;
+    if (code == UnreadableFrames.closeCode) return _cannotRead(message);
     if (_leaving || code < 4100 || code > 4199) return _retry(unavailable(message));
     close(ConclaveException(_finalCodes[code] ?? 'unavailable', message));
   }

@@ -2,6 +2,7 @@ import 'dart:async';
 
 import 'claim.dart';
 import 'connection.dart';
+import 'early.dart';
 import 'hub.dart';
 import 'lease.dart';
 import 'locks.dart';
@@ -12,7 +13,8 @@ import 'writer.dart';
 /// The parts of a room that its stores, locks and claims share.
 final class Core {
   Core(this.hub, this.replica, this.connection, this.timeout, this.selection)
-    : lease = Lease(connection, replica, hub) {
+    : lease = Lease(connection, replica, hub),
+      early = EarlyMessages(hub) {
     writer = Writer(connection, replica, selection, lease, hub);
     connection.onSessionLost = (error) {
       writer.failWaiting(error);
@@ -25,6 +27,7 @@ final class Core {
   final Connection connection;
   final Selection selection;
   final Lease lease;
+  final EarlyMessages early;
   late final Writer writer;
   late final locks = Locks(this);
 

@@ -11,6 +11,7 @@ final class Operation {
       verb = write['do'] as String,
       store = write['store'] as String?,
       key = write['key'] as String?,
+      setsEnd = write.containsKey('ttl_ms') || write.containsKey('bind'),
       _prefix = write['prefix'] as String?;
 
   final String text;
@@ -18,6 +19,15 @@ final class Operation {
   final String? store;
   final String? key;
   final String? _prefix;
+
+  /// Whether it sets a deadline or a binding.
+  final bool setsEnd;
+
+  /// What a `put`, or the `patch` of a `change`, stores.
+  Object? get value => switch (decodeJson(text) as Json) {
+    {'ops': [final Json step]} => step['value'],
+    final write => write['value'],
+  };
 
   bool affects(Place at) => at.store == store && (_prefix == null ? at.key == key : at.key.startsWith(_prefix));
 
@@ -54,6 +64,11 @@ final class Draft {
   /// Reports whether a write that is sent first may change a key.
   bool follows(Place at) => _earlier.any((operation) => operation.affects(at));
 
+  /// Reports whether a key may have a deadline or a binding, whichever of the earlier writes are applied.
+  bool mayEnd(Place at) =>
+      (_replica.entry(at)?.expiresAt ?? _replica.entry(at)?.boundTo) != null ||
+      _earlier.any((operation) => operation.setsEnd && operation.affects(at));
+
   /// Returns the value of a key after the writes so far, or null if the key is absent.
   ({T? value})? read<T>(Place at) {
     final found = _exact(_selection.checkKey(at));
@@ -72,11 +87,11 @@ final class Draft {
       }
       return entry == null ? null : (value: exactValue(entry));
     }
-    if (last.verb != 'put' && last.verb != 'delete') {
+    if (last.verb != 'put' && last.verb != 'patch' && last.verb != 'delete') {
       if (operations.contains(last)) throw badRequest('"${at.key}" cannot be read after an atomic operation on it');
       _postpone();
     }
-    final found = last.verb == 'put' ? (value: (decodeJson(last.text) as Json)['value']) : null;
+    final found = last.verb == 'delete' ? null : (value: last.value);
     if (!operations.contains(last)) _expected[at] = found == null ? {'absent': true} : {'value': found.value};
     return found;
   }

@@ -139,7 +139,7 @@ final class Replica {
     for (final event in _objects(frame['events'])) {
       _applyEvent(event, changed, notices);
     }
-    notices.addAll(_objects(frame['ephemeral']).map(_message));
+    notices.addAll(_objects(frame['ephemeral']).expand(_message));
     if (rev != null) rev = frame['rev'] as int? ?? rev;
     changed.addAll({for (final at in changed.whereType<Place>()) (store: at.store)});
     changed.forEach(_hub.emit);
@@ -196,9 +196,9 @@ final class Replica {
         _state.keep(event);
         changed.add((kept: topic));
         // The sender gets a kept message for its list, even if it has not asked for an echo.
-        if (self == null || from['peer'] != self || event['echo'] == true) notices.add(_message(event));
+        if (self == null || from['peer'] != self || event['echo'] == true) notices.addAll(_message(event));
       case {'type': 'message'}:
-        notices.add(_message(event));
+        notices.addAll(_message(event));
     }
   }
 }
@@ -207,4 +207,8 @@ Iterable<Json> _objects(Object? list) => (list as List<Object?>? ?? const []).ca
 
 Place _place(Json json) => (store: json['store'] as String, key: json['key'] as String);
 
-(Object, Object) _message(Json json) => ((topic: json['topic'] as String), ConclaveMessage.fromJson(json));
+List<(Object, Object)> _message(Json json) {
+  final message = ConclaveMessage.fromJson(json);
+  final isUnkept = json['id'] == null && message.topic != '~presence';
+  return [((topic: message.topic), message), if (isUnkept) (Topic.unkeptMessage, message)];
+}

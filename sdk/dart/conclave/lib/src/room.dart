@@ -180,7 +180,9 @@ interface class ConclaveRoom extends ConclaveStore {
   }
 
   /// The messages on [topic] that arrive from now on.
-  Stream<ConclaveMessage> messages(String topic) => _core.hub.events((topic: _core.selection.checkTopic(topic)));
+  ///
+  /// Right after the join, a listener first gets the messages since the join, unless the topic keeps them.
+  Stream<ConclaveMessage> messages(String topic) => _core.early.andLater(_core.selection.checkTopic(topic));
 
   /// The messages that [topic] keeps, oldest first. They include this client's own.
   List<ConclaveKeptMessage> kept(String topic) => _core.replica.kept(_checkKept(topic));

@@ -1,9 +1,13 @@
 import 'batch.dart';
 import 'core.dart';
 import 'draft.dart';
+import 'exception.dart';
 import 'json.dart';
 import 'locks.dart';
 import 'replica.dart';
+
+/// What the client itself throws inside an application's function.
+const _ownCodes = {'bad_request', 'wrong_type', 'limit_exceeded'};
 
 /// The locks under which a store writes.
 final class Scope {
@@ -41,9 +45,29 @@ final class Scope {
   }
 
   /// Queues a write that is built again after a conflict.
+  ///
+  /// The application's function may fail only because the local copy is outdated. So a failed run sends its reads
+  /// without its writes.
   Future<void> attempt(void Function(Draft) build, Duration? timeout) async {
     check();
-    await core.writer.add(Write(build: build, conditional: true, guards: _guards), timeout ?? core.timeout);
+    (Object, StackTrace)? failure;
+    void run(Draft draft) {
+      failure = null;
+      try {
+        build(draft);
+      } catch (error, trace) {
+        if ((error is ConclaveException && _ownCodes.contains(error.code)) || draft.conditions.isEmpty) rethrow;
+        failure = (error, trace);
+        draft.operations.clear();
+      }
+    }
+
+    try {
+      await core.writer.add(Write(build: run, conditional: true, guards: _guards), timeout ?? core.timeout);
+    } on ConclaveException {
+      if (failure == null) rethrow;
+    }
+    if (failure case (final error, final trace)) Error.throwWithStackTrace(error, trace);
   }
 }
 

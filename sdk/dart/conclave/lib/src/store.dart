@@ -118,6 +118,8 @@ class ConclaveStore {
   ///
   /// [compute] gets null for an absent key. It runs again after a conflict, so it must have no side effects. If the
   /// current value is not a [T], the call fails with `wrong_type`.
+  ///
+  /// The entry keeps its binding, and its deadline unless [ttl] sets a new one.
   Future<T> change<T>(String key, T Function(T? current) compute, {Duration? ttl, Duration? timeout}) async =>
       await _change<T>(key, compute, ttl, timeout) as T;
 
@@ -136,13 +138,21 @@ class ConclaveStore {
     final (at, fences) = (_watched(key), _scope.fences);
     Object? result;
     await _scope.attempt((draft) {
-      final current = draft.read<T>(at)?.value;
+      final found = draft.read<T>(at);
+      final current = found?.value;
       switch (result = compute(current)) {
         case ConclaveChange.keep:
           result = current;
         case ConclaveChange.delete:
           result = null;
           draft.write({...keyWrite('delete', at, fences), 'if': ?draft.takeCondition(at)});
+        case final value when found != null && draft.mayEnd(at): // a put would clear the deadline and the binding
+          final step = {'op': 'replace', 'path': '', 'value': draft.restore(at, value)};
+          draft.write({
+            ...keyWrite('patch', at, fences, ttl),
+            'ops': [step],
+            'if': ?draft.takeCondition(at),
+          });
         case final value:
           final put = keyWrite('put', at, fences, ttl);
           draft.write({...put, 'value': draft.restore(at, value), 'if': ?draft.takeCondition(at)});
