@@ -50,8 +50,14 @@ internal class Batch(val state: State, private var lengthLeft: Long) {
     /** Returns the value that a key has if the writes so far are applied. */
     fun value(place: Place): JsonElement? {
         val last = operations.lastOrNull { it.affects(place) } ?: return state[place]?.value
-        if (last.string("do") != "put" && last.string("do") != "delete") postpone()
-        return last["value"]
+        if (last.string("do") !in listOf("put", "patch", "delete")) postpone()
+        return last.writtenValue
+    }
+
+    /** Reports whether a key may have a deadline or a binding, whichever of the writes so far are applied. */
+    fun mayEnd(place: Place): Boolean {
+        if (state[place]?.expiry != null || state[place]?.boundTo != null) return true
+        return operations.any { it.affects(place) && ("ttl_ms" in it || "bind" in it) }
     }
 
     /** Returns the condition under which [value] is right. */
@@ -63,7 +69,7 @@ internal class Batch(val state: State, private var lengthLeft: Long) {
     /** Returns all items that a list may have after the writes so far, whichever of them are applied. */
     fun possibleItems(place: Place): List<JsonElement> {
         val written = operations.filter { it.affects(place) }
-            .flatMap { listOf(it["value"], it["values"], it["initial"]) }
+            .flatMap { listOf(it.writtenValue, it["values"], it["initial"]) }
         return (listOf(state[place]?.value) + written).filterIsInstance<JsonArray>().flatten()
     }
 
@@ -80,6 +86,9 @@ internal class Batch(val state: State, private var lengthLeft: Long) {
         throw badRequest("the function has to wait for an earlier write")
     }
 }
+
+/** The only `patch` is that of `change`, which replaces the whole value. */
+private val JsonObject.writtenValue get() = (objects("ops").firstOrNull() ?: this)["value"]
 
 private fun JsonObject.affects(place: Place): Boolean = string("store") == place.store &&
     (string("key")?.equals(place.key) ?: place.key.startsWith(string("prefix").orEmpty()))

@@ -125,13 +125,14 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
     /**
      * Emits the later messages on a topic, and completes when the room ends. A message that is not a [T] is skipped,
      * and reported to [errors]. A collector that falls 10,000 messages behind fails with `limit_exceeded`.
+     * Right after the join, a collector first gets the messages since the join, unless the topic keeps them.
      */
     public inline fun <reified T> messages(topic: String): Flow<Message<T>> = messages(topic, serializer<T>())
 
     /** Like the other `messages`, with an explicit serializer. */
     override fun <T> messages(topic: String, serializer: KSerializer<T>): Flow<Message<T>> {
         core.watch.checkTopic(topic)
-        return core.messages.flow { it.topic == topic }.mapNotNull {
+        return core.messages.flow(topic).mapNotNull {
             orReport { Message(topic, core.values.decodeValue(topic, serializer, it.data), it.from) }
         }
     }

@@ -141,7 +141,7 @@ public open class ConclaveStore internal constructor(
     /**
      * Replaces a value with what [transform] makes of it, and returns the new value. This is a compare-and-set: if
      * somebody else was faster, [transform] runs again. It runs on a background thread while later writes wait, so it
-     * must be quick, and should have no side effects.
+     * must be quick, and should have no side effects. The entry keeps its deadline and its binding.
      *
      * What [T] cannot see, such as the fields of a newer version, is kept. Throws `wrong_type` if the value is not a
      * [T], or if the change would lose such data.
@@ -163,13 +163,7 @@ public open class ConclaveStore internal constructor(
         val place = watched(key)
         val fence = fences()[place]
         var result: T? = null
-        val write = Write(
-            writeTimeout,
-            guards,
-            mayShare = true,
-            isConditional = true,
-            runsAppCode = true,
-        ) { batch ->
+        val build = { batch: Batch ->
             val stored = batch.value(place)
             val condition = batch.condition(place)
             val old = core.values.decode(key, serializer, stored)
@@ -177,7 +171,12 @@ public open class ConclaveStore internal constructor(
                 is Edit.Set -> {
                     result = edit.value
                     val value = core.values.replace(key, serializer, stored, edit.value)
-                    place.request("put", "value" to value, "fence" to fence)
+                    if (stored != null && batch.mayEnd(place)) { // A put would clear the deadline and the binding.
+                        val step = fields("op" to "replace", "path" to "", "value" to value)
+                        place.request("patch", "ops" to listOf(step), "fence" to fence)
+                    } else {
+                        place.request("put", "value" to value, "fence" to fence)
+                    }
                 }
 
                 Edit.Delete -> place.request("delete", "fence" to fence).also { result = null }
@@ -192,7 +191,11 @@ public open class ConclaveStore internal constructor(
                 JsonObject(operation + ("if" to condition))
             }
         }
-        core.perform(write)
+        val failure = AppFailure()
+        val write = Write(writeTimeout, guards, mayShare = true, isConditional = true, runsAppCode = true) { batch ->
+            failure.request({ listOf(place.condition(batch.condition(place))) }) { build(batch) }
+        }
+        failure.perform(core, write)
         return result
     }
 
@@ -204,6 +207,7 @@ public open class ConclaveStore internal constructor(
     override suspend fun <T> transact(block: (Transaction) -> T): T {
         val fences = fences()
         lateinit var result: List<T>
+        val failure = AppFailure()
         val write = Write(
             writeTimeout,
             guards,
@@ -212,9 +216,13 @@ public open class ConclaveStore internal constructor(
             maxConflicts = MAX_CONFLICTS,
             runsAppCode = true,
         ) {
-            Draft(core, it, store, fences).apply { result = listOf(runOnce(block)) }.request()
+            val draft = Draft(core, it, store, fences)
+            failure.request(draft::reads) {
+                result = listOf(draft.runOnce(block))
+                draft.request()
+            }
         }
-        core.perform(write)
+        failure.perform(core, write)
         return result.single()
     }
 

@@ -43,6 +43,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
     private var successor: Socket? = null
     private var isWelcomed = false
     private var failures = 0
+    private val unreadable = UnreadableFrames(core.replica)
     private var lastError: ConclaveException? = null
 
     /** The session, the peer and its resume key. */
@@ -61,7 +62,10 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
             } catch (e: ConclaveException) {
                 e
             } catch (e: Exception) {
-                unavailable("the connection failed on an unreadable frame or an unexpected error: $e", e)
+                UnreadableFrame("the connection failed on an unreadable frame or an unexpected error: $e", e)
+            }
+            if (error is UnreadableFrame && isWelcomed && !unreadable.mayPass()) {
+                return ConclaveException("internal", error.message, cause = error)
             }
             socket?.abort()
             socket = null

@@ -29,7 +29,7 @@ internal class Core(room: String, options: RoomOptions) {
     val joined = CompletableDeferred<Unit>()
     val statusChanges = Broadcast<Status>()
     val changes = Broadcast<Change>()
-    val messages = Broadcast<Message<JsonElement>>()
+    val messages = Messages()
     val errors = Broadcast<ConclaveException>()
     val values = Values(options.json, options.idFields.toList())
     val watch = options.watch
@@ -144,8 +144,8 @@ internal class Core(room: String, options: RoomOptions) {
         }
     }
 
-    fun deliver(message: Message<JsonElement>) =
-        if (message.topic == PRESENCE_TOPIC) presence.receive(message) else messages.send(message)
+    fun deliver(message: Message<JsonElement>, isKept: Boolean = false) =
+        if (message.topic == PRESENCE_TOPIC) presence.receive(message) else messages.send(message, isKept)
 
     fun disconnected(error: ConclaveException) {
         requests.disconnected(error)
@@ -177,7 +177,8 @@ internal class Core(room: String, options: RoomOptions) {
         writer.ended = endError()
         joined.completeExceptionally(endError())
         failEverything(endError())
-        listOf(statusChanges, changes, messages, errors).forEach { it.close() }
+        listOf(statusChanges, changes, errors).forEach { it.close() }
+        messages.close()
         tallies.close()
         scope.cancel()
     }
@@ -196,6 +197,6 @@ internal class Core(room: String, options: RoomOptions) {
 
     private fun updateReady() {
         ready.value = status.value is Status.Connected && replica.rev != null
-        if (ready.value) joined.complete(Unit)
+        if (ready.value && joined.complete(Unit)) later(MESSAGES_HELD_FOR) { messages.stopHolding() }
     }
 }

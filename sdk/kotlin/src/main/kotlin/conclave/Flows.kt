@@ -16,7 +16,7 @@ private const val MAX_BACKLOG = 10_000
 
 /** Delivers items to any number of collectors. Each has its own buffer, so none can delay the room or the others. */
 internal class Broadcast<T> {
-    private class Collector<T>(val wants: (T) -> Boolean) {
+    class Collector<T>(val wants: (T) -> Boolean) {
         val items = Channel<T>(MAX_BACKLOG)
     }
 
@@ -26,9 +26,13 @@ internal class Broadcast<T> {
 
     val hasCollectors get() = collectors.isNotEmpty()
 
-    fun flow(wants: (T) -> Boolean = { true }): Flow<T> = flow<T> {
+    /** A collector begins with the items from [first], which runs under this object's monitor. */
+    fun flow(first: () -> List<T> = { emptyList() }, wants: (T) -> Boolean = { true }): Flow<T> = flow<T> {
         val collector = Collector(wants)
-        collectors += collector
+        synchronized(this@Broadcast) {
+            first().forEach { collector.items.trySend(it) }
+            collectors += collector
+        }
         try {
             if (closed) collector.items.close()
             for (item in collector.items) {
@@ -41,8 +45,11 @@ internal class Broadcast<T> {
         }
     }
 
-    fun send(item: T) {
-        for (collector in collectors) {
+    /** Returns the present collectors. Later ones are not added to the result. */
+    fun receivers(): Iterator<Collector<T>> = collectors.iterator()
+
+    fun send(item: T, receivers: Iterator<Collector<T>> = receivers()) {
+        for (collector in receivers) {
             if (!collector.wants(item) || collector.items.trySend(item).isSuccess) continue
             collectors -= collector
             collector.items.close(ConclaveException("limit_exceeded", "the collector is $MAX_BACKLOG items behind"))

@@ -133,7 +133,7 @@ internal class Replica(private val core: Core) {
                 val message = event.toMessage()
                 // The sender gets a kept message for its list, even if it has not asked for an echo.
                 val isOwn = "id" in event && message.from.peer == core.state.value.self
-                if (!isOwn || event.flag("echo")) core.deliver(message)
+                if (!isOwn || event.flag("echo")) core.deliver(message, isKept = "id" in event)
             }
 
             "session" -> if (core.state.value.self == null) {

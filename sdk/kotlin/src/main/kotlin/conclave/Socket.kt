@@ -14,6 +14,8 @@ import okhttp3.WebSocket
 import okhttp3.WebSocketListener
 import okio.ByteString
 
+private const val TOO_LARGE = 1009
+
 private val finalCodes = mapOf(
     4100 to "unauthenticated",
     4101 to "forbidden",
@@ -73,16 +75,20 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
         override fun onMessage(webSocket: WebSocket, text: String) {
             heardAt = Clock.now()
             pingedAt = null
-            val frame = parse(text) ?: return fail(unavailable("$server sent something that is not a Conclave frame"))
+            val frame = parse(text)
+                ?: return fail(UnreadableFrame("$server sent something that is not a Conclave frame"))
             frames.trySendBlocking(frame)
         }
 
-        override fun onMessage(webSocket: WebSocket, bytes: ByteString) = fail(unavailable("$server sent binary data"))
+        override fun onMessage(webSocket: WebSocket, bytes: ByteString) {
+            fail(UnreadableFrame("$server sent binary data"))
+        }
 
         override fun onClosing(webSocket: WebSocket, code: Int, reason: String) {
             val message = reason.ifEmpty { "$server closed the connection with code $code" }
             val retry = if (code in 4100..4199) Retry.NEVER else Retry.SAFE
-            fail(ConclaveException(finalCodes[code] ?: "unavailable", message, retry))
+            val error = ConclaveException(finalCodes[code] ?: "unavailable", message, retry)
+            fail(if (code == TOO_LARGE) UnreadableFrame(message) else error)
             ended.complete(Unit)
         }
 

@@ -111,11 +111,8 @@ internal class Draft(
         isOver = true
     }
 
-    /** Returns the request, or `null` if the block has neither read nor written. */
-    fun request(): JsonObject? {
-        for ((key, value) in moves.restore(::isOverwritten)) {
-            written[key] = JsonObject(written.getValue(key) + ("value" to value))
-        }
+    /** Returns the conditions under which all that the block has read is right. */
+    fun reads(): List<JsonObject> {
         val lists = listed.map { prefix ->
             val entries = under(prefix)
             val newest = entries.maxOfOrNull { it.rev } ?: 0
@@ -123,11 +120,19 @@ internal class Draft(
         }
         val keys = read.filter { listed.none(it::startsWith) }.map { Place(store, it) }
             .map { it.condition(batch.condition(it)) }
+        return lists + keys
+    }
+
+    /** Returns the request, or `null` if the block has neither read nor written. */
+    fun request(): JsonObject? {
+        for ((key, value) in moves.restore(::isOverwritten)) {
+            written[key] = JsonObject(written.getValue(key) + ("value" to value))
+        }
         val deletions = cleared.map { prefix ->
             val held = fences.filterKeys { it.store == store && it.key.startsWith(prefix) }.mapKeys { it.key.key }
             fields("do" to "delete", "store" to store, "prefix" to prefix, "fences" to held.ifEmpty { null })
         }
-        val (conditions, operations) = lists + keys to deletions + written.values + atomics
+        val (conditions, operations) = reads() to deletions + written.values + atomics
         return if (conditions.isEmpty() && operations.isEmpty()) null else transaction(conditions, operations)
     }
 
