@@ -61,8 +61,14 @@ struct Batch {
   /// Returns the value that a key has if the writes so far are applied.
   func value(at place: Place) throws -> JSONValue? {
     guard let last = operations(on: place).last else { return replica[place]?.value }
-    guard last["do"] == "put" || last["do"] == "delete" else { throw Undecided() }
-    return last["value"]
+    guard ["put", "patch", "delete"].contains(last["do"]?.string ?? "") else { throw Undecided() }
+    return last.writtenValue
+  }
+
+  /// Reports whether a key may have a deadline or a binding, whichever of the writes so far are applied.
+  func mayEnd(_ place: Place) -> Bool {
+    if replica[place]?.expiresAt != nil || replica[place]?.boundTo != nil { return true }
+    return operations(on: place).contains { $0["ttl_ms"] != nil || $0["bind"] != nil }
   }
 
   /// Returns the condition under which `value(at:)` is right.
@@ -79,6 +85,9 @@ struct Batch {
 }
 
 extension JSONValue {
+  /// The value of an operation. The only `patch` is that of `change`, which replaces the whole value.
+  var writtenValue: JSONValue? { (self["ops"]?.array?.first ?? self)["value"] }
+
   static func transaction(if conditions: [JSONValue], then operations: [JSONValue]) -> JSONValue {
     JSONValue(fields: [
       ("do", "txn"), ("if", conditions.isEmpty ? nil : JSONValue(conditions)), ("then", JSONValue(operations)),

@@ -134,10 +134,15 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
   }
 
   /// Returns the messages that arrive on a topic from now on, ephemeral or not.
+  /// Right after the join, the stream begins with the messages since the join, unless the topic keeps them.
   /// If the consumer falls behind by 10,000 messages, the oldest are dropped, and ``errors()`` reports that.
   public func messages(_ topic: String) -> AsyncStream<Message> {
     guard core.passes({ try $0.check(topic: topic) }) else { return .ended }
-    return core.stream(of: [.messages(Name(topic))], keeping: 10_000) { [core] payload, continuation in
+    let ended: @Sendable () -> Void = { [early = core.early] in early.streamEnded(Name(topic)) }
+    return core.stream(of: [.messages(Name(topic))], keeping: 10_000, ended: ended) { [core] payload, continuation in
+      if case .none = payload {
+        for message in core.early.replay(Name(topic)) { continuation.yield(message) }
+      }
       guard case .message(let message) = payload, case .dropped = continuation.yield(message) else { return }
       core.report(ConclaveError(.limitExceeded, "a message on \(topic) was dropped, because its stream is not read"))
     }

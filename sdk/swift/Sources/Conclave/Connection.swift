@@ -25,6 +25,7 @@ final class Connection {
   private var attempt = 0
   private var server: Int
   private var failures = 0
+  private var unreadable = UnreadableFrames()
   private var isPausing = false
   /// The time limit of the current attempt, or the pause before the next.
   private var step: Monitor.Timer?
@@ -188,7 +189,7 @@ final class Connection {
   }
 
   private func receive(_ frame: JSONValue?) {
-    guard let frame, case .object = frame.storage else { return retry(after: failure("it sent an unreadable frame")) }
+    guard let frame, case .object = frame.storage else { return cannotRead("it sent an unreadable frame") }
     liveness.heard()
     guard let id = frame["id"]?.int else { return core.receive(frame) }
     if id != hello?.id { return core.requests.receive(response: frame, id: id) }
@@ -204,6 +205,13 @@ final class Connection {
     }
     liveness.start(pingInterval: (welcome["ping_ms"]?.double ?? 20_000) / 1000)
     core.connected(welcome, helloSentAt: helloSentAt)
+  }
+
+  private func cannotRead(_ reason: String) {
+    let count = core.isConnected ? unreadable.count(at: core.rev) : 0
+    if count >= UnreadableFrames.giveUpAfter { return core.close(ConclaveError(.internal, failure(reason).message)) }
+    if count >= UnreadableFrames.snapshotAfter { core.reset() }
+    retry(after: failure(reason))
   }
 
   private func refused(_ error: ConclaveError) {
@@ -232,6 +240,8 @@ final class Connection {
       core.close(ConclaveError(Self.finalCodes[code] ?? .unavailable, message))
     } else if let announcedEnd {
       core.close(announcedEnd)
+    } else if code == UnreadableFrames.closeCode {
+      cannotRead("a message is too large")
     } else {
       retry(after: failure(reason.isEmpty ? "it was closed" : reason))
     }

@@ -16,6 +16,8 @@ final class Core: Monitor, @unchecked Sendable {
   private(set) lazy var presence = Presence(self)
   private(set) lazy var clock = RoomClock(self)
   var observers = Observers()
+  let early = EarlyMessages()
+  private var earlyTimer: Timer?
 
   private(set) var status = ConclaveRoom.Status.reconnecting(.unavailable("the room has not connected yet"))
   private(set) var peerID = ""
@@ -87,7 +89,8 @@ final class Core: Monitor, @unchecked Sendable {
     observers.finishAll()
     joining?.call.fail(cause)
     for call in leaving { call.succeed(()) }
-    (joining, leaving, leaveTimer) = (nil, [], nil)
+    early.end()
+    (joining, leaving, leaveTimer, earlyTimer) = (nil, [], nil, nil)
   }
 
   func connected(_ welcome: JSONValue, helloSentAt: TimeInterval) {
@@ -152,7 +155,7 @@ final class Core: Monitor, @unchecked Sendable {
     for message in frame["ephemeral"]?.array ?? [] { deliver(message) }
   }
 
-  private func reset() {
+  func reset() {
     rev = nil
     partialSnapshot = Replica()
   }
@@ -165,6 +168,7 @@ final class Core: Monitor, @unchecked Sendable {
     publish(Array(places), peersChanged: true)
     notify(.kept)
     presence.rightsChanged()
+    if joining != nil { earlyTimer = after(EarlyMessages.heldFor) { [early] in early.end() } }
     joining?.call.succeed(())
     joining = nil
     writer.advance()
@@ -221,6 +225,7 @@ final class Core: Monitor, @unchecked Sendable {
   private func deliver(_ wire: JSONValue) {
     guard let message = ConclaveRoom.Message(wire: wire, peers: replica.peers) else { return }
     if message.topic == Presence.topic { presence.receive(message.data, from: wire["from"]?["peer"]?.string) }
+    if message.topic != Presence.topic && wire["id"] == nil { early.hold(message) }
     notify(.messages(Name(message.topic)), .message(message))
   }
 }

@@ -71,6 +71,9 @@ struct FoundationSocket: WebSocketConnection {
     }
 
     private func ended(_ task: URLSessionWebSocketTask, _ error: (any Error)?) {
+      if let error = error as NSError?, error.domain == NSPOSIXErrorDomain, error.code == Int(EMSGSIZE) {
+        return onEvent(.closed(code: UnreadableFrames.closeCode, reason: error.localizedDescription))
+      }
       var reason = task.closeReason.map { String(decoding: $0, as: UTF8.self) } ?? error?.localizedDescription ?? ""
       if let status = (task.response as? HTTPURLResponse)?.statusCode, status != 101 { reason = "HTTP \(status)" }
       onEvent(.closed(code: task.closeCode == .invalid ? nil : task.closeCode.rawValue, reason: reason))

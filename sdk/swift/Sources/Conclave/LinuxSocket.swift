@@ -118,7 +118,9 @@
         let begin = start + 2 + (marker == 126 ? 2 : marker == 127 ? 8 : 0)
         guard input.count >= begin else { return }
         let length = marker < 126 ? UInt64(marker) : input[start + 2..<begin].reduce(0) { $0 << 8 | UInt64($1) }
-        guard length <= maxMessageBytes - message.count else { throw SocketEnd("a message is too large") }
+        guard length <= maxMessageBytes - message.count else {
+          throw SocketEnd("a message is too large", code: UnreadableFrames.closeCode)
+        }
         let end = begin + Int(length)
         guard input.count >= end else { return }
         try handle(head: input[start], Array(input[begin..<end]))

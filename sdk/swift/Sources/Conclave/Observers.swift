@@ -58,7 +58,7 @@ extension Core {
 
   /// Returns a stream that `feed` fills: once now, and then after each change in the topics. It ends with the room.
   func stream<Element: Sendable>(
-    of topics: [Observers.Topic], keeping limit: Int,
+    of topics: [Observers.Topic], keeping limit: Int, ended: (@Sendable () -> Void)? = nil,
     feed: @escaping (Observers.Payload, AsyncStream<Element>.Continuation) -> Void
   ) -> AsyncStream<Element> {
     let (stream, continuation) = AsyncStream.makeStream(of: Element.self, bufferingPolicy: .bufferingNewest(limit))
@@ -67,6 +67,7 @@ extension Core {
       guard closure == nil else { return continuation.finish() }
       let id = observers.add(topics, finish: { continuation.finish() }, handler: { feed($0, continuation) })
       continuation.onTermination = { [weak self] _ in
+        ended?()
         guard let self else { return }
         self.async { self.observers.remove(id, from: topics) }
       }

@@ -21,7 +21,7 @@ extension ConclaveStore {
   /// must be quick and have no side effects. If it throws, nothing is written.
   ///
   /// What `Value` cannot see, such as the fields of a newer version, is kept. The call throws `wrongType` if the change
-  /// would lose such data.
+  /// would lose such data. The entry keeps its deadline and its binding.
   @discardableResult
   public func change<Value: Codable & Sendable>(
     _ key: String, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation,
@@ -42,15 +42,26 @@ extension ConclaveStore {
     let (place, coders, outcome) = (try watched(key), coders, Outcome<Value>())
     let fence = ("fence", fences[place].map { JSONValue($0) })
     let traits = Writer.Traits(guards: guards, mayShare: true, retriesConflicts: true, runsAppCode: true)
-    try await write(traits, timeout: timeout, isolation: isolation) { batch in
+    try await writeConfirming(traits, timeout: timeout, isolation: isolation) { batch, failure in
       let (stored, condition) = try (batch.value(at: place), batch.condition(at: place))
       let old: Value? = try coders.decode(stored, key: key)
       var operation: JSONValue?
-      switch try decide(old) {
+      let decision: Edit<Value>
+      do {
+        decision = try decide(old)
+      } catch {
+        return try failure.confirmation(of: error) { [place.condition(condition)] }
+      }
+      switch decision {
       case .set(let new):
         outcome.value = .some(new)
         let value = try coders.encode(new, replacing: stored, key: key)
-        operation = place.request("put", [("value", value), fence])
+        if stored != nil && batch.mayEnd(place) {  // A put would clear the deadline and the binding.
+          let step: JSONValue = ["op": "replace", "path": "", "value": value]
+          operation = place.request("patch", [("ops", JSONValue([step])), fence])
+        } else {
+          operation = place.request("put", [("value", value), fence])
+        }
       case .delete:
         outcome.value = nil
         operation = place.request("delete", [fence])
@@ -80,9 +91,13 @@ extension ConclaveStore {
     let (fences, options, outcome) = (fences, core.options, Outcome<Value>())
     let traits = Writer.Traits(
       guards: guards, mayShare: true, retriesConflicts: true, maxConflicts: 30, runsAppCode: true)
-    try await write(traits, timeout: timeout, isolation: isolation) { [storeName] batch in
+    try await writeConfirming(traits, timeout: timeout, isolation: isolation) { [storeName] batch, failure in
       var transaction = StoreTransaction(store: storeName, batch: batch, fences: fences, options: options)
-      outcome.value = .some(try body(&transaction))
+      do {
+        outcome.value = .some(try body(&transaction))
+      } catch {
+        return try failure.confirmation(of: error, reads: transaction.reads)
+      }
       return try transaction.finish()
     }
     guard let value = outcome.value else { preconditionFailure("a transaction that succeeds has run") }
@@ -99,7 +114,7 @@ extension ConclaveStore {
     let traits = Writer.Traits(guards: guards, mayShare: true, runsAppCode: true)
     try await write(traits, timeout: timeout, isolation: isolation) { batch in
       // These are all items that the list may have, whichever of the earlier writes are applied.
-      let earlier: [JSONValue?] = batch.operations(on: place).map { $0["value"] ?? $0["values"] }
+      let earlier: [JSONValue?] = batch.operations(on: place).map { $0.writtenValue ?? $0["values"] }
       let stored: [JSONValue] = ([batch.replica[place]?.value] + earlier).flatMap { $0?.array ?? [] }
       let views = stored.map { (stored: $0, seen: coders.view(of: $0, as: type)) }
       let similar = Dictionary(grouping: views) { $0.seen?.unordered }

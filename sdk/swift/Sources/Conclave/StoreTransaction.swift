@@ -87,12 +87,8 @@ public struct StoreTransaction {
     cleared.insert(Name(prefix))
   }
 
-  /// Returns the request, or `nil` if the closure has neither read nor written.
-  mutating func finish() throws -> JSONValue? {
-    if let misuse { throw misuse }
-    for (key, value) in try moves.restore(order: order, isOverwritten: isOverwritten) {
-      write("put", key, [("value", value), ("ttl_ms", written[key]?["ttl_ms"])])
-    }
+  /// Returns the conditions under which all that the closure has read is right.
+  func reads() throws -> [JSONValue] {
     let lists: [JSONValue] = try listed.map { prefix in
       try batch.checkUnwritten(place(prefix))  // The closure may have caught that error.
       let revs = entries(under: prefix).map(\.value.rev)
@@ -103,6 +99,15 @@ public struct StoreTransaction {
     }
     let keys = try read.filter { !listed.contains(where: $0.starts) }.map(place)
       .map { try $0.condition(batch.condition(at: $0)) }
+    return lists + keys
+  }
+
+  /// Returns the request, or `nil` if the closure has neither read nor written.
+  mutating func finish() throws -> JSONValue? {
+    if let misuse { throw misuse }
+    for (key, value) in try moves.restore(order: order, isOverwritten: isOverwritten) {
+      write("put", key, [("value", value), ("ttl_ms", written[key]?["ttl_ms"])])
+    }
     let deletions = cleared.map { prefix in
       let held = fences.filter { $0.key.store == store && $0.key.key.starts(with: prefix) }
       let list = held.isEmpty ? nil : JSONValue(fields: held.map { ($0.key.key.text, JSONValue($0.value)) })
@@ -111,7 +116,7 @@ public struct StoreTransaction {
       ])
     }
     let writes: [JSONValue] = order.compactMap { written[$0] } + atomics.map(\.request)
-    let (conditions, operations) = (lists + keys, deletions + writes)
+    let (conditions, operations) = try (reads(), deletions + writes)
     return conditions.isEmpty && operations.isEmpty ? nil : .transaction(if: conditions, then: operations)
   }
 
