@@ -42,6 +42,7 @@ type proxy struct {
 	hanging int                // how many such connections the client has open
 	pingMs  int                // replaces ping_ms in the responses to hellos, unless it is 0
 	older   bool               // new sockets act like those of a node without the request `writes`
+	garbled string             // frames of the stream with this text become unreadable, unless it is ""
 	stopped bool
 	peer    string // from the last response to a hello
 	audit   audit
@@ -166,9 +167,10 @@ type command struct {
 	Do     string  // a key of socketActions, "down" or "up"
 	Close  int     // closes the client's socket with this code
 	Inject *string // sends this text frame to the client
-	Hang   int     // so many of the next sockets never open
-	PingMs int     `json:"ping_ms"`
-	Uplink int     `json:"uplink_kbps"`
+	Garble string
+	Hang   int // so many of the next sockets never open
+	PingMs int `json:"ping_ms"`
+	Uplink int `json:"uplink_kbps"`
 }
 
 // socketActions apply to all sockets that are open.
@@ -201,7 +203,7 @@ func (p *proxy) apply(c command) error {
 	case c.Uplink != 0:
 		p.uplink.limit(c.Uplink)
 		action = func(*socket) {}
-	case c.PingMs != 0 || c.Hang != 0:
+	case c.PingMs != 0 || c.Hang != 0 || c.Garble != "":
 		action = func(*socket) {}
 	case c.Close != 0:
 		action = func(s *socket) {
@@ -217,6 +219,7 @@ func (p *proxy) apply(c command) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.faults[c.On] = append(p.faults[c.On], c.Faults...)
+	p.garbled = cmp.Or(c.Garble, p.garbled)
 	p.toHang += c.Hang
 	p.pingMs = cmp.Or(c.PingMs, p.pingMs)
 	p.older = p.older || c.Do == "older_nodes"

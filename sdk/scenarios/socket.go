@@ -3,6 +3,7 @@
 package scenarios
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -208,6 +209,9 @@ func (s *socket) stream(frame object, data []byte) {
 	}
 	if frame.has("tally") && frame.number("for") == s.withheld {
 		data = fmt.Appendf(nil, `{"tally":{"counts":null,"withheld":"min_changes"},"for":%d}`, s.withheld)
+	}
+	if s.p.garbled != "" && bytes.Contains(data, []byte(s.p.garbled)) {
+		data = data[:len(data)/2]
 	}
 	isLastPage := frame.has("snapshot") && frame.has("rev")
 	if isLastPage {

@@ -127,6 +127,17 @@ class Client {
           plus > 0 ? tx.delete(key) : tx.set(key, {'seat': 4});
           tx.add('stock', plus, min: 0);
         });
+      case 'spend':
+        int less(int? credit) => (credit ?? 0) > 0 ? credit! - 1 : throw const FormatException('no credit');
+        void spend(ConclaveTransaction tx) => tx
+          ..set('tried', true)
+          ..set(key, less(tx.get<int>(key)));
+        try {
+          await (call['alone'] == true ? store.change<int>(key, less) : store.transact(spend));
+          return {'spent': true};
+        } on FormatException {
+          return {'spent': false};
+        }
       case 'count':
         final prefix = call['prefix'] as String;
         await store.transact(
@@ -135,7 +146,7 @@ class Client {
             ..deletePrefix(prefix),
         );
       case 'listen':
-        room.messages(topic).listen((m) => notify('message', {'topic': m.topic, 'value': encodeJson(m.data)}));
+        listen(topic);
       case 'send':
         await room.send(topic, value, ephemeral: call['ephemeral'] == true);
       case 'set_presence':
@@ -196,8 +207,12 @@ class Client {
         'code': ?change.error?.code,
       }),
     );
+    if (call['topic'] case final String topic) listen(topic);
     return {'took_us': watch.elapsedMicroseconds};
   }
+
+  void listen(String topic) =>
+      room.messages(topic).listen((m) => notify('message', {'topic': m.topic, 'value': encodeJson(m.data)}));
 
   void subscribe(String key, String? other, Object? listener) {
     // As in Flutter, the zone catches what a listener throws.

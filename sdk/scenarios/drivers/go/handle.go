@@ -78,6 +78,8 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		return room.deleteMessage(ctx, c)
 	case "buy":
 		return room.buy(ctx, c)
+	case "spend":
+		return room.spend(ctx, c, ok)
 	case "ticket":
 		return room.ticket(ctx, c)
 	case "set_self":

@@ -136,6 +136,24 @@ func (m *membership) buy(ctx context.Context, c call) error {
 	return err
 }
 
+// spend subtracts 1 from a credit, or fails with an error of its own.
+func (m *membership) spend(ctx context.Context, c call, ok fields) error {
+	errNoCredit := errors.New("no credit")
+	_, err := client.Transact(ctx, m.Room, func(tx *client.Tx) error {
+		credit, _, err := client.GetAs[int](ctx, tx, c.Key)
+		err = errors.Join(err, tx.Put("tried", true), tx.Put(c.Key, credit-1))
+		if err == nil && credit == 0 {
+			return errNoCredit
+		}
+		return err
+	})
+	ok["spent"] = err == nil
+	if errors.Is(err, errNoCredit) {
+		return nil
+	}
+	return err
+}
+
 // ticket buys or returns a ticket, unless that has already been done.
 func (m *membership) ticket(ctx context.Context, c call) error {
 	_, err := client.Transact(ctx, m.Room, func(tx *client.Tx) error {

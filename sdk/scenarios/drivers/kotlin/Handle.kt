@@ -55,7 +55,11 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
         val key = call.string("key").orEmpty()
         val topic = call.string("topic").orEmpty()
         when (call.text("do")) {
-            "join" -> return fields("took_us" to measureTime { join(call) }.inWholeMicroseconds)
+            "join" -> {
+                val took = measureTime { join(call) }
+                if (topic.isNotEmpty()) listen(topic)
+                return fields("took_us" to took.inWholeMicroseconds)
+            }
 
             "leave" -> leave()
 
@@ -104,6 +108,8 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
                 }
             }
 
+            "spend" -> return fields("spent" to spend(key, call.flag("alone")))
+
             "count" -> room.transact { tx ->
                 tx.set(key, tx.entries<JsonElement>(call.text("prefix")).size)
                 tx.deletePrefix(call.text("prefix"))
@@ -111,15 +117,7 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
 
             "subscribe" -> subscribe(key, call.string("other"), call.string("listener"))
 
-            "listen" -> background {
-                room.messages<JsonElement>(topic).collect {
-                    tell(
-                        "message",
-                        "topic" to topic,
-                        "value" to it.data.toText(),
-                    )
-                }
-            }
+            "listen" -> listen(topic)
 
             "send" -> if (call.flag(
                     "ephemeral",
@@ -190,6 +188,27 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
             else -> error("unknown call $verb")
         }
         return fields("value" to store.entry(key)?.value?.toText())
+    }
+
+    private fun listen(topic: String) = background {
+        room.messages<JsonElement>(topic).collect { tell("message", "topic" to topic, "value" to it.data.toText()) }
+    }
+
+    private suspend fun spend(key: String, isAlone: Boolean): Boolean {
+        fun less(credit: Int?) = if (credit == null || credit == 0) throw ArithmeticException() else credit - 1
+        try {
+            if (isAlone) {
+                room.change<Int>(key) { less(it) }
+            } else {
+                room.transact { tx ->
+                    tx.set("tried", true)
+                    tx.set(key, less(tx.get<Int>(key)))
+                }
+            }
+        } catch (_: ArithmeticException) {
+            return false
+        }
+        return true
     }
 
     private fun increased(old: JsonElement?, field: String?, amount: Long): JsonElement {

@@ -99,6 +99,8 @@ class Client:
             c["room"], servers=c["servers"], name=c["name"], token=token, timeout=TIMEOUT, watch=watch
         )
         consume(self.room.status_changes(), report)
+        if "topic" in c:
+            await self.listen(c)
         return {"took_us": microseconds_since(begun)}
 
     async def leave(self, _: Fields) -> None:
@@ -193,6 +195,22 @@ class Client:
             tx.add("stock", c["plus"], min=0)
 
         await self.room.transact(ticket)
+
+    async def spend(self, c: Fields) -> Fields:
+        def less(credit: int | None) -> int:
+            if not credit:
+                raise ArithmeticError("no credit")
+            return credit - 1
+
+        def spend(tx: conclave.Transaction) -> None:
+            tx.set("tried", True)
+            tx.set(c["key"], less(tx.get(c["key"])))
+
+        try:
+            await (self.room.change(c["key"], less) if c.get("alone") else self.room.transact(spend))
+        except ArithmeticError:
+            return {"spent": False}
+        return {"spent": True}
 
     async def count(self, c: Fields) -> None:
         def count(tx: conclave.Transaction) -> None:

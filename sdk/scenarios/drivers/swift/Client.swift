@@ -108,10 +108,8 @@ final class Client {
       }
     case "peers": return ["names": JSONValue(room.peers.compactMap(\.name).sorted().map { JSONValue($0) })]
     case "subscribe": subscribe(call, to: key, in: room)
-    case "listen":
-      listen(to: room.messages(topic)) {
-        self.notify("message", [("topic", JSONValue(topic)), ("value", text($0.data))])
-      }
+    case "listen": listen(on: topic, in: room)
+    case "spend": return ["spent": JSONValue(try await spend(key, alone: call["alone"] == true, in: room))]
     case "send" where call["ephemeral"] == true: try room.sendEphemeral(topic, value(of: call))
     case "send": try await room.send(topic, value(of: call))
     case "set_presence": try room.setPresence(value(of: call))
@@ -186,7 +184,36 @@ final class Client {
       case .closed(let error): self.report("closed", error)
       }
     }
+    if let topic = call["topic"]?.string { listen(on: topic, in: room) }
     return ["took_us": JSONValue(Int(took * 1e6))]
+  }
+
+  private func listen(on topic: String, in room: ConclaveRoom) {
+    listen(to: room.messages(topic)) {
+      self.notify("message", [("topic", JSONValue(topic)), ("value", text($0.data))])
+    }
+  }
+
+  private func spend(_ key: String, alone: Bool, in room: ConclaveRoom) async throws -> Bool {
+    struct NoCredit: Error {}
+    let less: @Sendable (Int?) throws -> Int = { credit in
+      guard let credit, credit > 0 else { throw NoCredit() }
+      return credit - 1
+    }
+    do {
+      if alone {
+        try await room.change(key, less)
+      } else {
+        try await room.transact { transaction in
+          try transaction.set("tried", true)
+          let credit = try transaction.value(key, as: Int.self)
+          try transaction.set(key, less(credit))
+        }
+      }
+    } catch is NoCredit {
+      return false
+    }
+    return true
   }
 
   private func nextToken() throws -> String {

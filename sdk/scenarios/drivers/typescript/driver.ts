@@ -15,6 +15,7 @@ interface Call {
   name: string
   tokens: string[]
   store?: string
+  alone?: boolean
   key: string
   value: string
   topic: string
@@ -109,7 +110,35 @@ class Client {
     this.room.onStatus((status, { error, newPeer, newSession }) =>
       this.notify('status', { status, code: error?.code, new_peer: !!newPeer, new_session: !!newSession }),
     )
+    if (c.topic) this.listen(c)
     return { took_us: microsecondsSince(begun) }
+  }
+
+  private listen(c: Call) {
+    this.room.onMessage(c.topic, data => this.notify('message', { topic: c.topic, value: text(data) }))
+  }
+
+  private async spend(c: Call) {
+    const less = (credit?: number) => {
+      if (!credit) throw new RangeError('no credit')
+      return credit - 1
+    }
+    try {
+      if (c.alone) await this.change(c, less)
+      else {
+        await this.room.transact(
+          state => {
+            state.tried = true
+            state[c.key] = less(state[c.key])
+          },
+          { deadline: 120_000 },
+        )
+      }
+      return { spent: true }
+    } catch (error) {
+      if (error instanceof RangeError) return { spent: false }
+      throw error
+    }
   }
 
   private async timeWrites(c: Call) {
@@ -206,6 +235,7 @@ class Client {
         },
         { deadline: 120_000 },
       ),
+    spend: c => this.spend(c),
     vote: c =>
       this.room.transact(
         (state, tx) => {
@@ -222,8 +252,7 @@ class Client {
         { deadline: 120_000 },
       ),
 
-    listen: c =>
-      void this.room.onMessage(c.topic, data => this.notify('message', { topic: c.topic, value: text(data) })),
+    listen: c => this.listen(c),
     send: c => this.room.send(c.topic, parse(c.value), { ephemeral: c.ephemeral, deadline: 120_000 }),
     kept: c => ({ value: text(this.room.messages(c.topic).map(m => m.data)), has_older: this.room.hasOlder(c.topic) }),
     load_older: c => this.room.loadOlder(c.topic, c.count),
