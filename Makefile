@@ -57,7 +57,7 @@ ci: ## what .ci/run runs once it has installed the tools
 
 test-all: ## everything, before a release; `.ci/run test-all` also installs the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-go test-e2e test-typescript test-go-norace test-only-go \
-	  livekit lint-platforms test-kubernetes test-console test-generated $(ALWAYS) -- test-hostile
+	  livekit lint-platforms test-kubernetes test-containers test-console test-generated $(ALWAYS) -- test-hostile
 
 # A test says through internal/tier when it runs, and .ci/tier runs the tests of one tier. make lint runs vet.
 GO_TEST    = go test -vet=off -timeout 30m $(TESTFLAGS)
@@ -110,7 +110,11 @@ test-only-go: ## as an ordinary user who has only Go; needs root on Debian
 	.ci/only-go .ci/tier OnlyGo ./cmd/conclave -- go test -vet=off
 
 test-kubernetes: bin/conclave ## the Helm chart on a real control plane; needs root and .ci/toolchains kubernetes
-	CONCLAVE=$(CURDIR)/bin/conclave $(GO_TEST) -count=1 ./deploy/charttest
+	CONCLAVE=$(CURDIR)/bin/conclave $(GO_TEST) -count=1 -skip TestContainers ./deploy/charttest
+
+test-containers: bin/conclave ## the image and the Compose files in Podman; needs root and .ci/toolchains containers
+	go mod download
+	CONCLAVE=$(CURDIR)/bin/conclave $(GO_TEST) -count=1 -run TestContainers ./deploy/charttest
 
 manifest: ## generates deploy/kubernetes/conclave.yaml from the Helm chart
 	go test -count=1 -v -run TestManifest ./deploy/charttest -update

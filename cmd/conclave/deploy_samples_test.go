@@ -21,7 +21,6 @@ func TestDeploy_the_samples_require_tokens_and_their_keys(t *testing.T) {
 		t.Skip("this test needs openssl")
 	}
 	dir := t.TempDir()
-	saveFile(t, filepath.Join(dir, "policy.yaml"), "roles: {guest: {join: true}}")
 	script := commandsUnder(t, "../../deploy/README.md", "Keys and policy")[0]
 	steps := exec.CommandContext(t.Context(), "sh", "-ec", script)
 	steps.Dir = dir

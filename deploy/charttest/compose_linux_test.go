@@ -26,8 +26,7 @@ func TestCompose_restore_and_lost_majority(t *testing.T) {
 			ip -n n$i link set eth0 up
 			ip -n n$i link set lo up
 			echo 10.245.0.$i n$i n$i.test >> hosts
-		done
-		echo 'roles: {guest: {join: true}}' > policy.yaml`)
+		done`)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		openLog(t, name)
 	}
@@ -38,7 +37,7 @@ func TestCompose_restore_and_lost_majority(t *testing.T) {
 	run(t, stepsOf(t, "deploy/README.md", "Keys and policy")+
 		"mkdir sample; cp -r access repo/deploy/docker/compose.yaml sample; cd sample; "+up)
 	restoreAndRecover(t, "--server 127.0.0.1:7400 --operator-key operator.key",
-		"cp newest.backup sample/access; cd sample\n"+stepsOf(t, "deploy/README.md", "Docker"),
+		"cp newest.backup sample/access; cd sample\n"+stepsOf(t, "deploy/README.md", "Restore the sample"),
 		"cd sample; "+down+"; rm -r projects/*/n[12]\n"+strings.Replace(recovery, "--rm conclave", "--rm n3", 1))
 	run(t, "cd sample; "+down)
 

@@ -1,5 +1,5 @@
 // Package charttest tests the Helm chart against a real Kubernetes control plane, and the manual's steps for Compose.
-// `make test-kubernetes` runs it.
+// `make test-kubernetes` and `make test-containers` run it.
 package charttest
 
 import (
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	home, _ := os.UserHomeDir()
-	for _, tools := range []string{"kubernetes", "weed"} {
+	for _, tools := range []string{"kubernetes", "weed", "docker-compose"} {
 		os.Setenv("PATH", filepath.Join(home, ".cache/conclave", tools, "bin")+":"+os.Getenv("PATH"))
 	}
 	os.Setenv("KUBECONFIG", os.DevNull)
@@ -55,7 +55,7 @@ func need(t *testing.T, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("%s is missing: run .ci/toolchains kubernetes seaweedfs", program)
+			t.Skipf("%s is missing: run .ci/toolchains kubernetes seaweedfs containers", program)
 		}
 	}
 }

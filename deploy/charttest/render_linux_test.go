@@ -80,6 +80,7 @@ func TestChart_renders_its_options(t *testing.T) {
 		{"extraEnv[0].name=CONCLAVE_BACKUP_DIR,extraEnv[0].value=/mine", "value: /mine", "/data/backups"},
 		{"tls.certManager.enabled=true,tls.certManager.alsoTrustSecret=old", "peer-ca.crt,/certs/other-ca.crt", "-certs"},
 		{"backups.url=s3://bucket,backups.existingSecret=mine", "optional: false", "/data/backups"},
+		{"extraVolumeMounts[0].name=mine,extraVolumeMounts[0].mountPath=/tmp", "mountPath: /tmp", "conclave-tmp"},
 		{"backups.keepWeekly=0", `KEEP_DAILY, value: "7"`, "KEEP_WEEKLY"},
 		{"recover.pod=conclave-2,replicas=0", "claimName: data-conclave-2", "--yes"},
 		{"httpRoute.enabled=true,httpRoute.parentRefs[0].name=envoy", `TLS_MIN, value: "1.2"`, "envFrom"},

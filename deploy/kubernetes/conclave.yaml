@@ -190,9 +190,11 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: conclave-tmp, mountPath: /tmp} # for drill, and for the rescue file
             - {name: certs, mountPath: /certs, readOnly: true}
             - {name: access, mountPath: /access, readOnly: true}
       volumes:
+        - {name: conclave-tmp, emptyDir: {}}
         - name: certs
           secret: {secretName: "conclave-certs", defaultMode: 0440}
         - name: access

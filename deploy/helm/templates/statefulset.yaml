@@ -156,8 +156,15 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+          {{- $needsTmp := true }}
+          {{- range .Values.extraVolumeMounts }}
+          {{- if eq (clean .mountPath) "/tmp" }}{{ $needsTmp = false }}{{ end }}
+          {{- end }}
           volumeMounts:
             - {name: data, mountPath: /data}
+            {{- if $needsTmp }}
+            - {name: conclave-tmp, mountPath: /tmp} # for drill, and for the rescue file
+            {{- end }}
             - {name: certs, mountPath: /certs, readOnly: true}
             {{- if .Values.auth.enabled }}
             - {name: access, mountPath: /access, readOnly: true}
@@ -169,6 +176,9 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
+        {{- if $needsTmp }}
+        - {name: conclave-tmp, emptyDir: {}}
+        {{- end }}
         - name: certs
           {{- if .Values.tls.certManager.enabled }}
           projected:
