@@ -1,5 +1,6 @@
 import { RoomApi, type RoomOptions } from './api.js'
 import { badRequest, checkOptions, segment } from './input.js'
+import { type ListedRoom, listRooms } from './list-rooms.js'
 import { ServerRoom } from './room.js'
 import { type Claims, type SigningKey, secretOf, signToken } from './token.js'
 import { Transport } from './transport.js'
@@ -24,6 +25,8 @@ export interface Backend {
   room<S extends object = Record<string, any>>(name: string, options: RoomOptions | undefined): ServerRoom<S>
   /** Returns a handle for a room, without sending a request. */
   room<S extends object = Record<string, any>>(name: string): ServerRoom<S>
+  /** Lists the rooms that have a live session, sorted by name. A `token` function gets the prefix followed by `*`. */
+  rooms(prefix?: string): Promise<ListedRoom[]>
   /** Signs a user's token with the backend's `key`. */
   signToken(claims: Claims): Promise<string>
   /** Like {@link verifyWebhook}, but also fetches a state that was too large for the request (`state_url`). */
@@ -51,6 +54,8 @@ export function createBackend(options: BackendOptions): Backend {
       if (options.session !== undefined) segment('session', options.session)
       return new ServerRoom<S>(new RoomApi(transport, name, options))
     },
+
+    rooms: (prefix = '') => listRooms(transport, prefix),
 
     async signToken(claims) {
       if (!key) throw badRequest('key: createBackend needs one to sign tokens')

@@ -42,6 +42,21 @@ async function behindProxy(room: string, faultFor: (method: string, path: string
 
 const eventually = <T>(get: () => T) => expect.poll(get, { timeout: 60_000 })
 
+test('a backend lists the live rooms with a prefix, across pages', async () => {
+  const names = ['lïst/a', 'lïst/b&c', 'lïst/d']
+  for (const name of [...names, 'lïst/ended', 'other']) await backend.room(name).open()
+  await backend.room('lïst/ended').end()
+  const smallPages = createBackend({
+    servers: conclave.servers,
+    key: conclave.key,
+    fetch: (url, init) => fetch(url.replace(/limit=\d+/, 'limit=2'), init),
+  })
+  expect(await smallPages.rooms('lïst/')).toMatchObject(names.map(room => ({ room, peers: 0 })))
+  expect(await backend.rooms()).toContainEqual(expect.objectContaining({ room: 'other' }))
+  expect(await backend.rooms('none')).toEqual([])
+  await expect(backend.rooms('lïst/*')).rejects.toMatchObject({ code: 'bad_request' })
+})
+
 test('a backend reads, writes and ends a room', async () => {
   const room = await open({ title: 'Login' })
   await room.set('a/b c+d', null)
