@@ -160,8 +160,8 @@ func (m *memberManager) isAlias(ctx context.Context, member raft.Server, a *appl
 	return err == nil && listed.Process == a.says.Process
 }
 
-// prepareReplacement prepares adding a node that has the name of the member old, and another data folder. It cannot take
-// over the member's server id: it would vote without the member's log.
+// prepareReplacement prepares adding a node that has the name of the member old, and another data folder. It cannot
+// take over the member's server id: it would vote without the member's log.
 func (m *memberManager) prepareReplacement(
 	ctx context.Context, old raft.Server, a *applicant, r memberRequest,
 ) commitFunc {

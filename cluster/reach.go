@@ -135,6 +135,9 @@ func (ms *memberList) reach(ctx context.Context, m *Member) (how, why string) {
 			addr = moved
 		}
 	}
+	if ok && addr == string(server.ID) { // see turn.put
+		return ReachError, "another node has taken its address, and it has not reported a new one"
+	}
 	who, data, err := ms.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
 	timeout := interface{ Timeout() bool }(nil)
 	switch {

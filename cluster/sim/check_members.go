@@ -145,7 +145,7 @@ var memberModel = porcupine.NondeterministicModel{
 }
 
 // checkMembers checks that the outcomes of the calls and the lists of members fit some order of the calls. A call that
-// was refused or not applied must have had no effect. Any other may have had two, since a node asks again when in doubt.
+// was refused or not applied must have had no effect. Any other may have had two, since a node in doubt asks again.
 func checkMembers(calls []*memberCall) error {
 	var ops []porcupine.Operation
 	var round []string

@@ -3,6 +3,8 @@ package sim
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,11 +25,11 @@ func TestCheckMembers_FindsOutcomesThatNoOrderExplains(t *testing.T) {
 		calls        []*memberCall // they overlap, and follow the addition of a
 		right, wrong members
 	}{
-		"a promotion undoes a removal": {[]*memberCall{call(verbRemove, "", nil), call(verbPromote, "", nil)}, nil, members{a}},
-		"one name votes twice":         {[]*memberCall{call(verbReplace, "b", nil)}, members{b}, members{b, a}},
-		"a refused removal stands":     {[]*memberCall{call(verbRemove, "", &fsm.Refusal{})}, members{a}, nil},
-		"an unknown removal adds":      {[]*memberCall{call(verbRemove, "", &cluster.UnknownError{})}, nil, members{b}},
-		"a success is lost":            {[]*memberCall{call(verbReplace, "b", nil)}, members{b}, members{a}},
+		"a removed node votes":     {[]*memberCall{call(verbRemove, "", nil), call(verbPromote, "", nil)}, nil, members{a}},
+		"one name votes twice":     {[]*memberCall{call(verbReplace, "b", nil)}, members{b}, members{b, a}},
+		"a refused removal stands": {[]*memberCall{call(verbRemove, "", &fsm.Refusal{})}, members{a}, nil},
+		"an unknown removal adds":  {[]*memberCall{call(verbRemove, "", &cluster.UnknownError{})}, nil, members{b}},
+		"a success is lost":        {[]*memberCall{call(verbReplace, "b", nil)}, members{b}, members{a}},
 	} {
 		check := func(listed members) error {
 			first, last := call(verbAdd, "a", nil), call(verbList, "", nil)
@@ -206,7 +208,7 @@ func TestKeepVoters_ANewMachineGetsOnlyASilentMembersAddress(t *testing.T) {
 		cfg.Timeout = 500 * time.Millisecond
 		cfg.KeepVoters, cfg.Join = 3, []string{"n1:7500", "n2:7500", "n3:7500"}
 	}
-	inBubble(t, opts, func(_ *testing.T, c *Cluster, _ *History) {
+	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
 		c.settled()
 		old, fresh := c.Server(c.Followers()[0]), c.add()
 		addr := c.Net.Addr(old.Name)
@@ -217,6 +219,9 @@ func TestKeepVoters_ANewMachineGetsOnlyASilentMembersAddress(t *testing.T) {
 		c.Retire(old.number())
 		c.AwaitVoter(fresh)
 		c.wantAt("n4", addr)
+		if status := fmt.Sprint(c.Node(fresh).Status(t.Context())); !strings.Contains(status, "has taken its address") {
+			t.Errorf("the status does not explain the placeholder: %s", status)
+		}
 		c.wantMembers(4, 0)
 		time.Sleep(25 * time.Second)
 		c.wantMembers(3, 0)

@@ -1,13 +1,14 @@
 #!/bin/sh
-# Sets up Podman in the current directory, and builds the image from ./repo. It changes mounts, so only the tests run it,
-# in their own namespaces.
+# Sets up Podman in the current directory, and builds the image from ./repo. It changes mounts, so only the tests run
+# it, in their own namespaces.
 set -eu
 test -n "$CHARTTEST_ISOLATED"
 
 ip link set lo up
 mount -t tmpfs run /run
 mount -t tmpfs locks /dev/shm
-mount -t cgroup2 -o ro none /sys/fs/cgroup || test -e /sys/fs/cgroup/cgroup.controllers # crun refuses a hybrid hierarchy
+# crun refuses a hybrid hierarchy.
+mount -t cgroup2 -o ro none /sys/fs/cgroup || test -e /sys/fs/cgroup/cgroup.controllers
 
 cat >"$CONTAINERS_STORAGE_CONF" <<END
 [storage]
