@@ -403,12 +403,15 @@ export class Store<S extends object> {
     return this.attempt(() => this.locks.use(this.toLock(key), lock => work(lock), options, true))
   }
 
-  /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
-  breakLock(key: LockOf<S>): Promise<boolean> {
+  /**
+   * Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. With the
+   * `fence` of a holder from `lockOf`, it ends only that grant, so a late call does not hit the next holder.
+   */
+  breakLock(key: LockOf<S>, options?: { fence?: number }): Promise<boolean> {
     return this.attempt(async () => {
       if (this.guards) throw badRequest('the handle of a lock cannot break locks; use the room')
       try {
-        await askAsWrite(this.core, { do: 'release', ...placeOf(this.storeName, key), break: true })
+        await askAsWrite(this.core, { do: 'release', ...placeOf(this.storeName, key), break: true, fence: options?.fence })
         return true
       } catch (e) {
         if ((e as ConclaveError).code !== 'not_holder') throw e

@@ -8,9 +8,10 @@ export interface WhileOption<S = Record<string, any>> {
   /**
    * The write is applied only while these keys of the same store have these values, such as `{ round: 3 }`. Otherwise
    * it rejects with `conflict`, whose `details` have the `key` and the reason `while`. An absent key matches its
-   * default, `null` and `undefined`. The keys must be watched and readable.
+   * default, `null` and `undefined`. The keys must be watched and readable. The compiler does not check the values of
+   * key families, because it forgets to which family a computed key belongs.
    */
-  while?: { readonly [K in KeyOf<S>]?: S[K] | null | undefined }
+  while?: { readonly [K in KeyOf<S>]?: Record<never, never> extends Record<K, true> ? unknown : S[K] | null | undefined }
 }
 
 /** Returns a function that reads the keys of `while` in a transaction, and throws if one has another value. */

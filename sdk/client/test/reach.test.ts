@@ -174,7 +174,7 @@ test('mistakes in writes that nobody waits for go to onError', async () => {
   const room = open()
   const errors: string[] = []
   room.onError(e => errors.push(e.code ?? e.name))
-  void room.change('a', a => a.b.c)
+  void room.change('a', a => a.b.c, { deadline: 1 }) // until then, the servers might show that `a` exists
   void room.set('a', 1, { ttl: 5n as any })
   void room.send('t', 1, { to: { refs: [5n as any] } })
   await pass(1)
