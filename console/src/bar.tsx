@@ -1,3 +1,4 @@
+import { useEffect, useState } from 'react'
 import { useCaller, useMay } from './caller.js'
 import { isUp, useCluster } from './cluster/status.js'
 import { clock, some } from './format.js'
@@ -40,6 +41,7 @@ export function Bar({ pages, current, acting, setActing }: Props) {
             )}
           </a>
         ))}
+        <ManualLink />
       </nav>
       <Nodes />
       <User />
@@ -49,6 +51,23 @@ export function Bar({ pages, current, acting, setActing }: Props) {
         </button>
       )}
     </header>
+  )
+}
+
+/** A node with --no-docs serves no manual, and then the link is left out. */
+function ManualLink() {
+  const [isServed, setServed] = useState(false)
+  useEffect(() => {
+    fetch('../docs/', { method: 'HEAD' }).then(
+      response => setServed(response.ok),
+      () => undefined,
+    )
+  }, [])
+  if (!isServed) return null
+  return (
+    <a href="../docs/" target="_blank" rel="noreferrer">
+      Manual
+    </a>
   )
 }
 

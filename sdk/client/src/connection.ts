@@ -82,6 +82,8 @@ export class Connection {
   /** The server of the present attempt. It counts on through the list. */
   private server: number
   private failures = 0
+  /** Counts the frames that could not be read since the stream has last made progress. */
+  private unreadable = 0
   /** The attempts since a socket has last opened. */
   private unopened = 0
   /** Aborts when the present attempt to connect is given up. */
@@ -230,7 +232,8 @@ export class Connection {
     const { options, client, resume } = this
     this.after(this.failures ? helloTimeout : firstHelloTimeout, () => this.lost())
     this.unopened = 0
-    this.hello ??= { id: this.requests.nextId(), ...(resume && { resume: { ...resume, rev: this.handler.rev() } }) }
+    const rev = this.unreadable < 2 ? this.handler.rev() : undefined // a resume would bring the same frame again
+    this.hello ??= { id: this.requests.nextId(), ...(resume && { resume: { ...resume, rev } }) }
     this.helloSentAt = now()
     this.send(JSON.stringify({ do: 'hello', v: 1, agent, client, ...options.hello(), ...this.hello, token }))
   }
@@ -247,11 +250,20 @@ export class Connection {
         if (frame.id === undefined) this.handler.frame(frame)
         else if (frame.id === this.hello?.id) this.greeted(frame)
         else this.requests.answer(frame)
+        if (frame.rev) this.unreadable = 0
       } catch (e) {
-        this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e}`))
+        this.cannotRead(e)
       }
     }
-    socket.onclose = e => isCurrent() && this.lost(e.code, e.reason)
+    // The package ws reports a frame that is too large with a RangeError, and others with the close code 1009.
+    socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.cannotRead(e.error)
+    socket.onclose = e => isCurrent() && (e.code === 1009 ? this.cannotRead(e.reason) : this.lost(e.code, e.reason))
+  }
+
+  private cannotRead(cause: unknown) {
+    const message = `the server has sent something that is not a frame of Conclave: ${cause}`
+    if (this.status === 'connected' && ++this.unreadable > 4) this.close(new ConclaveError('internal', message))
+    else this.retry(unavailable(message))
   }
 
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */

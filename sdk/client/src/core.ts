@@ -59,6 +59,10 @@ export class Core extends Emitter implements Base, Handler {
   /** The node that serves this client. */
   node = ''
   nodeFeatures: string[] = []
+  /** The rules of this client's role. An older server, or one without tokens, sends none. */
+  rights?: Schemas['Rights']
+  /** The places of the hidden keys that the app has been warned about. */
+  readonly warned = new Set<string>()
   /** The number of peers, if the node sends it in place of the list. */
   peerCount?: number | null
   /** To how many messages the node cuts each topic of a snapshot. */
@@ -261,6 +265,12 @@ export class Core extends Emitter implements Base, Handler {
     }
     this.holdAll = this.writer.underWay
     this.lease.connected(this.connection.helloSentAt, ok.grace_ms)
+    this.setRights(ok.rights)
+  }
+
+  private setRights(rights?: Schemas['Rights']) {
+    this.rights = rights
+    this.emit('rights')
   }
 
   tick() {
@@ -287,6 +297,7 @@ export class Core extends Emitter implements Base, Handler {
   }
 
   frame(frame: Frame) {
+    if (frame.rights) return this.setRights(frame.rights)
     if (frame.tally) return this.emit('tally', frame)
     if (frame.peer_count !== undefined) {
       if (frame.peer_count === null && this.peerCount !== null)

@@ -25,6 +25,7 @@ export type { SetOptions } from './key-draft.js'
 export type { HeldLock, LockOptions } from './lock.js'
 export type { BaseOptions, Defaults, RoomOptions, SendOptions } from './options.js'
 export type { By, Entry, KeptMessage, Lock, Peer, RoomEvent } from './replica.js'
+export type { Action } from './rights.js'
 export { joinRoom, openRoom, type Room } from './room.js'
 export type {
   ClaimOf,

@@ -56,6 +56,8 @@ export interface components {
             peer_count?: boolean;
             /** @description Send only the locks that this peer holds or waits for. */
             own_locks?: boolean;
+            /** @description Send the rules of the caller's role in the response, and again when they change. */
+            rights?: boolean;
             /** @description Make the room persistent. */
             lasting?: boolean;
             /** Format: int64 */
@@ -791,8 +793,10 @@ export interface components {
          */
         Retry: "never" | "safe" | "unknown";
         Details: {
-            /** @description The invalid part of the request: a field such as `then[2].if.rev`, a parameter or a header. */
+            /** @description The invalid part of the request: a field such as `then[2].if.rev`, a parameter or a header. With `constraint`, the refused part of the value, such as `tags[2]`. */
             field?: string;
+            /** @description With the reason `value`, the kind of constraint that the value breaks: `type`, `one_of`, `max_length`, `min`, `max`, `max_bytes` or `max_items`; or that a field is `missing`, `unknown` or a `duplicate`. */
+            constraint?: string;
             /** @description The feature that the request needs and the cluster lacks. */
             feature?: string;
             reason?: string;
@@ -859,6 +863,8 @@ export interface components {
         } | {
             /** @enum {string} */
             reset: "compacted" | "session" | "restored" | "policy" | "slow";
+        } | {
+            rights: components["schemas"]["Rights"];
         } | {
             peer_count: number | null;
         } | {
@@ -1098,6 +1104,23 @@ export interface components {
             data: components["schemas"]["Value"];
             from: components["schemas"]["By"];
         };
+        /** @description The rules of the caller's role, with its variables filled in, as a hint for a page. They have no `value` or quotas, and no condition on a key that the caller may not read, or may write. A server without tokens sends none. */
+        Rights: {
+            role: string;
+            /** @description The rules by action. An action that is missing is not allowed. */
+            allow: {
+                [key: string]: {
+                    /** @description A pattern of stores. If it is absent, the rule is for the default store. */
+                    store?: string;
+                    /** @description A pattern of keys, topics or roles. If it is absent, all of them match. */
+                    name?: string;
+                    /** @description The values that keys of the same store must have. */
+                    while?: {
+                        [key: string]: unknown;
+                    };
+                }[];
+            };
+        };
         Tally: {
             /** @description The 64 most frequent values, a string as itself and another scalar as its JSON text. By item, the most frequent items that fit into 16 KiB. Null if withheld. */
             counts: {
@@ -1192,6 +1215,7 @@ export interface components {
             ignored?: string[];
             /** @description The options of the request that are in effect. */
             options?: ("deltas" | "interval_ms" | "own_locks" | "peer_count")[];
+            rights?: components["schemas"]["Rights"];
         };
         /** @description The limits of the session's profile. In the description of a room, a backend gets its own; a `keys_per_store` of 150,000 is then for all stores together. */
         Limits: {

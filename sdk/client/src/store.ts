@@ -22,6 +22,7 @@ import type { Item, Items } from './items.js'
 import { checkOptions, copy, equal, exactNumber, freeze, isContainer, kind, type Obj, put } from './json.js'
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
 import type { Guard, HeldLock, LockOptions, Locks } from './lock.js'
+import { type Action, can, warnIfHidden } from './rights.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
 import { type Tally, type TallyOptions, watchTally } from './tally.js'
 import { type Place, placeId, placeOf, type Transaction } from './transaction.js'
@@ -67,7 +68,25 @@ export class Store<S extends object> {
   get<K extends KeyOf<S>>(key: K): S[K] {
     const { running } = this.core.writer
     const value = running ? running.peek(this.at(key)) : this.core.value(placeId(this.at(key)))
+    if (value === undefined) warnIfHidden(this.core, this.storeName, key)
     return (value === undefined ? this.defaults?.[key] : value) as S[K]
+  }
+
+  /**
+   * Reports whether the policy allows this client an action, as in `can('create', 'buzzer')` or `can('end')`. It is a
+   * hint for the page, and the servers still decide. It follows the role, the token, the policy and the keys of a
+   * rule's `while`, but does not judge values or quotas. Whatever the local copy cannot know counts as allowed.
+   *
+   * @param name - The key, topic or role that the action is about. Without it, any one is enough.
+   */
+  can(action: Action, name?: string): boolean {
+    return can(this.core, this.storeName, action, name)
+  }
+
+  /** Calls the listener whenever a result of `can` may have changed. Returns a function that ends this. */
+  onRights(listener: () => void): () => void {
+    const stops = [...new Set(['rights', 'store default', `store ${this.storeName}`])].map(e => this.core.on(e, listener))
+    return () => stops.forEach(stop => stop())
   }
 
   /**

@@ -30,7 +30,7 @@ export interface WatchOptions<Key extends string = string, Topic extends string 
   interval?: number
 }
 
-const matches = (patterns: readonly string[] | undefined, name: string) =>
+export const matches = (patterns: readonly string[] | undefined, name: string) =>
   patterns?.some(p => (p.endsWith('*') ? name.startsWith(p.slice(0, -1)) : p === name))
 
 /** What a client watches. The local copy knows nothing about the rest, so it must not answer for it. */
@@ -61,6 +61,7 @@ export class Watch {
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
+      rights: true,
       kept: true,
       kept_last: messages,
       interval_ms: interval,
@@ -69,9 +70,14 @@ export class Watch {
     }
   }
 
+  /** Reports whether a key is watched. */
+  has(at: Place): boolean {
+    return !this.patterns || !!matches(this.patterns[at.store], at.key)
+  }
+
   /** Throws unless a key is watched, or all keys of a pattern are. */
   checkKey(at: Place): Place {
-    if (!this.patterns || matches(this.patterns[at.store], at.key)) return at
+    if (this.has(at)) return at
     const option = at.store === 'default' ? 'keys' : `stores.${at.store}`
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`)
   }

@@ -1,4 +1,5 @@
 import type {
+  Action,
   Claim,
   ClaimOf,
   ConclaveError,
@@ -93,6 +94,12 @@ export interface RoomHooks<S extends object> {
    * releases the lock when it loses the focus or after a minute without input, but only once the text is saved.
    */
   useEditLock: (key: KeyOf<S>, options?: StoreOption) => EditLock<S>
+
+  /**
+   * Returns whether the policy allows this person an action, as in `useCan('create', 'buzzer')`, and renders again when
+   * that changes. Use it to disable buttons. It is a hint, and the servers still decide.
+   */
+  useCan: (action: Action, name?: string, options?: StoreOption) => boolean
 
   /** Returns this peer, and a function that changes what others see of it. An observer has no peer. */
   useSelf: () => [PeerOf<S> | undefined, Room<S>['setSelf']]

@@ -1,6 +1,7 @@
-import type { PeerOf, PresenceOf, Room, Status } from '@conclave/client'
+import type { Action, PeerOf, PresenceOf, Room, Status } from '@conclave/client'
 import { useCallback, useSyncExternalStore } from 'react'
-import { useReason, useWatched } from './watch.js'
+import type { StoreOption } from './hooks.js'
+import { storeOf, useReason, useWatched } from './watch.js'
 
 /** The hooks for the people in a room, and this client's connection. */
 export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
@@ -58,6 +59,15 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
     )
   }
 
+  function useCan(action: Action, name?: string, options?: StoreOption): boolean {
+    const store = storeOf(useRoom(), options)
+    return useWatched(
+      store,
+      changed => store.onRights(changed),
+      () => store.can(action, name),
+    )
+  }
+
   function useSaving(): boolean {
     const room = useRoom()
     return useWatched(
@@ -70,5 +80,5 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
   /** Why there is no connection, or `undefined`. */
   const useConnectionError = () => useReason(useRoom(), false)
 
-  return { useSelf, useOthers, usePeerCount, usePresence, useStatus, useSaving, useConnectionError }
+  return { useCan, useSelf, useOthers, usePeerCount, usePresence, useStatus, useSaving, useConnectionError }
 }
