@@ -445,6 +445,11 @@ export type RoomEvent = {
     session: string;
     reason?: string;
 });
+/**
+ * An action of a policy. `write` asks whether the key can be set now: it stands for `change` if the key exists, and
+ * otherwise for `create`.
+ */
+export type Action = ('read' | 'create' | 'change' | 'write' | 'delete' | 'claim' | 'lock' | 'break' | 'tally') | ('send' | 'receive' | 'delete_message') | ('join' | 'observe' | 'peers' | 'open' | 'end' | 'remove_peer' | 'set_role');
 /** Joins a room, and resolves when its first copy is there. */
 export declare function joinRoom<S extends object = Record<string, any>>(name: string, options: RoomOptions<S>): Promise<Room<S>>;
 /** A room, with its default store. */
@@ -573,6 +578,16 @@ declare class Store<S extends object> {
     /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
     get<K extends KeyOf<S>>(key: K): S[K];
     /**
+     * Reports whether the policy allows this client an action, as in `can('create', 'buzzer')` or `can('end')`. It is a
+     * hint for the page, and the servers still decide. It follows the role, the token, the policy and the keys of a
+     * rule's `while`, but does not judge values or quotas. Whatever the local copy cannot know counts as allowed.
+     *
+     * @param name - The key, topic or role that the action is about. Without it, any one is enough.
+     */
+    can(action: Action, name?: string): boolean;
+    /** Calls the listener whenever a result of `can` may have changed. Returns a function that ends this. */
+    onRights(listener: () => void): () => void;
+    /**
      * Fetches the current value of a key from the servers, or returns its default if the key is absent. The result
      * includes every write that was acknowledged before the call. Unlike `get`, it also works for unwatched keys.
      */
@@ -649,8 +664,13 @@ declare class Store<S extends object> {
      * those of unrelated code, and writes of other keys do not.
      */
     lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T>;
-    /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
-    breakLock(key: LockOf<S>): Promise<boolean>;
+    /**
+     * Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. With the
+     * `fence` of a holder from `lockOf`, it ends only that grant, so a late call does not hit the next holder.
+     */
+    breakLock(key: LockOf<S>, options?: {
+        fence?: number;
+    }): Promise<boolean>;
     /** Who holds the lock of a key, and how many wait. */
     lockOf(key: LockOf<S>): Lock | undefined;
 }
@@ -683,10 +703,11 @@ export interface WhileOption<S = Record<string, any>> {
     /**
      * The write is applied only while these keys of the same store have these values, such as `{ round: 3 }`. Otherwise
      * it rejects with `conflict`, whose `details` have the `key` and the reason `while`. An absent key matches its
-     * default, `null` and `undefined`. The keys must be watched and readable.
+     * default, `null` and `undefined`. The keys must be watched and readable. The compiler does not check the values of
+     * key families, because it forgets to which family a computed key belongs.
      */
     while?: {
-        readonly [K in KeyOf<S>]?: S[K] | null | undefined;
+        readonly [K in KeyOf<S>]?: Record<never, never> extends Record<K, true> ? unknown : S[K] | null | undefined;
     };
 }
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */

@@ -178,14 +178,14 @@ async function ask(core, body) {
 
 async function askInOrder(core, body) {
   return checkOptions(body), await core.r.call(() => {}, {}, {
-    Lt: !0
+    It: !0
   }), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
   checkOptions(body), await core.r.call(() => {}, {}, {
-    Ds: () => (response = ask(core, body)).catch(() => {})
+    zs: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -205,47 +205,47 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.Ge = watched, this.It = 0, this.Wt = 0, this.K = 1 / 0, this.oe = 1 / 0, this.Te = -1 / 0, 
-    this.Vs = 0, this.zs = -1 / 0;
+    this.Ge = watched, this.Lt = 0, this.Wt = 0, this.K = 1 / 0, this.oe = 1 / 0, this.Te = -1 / 0, 
+    this.Bs = 0, this.Js = -1 / 0;
   }
   get Nt() {
-    return now() - this.Wt < 1.25 * this.It;
+    return now() - this.Wt < 1.25 * this.Lt;
   }
-  get Bs() {
-    return now() < this.zs + 6e4 ? this.Vs : 0;
+  get Us() {
+    return now() < this.Js + 6e4 ? this.Bs : 0;
   }
   get Dt() {
-    return Math.min(3e3, Math.max(400, 4 * this.Ge.L()) * 2 ** this.Bs);
+    return Math.min(3e3, Math.max(400, 4 * this.Ge.I()) * 2 ** this.Us);
   }
   Vt(pingEvery) {
-    this.It = pingEvery, this.Te = 1 / 0, this.Js();
+    this.Lt = pingEvery, this.Te = 1 / 0, this.Hs();
   }
   zt() {
-    this.Us(), this.Te = -1 / 0, clearTimeout(this.p);
+    this.Gs(), this.Te = -1 / 0, clearTimeout(this.m);
   }
-  Us() {
+  Gs() {
     this.Wt = now(), this.K = this.oe = 1 / 0, this.Ft?.(), this.Ft = void 0;
   }
-  Js() {
+  Hs() {
     this.Qe(now() + this.Dt);
   }
   Ce(timeout2) {
     const leavesAt = now() + this.Ge.Bt();
-    this.K === 1 / 0 && (this.oe = leavesAt + this.Dt, this.Ge.ii()), this.K = Math.min(this.K, leavesAt + timeout2), 
+    this.K === 1 / 0 && (this.oe = leavesAt + this.Dt, this.Ge.ai()), this.K = Math.min(this.K, leavesAt + timeout2), 
     this.Qe(Math.min(this.oe, this.K));
   }
-  ri() {
-    this.Vs = this.Bs + 1, this.zs = now();
+  hi() {
+    this.Bs = this.Us + 1, this.Js = now();
   }
   Qe(time) {
-    time >= this.Te || (clearTimeout(this.p), this.Te = time, this.p = setTimeout(() => this.x(), Math.ceil(time - now())));
+    time >= this.Te || (clearTimeout(this.m), this.Te = time, this.m = setTimeout(() => this.x(), Math.ceil(time - now())));
   }
   x() {
     const {Wt: heardAt, Ge: watched} = this;
     const time = now();
-    if (this.Te = 1 / 0, time >= this.K) return watched.oi();
-    if (time >= this.oe && (this.oe = 1 / 0, this.Ft = watched.ai()), this.K < 1 / 0) return this.Qe(Math.min(this.oe, this.K));
-    const pingAt = Math.min(Math.max(heardAt, watched.Jt()) + this.Dt, heardAt + this.It + 1e3);
+    if (this.Te = 1 / 0, time >= this.K) return watched.ci();
+    if (time >= this.oe && (this.oe = 1 / 0, this.Ft = watched.li()), this.K < 1 / 0) return this.Qe(Math.min(this.oe, this.K));
+    const pingAt = Math.min(Math.max(heardAt, watched.Jt()) + this.Dt, heardAt + this.Lt + 1e3);
     time >= pingAt ? this.Ce(5e3) : this.Qe(pingAt);
   }
 };
@@ -357,80 +357,80 @@ var Requests = class {
     return new Promise((resolve, reject) => {
       const r = {
         ...options,
-        I: body,
+        L: body,
         k: 0,
         resolve,
         reject
       };
       const {je: stop} = options;
       this.w.add(r), this.T.Ze() && this.Ee(r), stop?.signal.addEventListener("abort", () => {
-        this.w.delete(r) && (reject(stop.error), r.o && "acquire" === body.do && this.add({
+        this.w.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
           do: "cancel",
-          request: r.o.id
+          request: r.a.id
         }, {
-          Hs: !0
+          Qs: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  hi() {
-    for (const r of this.w) r.o && "acquire" === r.I.do && this.et({
+  di() {
+    for (const r of this.w) r.a && "acquire" === r.L.do && this.et({
       do: "cancel",
-      request: r.o.id
+      request: r.a.id
     });
   }
   et(body) {
     this.T.Ze() && this.C(stringify({
       id: this.Gt(),
       ...body
-    }), e => this.T.m(e));
+    }), e => this.T.y(e));
   }
-  ci() {
+  fi() {
     this.Ye = void 0, this.Xe = 8;
-    const order = r => r.o?.id ?? this.Ht + 1;
+    const order = r => r.a?.id ?? this.Ht + 1;
     for (const r of [ ...this.w ].sort((a, b) => order(a) - order(b))) this.Ee(r);
   }
   Ee(r) {
-    if (r.o) r.o.repeats++; else {
+    if (r.a) r.a.repeats++; else {
       const id = this.Gt();
-      r.o = {
+      r.a = {
         id,
         text: stringify({
           id,
-          ...r.I
+          ...r.L
         }),
         repeats: 0
-      }, r.li?.(id);
+      }, r.ui?.(id);
     }
-    r.k = now(), this.C(r.o.text, e => this.w.delete(r) && r.reject(e));
+    r.k = now(), this.C(r.a.text, e => this.w.delete(r) && r.reject(e));
   }
   C(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.T.send(text);
   }
-  di(frame) {
-    const r = [ ...this.w ].find(r2 => r2.o?.id === frame.id);
+  pi(frame) {
+    const r = [ ...this.w ].find(r2 => r2.a?.id === frame.id);
     if (r) if (frame.waiting) r.k = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
       if (this._e(r, e), "unavailable" !== e.code || r.once || !this.T.Ze()) return;
-      this.Ye ?? (this.Ye = this.Ht), frame.id > this.Ye && this.T.Gs(e, 0);
-    } else r.once || (this.Ye = void 0), "txn" === r.I.do && (this.Xe = Math.min(512, Math.max(8, r.o.text.length / (now() - r.k + 1)))), 
-    this.w.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.m(fromWire(frame.error));
+      this.Ye ?? (this.Ye = this.Ht), frame.id > this.Ye && this.T.Xs(e, 0);
+    } else r.once || (this.Ye = void 0), "txn" === r.L.do && (this.Xe = Math.min(512, Math.max(8, r.a.text.length / (now() - r.k + 1)))), 
+    this.w.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.y(fromWire(frame.error));
   }
   _e(r, e) {
-    const {repeats} = r.o;
+    const {repeats} = r.a;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.T.Gs(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if ("safe" === e.retry && !r.once && "txn" !== r.I.do) {
-      r.o = void 0, r.k = 1 / 0;
-      const again = () => this.T.Ze() && this.w.has(r) && !r.o && this.Ee(r);
+    if (undecided && !r.once) return this.T.Xs(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if ("safe" === e.retry && !r.once && "txn" !== r.L.do) {
+      r.a = void 0, r.k = 1 / 0;
+      const again = () => this.T.Ze() && this.w.has(r) && !r.a && this.Ee(r);
       return this.T.Re(again, (50 + wait) * (1 + Math.random()));
     }
     this.w.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
-    repeats && "txn" === r.I.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
+    repeats && "txn" === r.L.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
   Jt() {
     return [ ...this.w ].reduce((oldest, r) => Math.min(oldest, r.k), 1 / 0);
@@ -439,10 +439,10 @@ var Requests = class {
     return 2e3 * this.Xe;
   }
   Bt() {
-    const length = [ ...this.w ].reduce((sum, r) => sum + (r.o && r.k < 1 / 0 ? r.o.text.length : 0), 0);
+    const length = [ ...this.w ].reduce((sum, r) => sum + (r.a && r.k < 1 / 0 ? r.a.text.length : 0), 0);
     return Math.min(3e4, Math.floor(length / Math.max(8, this.Xe / 2)));
   }
-  y(which, e) {
+  g(which, e) {
     for (const r of this.w) which(r) && this.w.delete(r) && r.reject(e);
   }
 };
@@ -453,7 +453,7 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.tt = source, this.Me = !0, this.Xt = !1, this.Qs = !1;
+    this.tt = source, this.Me = !0, this.Xt = !1, this.Ys = !1;
   }
   async get(resumes) {
     const {tt: source} = this;
@@ -467,16 +467,16 @@ var Tokens = class {
       } finally {
         this.G = void 0;
       }
-      if (this.Qs || (this.Qs = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.Ys || (this.Ys = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return token?.trim();
   }
-  fi() {
+  mi() {
     this.Me = this.Xt = !1;
   }
   _e(e) {
-    return "function" != typeof this.tt ? e : this.Me && this.Qs && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+    return "function" != typeof this.tt ? e : this.Me && this.Ys && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
     }) : this.Xt ? e : (this.Xt = this.Me, void (this.Me = !0));
   }
@@ -497,59 +497,59 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 var Connection = class {
   constructor(options, handler) {
     this.options = options, this.F = handler, this.status = "connecting", this.client = randomId(), 
-    this.qe = 0, this.ae = Date.now() - now(), this.L = 1 / 0, this.ce = 0, this.nt = 0, 
-    this.Xs = !0, this.Ys = now(), this.Yt = /* @__PURE__ */ new Set, this.rt = !1, 
-    this.wi = () => {
+    this.Ae = 0, this.ae = Date.now() - now(), this.I = 1 / 0, this.ce = 0, this.Yt = 0, 
+    this.nt = 0, this.Zs = !0, this.en = now(), this.Zt = /* @__PURE__ */ new Set, this.rt = !1, 
+    this.xi = () => {
       "connected" === this.status && this.le(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.W.Ce(2e3) : ("reconnecting" === status ? this.Q || this.st : "connecting" !== status || !this.ki) || this.es();
-    }, this.$e = new Tokens(options.token), this.g = new Requests({
+      "connected" === status ? this.W.Ce(2e3) : ("reconnecting" === status ? this.Q || this.st : "connecting" !== status || !this.Si) || this.ss();
+    }, this.$e = new Tokens(options.token), this.b = new Requests({
       Ze: () => "connected" === this.status,
       send: text => this.send(text),
-      Gs: (e, pause) => this.rt || this.retry(e, pause),
+      Xs: (e, pause) => this.rt || this.retry(e, pause),
       Re: (f, ms) => this.Re(f, ms),
-      m: e => handler.m(e)
+      y: e => handler.y(e)
     }), this.W = new Liveness({
-      L: () => this.L,
-      Jt: () => this.g.Jt(),
-      Bt: () => this.g.Bt(),
-      ii: () => this.en(0),
-      ai: () => this.race(this.he + 1, socket => this.ui(socket)),
-      oi: () => this.le()
-    }), this.he = Math.floor(Math.random() * options.servers.length), this.Zs = setInterval(() => this.x(), 1e3), 
+      I: () => this.I,
+      Jt: () => this.b.Jt(),
+      Bt: () => this.b.Bt(),
+      ai: () => this.sn(0),
+      li: () => this.race(this.he + 1, socket => this.yi(socket)),
+      ci: () => this.le()
+    }), this.he = Math.floor(Math.random() * options.servers.length), this.tn = setInterval(() => this.x(), 1e3), 
     queueMicrotask(() => {
       this.ot();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.X ?? roomLeft) : this.g.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.X ?? roomLeft) : this.b.add(body, options);
   }
   et(body) {
-    this.g.et(body);
+    this.b.et(body);
   }
   get Nt() {
     return "connected" === this.status && this.W.Nt;
   }
   send(text) {
     const {Q: socket} = this;
-    this.W.Js();
+    this.W.Hs();
     try {
       socket?.send(text);
     } catch {
       queueMicrotask(() => this.Q === socket && this.le());
     }
   }
-  tn(server) {
-    const {pi: room, servers} = this.options;
+  nn(server) {
+    const {gi: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   async ot(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
-    opened ? this.sn(opened) : this.he++;
-    const url = this.tn(this.he);
+    opened ? this.rn(opened) : this.he++;
+    const url = this.nn(this.he);
     this.h = new AbortController;
     const {signal} = this.h;
     let found = {
@@ -563,7 +563,7 @@ var Connection = class {
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
     const tries = ++this.nt;
-    if (!found.Ut && this.Xs && 7 !== tries && tries % 16) return this.retry(found.error);
+    if (!found.Ut && this.Zs && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = e => (this.nt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
@@ -573,70 +573,78 @@ var Connection = class {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.nn?.(token)), options.nn = void 0, opened) return this.rn(token);
+    if (this.resume ?? (this.resume = options.on?.(token)), options.on = void 0, opened) return this.an(token);
     this.after(1e4, () => this.retry(found.error));
     const endRace = this.race(this.he, socket => {
-      this.sn(socket), this.rn(token);
+      this.rn(socket), this.an(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
     signal.aborted || (this.st = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.tn(first + index).replace(/^http/, "ws")), (socket, index) => {
+    return race(servers.length, index => new WebSocket(this.nn(first + index).replace(/^http/, "ws")), (socket, index) => {
       this.he = first + index, won(socket);
     }, failed2, globalThis.location && this.ce % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  ui(socket) {
+  yi(socket) {
     if (this.rt) return socket.close(4e3);
-    this.W.ri(), this.y(), this.ot(socket), this.on(unavailable("the server has stopped responding"));
+    this.W.hi(), this.g(), this.ot(socket), this.hn(unavailable("the server has stopped responding"));
   }
-  rn(token) {
+  an(token) {
     const {options, client, resume} = this;
-    this.after(this.ce ? 1e4 : 5e3, () => this.le()), this.nt = 0, this.hello ?? (this.hello = {
-      id: this.g.Gt(),
+    this.after(this.ce ? 1e4 : 5e3, () => this.le()), this.nt = 0;
+    const rev = this.Yt < 2 ? this.F.rev() : void 0;
+    this.hello ?? (this.hello = {
+      id: this.b.Gt(),
       ...resume && {
         resume: {
           ...resume,
-          rev: this.F.rev()
+          rev
         }
       }
-    }), this.qe = now(), this.send(JSON.stringify({
+    }), this.Ae = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
-      agent: "js/0.8.0",
+      agent: "js/0.9.0",
       client,
       ...options.hello(),
       ...this.hello,
       token
     }));
   }
-  sn(socket) {
+  rn(socket) {
     this.Q = socket;
     const isCurrent = () => this.Q === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.F.Zt(), this.W.Us();
+        this.F.es(), this.W.Gs();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.F.mi(frame) : frame.id === this.hello?.id ? this.yi(frame) : this.g.di(frame);
+          void 0 === frame.id ? this.F.vi(frame) : frame.id === this.hello?.id ? this.bi(frame) : this.b.pi(frame), 
+          frame.rev && (this.Yt = 0);
         } catch (e2) {
-          this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
+          this.ts(e2);
         }
       }
-    }, socket.onclose = e => isCurrent() && this.le(e.code, e.reason);
+    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.ts(e.error), 
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.ts(e.reason) : this.le(e.code, e.reason));
+  }
+  ts(cause) {
+    const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
+    "connected" === this.status && ++this.Yt > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
     clearTimeout(this.it), this.it = setTimeout(f, ms);
   }
-  yi(frame) {
-    if (clearTimeout(this.it), frame.error) return this.gi(fromWire(frame.error));
-    this.hello = void 0, this.$e.fi();
+  bi(frame) {
+    if (clearTimeout(this.it), frame.error) return this.wi(fromWire(frame.error));
+    this.hello = void 0, this.$e.mi();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.g.y(r => r.Hs, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.b.g(r => r.Qs, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -645,30 +653,30 @@ var Connection = class {
       session: ok.session,
       ...asPeer
     } : void 0, this.W.Vt(ok.ping_ms ?? 2e4), this.ce = 0, this.X = void 0, this.status = "connected", 
-    this.g.ci(), this.an(ok.now, this.qe, 5), this.F.vi(ok, anew), this.F.status("connected");
+    this.b.fi(), this.cn(ok.now, this.Ae, 5), this.F.ki(ok, anew), this.F.status("connected");
   }
-  an(time, sentAt, more) {
+  cn(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.ae || most < this.ae || took < this.L) && (this.L = took, this.ae = most - took / 2), 
-    more && this.L > 250 && this.en(more - 1);
+    (most - took > this.ae || most < this.ae || took < this.I) && (this.I = took, this.ae = most - took / 2), 
+    more && this.I > 250 && this.sn(more - 1);
   }
-  en(more) {
+  sn(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.an(ok.now, sentAt, more), () => {});
+    }).then(ok => this.cn(ok.now, sentAt, more), () => {});
   }
-  gi(e) {
+  wi(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.g.y(() => !0, sessionEnded), this.F.bi(sessionEnded), this.es();
+    this.b.g(() => !0, sessionEnded), this.F.Oi(sessionEnded), this.ss();
     const error = "unauthenticated" === e.code ? this.$e._e(e) : e;
-    if (!error) return this.es();
+    if (!error) return this.ss();
     const mayBeBack = "call" === e.details.action && !resume && this.ce < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
@@ -678,38 +686,38 @@ var Connection = class {
     }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
-    if (this.y(), "closed" === this.status) return;
+    if (this.g(), "closed" === this.status) return;
     const pause = this.ce++ ? Math.min(3300, 50 * 2 ** this.ce) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
       this.ot();
-    }), this.on(e);
+    }), this.hn(e);
   }
-  on(e) {
+  hn(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.X?.message;
-    this.X = e, "connected" === this.status && (this.status = "reconnecting"), this.g.y(r => r.once, unavailable(e.message)), 
+    this.X = e, "connected" === this.status && (this.status = "reconnecting"), this.b.g(r => r.once, unavailable(e.message)), 
     isNew && this.F.status(this.status, e);
   }
-  y(code = 4e3) {
+  g(code = 4e3) {
     const {Q: socket} = this;
     this.Q = void 0, this.W.zt(), this.st?.(), this.st = void 0, this.h?.abort(), clearTimeout(this.it), 
     socket?.close(code);
   }
-  es() {
-    this.y(), this.ot();
+  ss() {
+    this.g(), this.ot();
   }
-  get ki() {
+  get Si() {
     return !!this.h?.signal.aborted;
   }
   x() {
     const time = now();
-    const slept2 = time > this.Ys + 3e3;
-    this.Ys = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.en + 3e3;
+    this.en = time, slept2 && "connected" === this.status && this.wake();
   }
   Re(f, ms) {
     const timer = setTimeout(() => {
-      this.Yt.delete(timer), f();
+      this.Zt.delete(timer), f();
     }, ms);
-    this.Yt.add(timer);
+    this.Zt.add(timer);
   }
   async leave() {
     if (this.rt = !0, "connected" === this.status) {
@@ -721,8 +729,8 @@ var Connection = class {
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Zs), this.Yt.forEach(clearTimeout), 
-    this.y(1e3), this.X = error, this.g.y(() => !0, error ?? roomLeft), this.F.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.tn), this.Zt.forEach(clearTimeout), 
+    this.g(1e3), this.X = error, this.b.g(() => !0, error ?? roomLeft), this.F.status("closed", error));
   }
 };
 
@@ -746,7 +754,7 @@ var Emitter = class {
       set.delete(f), set.size || this.de.get(topic) !== set || this.de.delete(topic);
     };
   }
-  a(topic, ...args) {
+  o(topic, ...args) {
     for (const f of [ ...this.de.get(topic) ?? [] ]) callListener(f, args);
   }
 };
@@ -763,67 +771,67 @@ function callListener(f, args) {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.S = changed, this.Si = isDetached, this.fe = !1, this.grace = 15e3, 
-    this.until = 0, this.ht = -1 / 0, this.Ae = -1 / 0, this.Y = 1 / 0, this.N = /* @__PURE__ */ new Map, 
+    this.s = connection, this.S = changed, this.Ti = isDetached, this.fe = !1, this.grace = 15e3, 
+    this.until = 0, this.ht = -1 / 0, this.qe = -1 / 0, this.Y = 1 / 0, this.N = /* @__PURE__ */ new Map, 
     this.E = !1;
   }
   get ct() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get Ke() {
-    return this.fe || now() >= this.until && !this.Oi;
+    return this.fe || now() >= this.until && !this.Pi;
   }
-  get Oi() {
-    return this.Ae <= this.ht && this.s.Nt;
+  get Pi() {
+    return this.qe <= this.ht && this.s.Nt;
   }
-  xi(sentAt) {
+  ji(sentAt) {
     return now() - sentAt < this.ct / 2;
   }
-  get ts() {
+  get ns() {
     return this.ct / 3;
   }
   lt(name, probe2) {
-    this.N.size || (this.Ae = Math.max(this.Ae, this.ht)), this.N.set(name, probe2), 
+    this.N.size || (this.qe = Math.max(this.qe, this.ht)), this.N.set(name, probe2), 
     this.x();
   }
-  y(name) {
+  g(name) {
     this.N.delete(name) && this.x();
   }
   dt(sentAt) {
-    this.E || sentAt <= this.ht || this.Si() || (this.ht = sentAt, this.until = Math.max(this.until, sentAt + this.ct), 
-    this.ss(this.fe && now() >= this.until), this.x());
+    this.E || sentAt <= this.ht || this.Ti() || (this.ht = sentAt, this.until = Math.max(this.until, sentAt + this.ct), 
+    this.is(this.fe && now() >= this.until), this.x());
   }
   Vt(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.fe && this.N.size || this.dt(helloSentAt), this.hn(), this.x();
+    this.grace = grace, this.fe && this.N.size || this.dt(helloSentAt), this.ln(), this.x();
   }
   zt() {
     this.until = Math.min(this.until, now() + this.grace), this.x();
   }
   end(forGood = !1) {
-    this.E || (this.E = forGood), this.until = 0, this.ss(!0), this.x();
+    this.E || (this.E = forGood), this.until = 0, this.is(!0), this.x();
   }
-  Zt() {
+  es() {
     now() >= this.Y && this.x();
   }
   x() {
-    if (clearTimeout(this.p), this.Y = 1 / 0, this.E || !this.N.size) return;
+    if (clearTimeout(this.m), this.Y = 1 / 0, this.E || !this.N.size) return;
     const time = now();
-    this.Ke ? this.ss(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.ct));
-    const askAt = () => this.Ae + this.ts;
-    time >= askAt() && this.hn(), this.Y = Math.min(this.fe ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
+    this.Ke ? this.is(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.ct));
+    const askAt = () => this.qe + this.ns;
+    time >= askAt() && this.ln(), this.Y = Math.min(this.fe ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.N.values() ]) {
-      const left = probe2.Le?.() ?? 1 / 0;
-      left > 0 ? this.Y = Math.min(this.Y, time + left) : (probe2.Le = void 0, this.S());
+      const left = probe2.Ie?.() ?? 1 / 0;
+      left > 0 ? this.Y = Math.min(this.Y, time + left) : (probe2.Ie = void 0, this.S());
     }
-    clearTimeout(this.p), this.Y < 1 / 0 && !this.E && (this.p = setTimeout(() => this.x(), this.Y - time));
+    clearTimeout(this.m), this.Y < 1 / 0 && !this.E && (this.m = setTimeout(() => this.x(), this.Y - time));
   }
-  hn() {
+  ln() {
     if ("connected" !== this.s.status || !this.N.size) return;
-    const sentAt = this.Ae = now();
-    for (const probe2 of this.N.values()) this.Ce(probe2.I, {
+    const sentAt = this.qe = now();
+    for (const probe2 of this.N.values()) this.Ce(probe2.L, {
       once: !0
     }).then(valid => {
-      valid || probe2.Pi?.(), this.dt(sentAt);
+      valid || probe2.Ci?.(), this.dt(sentAt);
     }, () => {});
   }
   async Ce(body, options, unreadable) {
@@ -844,7 +852,7 @@ var Lease = class {
       return !1;
     }
   }
-  ss(lapsed) {
+  is(lapsed) {
     lapsed !== this.fe && (this.fe = lapsed, this.S());
   }
 };
@@ -879,7 +887,7 @@ var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
     this.locks = /* @__PURE__ */ new Map, this.D = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, 
-    this.cn = (a, b) => {
+    this.dn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -898,28 +906,28 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  ji(last2) {
+  Ei(last2) {
     for (const [topic, list] of this.D) list.length === last2 && this.Z.set(topic, {
       before: list[0].id
     });
   }
-  ns(e) {
+  rs(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.Ti(at, e);
+      return this._i(at, e);
 
      case "message":
       return void (e.id && this.D.set(e.topic, [ ...this.ft(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.Z.get(e.topic)?.is?.add(e.id), void this.D.set(e.topic, this.ft(e.topic).filter(m => m.id !== e.id));
+      return this.Z.get(e.topic)?.os?.add(e.id), void this.D.set(e.topic, this.ft(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.Ci(at, e);
+      return this.Ri(at, e);
 
      case "session":
       return this.D.clear(), this.Z.clear(), void (this.session = "started" === e.state ? e.session : null);
@@ -928,14 +936,14 @@ var Replica = class {
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  Ti(at, e) {
+  _i(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
   ft(topic) {
     return this.D.get(topic) ?? none;
   }
-  Ci(at, e) {
+  Ri(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -952,13 +960,13 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this._ = own, this.name = name, this.value = copy(own, name), this.q = copy(own, name);
+    this._ = own, this.name = name, this.value = copy(own, name), this.A = copy(own, name);
   }
-  A() {
+  q() {
     const own = copy(this._, this.name);
-    const changed = !equal(own, this.q);
-    if (changed && !equal(this.value, this.q)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this._ = this.q = 0;
+    const changed = !equal(own, this.A);
+    if (changed && !equal(this.value, this.A)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this._ = this.A = 0;
   }
 };
 
@@ -970,9 +978,9 @@ function checkRead(holder, member) {
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.c = base, this.as = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.rs = /* @__PURE__ */ new Set, this.pe = /* @__PURE__ */ new Map, this.os = /* @__PURE__ */ new Map, 
-    this.ln = !1;
+    this.c = base, this.cs = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.as = /* @__PURE__ */ new Set, this.pe = /* @__PURE__ */ new Map, this.hs = /* @__PURE__ */ new Map, 
+    this.fn = !1;
   }
   get proxy() {
     if (this.ue) return this.ue.proxy;
@@ -1001,36 +1009,36 @@ var Draft = class _Draft {
   }
   get(k, onlyOwn) {
     if (this.i.has(k)) return this.i.get(k)?.value;
-    if (!has(this.c, k)) return this.rs.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    if (!has(this.c, k)) return this.as.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.c[k];
-    return isObject(v) ? getOrMake(this.pe, k, () => new _Draft(v, this.as)).proxy : (checkRead(this.c, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.os, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.pe, k, () => new _Draft(v, this.cs)).proxy : (checkRead(this.c, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.hs, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.as?.(), this.i.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.cs?.(), this.i.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.as?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
-    this.rs.add(k))), !0;
+    return "symbol" == typeof k || (this.cs?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
+    this.as.add(k))), !0;
   }
   keys() {
-    this.ln = !0;
+    this.fn = !0;
     const all = /* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]);
     return [ ...all ].filter(k => !this.i.has(k) || this.i.get(k));
   }
-  hs() {
+  ls() {
     const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.os) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
+    for (const [k, {value}] of this.hs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
-  A() {
-    for (const part of [ this.pe, this.os, this.i ]) part.forEach(v => v?.A());
+  q() {
+    for (const part of [ this.pe, this.hs, this.i ]) part.forEach(v => v?.q());
     this.ue && (this.ue.draft = new _Draft(this.value())), this.ue = void 0;
   }
   get S() {
-    return this.hs().size > 0 || [ ...this.pe ].some(([k, d]) => !this.i.has(k) && d.S);
+    return this.ls().size > 0 || [ ...this.pe ].some(([k, d]) => !this.i.has(k) && d.S);
   }
   value() {
     if (!this.S) return this.c;
@@ -1038,29 +1046,29 @@ var Draft = class _Draft {
       ...this.c
     };
     for (const [k, d] of this.pe) put(result, k, d.value());
-    for (const [k, v] of this.hs()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, v] of this.ls()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  dn(patch, path, tested = !1, isReplaced = !1) {
+  un(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
-      tested || (isInexact(value) ? patch.Ie = !0 : patch.tests.push({
+      tested || (isInexact(value) ? patch.Le = !0 : patch.tests.push({
         op: "test",
         path: path2,
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.hs() ];
+    const changes = isReplaced ? [] : [ ...this.ls() ];
     const used = [ ...this.read, ...this.pe.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this.rs ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.ln || missing.length > patch.fn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ie = !0, 
+    const missing = [ ...this.as ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.fn || missing.length > patch.pn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Le = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.fn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.pn--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.pe) d.dn(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
-    for (const [k, value] of changes) patch.un.push({
+    for (const [k, d] of this.pe) d.un(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
+    for (const [k, value] of changes) patch.mn.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1136,47 +1144,47 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 var KeyDraft = class {
   constructor(place, entry, fallback) {
     this.d = place, this.entry = entry, this.gt = fallback, this.options = {}, this.read = !1, 
-    this.cs = !1, this.We = !1, this.ut = !1, this.me = [], this.ls = 0, this.pt = !1, 
+    this.ds = !1, this.We = !1, this.ut = !1, this.me = [], this.fs = 0, this.pt = !1, 
     this.yt = !1;
   }
-  get ds() {
+  get us() {
     return this.entry ? this.entry.value : this.gt;
   }
-  mn(own) {
+  gn(own) {
     const op = {
       initial: initialFor(own, this.gt),
       ...own,
       ...this.d,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.ds), 1 === this.me.push(op) && (this.pn = this.fs()), 
-    this.ls++, op;
+    return "remove" === own.do && checkRemoval(own, this.us), 1 === this.me.push(op) && (this.yn = this.ps()), 
+    this.fs++, op;
   }
-  get Ei() {
-    return this.ls && this.ls * byteLength(JSON.stringify([ this.R() ]));
+  get Mi() {
+    return this.fs && this.fs * byteLength(JSON.stringify([ this.R() ]));
   }
-  us() {
+  ms() {
     if (this.me.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
   }
   V() {
-    if (this.us(), !this.ye) return;
+    if (this.ms(), !this.ye) return;
     const {value} = this.ye;
     this.ye = void 0, this.yt = !0, void 0 !== value && this.assign(value);
   }
   get() {
     Transaction.ee = !0, this.V(), "deleted" === this.i && "deleted" === this.mt && void 0 !== this.gt && (this.i = this.mt = this.entry = this.draft = void 0, 
     this.yt = !0);
-    const {entry, ds: old} = this;
+    const {entry, us: old} = this;
     if (this.read || (this.read = "deleted" === this.i && void 0 !== this.gt), !this.i) {
       const beforeWrite = () => {
-        refuseLate(), this.us();
+        refuseLate(), this.ms();
       };
       if (entry && isObject(old)) return (this.draft ?? (this.draft = new Draft(old, beforeWrite))).proxy;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.d.key)));
     }
     return this.value?.value;
   }
-  _i() {
+  $i() {
     return this.V(), this.entry && !this.i && (this.ut = !0), this.exists;
   }
   set(value, options) {
@@ -1194,9 +1202,9 @@ var KeyDraft = class {
     this.V(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
     this.options = {};
   }
-  A(hasOperations) {
+  q(hasOperations) {
     this.yt || (this.yt = hasOperations && !this.entry && "set" === this.mt), this.mt = this.i, 
-    this.me.length && !equal(this.pn, this.fs()) && this.us(), this.draft?.A(), this.value?.A(), 
+    this.me.length && !equal(this.yn, this.ps()) && this.ms(), this.draft?.q(), this.value?.q(), 
     this.me.length && (this.ye = {
       value: this.R()
     }), this.me = [];
@@ -1208,32 +1216,32 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get Ri() {
+  get Ai() {
     if ("set" === this.i) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
-  ps(peer, self = peer) {
+  ys(peer, self = peer) {
     this.V(), this.read = !0;
     const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get yn() {
-    return !this.i && (this.draft ? this.draft.S : !!this.value && !equal(this.value.value, this.ds));
+  get vn() {
+    return !this.i && (this.draft ? this.draft.S : !!this.value && !equal(this.value.value, this.us));
   }
   R() {
-    let value = this.ye ? this.ye.value : this.fs();
+    let value = this.ye ? this.ye.value : this.ps();
     for (const op of this.me) {
       const next = predict(op, void 0 === value ? op.initial : value);
       void 0 !== next ? value = next : this.pt || (this.pt = "remove" !== op.do);
     }
     return value;
   }
-  fs() {
+  ps() {
     if (this.draft && !this.i) return this.draft.value();
-    const value = this.i || this.yn ? this.value?.value : this.entry?.value;
+    const value = this.i || this.vn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   vt(ifs, then, peeks, absentLeft, readsOnly) {
-    const {entry, draft, options, fence, i: written, yn: changedInPlace} = this;
+    const {entry, draft, options, fence, i: written, vn: changedInPlace} = this;
     const value = this.value?.value;
     const unchanged = entry ? entry.rev ? {
       rev: entry.rev
@@ -1245,18 +1253,18 @@ var KeyDraft = class {
     const dependsOnRevision = this.read || this.We || !(!written || !draft);
     const patch = {
       tests: [],
-      un: [],
-      Ie: dependsOnRevision,
-      fn: absentLeft
+      mn: [],
+      Le: dependsOnRevision,
+      pn: absentLeft
     };
-    if (draft?.dn(patch, "", patch.Ie), this.cs && ifs.push({
+    if (draft?.un(patch, "", patch.Le), this.ds && ifs.push({
       ...this.d,
       ...unchanged
     }), readsOnly || !written && !changedInPlace) {
-      if (this.cs) return;
+      if (this.ds) return;
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
-      return void (fits && !patch.Ie ? ifs.push({
+      return void (fits && !patch.Le ? ifs.push({
         ...this.d,
         tests
       }) : this.read || draft ? ifs.push({
@@ -1276,12 +1284,12 @@ var KeyDraft = class {
     });
     const rest = {
       ...this.d,
-      if: patch.Ie ? unchanged : void 0,
+      if: patch.Le ? unchanged : void 0,
       fence
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.un ],
+      ops: [ ...patch.tests, ...patch.mn ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1323,30 +1331,30 @@ function refuseLate() {
 
 var _Transaction = class _Transaction {
   constructor(base, failedReads = []) {
-    this.c = base, this.Li = failedReads, this.keys = /* @__PURE__ */ new Map, this.z = /* @__PURE__ */ new Set, 
+    this.c = base, this.Fi = failedReads, this.keys = /* @__PURE__ */ new Map, this.z = /* @__PURE__ */ new Set, 
     this.te = [], this.bt = /* @__PURE__ */ new Map, this.wt = /* @__PURE__ */ new Map, 
-    this.q = /* @__PURE__ */ new Map, this.Mi = /* @__PURE__ */ new Map, this.gn = !1, 
-    this.ms = 0;
+    this.A = /* @__PURE__ */ new Map, this.qi = /* @__PURE__ */ new Map, this.bn = !1, 
+    this.gs = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    this.z.has(id) || this.q.set(id, this.kt(at)), this.z.add(id);
+    this.z.has(id) || this.A.set(id, this.kt(at)), this.z.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.M(at), this.c.Ot(at)));
     return k.fence = fence ?? k.fence, k;
   }
   kt(at) {
     const id = placeId(at);
-    return this.z.has(id) ? this.q.get(id) : this.vn(at);
+    return this.z.has(id) ? this.A.get(id) : this.wn(at);
   }
-  vn(at) {
+  wn(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.R() : this.c.M(at)?.value;
   }
-  ys(at) {
+  vs(at) {
     const key = this.key(at);
     return key.V(), key.We = _Transaction.ee = !0, freeze(this.kt(at));
   }
-  $i(at) {
+  Ki(at) {
     _Transaction.ee = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.V();
     const entries = this.c.xt(at);
@@ -1375,30 +1383,30 @@ var _Transaction = class _Transaction {
     });
   }
   B(call) {
-    this.z.clear(), this.q.clear(), _Transaction.ee = !1, _Transaction.O = !0;
+    this.z.clear(), this.A.clear(), _Transaction.ee = !1, _Transaction.O = !0;
     try {
       const {length} = this.te;
       const result = call(this);
-      for (const id of this.z) this.keys.get(id).A(this.te.length > length);
-      return this.qi(), result;
+      for (const id of this.z) this.keys.get(id).q(this.te.length > length);
+      return this.Ii(), result;
     } finally {
       _Transaction.O = !1;
     }
   }
-  qi() {
-    const {Mi: created} = this;
-    const made = [ ...this.z ].filter(id => void 0 === this.q.get(id)).map(id => this.keys.get(id));
+  Ii() {
+    const {qi: created} = this;
+    const made = [ ...this.z ].filter(id => void 0 === this.A.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.gn || (this.gn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
+    this.bn || (this.bn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
     for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
     this.te.push(op);
   }
-  get bn() {
+  get kn() {
     return [ ...this.keys.values() ].some(k => k.yt);
   }
-  Ai() {
+  Li() {
     const {c: base, keys} = this;
     return {
       Ot: at => base.Ot(at),
@@ -1420,14 +1428,14 @@ var _Transaction = class _Transaction {
   get size() {
     return this.keys.size + this.te.length + this.bt.size + this.wt.size;
   }
-  get wn() {
+  get On() {
     return this.c.J?.includes("sums_only");
   }
-  get Ki() {
-    return (this.wn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Ei, 0);
+  get Wi() {
+    return (this.On ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Mi, 0);
   }
   vt(readsOnly) {
-    const ifs = [ ...readsOnly ? [] : this.Li, ...this.bt.values() ];
+    const ifs = [ ...readsOnly ? [] : this.Fi, ...this.bt.values() ];
     const then = [ ...this.wt.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
@@ -1440,13 +1448,13 @@ var _Transaction = class _Transaction {
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.ms = peeks.length, then.push(...this.te), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.gs = peeks.length, then.push(...this.te), 
     {
       ...ifs.length && {
         if: ifs
       },
       then,
-      ...this.wn && {
+      ...this.On && {
         sums_only: !0
       }
     };
@@ -1459,16 +1467,16 @@ var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.kn = 0;
+    this.refs = /* @__PURE__ */ new Map, this.xn = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.kn) {
+    if (refs.size > this.xn) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.kn = 2 * refs.size;
+      this.xn = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -1478,18 +1486,18 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.On = !1;
+    super(...arguments), this.Sn = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.On = !0, super.then(ok, failed2);
+    return this.Sn = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.On || report(e));
+      setTimeout(() => answer.Sn || report(e));
     }), answer;
   }
 };
@@ -1497,18 +1505,18 @@ var Answer = class _Answer extends Promise {
 var Writer = class {
   constructor(base, link) {
     this.c = base, this.j = link, this.l = [], this.Fe = [], this.Ne = !1, this.se = !1, 
-    this.ge = 0, this.De = 0, this.St = 0, this.xn = [], this.gs = 0, this.f = new Transaction(base);
+    this.ge = 0, this.De = 0, this.St = 0, this.Pn = [], this.bs = 0, this.f = new Transaction(base);
   }
-  get Sn() {
+  get jn() {
     return this.se;
   }
   get G() {
     return this.se || this.l.length > 0;
   }
-  get o() {
+  get a() {
     return this.Fe.flatMap(f => f.Ve);
   }
-  vs(place) {
+  ws(place) {
     return this.f.keys.get(place);
   }
   call(run, {deadline = 1e4, optimistic = !0} = {}, traits) {
@@ -1518,46 +1526,46 @@ var Writer = class {
       const call = {
         ...traits,
         B: run,
-        Pn: 0,
+        Tn: 0,
         optimistic,
         ne: !1,
         until: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.p = setTimeout(() => this.bs(), deadline)), this.G || (this.St = 0), 
-      this.l.push(call), this.jn(call, 1), optimistic && this.ws(call), call.ne || this.we();
-    }, e => this.j.m(e));
+      deadline < 2 ** 31 && (call.m = setTimeout(() => this.ks(), deadline)), this.G || (this.St = 0), 
+      this.l.push(call), this.Cn(call, 1), optimistic && this.Os(call), call.ne || this.we();
+    }, e => this.j.y(e));
   }
-  jn(call, change) {
-    call.Lt || (this.gs += change), this.j.Ii?.();
+  Cn(call, change) {
+    call.It || (this.bs += change), this.j.Ni?.();
   }
   B(tx, call) {
     Transaction.ee = !1;
     for (const {ke: loss} of call.$ ?? []) if (loss) throw loss;
     this.O = tx;
     try {
-      return call.ks && tx.B(call.ks), tx.B(call.B);
+      return call.xs && tx.B(call.xs), tx.B(call.B);
     } finally {
       this.O = void 0;
     }
   }
-  ws(call) {
+  Os(call) {
     try {
       this.B(this.f, call);
     } catch (e) {
-      return this.Tn(call, e), this.Oe();
+      return this.En(call, e), this.Oe();
     }
     this.j.S(this.f.z);
   }
-  Tn(call, e) {
+  En(call, e) {
     call.Pt = [ e ], call.optimistic = !1, (!Transaction.ee || e instanceof ConclaveError && "bad_request" === e.code) && this.P([ call ], e);
   }
   Oe() {
     const before2 = this.f;
-    this.f = this.Cn([ ...this.o, ...this.l ].filter(c => c.optimistic)).ie, this.j.S(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.f.keys.keys() ]));
+    this.f = this._n([ ...this.a, ...this.l ].filter(c => c.optimistic)).ie, this.j.S(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.f.keys.keys() ]));
   }
-  Cn(calls, enough = 1 / 0, base = this.c) {
+  _n(calls, enough = 1 / 0, base = this.c) {
     const failed2 = /* @__PURE__ */ new Set;
     const failedReads = /* @__PURE__ */ new Map;
     for (;;) {
@@ -1566,7 +1574,7 @@ var Writer = class {
       const uses = [];
       try {
         const splits = enough < 1 / 0 && this.St < 10;
-        const mustSplit = () => splits && tx.gn || enough < 1 / 0 && tx.bn;
+        const mustSplit = () => splits && tx.bn || enough < 1 / 0 && tx.kn;
         for (;results.length < calls.length && tx.size < enough && !mustSplit(); ) {
           const before2 = tx.te.length;
           const call = calls[results.length];
@@ -1576,16 +1584,16 @@ var Writer = class {
         if (calls.length = results.length, !mustSplit() || calls.length < 2) return {
           ie: tx,
           results,
-          En: uses
+          Rn: uses
         };
         this.St++, calls.pop();
       } catch (e) {
-        if (enough < 1 / 0 && tx.bn) {
+        if (enough < 1 / 0 && tx.kn) {
           calls.length = results.length;
           continue;
         }
         const bad = calls[results.length];
-        if (this.o.includes(bad) || this.Tn(bad, e), enough < 1 / 0 && !bad.ne) {
+        if (this.a.includes(bad) || this.En(bad, e), enough < 1 / 0 && !bad.ne) {
           failed2.add(bad);
           for (const read of tx.vt(!0).if ?? []) failedReads.set(JSON.stringify(read), read);
         } else calls.splice(results.length, 1);
@@ -1593,11 +1601,11 @@ var Writer = class {
     }
   }
   we() {
-    if (this.j.Os() && this.l.length) return this.Ne ? queueMicrotask(() => this.xs(this.Ne)) : void (this.se || this.be || (this.se = !0, 
+    if (this.j.Ss() && this.l.length) return this.Ne ? queueMicrotask(() => this.Ps(this.Ne)) : void (this.se || this.be || (this.se = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.Wi || this.ve && this.pt(call);
-      for (;this.Fe.length < 32 && isWary(this.l[0]); ) this.Ss(!0);
-      this.Fe.length || this.Ss();
+      const isWary = call => call?.Di || this.ve && this.pt(call);
+      for (;this.Fe.length < 32 && isWary(this.l[0]); ) this.js(!0);
+      this.Fe.length || this.js();
     })));
   }
   pt(call) {
@@ -1609,37 +1617,37 @@ var Writer = class {
     }
     return [ ...tx.keys.values() ].some(k => k.pt);
   }
-  xs(on) {
-    for (this.Ne = on; on && this.j.Os() && this.l.length; ) this.Ss();
+  Ps(on) {
+    for (this.Ne = on; on && this.j.Ss() && this.l.length; ) this.js();
     this.jt(), this.we();
   }
-  async Ss(expectsRefusal) {
+  async js(expectsRefusal) {
     const {Fe: flights} = this;
-    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.ie.Ai();
+    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.ie.Li();
     let calls = this.l.slice(0, expectsRefusal || this.ge > flights.length ? 1 : this.ve);
     const guards = calls[0]?.$;
     const otherAt = calls.findIndex(c => c.$ !== guards);
     otherAt > 0 && (calls.length = otherAt);
-    const requestAt = calls.findIndex(c => c.Ds);
+    const requestAt = calls.findIndex(c => c.zs);
     let body;
     let flight;
     for (requestAt >= 0 && (calls.length = requestAt || 1); ;) {
       flight = {
         Ve: calls,
-        ...this.Cn(calls, 100, base)
+        ...this._n(calls, 100, base)
       }, body = flight.ie.vt();
-      const size = Math.max(flight.ie.size, body.if?.length ?? 0) + flight.ie.ms + (guards?.length ?? 0);
+      const size = Math.max(flight.ie.size, body.if?.length ?? 0) + flight.ie.gs + (guards?.length ?? 0);
       const isDivisible = !this.Ne && 2 * body.then.length > calls.length;
       const length = isDivisible && this.j.Qt?.() || 1048576;
-      const fits = Math.min(length / JSON.stringify(body).length, flight.ie.Ki);
+      const fits = Math.min(length / JSON.stringify(body).length, flight.ie.Wi);
       if (calls.length < 2 || size <= 128 && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
     }
-    this.se = !0, flight._n = body.then, flights.push(flight);
+    this.se = !0, flight.Mn = body.then, flights.push(flight);
     const sent = new Set(calls);
     this.l = this.l.filter(c => !sent.has(c));
     try {
-      if (0 === requestAt) await calls[0].Ds(); else if (body.then.length || body.if) {
+      if (0 === requestAt) await calls[0].zs(); else if (body.then.length || body.if) {
         const hasRead = body.if;
         guards && (body.if = [ ...guards.map(({at, fence}) => ({
           ...at,
@@ -1653,22 +1661,22 @@ var Writer = class {
         });
         if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         for (const [i, c] of calls.entries()) {
-          const result = c.re && answer.results[body.then.indexOf(flight.En[i][1])];
+          const result = c.re && answer.results[body.then.indexOf(flight.Rn[i][1])];
           result && !isRounded(result, "value", unsafe) && (flight.results[i] = result.value);
         }
-        flight.ie.ms && this.j.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+        flight.ie.gs && this.j.y(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.Ps = !0, flights.every(f => f.Ps) && this.Fi();
+    flight.Ts = !0, flights.every(f => f.Ts) && this.Vi();
   }
-  Fi() {
+  Vi() {
     const flights = this.Fe.splice(0);
     flights.some(f => !f.error) && (this.ve = void 0);
     for (const {Ve: calls, results} of flights.filter(f => !f.error)) {
       this.De = 0, this.ge = Math.max(0, this.ge - 1);
-      for (const [i, c] of calls.entries()) this.A(c, () => c.resolve(results[i]));
+      for (const [i, c] of calls.entries()) this.q(c, () => c.resolve(results[i]));
     }
     let overtaken = !1;
     for (const flight of flights.reverse()) {
@@ -1680,7 +1688,7 @@ var Writer = class {
       } else error && this._e(flight, error);
       overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
     }
-    this.se = !1, this.j.Ps(), this.l.some(c => c.js) && this.bs(), this.we(), this.jt();
+    this.se = !1, this.j.Ts(), this.l.some(c => c.Cs) && this.ks(), this.we(), this.jt();
   }
   _e(flight, e) {
     const {Ve: calls} = flight;
@@ -1689,8 +1697,8 @@ var Writer = class {
     const isStale = isOutdated(e) && !isFinal;
     if (isStale || "safe" === e.retry || "wrong_type" === e.code && !isFinal && this.De < 3) {
       if (this.l.unshift(...open), this.De++, isStale) {
-        for (const c of open) c.Rn || c.re || c.Pn++;
-        for (const c of this.l) c.js = !0;
+        for (const c of open) c.$n || c.re || c.Tn++;
+        for (const c of this.l) c.Cs = !0;
         const atomics = open.findIndex(c => !c.re);
         atomics > 0 && (this.ve = atomics);
       }
@@ -1702,47 +1710,47 @@ var Writer = class {
       }, wait + more);
     } else if (calls.length > 1 && "never" === e.retry && "session_ended" !== e.code && "unknown_outcome" !== e.code) {
       this.l.unshift(...open);
-      for (const c of this.l) c.js = !0;
+      for (const c of this.l) c.Cs = !0;
       const bad = condemned(flight, e);
       const passed = isFinal && calls.indexOf(bad[0]);
       if (bad.length ? this.ve = passed || Math.min(calls.length - bad.length, 32) || void 0 : /^(result|work)_bytes$/.test(e.details.limit) ? this.ve = calls.length >> 1 : this.ge = open.length, 
-      "step" === e.details.reason) for (const c of open) c.Wi = c.re;
+      "step" === e.details.reason) for (const c of open) c.Di = c.re;
       this.St = 10, this.P(bad, e);
     } else this.ge = Math.max(0, this.ge - 1), this.P(open, e);
   }
-  A(call, how) {
-    call.ne || (call.ne = !0, clearTimeout(call.p), this.jn(call, -1), call.Pt ? call.reject(call.Pt[0]) : how());
+  q(call, how) {
+    call.ne || (call.ne = !0, clearTimeout(call.m), this.Cn(call, -1), call.Pt ? call.reject(call.Pt[0]) : how());
   }
   P(calls, e) {
-    for (const c of calls) c.ks && "forbidden" === e?.code && (c.Pt = void 0), this.A(c, () => c.reject(e));
+    for (const c of calls) c.xs && "forbidden" === e?.code && (c.Pt = void 0), this.q(c, () => c.reject(e));
     this.l = this.l.filter(c => !c.ne), this.jt();
   }
-  bs() {
+  ks() {
     const due = c => performance.now() + 5 >= c.until;
-    const isHealthy = this.j.Os();
-    this.P(this.o.filter(due).filter(c => {
+    const isHealthy = this.j.Ss();
+    this.P(this.a.filter(due).filter(c => {
       const left = c.until + 2e3 - performance.now();
-      return !(!c.ne && c.js && isHealthy && !(left <= 5) && (clearTimeout(c.p), c.p = setTimeout(() => this.bs(), left), 
+      return !(!c.ne && c.Cs && isHealthy && !(left <= 5) && (clearTimeout(c.m), c.m = setTimeout(() => this.ks(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.l.filter(due);
-    waiting.length && (this.P(waiting.filter(c => c.Pn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
+    waiting.length && (this.P(waiting.filter(c => c.Tn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
     this.P(waiting, notApplied()), this.Oe());
   }
-  y(e) {
+  g(e) {
     this.P(this.l, e), this.Oe();
   }
   end(e) {
-    this.E = e, clearTimeout(this.be), this.be = void 0, this.P(this.o, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.E = e, clearTimeout(this.be), this.be = void 0, this.P(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
     this.P(this.l, e), this.Oe();
   }
-  Ni() {
+  zi() {
     return new Promise(done => {
-      this.xn.push(done), this.jt();
+      this.Pn.push(done), this.jt();
     });
   }
   jt() {
-    !this.Ne && this.se || this.l.length || this.xn.splice(0).forEach(done => done());
+    !this.Ne && this.se || this.l.length || this.Pn.splice(0).forEach(done => done());
   }
 };
 
@@ -1750,10 +1758,10 @@ var notApplied = () => unavailable("no server has applied the write in time");
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({_n: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({Mn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {Ve: calls, En: uses, _n: operations} = flight;
+  const {Ve: calls, Rn: uses, Mn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -1766,18 +1774,18 @@ function condemned(flight, e) {
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.re ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.Rn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.re ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.$n);
 }
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt) {
     super(), this.watch = watch, this.Ot = defaultAt, this.t = new Replica, this.U = /* @__PURE__ */ new Map, 
-    this.Ts = new WeakCache, this.Cs = /* @__PURE__ */ new Map, this.Mn = new WeakCache, 
-    this.$n = /* @__PURE__ */ new WeakSet, this.qn = /* @__PURE__ */ new Set, this.Tt = /* @__PURE__ */ new Set, 
-    this.Ct = !1, this.node = "", this.J = [], this.Et = 0, this.f = /* @__PURE__ */ new Map, 
-    this.ze = /* @__PURE__ */ new Map, this.Kn = 0, this.Be = [], this._t = !1, this.H = !1, 
-    this.Rt = {}, this.r = new Writer(this, {
-      Qt: () => this.s.g.Qt(),
+    this.Es = new WeakCache, this._s = /* @__PURE__ */ new Map, this.An = new WeakCache, 
+    this.qn = /* @__PURE__ */ new WeakSet, this.Kn = /* @__PURE__ */ new Set, this.Tt = /* @__PURE__ */ new Set, 
+    this.Ct = !1, this.node = "", this.J = [], this.Bi = /* @__PURE__ */ new Set, this.Et = 0, 
+    this.f = /* @__PURE__ */ new Map, this.ze = /* @__PURE__ */ new Map, this.Ln = 0, 
+    this.Be = [], this._t = !1, this.H = !1, this.Rt = {}, this.r = new Writer(this, {
+      Qt: () => this.s.b.Qt(),
       send: async body => {
         try {
           const sentAt = now();
@@ -1793,18 +1801,18 @@ var Core = class extends Emitter {
           });
         }
       },
-      Os: () => "connected" === this.s?.status && this.H,
-      m: e => this.m(e),
-      Ii: () => queueMicrotask(() => {
-        this.Ct !== this.r.gs > 0 && (this.Ct = !this.Ct, this.a("saving", this.Ct));
+      Ss: () => "connected" === this.s?.status && this.H,
+      y: e => this.y(e),
+      Ni: () => queueMicrotask(() => {
+        this.Ct !== this.r.bs > 0 && (this.Ct = !this.Ct, this.o("saving", this.Ct));
       }),
       S: places => this.update(() => {
-        for (const p of places) this.ws(p);
+        for (const p of places) this.Os(p);
       }),
-      Ps: () => this.update(() => {
-        this._t = !1, this.Ln(), this.r.Oe();
+      Ts: () => this.update(() => {
+        this._t = !1, this.Wn(), this.r.Oe();
       })
-    }), this.s = new Connection(options, this), this.u = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
+    }), this.s = new Connection(options, this), this.u = new Lease(this.s, () => this.o("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
   M(at) {
     return this.t.entries.get(placeId(at));
@@ -1815,33 +1823,33 @@ var Core = class extends Emitter {
   value(place) {
     return this.f.has(place) ? this.f.get(place) : this.t.entries.get(place)?.value;
   }
-  In(peer) {
+  Fn(peer) {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  ws(place) {
-    this._s(place);
-    const written = this.r.vs(place);
+  Os(place) {
+    this.Ms(place);
+    const written = this.r.ws(place);
     written ? this.f.set(place, written.R()) : this.f.delete(place);
   }
-  _s(place) {
+  Ms(place) {
     this.ze.has(place) || this.ze.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.Wn(place);
+    this.Nn(place);
   }
-  Wn(place) {
+  Nn(place) {
     const store2 = storeOf(place);
-    this.Cs.set(store2, (this.Cs.get(store2) ?? 0) + 1);
-    for (const length of this.qn) this.$n.delete(this.Mn.get(place.slice(0, length)));
+    this._s.set(store2, (this._s.get(store2) ?? 0) + 1);
+    for (const length of this.Kn) this.qn.delete(this.An.get(place.slice(0, length)));
   }
   update(change) {
-    this.Kn++;
+    this.Ln++;
     try {
       change();
     } finally {
-      --this.Kn || this.Di();
+      --this.Ln || this.Ji();
     }
   }
-  Di() {
+  Ji() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
     for (const [place, [old, entry]] of this.ze) {
@@ -1849,18 +1857,18 @@ var Core = class extends Emitter {
       const value = reuse(old, fresh);
       value !== fresh && (this.f.has(place) ? this.f.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.Wn(place);
+      this.Nn(place);
     }
     const touched = [ ...this.ze.keys() ];
     this.ze.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.Ts.get(p)?.follow();
-    for (const p of changed) this.a(`key ${p}`);
-    for (const p of touched) this.a(`entry ${p}`);
-    for (const s of stores) this.a(`store ${s}`);
-    for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
+    for (const p of touched) this.Es.get(p)?.follow();
+    for (const p of changed) this.o(`key ${p}`);
+    for (const p of touched) this.o(`entry ${p}`);
+    for (const s of stores) this.o(`store ${s}`);
+    for (const s of rewritten) stores.has(s) || this.o(`metadata ${s}`);
   }
-  Fn(what) {
+  Dn(what) {
     if ("connected" !== this.s.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.n("status", done));
@@ -1872,66 +1880,70 @@ var Core = class extends Emitter {
   $t(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  m(e) {
-    this.de.has("error") ? this.a("error", e) : console.error(e);
+  y(e) {
+    this.de.has("error") ? this.o("error", e) : console.error(e);
   }
   rev() {
-    return this.H ? this.Es : void 0;
+    return this.H ? this.Rs : void 0;
   }
-  vi(ok, anew) {
+  ki(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.J = ok.features ?? [], this.An = ok.ignored?.includes("kept_last") ? void 0 : this.watch.xe.messages, 
-    this.Et++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.m(this.$t("kept_messages")), 
-    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.m(this.$t("lasting, grace and linger")), 
-    anew && before2 && (this.Rt.newPeer = !0, this.a("locks lost")), ok.stream_resumed || (this.H = !1, 
+    this.self = ok.peer, this.node = ok.node, this.J = ok.features ?? [], this.In = ok.ignored?.includes("kept_last") ? void 0 : this.watch.xe.messages, 
+    this.Et++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.y(this.$t("kept_messages")), 
+    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.y(this.$t("lasting, grace and linger")), 
+    anew && before2 && (this.Rt.newPeer = !0, this.o("locks lost")), ok.stream_resumed || (this.H = !1, 
     this.Be.push({
       reset: "reconnected"
-    })), this._t = this.r.Sn, this.u.Vt(this.s.qe, ok.grace_ms);
+    })), this._t = this.r.jn, this.u.Vt(this.s.Ae, ok.grace_ms), this.Vn(ok.rights);
   }
-  Zt() {
-    this.u.Zt();
+  Vn(rights) {
+    this.rights = rights, this.o("rights");
   }
-  bi(e) {
-    this.Rt.newSession = !0, this.u.end(), this.r.y(e), this.H = !1, this.Be = [], this._t = !1;
+  es() {
+    this.u.es();
+  }
+  Oi(e) {
+    this.Rt.newSession = !0, this.u.end(), this.r.g(e), this.H = !1, this.Be = [], this._t = !1;
   }
   status(status, error) {
     "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.u.zt() : this.u.end("closed" === status), 
     "closed" === status && this.r.end(error ?? roomLeft);
     const detail = this.Rt;
-    "connecting" !== status && (this.Rt = {}), this.a("status", status, {
+    "connecting" !== status && (this.Rt = {}), this.o("status", status, {
       ...detail,
       ...error && {
         error
       }
     }), this.r.we();
   }
-  mi(frame) {
-    if (frame.tally) return this.a("tally", frame);
-    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.m(new ConclaveError("forbidden", "peerCount needs the right peers")), 
-    this.peerCount = frame.peer_count, this.a("peers");
-    for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.Be.push(frame), frame.reset && (this.H = !1), "number" != typeof frame.rev || frame.more || (this.Es = frame.rev, 
-    frame.snapshot && (this.H = !0)), this.update(() => this.Ln()), frame.snapshot && this.H && (this.a("complete"), 
+  vi(frame) {
+    if (frame.rights) return this.Vn(frame.rights);
+    if (frame.tally) return this.o("tally", frame);
+    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.y(new ConclaveError("forbidden", "peerCount needs the right peers")), 
+    this.peerCount = frame.peer_count, this.o("peers");
+    for (const e of frame.events ?? []) "lock" === e.type && this.o("lock received", e);
+    this.Be.push(frame), frame.reset && (this.H = !1), "number" != typeof frame.rev || frame.more || (this.Rs = frame.rev, 
+    frame.snapshot && (this.H = !0)), this.update(() => this.Wn()), frame.snapshot && this.H && (this.o("complete"), 
     this.r.we());
   }
-  Vi(frame) {
-    return !!this.r.Sn && (this._t || this.watch.Nn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Ui(frame) {
+    return !!this.r.jn && (this._t || this.watch.zn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  Ln() {
+  Wn() {
     let frame;
     let below = !1;
-    for (;(frame = this.Be[0]) && !this.Vi(frame); ) this.Be.shift(), below = this.ns(frame) || below;
+    for (;(frame = this.Be[0]) && !this.Ui(frame); ) this.Be.shift(), below = this.rs(frame) || below;
     below && this.r.Oe();
   }
-  ns(frame) {
+  rs(frame) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this._s(at);
-        return this.t = next, next.ji(this.An), this.Et++, this.a("replaced", frame.rev), 
-        this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
+        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.Ms(at);
+        return this.t = next, next.Ei(this.In), this.Et++, this.o("replaced", frame.rev), 
+        this.o("peers"), this.o("locks"), this.o("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
     }
@@ -1941,14 +1953,14 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this._s(at), below || (below = !!this.r.vs(at));
+        before2 = this.t.entries.get(at), this.Ms(at), below || (below = !!this.r.ws(at));
       }
-      return "peer" === e.type && this.Et++, this.t.ns(e), before2;
+      return "peer" === e.type && this.Et++, this.t.rs(e), before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && this.a("session"), 
-    "peer" === e.type && this.a("peers", e.state), "lock" === e.type && this.a("locks", e), 
-    "message_deleted" !== e.type && this.a("event", e, entriesBefore[i]);
+    "topic" in e && e.id && this.o(`kept ${e.topic}`), "session" === e.type && this.o("session"), 
+    "peer" === e.type && this.o("peers", e.state), "lock" === e.type && this.o("locks", e), 
+    "message_deleted" !== e.type && this.o("event", e, entriesBefore[i]);
     return below;
   }
   message(m) {
@@ -1965,7 +1977,7 @@ var Core = class extends Emitter {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
     }
-    this.a(`message ${m.topic}`, m.data, from);
+    this.o(`message ${m.topic}`, m.data, from);
   }
 };
 
@@ -1982,35 +1994,35 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.Se = /* @__PURE__ */ new Map, this.Pe = /* @__PURE__ */ new Map, 
-    this.Dn = 0, this.Rs = 0, core.n("locks lost", () => this.Vn(notInRoom)), core.n("freeze", () => {
-      this.Se.size && (this.Rs++, core.s.g.hi(), core.s.le());
+    this.Bn = 0, this.$s = 0, core.n("locks lost", () => this.Jn(notInRoom)), core.n("freeze", () => {
+      this.Se.size && (this.$s++, core.s.b.di(), core.s.le());
     }), core.n("lease", () => {
       const {status} = core.s;
-      core.u.Ke && this.Vn("closed" === status || core.r.E ? notInRoom : unconfirmed);
+      core.u.Ke && this.Jn("closed" === status || core.r.E ? notInRoom : unconfirmed);
     }), core.n("lock received", e => {
       const held = this.Pe.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
     }), core.n("replaced", rev => {
-      this.Dn = rev;
-      for (const [place, held] of this.Pe) this.zn(place, held) && held.lose(gone);
-      for (const place of core.t.locks.keys()) this.Ms(place);
-    }), core.n("locks", e => e && this.Ms(placeId(e)));
+      this.Bn = rev;
+      for (const [place, held] of this.Pe) this.Un(place, held) && held.lose(gone);
+      for (const place of core.t.locks.keys()) this.As(place);
+    }), core.n("locks", e => e && this.As(placeId(e)));
   }
-  Bn(place, fence) {
+  Hn(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  zn(place, grant) {
-    return grant.zi && grant.fence <= this.Dn && !this.Bn(place, grant.fence);
+  Un(place, grant) {
+    return grant.Hi && grant.fence <= this.Bn && !this.Hn(place, grant.fence);
   }
-  Vn(why) {
+  Jn(why) {
     for (const h of this.Pe.values()) h.lose(why);
   }
-  Ms(place) {
+  As(place) {
     const {t: replica, self} = this.e;
     const stray = !this.Se.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Jn(place, this.release(place, stray.fence));
+    stray && this.Gn(place, this.release(place, stray.fence));
   }
-  async Jn(place, turn) {
+  async Gn(place, turn) {
     this.Se.set(place, turn), await turn, this.Se.get(place) === turn && this.Se.delete(place);
   }
   release(place, fence, wasLost) {
@@ -2023,18 +2035,18 @@ var Locks = class {
     }), {
       deadline: 1 / 0
     }, {
-      Lt: !0
+      It: !0
     }).catch(e => {
       "not_holder" === e.code && wasLost?.();
     });
   }
-  async Un(at, work, {wait = 1 / 0, signal}, lends) {
+  async Qn(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Se.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Jn(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.Gn(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2050,44 +2062,44 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Re(() => queued && this.Bi(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Re(() => queued && this.Gi(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.G && !signal?.aborted) {
         const written = writer.call(() => {}, {
           deadline: wait + 1e3
         }, {
-          Lt: !0
+          It: !0
         });
         await Promise.race([ written.catch(() => {}), aborted ]);
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.zn(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.Un(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
-        const {Rs: freezes} = this;
+        const {$s: freezes} = this;
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.Rs || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.$s || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.Ms(place)), e;
+      throw release(), turnOver.then(() => this.As(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
     return this.lt(at, grant, stop, work, release, lends);
   }
-  Bi(at) {
+  Gi(at) {
     this.Pe.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {s: connection, u: lease} = this.e;
     const options = {
-      Hs: !0,
+      Qs: !0,
       je: {
         signal,
         error: timeout
@@ -2097,7 +2109,7 @@ var Locks = class {
     let visible = !0;
     let probes;
     let aliveAt = sentAt;
-    const {qe: helloSentAt} = connection;
+    const {Ae: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -2108,7 +2120,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.ts));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.ns));
     let fence;
     try {
       fence = (await connection.request({
@@ -2123,9 +2135,9 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.qe || now() - sentAt > lease.ts);
-    let unsure = isOldWait || !this.Bn(placeId(at), fence);
-    for (;unsure || !lease.xi(sentAt); ) {
+    const isOldWait = !!probes && (helloSentAt !== connection.Ae || now() - sentAt > lease.ns);
+    let unsure = isOldWait || !this.Hn(placeId(at), fence);
+    for (;unsure || !lease.ji(sentAt); ) {
       if (signal.aborted) throw timeout;
       if (sentAt = now(), !await lease.Ce({
         do: "validate",
@@ -2136,7 +2148,7 @@ var Locks = class {
     }
     return lease.dt(sentAt), {
       fence,
-      zi: visible
+      Hi: visible
     };
   }
   async lt(at, grant, stop, work, endTurn, lends) {
@@ -2148,7 +2160,7 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.Pe.delete(place), core.u.y(place), released ?? (released = this.release(place, fence, () => guard.ke ?? (guard.ke = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Pe.delete(place), core.u.g(place), released ?? (released = this.release(place, fence, () => guard.ke ?? (guard.ke = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
@@ -2161,12 +2173,12 @@ var Locks = class {
       ...grant,
       lose
     }), lends && core.U.set(place, fence), core.u.lt(place, {
-      I: {
+      L: {
         do: "validate",
         ...at,
         fence
       },
-      Pi: () => lose(gone)
+      Ci: () => lose(gone)
     }), core.u.Ke && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
@@ -2177,7 +2189,7 @@ var Locks = class {
     } catch (e) {
       throw !lends && guard.ke || e;
     } finally {
-      guard.Ji = !0, core.U.delete(place), await core.Fn(release().then(endTurn));
+      guard.Qi = !0, core.U.delete(place), await core.Dn(release().then(endTurn));
     }
     if (!lends && guard.ke) throw guard.ke;
     return result;
@@ -2188,11 +2200,11 @@ var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over")
 
 async function loadOlder(core, topic, limit = core.watch.xe.messages) {
   const older = core.t.Z.get(topic);
-  older && await (older.Hn ?? (older.Hn = loadPage(core, topic, older, limit)));
+  older && await (older.Xn ?? (older.Xn = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.is = /* @__PURE__ */ new Set;
+  const deleted = older.os = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -2200,14 +2212,14 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.Hn = older.is = void 0, e;
+    throw older.Xn = older.os = void 0, e;
   });
-  older.Hn = older.is = void 0;
+  older.Xn = older.os = void 0;
   const {t: replica} = core;
   if (replica.Z.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
   replica.D.set(topic, [ ...page, ...replica.ft(topic) ]), next ? older.before = next : replica.Z.delete(topic), 
-  core.a(`kept ${topic}`);
+  core.o(`kept ${topic}`);
 }
 
 function warnOfUnknown(options) {
@@ -2288,23 +2300,23 @@ function watchPage(room, core, self) {
   const stop = new AbortController;
   const {signal} = stop;
   return addEventListener("pagehide", () => {
-    writer.xs(!0), save();
+    writer.Ps(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.xs(!1), takeStored(room), connection.wake();
+    writer.Ps(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.wi, {
+  }), addEventListener("offline", connection.xi, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
-  }), document.addEventListener("freeze", () => core.a("freeze"), {
+  }), document.addEventListener("freeze", () => core.o("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.Xs = !1);
+    "connect-src" === e.effectiveDirective && (connection.Zs = !1);
   }, {
     signal
   }), () => {
@@ -2315,7 +2327,7 @@ function watchPage(room, core, self) {
 var Presence = class {
   constructor(core) {
     this.e = core, this.values = /* @__PURE__ */ new Map, this.k = -1 / 0, this.Je = [], 
-    this.qt = !1, core.n("message ~presence", (data, {peer}) => {
+    this.At = !1, core.n("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
       this.S());
     }), core.n("peers", () => {
@@ -2332,21 +2344,21 @@ var Presence = class {
     return this.list ?? (this.list = this.f());
   }
   f() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.In(this.e.t.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.Fn(this.e.t.peers.get(peer))));
   }
   S() {
-    this.list = void 0, this.e.a("presence");
+    this.list = void 0, this.e.o("presence");
   }
   set(value) {
     const own = copy(value, "presence");
     equal(own, this._) || (this._ = own, this.send("all"));
   }
   retry() {
-    this.qt && this.send("all");
+    this.At && this.send("all");
   }
   send(to, pause = this.k + 50 - now()) {
     void 0 !== this._ && "connected" === this.e.s.status && (this.Je = "all" === to || "all" === this.Je ? "all" : [ ...this.Je, ...to ], 
-    this.p ?? (this.p = setTimeout(() => this.Ee(), Math.max(0, pause))));
+    this.m ?? (this.m = setTimeout(() => this.Ee(), Math.max(0, pause))));
   }
   Ee() {
     const {Je: audience, e: core} = this;
@@ -2363,14 +2375,14 @@ var Presence = class {
     };
     core.s.request(body, {
       once: !0
-    }).then(() => this.qt = !1, e => {
+    }).then(() => this.At = !1, e => {
       if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.s.status && ("forbidden" === e.code && this.qt || core.m(e), 
-      this.qt || (this.qt = "forbidden" === e.code));
+      "connected" === core.s.status && ("forbidden" === e.code && this.At || core.y(e), 
+      this.At || (this.At = "forbidden" === e.code));
     });
   }
   je() {
-    clearTimeout(this.p), this.p = void 0, this.Je = [];
+    clearTimeout(this.m), this.m = void 0, this.Je = [];
   }
 };
 
@@ -2381,8 +2393,8 @@ function precondition(values, placeOf2, base) {
   return tx => {
     for (const [at, value] of wanted) {
       const {key} = at;
-      const found = tx.ys(at);
-      if (tx.key(at).cs = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Ot(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+      const found = tx.vs(at);
+      if (tx.key(at).ds = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Ot(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
       });
@@ -2403,26 +2415,26 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.h = attempt, this.$s = free, this.Gn = !1, this.follow = () => {
+    this.e = core, this.at = at, this.h = attempt, this.qs = free, this.Yn = !1, this.follow = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
       core.self && core.M(at)?.bound_to === core.self ? core.u.lt(name, {
-        I: {
+        L: {
           do: "locks",
           ...at
         },
-        Le: () => this.Le,
-        Xi: this
-      }) : core.u.y(name);
+        Ie: () => this.Ie,
+        tr: this
+      }) : core.u.g(name);
     }, this.getState = () => {
-      const holder = this.Qn(this.e.M(this.at));
+      const holder = this.Zn(this.e.M(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.u.Ke || this.Le <= 0) ? free : {
+      const now2 = mine && (this.e.u.Ke || this.Ie <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.$s) || (this.$s = now2), this.$s;
+      return equal(now2, this.qs) || (this.qs = now2), this.qs;
     }, this.take = (value, options) => this.h(async () => {
       const isEvent = "function" == typeof value?.preventDefault;
       const own = void 0 === value || isEvent ? void 0 : copy(value, this.at.key);
@@ -2433,9 +2445,9 @@ var Claim = class {
       const taken = await this.C((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.ps(self.peer);
-        const holder = this.Qn(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.o || this.As) && sending(this.bind(key, key.exists ? key.R() : self.user ?? !0, ttl)), 
+        const mine = key.ys(self.peer);
+        const holder = this.Zn(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.Is) && sending(this.bind(key, key.exists ? key.R() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2452,13 +2464,13 @@ var Claim = class {
       });
       return taken.mine && !this.mine ? this.getState() : taken;
     }), this.release = () => this.h(() => this.C((key, sending) => {
-      key.ps(this.e.self) && (key.delete(), sending(0));
+      key.ys(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Gi(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Zi(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.n(topic, tell));
@@ -2467,37 +2479,37 @@ var Claim = class {
       };
     }, queueMicrotask(this.follow);
   }
-  get Le() {
-    const {o: sent} = this;
+  get Ie() {
+    const {a: sent} = this;
     const unanswered = sent ? sent.k + .999 * (sent.endsAt - sent.k) - now() : 1 / 0;
-    return Math.min(this.qs, unanswered);
+    return Math.min(this.Ks, unanswered);
   }
-  get qs() {
+  get Ks() {
     const expiry = this.e.M(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {ae: ahead, L: roundTrip} = this.e.s;
+    const {ae: ahead, I: roundTrip} = this.e.s;
     const counted = this.Ue?.expiry === expiry ? this.Ue.until : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
-    const {e: core, o: sent} = this;
+    const {e: core, a: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.M(this.at) ?? {};
-    sent && sent.Ui !== rev && (this.o = void 0, expiry && expiry !== this.Ue?.expiry && by?.peer === core.self && (this.Ue = {
+    sent && sent.Xi !== rev && (this.a = void 0, expiry && expiry !== this.Ue?.expiry && by?.peer === core.self && (this.Ue = {
       expiry,
       until: sent.k + .999 * (Date.parse(expiry) - Date.parse(at)),
       endsAt: sent.endsAt
     }));
   }
-  get As() {
-    return this.qs < this.e.s.L + 250;
+  get Is() {
+    return this.Ks < this.e.s.I + 250;
   }
-  get Hi() {
+  get Yi() {
     const {Ue: counted} = this;
     const isCurrent = counted && counted.expiry === this.e.M(this.at)?.expires_at;
-    return isCurrent ? counted.endsAt - now() : this.qs;
+    return isCurrent ? counted.endsAt - now() : this.Ks;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.Ri ?? (key.exists && !this.As ? this.Hi : 1 / 0);
+    const kept = key.Ai ?? (key.exists && !this.Is ? this.Yi : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2512,19 +2524,19 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Gi() {
-    if (this.Gn || !this.self) return;
-    this.Gn = !0;
+  Zi() {
+    if (this.Yn || !this.self) return;
+    this.Yn = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.ps(holder.peer, this.e.self) && !this.As && this.bind(key, key.R()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.ys(holder.peer, this.e.self) && !this.Is && this.bind(key, key.R()));
   }
   C(run) {
     const {e: core, at} = this;
     const fence = core.U.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
-      key.entry === core.M(at) && (this.o = sent = {
-        Ui: key.entry?.rev,
+      key.entry === core.M(at) && (this.a = sent = {
+        Xi: key.entry?.rev,
         k: now(),
         endsAt: now() + ttl
       }, queueMicrotask(this.follow));
@@ -2532,14 +2544,14 @@ var Claim = class {
     return this.h(() => core.r.call(tx => attempt(tx.key(at, fence)), {
       optimistic: !1
     }).catch(e => {
-      throw this.o === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.o = void 0, 
-      this.follow(), core.a("lease")), e;
+      throw this.a === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.a = void 0, 
+      this.follow(), core.o("lease")), e;
     }));
   }
   get self() {
     return this.e.t.peers.get(this.e.self ?? "");
   }
-  Qn(entry) {
+  Zn(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2548,6 +2560,99 @@ var Claim = class {
     });
   }
 };
+
+var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
+
+var Watch = class {
+  constructor(options = {}) {
+    this.xe = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.xe;
+    const lists = [ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ];
+    const valid = lists.every(Array.isArray) && "count" === (peers ?? "count") && "own" === (locks ?? "own");
+    if (!valid || Object.keys(unknown).length) {
+      const shape = "{ keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval, messages }";
+      throw badRequest(`watch: expected ${shape}`);
+    }
+    if (keys && stores?.default) throw badRequest("watch: use keys or stores.default, not both");
+    const patterns = (keys || stores) && {
+      __proto__: null,
+      default: keys ?? [ "*" ],
+      ...stores
+    };
+    const filters = [ {
+      types: [ "peer", "session" ]
+    } ];
+    patterns || filters.push({
+      types: [ "put", "delete", "lock" ]
+    });
+    for (const [store2, keys2] of Object.entries(patterns ?? {})) keys2.length && filters.push({
+      store: store2,
+      keys: keys2
+    });
+    0 !== topics?.length && filters.push({
+      types: [ "message" ],
+      topics
+    }), this.Ls = patterns, this.zn = !!interval2, this.hello = {
+      watch: patterns || topics ? filters : [ {} ],
+      deltas: !0,
+      rights: !0,
+      kept: !0,
+      kept_last: messages,
+      interval_ms: interval2,
+      peer_count: peers && !0,
+      own_locks: locks && !0
+    };
+  }
+  has(at) {
+    return !this.Ls || !!matches(this.Ls[at.store], at.key);
+  }
+  Ws(at) {
+    if (this.has(at)) return at;
+    const option = "default" === at.store ? "keys" : `stores.${at.store}`;
+    throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
+  }
+  qt(topic) {
+    if (!matches(this.xe.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  }
+  ei() {
+    if (this.xe.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  }
+  er() {
+    this.ei(), this.qt("~presence");
+  }
+};
+
+function can(core, store2, action, name) {
+  const {rights, watch} = core;
+  if (!rights) return !0;
+  /^(read|create|change|write|delete|claim|lock|break|tally)$/.test(action) || (store2 = "default");
+  const valueAt = key => core.value(placeId({
+    store: store2,
+    key
+  }));
+  const holds = ([key, value]) => !watch.has({
+    store: store2,
+    key
+  }) || (valueAt(key) ?? null) === value;
+  const may = (what, ignoresWhile = !1) => !!rights.allow[what]?.some(rule => matches([ rule.store ?? "default" ], store2) && (void 0 === name || matches([ rule.name ?? "*" ], name)) && (ignoresWhile || Object.entries(rule.while ?? {}).every(holds)));
+  return may(action) || "write" === action && (() => name && may("read") && watch.has({
+    store: store2,
+    key: name
+  }) ? may(void 0 === valueAt(name) ? "create" : "change") : may("create") || may("change"))() || "claim" === action && may("delete") && (may("create") || may("change")) || "delete" === action && may("claim", !0) || "read" === action && !!name && core.t.entries.has(placeId({
+    store: store2,
+    key: name
+  })) || "tally" === action && may("read");
+}
+
+function warnIfHidden(core, store2, key) {
+  const {Bi: warned2} = core;
+  const place = placeId({
+    store: store2,
+    key
+  });
+  warned2.size >= 20 || warned2.has(place) || can(core, store2, "read", key) || (warned2.add(place), 
+  console.warn(`conclave: the policy hides the key ${JSON.stringify(key)} from the role ${core.rights.role}`));
+}
 
 function watchTally(core, scope, listener) {
   const {s: connection} = core;
@@ -2561,13 +2666,13 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      li: given => id = given
+      ui: given => id = given
     };
     connection.request({
       ...scope,
       do: "tally"
     }, options).catch(e => {
-      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.m("item" === scope.by ? core.Mt(e, "app_rules") : e), 
+      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.y("item" === scope.by ? core.Mt(e, "app_rules") : e), 
       isShown && stops.length && show()) : timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
     });
   };
@@ -2608,7 +2713,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.Ks(draft.d), draft;
+    return core.watch.Ws(draft.d), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -2617,8 +2722,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.$i(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).mn(operation(verb, operand, options)));
+  const entries = prefix => (tx.Ki(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).gn(operation(verb, operand, options)));
   const state = new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -2660,20 +2765,27 @@ var DELETE = Symbol.for("conclave.delete");
 
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
-    this.e = core, this.locks = locks, this.b = storeName, this.defaults = defaults, 
+    this.e = core, this.locks = locks, this.p = storeName, this.defaults = defaults, 
     this.$ = guards;
   }
   at(key) {
-    return this.e.watch.Ks(placeOf(this.b, key));
+    return this.e.watch.Ws(placeOf(this.p, key));
   }
   get(key) {
     const {O: running} = this.e.r;
-    const value = running ? running.ys(this.at(key)) : this.e.value(placeId(this.at(key)));
-    return void 0 === value ? this.defaults?.[key] : value;
+    const value = running ? running.vs(this.at(key)) : this.e.value(placeId(this.at(key)));
+    return void 0 === value && warnIfHidden(this.e, this.p, key), void 0 === value ? this.defaults?.[key] : value;
+  }
+  can(action, name) {
+    return can(this.e, this.p, action, name);
+  }
+  onRights(listener) {
+    const stops = [ .../* @__PURE__ */ new Set([ "rights", "store default", `store ${this.p}` ]) ].map(e => this.e.n(e, listener));
+    return () => stops.forEach(stop => stop());
   }
   read(key) {
     return this.h(async () => {
-      const at = placeOf(this.b, key);
+      const at = placeOf(this.p, key);
       const found = await askInOrder(this.e, {
         do: "get",
         ...at
@@ -2685,14 +2797,14 @@ var Store = class _Store {
   }
   getState() {
     const {O: running} = this.e.r;
-    const version = this.e.Cs.get(this.b) ?? 0;
+    const version = this.e._s.get(this.p) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Yn(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.si(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -2708,14 +2820,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.r.O) return this.list(prefix).map(item2 => this.Yn(item2, "value", item2.key));
-    const {Mn: lists, $n: freshLists, qn: prefixLengths} = this.e;
+    if (this.e.r.O) return this.list(prefix).map(item2 => this.si(item2, "value", item2.key));
+    const {An: lists, qn: freshLists, Kn: prefixLengths} = this.e;
     const start = placeId({
-      store: this.b,
+      store: this.p,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Xn = !0, freshLists.has(old)) return old;
+    if (this.ti = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -2726,12 +2838,12 @@ var Store = class _Store {
     return freshLists.add(list), prefixLengths.add(start.length), list;
   }
   list(prefix, withOwnWrites = !1) {
-    const {e: core, b: store2} = this;
-    core.watch.Ks({
+    const {e: core, p: store2} = this;
+    core.watch.Ws({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, cn: byAge} = core.t;
+    const {entries, dn: byAge} = core.t;
     const {O: running} = core.r;
     const start = placeId({
       store: store2,
@@ -2747,9 +2859,9 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.r.vs(place);
+      const draft = running ? running.keys.get(place) : core.r.ws(place);
       const expires_at = draft ? draft.expiry(now() + core.s.ae) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.vn({
+      const pending = withOwnWrites ? running?.wn({
         store: store2,
         key
       }) : running?.kt({
@@ -2767,36 +2879,36 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Yn(holder, field, key) {
+  si(holder, field, key) {
     const {r: writer} = this.e;
     const tx = writer.O;
     const at = {
-      store: this.b,
+      store: this.p,
       key
     };
     const value = tx.kt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.O === tx && tx.ys(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.O === tx && tx.vs(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Zn(`key ${place}`, () => listener(this.get(key)));
+    return this.ni(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Zn(`store ${this.b}`, listener), this.e.n(`metadata ${this.b}`, () => this.Xn && listener()) ];
+    const stops = [ this.ni(`store ${this.p}`, listener), this.e.n(`metadata ${this.p}`, () => this.ti && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
     return watchTally(this.e, {
-      store: this.b,
+      store: this.p,
       prefix,
       by: options?.by
     }, listener);
   }
-  Zn(topic, listener) {
+  ni(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -2814,7 +2926,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      const taken = await this.C(key, tx => options.absent && tx._i() || tx.set(own, how), options, !options.absent);
+      const taken = await this.C(key, tx => options.absent && tx.$i() || tx.set(own, how), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
@@ -2836,26 +2948,26 @@ var Store = class _Store {
     }, options);
   }
   add(key, by, options) {
-    return this.At("add", key, by, options);
+    return this.Kt("add", key, by, options);
   }
   append(key, items, options) {
-    return this.At("append", key, items, options);
+    return this.Kt("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.At("remove", key, items, options);
+    return this.Kt("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.At("update", key, fields, options);
+    return this.Kt("update", key, fields, options);
   }
-  At(verb, key, operand, options) {
+  Kt(verb, key, operand, options) {
     return this.h(async () => {
-      const at = placeOf(this.b, key);
+      const at = placeOf(this.p, key);
       const op = operation(verb, operand, {
         ...options,
         while: void 0
       });
       const fence = this.U().get(placeId(at));
-      const value = await this.He(tx => tx.add(tx.key(at, fence).mn(op)), options, {
+      const value = await this.He(tx => tx.add(tx.key(at, fence).gn(op)), options, {
         re: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
@@ -2863,11 +2975,11 @@ var Store = class _Store {
   }
   C(key, run, options, isBlind) {
     return this.h(() => {
-      const at = placeOf(this.b, key);
+      const at = placeOf(this.p, key);
       const place = placeId(at);
       const fence = this.U().get(place);
       return this.He(tx => run(tx.key(at, fence)), options, {
-        Rn: isBlind ? place : void 0
+        $n: isBlind ? place : void 0
       });
     });
   }
@@ -2875,12 +2987,12 @@ var Store = class _Store {
     return this.e.r.call(run, options, {
       ...traits,
       $: this.$,
-      ks: precondition(options?.while, key => this.at(key), this.e)
+      xs: precondition(options?.while, key => this.at(key), this.e)
     });
   }
   U() {
     const fences = new Map(this.e.U);
-    for (const {at, fence, ke: loss, Ji: hasEnded} of this.$ ?? []) {
+    for (const {at, fence, ke: loss, Qi: hasEnded} of this.$ ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -2889,13 +3001,13 @@ var Store = class _Store {
   h(make) {
     return Answer.of((resolve, reject) => {
       make().then(resolve, reject);
-    }, e => this.e.m(e));
+    }, e => this.e.y(e));
   }
   transact(change, options) {
     return this.h(() => {
       const fences = this.U();
       return this.He(tx => {
-        const [state, more] = txArguments(this.e, tx, this.b, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
+        const [state, more] = txArguments(this.e, tx, this.p, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
       }, options);
@@ -2905,10 +3017,10 @@ var Store = class _Store {
     if (this.$) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.Ts.get(placeId(at)) ?? core.Ts.set(placeId(at), new Claim(core, at, make => this.h(make)));
+    return core.Es.get(placeId(at)) ?? core.Es.set(placeId(at), new Claim(core, at, make => this.h(make)));
   }
   fenced(key, work, options = {}) {
-    const {e: core, locks, b: storeName, defaults} = this;
+    const {e: core, locks, p: storeName, defaults} = this;
     const run = (lock, guard) => {
       const guards = [ ...this.$ ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
@@ -2918,19 +3030,20 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.h(() => locks.Un(this.ei(key), run, options, !1));
+    return this.h(() => locks.Qn(this.ii(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.h(() => this.locks.Un(this.ei(key), lock => work(lock), options, !0));
+    return this.h(() => this.locks.Qn(this.ii(key), lock => work(lock), options, !0));
   }
-  breakLock(key) {
+  breakLock(key, options) {
     return this.h(async () => {
       if (this.$) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         return await askAsWrite(this.e, {
           do: "release",
-          ...placeOf(this.b, key),
-          break: !0
+          ...placeOf(this.p, key),
+          break: !0,
+          fence: options?.fence
         }), !0;
       } catch (e) {
         if ("not_holder" !== e.code) throw e;
@@ -2938,7 +3051,7 @@ var Store = class _Store {
       }
     });
   }
-  ei(key) {
+  ii(key) {
     const at = this.at(key);
     const isHeld = this.$?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -2953,63 +3066,6 @@ function refusePromise(returned) {
   if ("function" != typeof returned?.then) return returned;
   throw Promise.resolve(returned).catch(() => {}), badRequest("the function that changes the state must not be async, or write elsewhere");
 }
-
-var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
-
-var Watch = class {
-  constructor(options = {}) {
-    this.xe = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.xe;
-    const lists = [ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ];
-    const valid = lists.every(Array.isArray) && "count" === (peers ?? "count") && "own" === (locks ?? "own");
-    if (!valid || Object.keys(unknown).length) {
-      const shape = "{ keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval, messages }";
-      throw badRequest(`watch: expected ${shape}`);
-    }
-    if (keys && stores?.default) throw badRequest("watch: use keys or stores.default, not both");
-    const patterns = (keys || stores) && {
-      __proto__: null,
-      default: keys ?? [ "*" ],
-      ...stores
-    };
-    const filters = [ {
-      types: [ "peer", "session" ]
-    } ];
-    patterns || filters.push({
-      types: [ "put", "delete", "lock" ]
-    });
-    for (const [store2, keys2] of Object.entries(patterns ?? {})) keys2.length && filters.push({
-      store: store2,
-      keys: keys2
-    });
-    0 !== topics?.length && filters.push({
-      types: [ "message" ],
-      topics
-    }), this.Ls = patterns, this.Nn = !!interval2, this.hello = {
-      watch: patterns || topics ? filters : [ {} ],
-      deltas: !0,
-      kept: !0,
-      kept_last: messages,
-      interval_ms: interval2,
-      peer_count: peers && !0,
-      own_locks: locks && !0
-    };
-  }
-  Ks(at) {
-    if (!this.Ls || matches(this.Ls[at.store], at.key)) return at;
-    const option = "default" === at.store ? "keys" : `stores.${at.store}`;
-    throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
-  }
-  Kt(topic) {
-    if (!matches(this.xe.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
-  }
-  ti() {
-    if (this.xe.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
-  }
-  Qi() {
-    this.ti(), this.Kt("~presence");
-  }
-};
 
 var Room = class extends Store {
   constructor(name, options) {
@@ -3038,7 +3094,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      pi: name,
+      gi: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3047,23 +3103,23 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      nn: token => {
+      on: token => {
         const saved = savedFor(token);
-        return saved && !equal(saved.self, self) && core.a("self differs"), saved?.resume;
+        return saved && !equal(saved.self, self) && core.o("self differs"), saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this._ = self, this.Ns = copy({
+    this._ = self, this.Vs = copy({
       name: options.name,
       ref,
       data
-    }), this.Ws = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.Ns = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.n("complete", () => resolve(this)), core.n("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
     }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Tt = void 0)), 
-    this.Fs = watchPage(name, core, self), core.n("self differs", () => this.si({
+    this.Ds = watchPage(name, core, self), core.n("self differs", () => this.ri({
       name: "",
       data: null,
-      ...this.Ns
+      ...this.Vs
     }).catch(() => {}));
   }
   get status() {
@@ -3073,7 +3129,7 @@ var Room = class extends Store {
     return this.e.s.X;
   }
   get saving() {
-    return this.e.r.gs > 0;
+    return this.e.r.bs > 0;
   }
   onSaving(listener) {
     return this.e.n("saving", listener);
@@ -3082,7 +3138,7 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.Es ?? 0;
+    return this.e.Rs ?? 0;
   }
   get time() {
     return Math.round(now() + this.e.s.ae);
@@ -3100,25 +3156,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.ni().peers;
+    return this.oi().peers;
   }
   get others() {
-    return this.e.watch.ti(), this.ni().others;
+    return this.e.watch.ei(), this.oi().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.t.peers.size;
   }
-  ni() {
+  oi() {
     const {Et: version, t: replica} = this.e;
-    if (this.Is?.version !== version) {
+    if (this.Fs?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Is = {
+      this.Fs = {
         version,
         peers,
-        others: peers.filter(p => this.e.In(p))
+        others: peers.filter(p => this.e.Fn(p))
       };
     }
-    return this.Is;
+    return this.Fs;
   }
   get self() {
     return this.e.t.peers.get(this.e.self);
@@ -3133,7 +3189,7 @@ var Room = class extends Store {
     return this.e.t.session;
   }
   allEntries() {
-    const {entries, cn: byAge} = this.e.t;
+    const {entries, dn: byAge} = this.e.t;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3143,11 +3199,11 @@ var Room = class extends Store {
     return this.e.n("snapshot", listener);
   }
   setSelf(self) {
-    return this.h(() => this.si(self));
+    return this.h(() => this.ri(self));
   }
-  async si(self) {
+  async ri(self) {
     const own = copy(self, "self");
-    Object.assign(this.Ns, own), await ask(this.e, {
+    Object.assign(this.Vs, own), await ask(this.e, {
       ...own,
       do: "set_self"
     }), Object.assign(this._, own);
@@ -3211,7 +3267,7 @@ var Room = class extends Store {
   }
   onMessage(topic, listener) {
     const {e: core} = this;
-    core.watch.Kt(topic);
+    core.watch.qt(topic);
     const missed = [ ...core.Tt ?? [] ].filter(m => m[0] === topic);
     const catchUp = () => {
       for (;missed.length; ) core.Tt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
@@ -3223,7 +3279,7 @@ var Room = class extends Store {
     };
   }
   messages(topic) {
-    return this.e.watch.Kt(topic), this.e.t.ft(topic);
+    return this.e.watch.qt(topic), this.e.t.ft(topic);
   }
   keptTopics() {
     return [ ...this.e.t.D ].filter(([, list]) => list.length).map(([topic]) => topic);
@@ -3236,9 +3292,9 @@ var Room = class extends Store {
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.Kt(topic);
+    core.watch.qt(topic);
     const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.n(event, listener));
-    return this.ready.then(() => core.J.includes("kept_messages") || core.m(core.$t("kept_messages")), () => {}), 
+    return this.ready.then(() => core.J.includes("kept_messages") || core.y(core.$t("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
@@ -3254,10 +3310,10 @@ var Room = class extends Store {
     });
   }
   setPresence(value) {
-    this.Ws.set(value);
+    this.Ns.set(value);
   }
   get presence() {
-    return this.e.watch.Qi(), this.Ws.others;
+    return this.e.watch.er(), this.Ns.others;
   }
   onPresence(listener) {
     return this.e.n("presence", listener);
@@ -3265,10 +3321,10 @@ var Room = class extends Store {
   giveUp() {
     const {s: connection} = this.e;
     connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.X ?? unreachable(connection.options.servers)), 
-    this.Fs();
+    this.Ds();
   }
   async leave() {
-    this.e.r.E = roomLeft, await this.e.Fn(this.e.r.Ni()), this.e.u.end(!0), this.Fs(), 
+    this.e.r.E = roomLeft, await this.e.Dn(this.e.r.zi()), this.e.u.end(!0), this.Ds(), 
     await this.e.s.leave();
   }
 };

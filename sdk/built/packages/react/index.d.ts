@@ -18,6 +18,7 @@ import type { Claim } from '../client/index.js';
 import type { LockOf } from '../client/index.js';
 import type { Store } from '../client/index.js';
 import type { ChangeEvent } from 'react';
+import type { Action } from '../client/index.js';
 import type { PresenceOf } from '../client/index.js';
 import type { UntypedTopicOf } from '../client/index.js';
 import type { Sender } from '../client/index.js';
@@ -80,6 +81,11 @@ export interface RoomHooks<S extends object> {
      * releases the lock when it loses the focus or after a minute without input, but only once the text is saved.
      */
     useEditLock: (key: KeyOf<S>, options?: StoreOption) => EditLock<S>;
+    /**
+     * Returns whether the policy allows this person an action, as in `useCan('create', 'buzzer')`, and renders again when
+     * that changes. Use it to disable buttons. It is a hint, and the servers still decide.
+     */
+    useCan: (action: Action, name?: string, options?: StoreOption) => boolean;
     /** Returns this peer, and a function that changes what others see of it. An observer has no peer. */
     useSelf: () => [PeerOf<S> | undefined, Room<S>['setSelf']];
     /** Returns everybody else in the room, in the order in which they joined. */

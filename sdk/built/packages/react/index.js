@@ -435,6 +435,14 @@ function createPeerHooks(useRoom) {
       () => "connecting"
     );
   }
+  function useCan(action, name, options) {
+    const store = storeOf(useRoom(), options);
+    return useWatched(
+      store,
+      (changed) => store.onRights(changed),
+      () => store.can(action, name)
+    );
+  }
   function useSaving() {
     const room = useRoom();
     return useWatched(
@@ -444,7 +452,7 @@ function createPeerHooks(useRoom) {
     );
   }
   const useConnectionError = () => useReason(useRoom(), false);
-  return { useSelf, useOthers, usePeerCount, usePresence, useStatus, useSaving, useConnectionError };
+  return { useCan, useSelf, useOthers, usePeerCount, usePresence, useStatus, useSaving, useConnectionError };
 }
 
 // src/provider.tsx
