@@ -26,6 +26,7 @@ const conclave = await startConclave({
 for (const { id, url, pid } of conclave.nodes) console.log(`Conclave node ${id}: ${url}, pid ${pid}`)
 const operator = conclave.tokenFor('developer', 'operator')
 console.log(`Conclave's console, signed in for 12 hours: ${conclave.servers[0]}/console/#/?token=${operator}`)
+console.log(`For the command line:\nexport CONCLAVE_SERVER=${conclave.servers} CONCLAVE_TOKEN=${operator}`)
 if (values.lan) console.log(`On a phone, open http://${new URL(conclave.servers[0]).hostname}:${values.port}`)
 
 // In production, `conclave init` writes the same variables to app.env.

@@ -7,12 +7,12 @@ roles:
   guest:
     join: true
     peers: true
-    read: [phase, round, result/*, seat/*, voted/*, vote/$user]   # not the votes of the others
-    claim: {key: seat/*, max_keys: 1}   # one seat for each user, in all tabs together
+    read: [open, round, result/*, seat/*, voted/*, vote/$user]   # not the votes of the others
+    claim: {key: seat/*, max_keys: 1, value: $user}   # one seat for each user, in all tabs together
     write:
-      - {key: vote/$user, value: ['1', '2', '3', '5', '8', '13', '21', '?'], while: {phase: voting}}
-      - {key: voted/$user, value: true, while: {phase: voting}}
+      - {key: vote/$user, value: ['1', '2', '3', '5', '8', '13', '21', '?'], max_total: 200, while: {open: true}}
+      - {key: voted/$user, value: true, while: {open: true}}
     send:
       - {topic: chat, value: {max_length: 500}}   # with a value, only messages that a host can delete
-      - ~presence
+      - {topic: ~presence, value: {fields: {x: {min: 0, max: 100}, y: {min: 0, max: 100}}, nullable: true}}
     receive: [chat, ~presence]

@@ -8,8 +8,9 @@ import type { Page } from 'playwright-core'
 import { afterAll, expect, onTestFinished } from 'vitest'
 import { binary, freePorts, sleep } from '../../test/cluster.js'
 
-/** Opens the link to the console that an app has printed, which must show the rooms without asking for a token. */
+/** Uses the line for the shell and the link to the console that an app has printed. Neither may ask for a token. */
 export async function expectConsole(page: Page, output: string) {
+  await promisify(execFile)('sh', ['-c', `${/^export .*/m.exec(output)![0]}; "$0" policy get`, binary()])
   await page.goto(/Conclave's console.*: (\S+)/.exec(output)![1]!)
   await page.getByRole('switch', { name: 'Allow changes' }).waitFor()
   await page.getByRole('heading', { level: 1, name: 'Rooms' }).waitFor()

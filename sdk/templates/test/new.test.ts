@@ -68,6 +68,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     expect(paths.filter(path => path.endsWith('node_modules/react'))).toEqual(['node_modules/react'])
     await run(app, 'npm', 'ci', '--no-audit', '--offline', '--dry-run')
     await run(app, 'npm', 'run', 'build')
+    await run(app, 'npm', 'run', 'test', '--if-present')
 
     // One app runs as in development, the other as it is built for production.
     const script = template === 'react' ? 'dev' : 'preview'
@@ -82,7 +83,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     const presence = await fetch(new URL('/v1/rooms/lobby/messages', servers[0]), {
       method: 'POST',
       headers: { Authorization: `Bearer ${token}` },
-      body: JSON.stringify({ topic: '~presence', data: { x: 1 }, ephemeral: true }),
+      body: JSON.stringify({ topic: '~presence', data: { x: 1, y: 1 }, ephemeral: true }),
     })
     expect(presence.status).toBe(200)
     const flags = '--keys .conclave/data/keys.yaml --key dev --user ada --role host --room lobby'.split(' ')
@@ -109,7 +110,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
       })`,
     )
     const vitest = join(import.meta.dirname, '../../node_modules/.bin/vitest')
-    expect((await run(copy, vitest, 'run', '--globals')).stdout).not.toContain('Conclave is ready')
+    expect((await run(copy, vitest, 'run', '--globals', 'hosts')).stdout).not.toContain('Conclave is ready')
 
     // A second loopback address stands for one in the network, so the test opens nothing to other machines.
     const host = process.platform === 'linux' ? '127.0.0.2' : '127.0.0.1'

@@ -102,6 +102,21 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
   await startRound(bob, 'Export as CSV', '10')
   await cy.getByRole('listitem').filter({ hasText: 'Export as CSV' }).getByText('No votes').waitFor()
 
+  // Cy is offline while the next round begins, and votes for the story that is still on the screen.
+  await startRound(ada, 'Dark mode', '300')
+  await cy.getByRole('heading', { name: 'Dark mode' }).waitFor()
+  await cy.context().setOffline(true)
+  await cy.getByText('Reconnecting…').waitFor()
+  await button(ada, 'Reveal the cards').click()
+  await startRound(ada, 'Search', '300')
+  await bob.getByRole('heading', { name: 'Search' }).waitFor()
+  await button(cy, '21').click()
+  await cy.getByText('Saving…').waitFor()
+  await cy.context().setOffline(false)
+  await cy.getByText('Not saved: that round is over.').waitFor()
+  await shot(cy, 'refused')
+  expect(await ada.getByLabel('Cy: has voted').count()).toBe(0)
+
   // session.changed saves the results while the table is still open. It comes at most once a minute.
   const results = `${ada.url()}/results`
   const saved = () => fetch(results).then(response => response.text())

@@ -6,5 +6,6 @@ export interface State {
   [vote: `vote/${string}`]: string | undefined
 }
 
-export const { ConclaveRoom, useClaim, useEntries, useLiveKit, useOthers, useSelf, useStatus, useValue } =
-  createLiveKitHooks<State>()
+const hooks = createLiveKitHooks<State>()
+export const { ConclaveRoom, useLiveKit } = hooks
+export const { useCan, useClaim, useEntries, useOthers, useSaving, useSelf, useStatus, useValue } = hooks

@@ -1,9 +1,9 @@
-import { useIsHost, useMessages } from '@/lib/hooks'
+import { useCan, useMessages } from '@/lib/hooks'
 
 /** The policy makes the nodes keep this topic's last messages, so late joiners see them too. */
 export function Chat() {
   const { messages, send, remove } = useMessages('chat')
-  const isHost = useIsHost()
+  const [canSend, canDelete] = [useCan('send', 'chat'), useCan('delete_message', 'chat')]
   return (
     <section className="panel chat">
       <h2>Chat</h2>
@@ -11,16 +11,16 @@ export function Chat() {
         <ul>
           {messages.map(({ id, data, from }) => (
             <li key={id}>
-              {/* A tampered page can send any JSON, and React throws if it is given an object. */}
+              {/* The policy lets a host send any JSON, and React throws if it is given an object. */}
               <span><b>{from.name}</b> {typeof data === 'string' && data}</span>
-              {isHost && <button type="button" className="link" onClick={() => remove(id)}>Delete</button>}
+              {canDelete && <button type="button" className="link" onClick={() => remove(id)}>Delete</button>}
             </li>
           ))}
         </ul>
       </div>
       <form action={form => void send(String(form.get('text')))}>
         <input name="text" aria-label="Message" placeholder="Message" maxLength={500} autoComplete="off" required />
-        <button type="submit">Send</button>
+        <button type="submit" disabled={!canSend}>Send</button>
       </form>
     </section>
   )

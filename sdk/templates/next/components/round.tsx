@@ -1,26 +1,28 @@
+import type { ConclaveError } from '@conclave/client'
 import { useEffect } from 'react'
-import { useCountdown, useIsHost, useResult, useRoom, useSelf, useValue } from '@/lib/hooks'
+import { useCan, useCountdown, useEntries, useIsHost, useResult, useRoom, useSelf, useStatus, useValue } from '@/lib/hooks'
 import { type Card, cards, reveal, startRound, vote } from '@/lib/poker'
 import { useSeated } from './seat'
 
 /** The middle of the table: the story, the countdown or the result, and the host's controls. */
-export function Round() {
+export function Round({ onError }: { onError: (error: ConclaveError) => void }) {
   const room = useRoom()
   const isHost = useIsHost()
-  const [phase] = useValue('phase')
+  const connected = useStatus() === 'connected'
+  const [open] = useEntries('open')
   const [round] = useValue('round')
   const result = useResult()
-  const seconds = useCountdown(round?.endsAt) / 1000
+  const seconds = useCountdown(open?.expires_at ? Date.parse(open.expires_at) : undefined) / 1000
   const running = round && !result
 
-  // A host reveals when the time is up, and finishes a reveal that a reload has interrupted.
-  const due = isHost && running && (phase === 'closed' || seconds === 0) && round.number
+  // A host reveals when the time is up, and finishes a reveal that a reload or an outage has interrupted.
+  const due = isHost && connected && running && !open && round.number
   useEffect(() => {
-    if (due) reveal(room, due).catch(console.error)
-  }, [room, due])
+    if (due) reveal(room, due).catch(onError)
+  }, [room, due, onError])
 
-  const revealNow = () => round && reveal(room, round.number).catch(console.error)
-  const start = (form: FormData) => void startRound(room, String(form.get('story')), Number(form.get('seconds')))
+  const revealNow = () => round && reveal(room, round.number).catch(onError)
+  const start = (form: FormData) => void startRound(room, round, String(form.get('story')), Number(form.get('seconds')))
   return (
     <div className="felt">
       <h2>{round?.story ?? (isHost ? 'What do you want to estimate?' : 'Waiting for the host to start a round')}</h2>
@@ -45,11 +47,13 @@ export function Hand() {
   const room = useRoom()
   const [self] = useSelf()
   const seated = useSeated()
-  const [phase] = useValue('phase')
+  const [round] = useValue('round')
+  const [open] = useValue('open')
   const [chosen] = useValue(`vote/${self?.user}`)
-  const play = (card: Card) => () => vote(room, card)
+  const canVote = useCan(chosen ? 'change' : 'create', `vote/${self?.user}`)
+  const play = (card: Card) => () => vote(room, round, card)
   return (
-    <fieldset className="hand" disabled={!seated || phase !== 'voting'}>
+    <fieldset className="hand" disabled={!seated || !open || !canVote}>
       <legend>{seated ? 'Your cards' : 'Take a seat to vote'}</legend>
       {cards.map(card => (
         <button key={card} type="button" className="card" aria-pressed={card === chosen} onClick={play(card)}>

@@ -1,4 +1,4 @@
-import { useClaim, useEntries, useIsHost, useResult, useRoom, useSelf, useValue } from '@/lib/hooks'
+import { useCan, useClaim, useEntries, useResult, useRoom, useSelf, useValue } from '@/lib/hooks'
 
 /** Reports whether this user has a seat. */
 export function useSeated() {
@@ -10,7 +10,8 @@ export function useSeated() {
 export function Seat({ number }: { number: number }) {
   const room = useRoom()
   const { holder, mine, take, release } = useClaim(`seat/${number}`)
-  const [seated, isHost] = [useSeated(), useIsHost()]
+  const [seated, canClaim, canPromote] = [useSeated(), useCan('claim', `seat/${number}`), useCan('set_role')]
+  const canSit = canClaim && !seated
   const [voted] = useValue(`voted/${holder?.user}`)
   const card = useResult()?.votes.find(vote => vote.user === holder?.user)?.card
 
@@ -18,8 +19,8 @@ export function Seat({ number }: { number: number }) {
     const label = `Take seat ${number}`
     return (
       <div className="seat">
-        <button type="button" className="card free" aria-label={label} disabled={seated} onClick={() => take()}>
-          {seated ? '' : 'Sit'}
+        <button type="button" className="card free" aria-label={label} disabled={!canSit} onClick={() => take()}>
+          {canSit ? 'Sit' : ''}
         </button>
       </div>
     )
@@ -33,7 +34,7 @@ export function Seat({ number }: { number: number }) {
       </span>
       <b>{name}{role === 'host' && ' ★'}</b>
       {mine && <button type="button" className="link" onClick={() => release()}>Stand up</button>}
-      {isHost && peer && role !== 'host' && (
+      {canPromote && peer && role !== 'host' && (
         <button type="button" className="link" onClick={() => room.setRole(peer, 'host')}>Make host</button>
       )}
     </div>

@@ -1,10 +1,12 @@
 'use client'
+import type { ConclaveError } from '@conclave/client'
 import { useEffect, useState } from 'react'
-import { RoomProvider, useEntries, useIsHost, useOthers, useRoom, useStatus } from '@/lib/hooks'
+import { RoomProvider, useCan, useEntries, useOthers, useRoom, useStatus } from '@/lib/hooks'
 import { Chat } from './chat'
 import { Cursors } from './cursors'
 import { Results } from './results'
 import { Hand, Round } from './round'
+import { Saving } from './saving'
 import { Seat } from './seat'
 
 export function JoinTable({ id, servers }: { id: string; servers: string }) {
@@ -21,15 +23,20 @@ export function JoinTable({ id, servers }: { id: string; servers: string }) {
   )
 }
 
+function explain({ details, retry, message }: ConclaveError) {
+  if (details.reason === 'while' || details.reason === 'condition') return 'Not saved: that round is over.'
+  return `${retry === 'unknown' ? 'Perhaps not saved' : 'Not saved'}: ${message}`
+}
+
 export function Table() {
   const room = useRoom()
   const status = useStatus()
-  const isHost = useIsHost()
+  const canEnd = useCan('end')
   const people = useOthers().length + 1
   const results = useEntries('result/').map(entry => entry.value)
-  const [problem, setProblem] = useState('')
+  const [problem, setProblem] = useState<ConclaveError>()
   // Errors of writes that nobody awaits arrive here, such as that of a vote that came too late.
-  useEffect(() => room.onError(error => setProblem(error.message)), [room])
+  useEffect(() => room.onError(setProblem), [room])
   const savedResults = <a href={`/table/${room.name}/results`}>Saved results</a>
 
   if (status === 'closed') {
@@ -40,17 +47,26 @@ export function Table() {
     <main className="room">
       <header>
         <h1>Planning poker</h1>
-        <p role="status">{status === 'connected' ? `${people} here. Share this page's URL.` : 'Reconnecting…'}</p>
-        {isHost && <button type="button" onClick={() => confirm('End this table?') && room.end()}>End table</button>}
+        <p role="status">
+          {status === 'connected' ? `${people} here. Share this page's URL.` : 'Reconnecting…'}
+          <Saving />
+        </p>
+        {canEnd && <button type="button" onClick={() => confirm('End this table?') && room.end()}>End table</button>}
       </header>
       <section>
         <Cursors>
           {[1, 2, 3, 4].map(number => <Seat key={number} number={number} />)}
-          <Round />
+          <Round onError={setProblem} />
           {[5, 6, 7, 8].map(number => <Seat key={number} number={number} />)}
         </Cursors>
         <Hand />
-        {problem && <button type="button" className="problem" onClick={() => setProblem('')}>{problem} ×</button>}
+        {problem && (
+          <div role="alert">
+            <button type="button" className="problem" onClick={() => setProblem(undefined)}>
+              {explain(problem)} ×
+            </button>
+          </div>
+        )}
       </section>
       <aside>
         <Chat />

@@ -4,7 +4,7 @@ import type { Poker, Result } from './poker'
 
 export const hooks = createRoomHooks<Poker>()
 export const { RoomProvider, useRoom, useSelf, useOthers, useStatus, usePresence, useMessages } = hooks
-export const { useValue, useEntries, useClaim, useCountdown } = hooks
+export const { useValue, useEntries, useClaim, useCountdown, useCan, useSaving } = hooks
 
 export const useIsHost = () => useSelf()[0]?.role === 'host'
 

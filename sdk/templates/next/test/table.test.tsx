@@ -6,7 +6,7 @@ import { Table } from '@/components/table'
 import { hooks } from '@/lib/hooks'
 
 const FixedRoom = createFixedProvider(hooks)
-const round = { number: 1, story: 'Login', endsAt: Date.now() + 3_600_000 }
+const round = { number: 1, story: 'Login' }
 configure({ asyncUtilTimeout: 30_000 })
 afterEach(cleanup)
 
@@ -14,7 +14,7 @@ test('a guest sees who has voted, reads the chat, and plays a card', async () =>
   const onWrite = vi.fn()
   render(
     <FixedRoom
-      state={{ phase: 'voting', round, 'voted/ada': true }}
+      state={{ open: true, round, 'voted/ada': true }}
       self={{ user: 'bob', name: 'Bob' }}
       others={[{ user: 'ada', name: 'Ada', role: 'host' }]}
       claims={{ 'seat/1': 'ada', 'seat/2': 'bob' }}
@@ -31,9 +31,8 @@ test('a guest sees who has voted, reads the chat, and plays a card', async () =>
   await waitFor(() => expect(onWrite).toHaveBeenCalledWith(expect.objectContaining({ key: 'vote/bob', value: '8' })))
 })
 
-test('a host closes the poll when the time is up', async () => {
+test('a host reveals the cards when the time is up', async () => {
   const onWrite = vi.fn()
-  const state = { phase: 'voting', round: { ...round, endsAt: 1 } } as const
-  render(<FixedRoom state={state} self={{ user: 'ada', role: 'host' }} onWrite={onWrite}><Table /></FixedRoom>)
-  await waitFor(() => expect(JSON.stringify(onWrite.mock.calls)).toContain('closed'))
+  render(<FixedRoom state={{ round }} self={{ user: 'ada', role: 'host' }} onWrite={onWrite}><Table /></FixedRoom>)
+  await waitFor(() => expect(JSON.stringify(onWrite.mock.calls)).toContain('result/1'))
 })

@@ -6,4 +6,5 @@ export interface State {
   [vote: `vote/${string}`]: string | undefined
 }
 
-export const { RoomProvider, useClaim, useEntries, useOthers, useSelf, useStatus, useValue } = createRoomHooks<State>()
+export const { RoomProvider, useCan, useClaim, useEntries, useOthers, useSaving, useSelf, useStatus, useValue } =
+  createRoomHooks<State>()

@@ -21,6 +21,7 @@ export function conclave(...flags: string[]): Plugin {
     console.log(`Conclave is ready: ${servers}`)
     const operator = tokenFor('developer', 'operator')
     console.log(`Conclave's console, signed in for 12 hours: ${servers[0]}/console/#/?token=${operator}`)
+    console.log(`For the command line:\nexport CONCLAVE_SERVER=${servers} CONCLAVE_TOKEN=${operator}`)
     Object.assign(process.env, { CONCLAVE_SERVER: `${servers}`, CONCLAVE_KEY: key.id, CONCLAVE_SECRET: key.secret })
     middlewares.use('/api/token', (request, response, next) => tokenRoute(request, response).catch(next))
   }

@@ -1,5 +1,6 @@
 import { useState } from 'react'
-import { useClaim, useEntries, useOthers, useSelf, useStatus, useValue } from './room'
+import { useCan, useClaim, useEntries, useOthers, useSelf, useStatus, useValue } from './room'
+import { Saving } from './Saving'
 
 export function App() {
   const [self] = useSelf()
@@ -16,7 +17,7 @@ export function App() {
       <div className="row">
         {[1, 2, 3].map(number => <Seat key={number} number={number} tell={setNotice} />)}
       </div>
-      <p role="status">{status === 'connected' ? notice : `The connection is ${status}.`}</p>
+      <p role="status">{status !== 'connected' && `The connection is ${status}. `}{notice}<Saving /></p>
       <h2>What's for lunch?</h2>
       <div className="row">
         {['Pizza', 'Soup', 'Salad'].map(choice => <Vote key={choice} choice={choice} tell={setNotice} />)}
@@ -28,6 +29,7 @@ export function App() {
 /** Only one person gets a seat. It stays theirs through a reload, and is free again when they leave. */
 function Seat({ number, tell }: { number: number; tell: (notice: string) => void }) {
   const seat = useClaim(`seat/${number}`)
+  const canSit = useCan('claim', `seat/${number}`)
   async function toggle() {
     tell('')
     if (seat.mine) return seat.release()
@@ -37,7 +39,7 @@ function Seat({ number, tell }: { number: number; tell: (notice: string) => void
   const explain = (e: Error & { code?: string }) =>
     tell(e.code === 'limit_exceeded' ? 'You have a seat already.' : e.message)
   return (
-    <button type="button" aria-pressed={seat.mine} onClick={() => toggle().catch(explain)}>
+    <button type="button" aria-pressed={seat.mine} disabled={!canSit} onClick={() => toggle().catch(explain)}>
       Seat {number} {seat.holder ? <b>{seat.mine ? 'Yours' : (seat.holder.name ?? 'Taken')}</b> : <span>Free</span>}
     </button>
   )
@@ -48,8 +50,13 @@ function Vote({ choice, tell }: { choice: string; tell: (notice: string) => void
   const [self] = useSelf()
   const [vote, setVote] = useValue(`vote/${self?.user}`)
   const count = useEntries('vote/').filter(entry => entry.value === choice).length
+  const canVote = useCan(vote ? 'change' : 'create', `vote/${self?.user}`)
+  function choose() {
+    tell('')
+    setVote(choice).catch(e => tell(`${e.retry === 'unknown' ? 'Perhaps not saved' : 'Not saved'}: ${e.message}`))
+  }
   return (
-    <button type="button" aria-pressed={vote === choice} onClick={() => setVote(choice).catch(e => tell(e.message))}>
+    <button type="button" aria-pressed={vote === choice} disabled={!canVote} onClick={choose}>
       {choice} <b>{count}</b>
     </button>
   )
