@@ -25,26 +25,26 @@ var policySteps = map[string]string{
 		eve/host   put "key":"title","value":"x"                   yes
 		ada/guest  get "key":"title"                               yes
 		ada/guest  put "key":"title","value":"y"                   no
-		ada/guest  put "key":"hand/PEER","value":1                 yes
-		ada/guest  put "key":"hand/OTHER","value":1                no
+		ada/guest  put "key":"hand/PEER","value":true              yes
+		ada/guest  put "key":"hand/OTHER","value":true             no
 		ada/guest  delete "prefix":"hand/"                         yes
-		ada/guest  send "topic":"chat","data":1                    yes
-		ada/guest  send "topic":"mute","data":1                    no
+		ada/guest  send "topic":"chat","data":"x"                  yes
+		ada/guest  send "topic":"mute","data":"x"                  no
 		ada/guest  acquire "key":"hand/ada"                        no
 		ada/guest  remove_peer "peer":"OTHER"                      no
 		eve/host   delete "prefix":""                              yes`,
 	"classroom": `
-		eve/teacher  put "key":"board","value":1                   yes
-		ada/student  put "key":"board","value":2                   no
+		eve/teacher  put "key":"board","value":[1]                 yes
+		ada/student  put "key":"board","value":[2]                 no
 		eve/teacher  put "key":"pen","value":"ada"                 yes
-		ada/student  put "key":"board","value":2                   yes
-		bob/student  put "key":"board","value":3                   no
+		ada/student  put "key":"board","value":[2]                 yes
+		bob/student  put "key":"board","value":[3]                 no
 		ada/student  put "key":"pen","value":"bob"                 no
-		ada/student  txn "then":[{"do":"put","key":"answer/ada/1","value":1},{"do":"put","key":"answer/bob/1","value":1}] no
-		ada/student  put "key":"answer/ada/1","value":1            yes
+		ada/student  txn "then":[{"do":"put","key":"answer/ada/1","value":"x"},{"do":"put","key":"answer/bob/1","value":"x"}] no
+		ada/student  put "key":"answer/ada/1","value":"x"          yes
 		bob/student  get "key":"answer/ada/1"                      no
-		ada/student  put "key":"group/red/1","value":1             yes
-		ada/student  put "key":"group/blue/1","value":1            no`,
+		ada/student  put "key":"group/red/1","value":"x"           yes
+		ada/student  put "key":"group/blue/1","value":"x"          no`,
 	"poll": `
 		ada/guest  put "key":"vote/ada","value":"yes"              no
 		eve/host   put "key":"poll/state","value":"open"           yes
@@ -56,15 +56,15 @@ var policySteps = map[string]string{
 		eve/host   put "key":"poll/state","value":"closed"         yes
 		bob/guest  put "key":"vote/bob","value":"yes"              no`,
 	"hands": `
-		ada/guest  put "key":"hand/PEER","value":1                 yes
-		bob/guest  put "key":"hand/OTHER","value":1                no
-		bob/guest  put "key":"hand/PEER","value":1                 yes
+		ada/guest  put "key":"hand/PEER","value":true              yes
+		bob/guest  put "key":"hand/OTHER","value":true             no
+		bob/guest  put "key":"hand/PEER","value":true              yes
 		bob/guest  get "key":"hand/OTHER"                          yes`,
 	"seats": `
-		ada/guest  put "key":"seat/1","value":1                    no
-		ada/guest  put "key":"seat/1","value":1,"bind":true        yes
-		bob/guest  put "key":"seat/1","value":1,"bind":true        no
-		bob/guest  put "key":"seat/2","value":1,"bind":"OTHER"     no
+		ada/guest  put "key":"seat/1","value":"ada"                no
+		ada/guest  put "key":"seat/1","value":"ada","bind":true    yes
+		bob/guest  put "key":"seat/1","value":"bob","bind":true    no
+		bob/guest  put "key":"seat/2","value":"bob","bind":"OTHER" no
 		bob/guest  delete "key":"seat/1"                           no
 		ada/guest  delete "key":"seat/1"                           yes
 		bob/guest  put "key":"talk/1","value":"ada"                no
@@ -80,14 +80,14 @@ var policySteps = map[string]string{
 		eve/moderator  delete "key":"mod/muted/ada"                yes
 		ada/guest      put "key":"chat/3","value":"hi"             yes`,
 	"tenant": `
-		ada/member  put "store":"docs","key":"a","value":1         yes
+		ada/member  put "store":"docs","key":"a","value":"x"       yes
 		ada/member  put "key":"a","value":1                        no
 		ada/member  put "key":"cursor/ada","value":1               yes
 		ada/member  acquire "store":"docs","key":"a"               yes
 		eve/owner   put "key":"a","value":1                        yes
 		bob/viewer  get "store":"docs","key":"a"                   yes
 		bob/viewer  get "key":"a"                                  no
-		bob/viewer  put "store":"docs","key":"b","value":1         no`,
+		bob/viewer  put "store":"docs","key":"b","value":"x"       no`,
 }
 
 func TestG13_ThePoliciesOfTheGuide(t *testing.T) { memnet.Bubble(t, testG13_ThePoliciesOfTheGuide) }

@@ -2,4 +2,4 @@
 reserve: 10%
 roles:
   host: {all: true}
-  guest: {join: true, peers: true, read: [hand/*, speaker], write: hand/$peer}
+  guest: {join: true, peers: true, read: [hand/*, speaker], write: {key: hand/$peer, value: true}}

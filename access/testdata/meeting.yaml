@@ -6,6 +6,8 @@ roles:
     join: true
     peers: true
     read: true
-    write: hand/$peer
-    send: [chat, ~presence]
+    write: {key: hand/$peer, value: true}
+    send:
+      - {topic: chat, value: {max_length: 500}}
+      - {topic: ~presence, value: {fields: {x: {min: 0, max: 100}, y: {min: 0, max: 100}}, nullable: true}}   # a cursor
     receive: [chat, mute, ~presence]

@@ -5,4 +5,4 @@ roles:
   guest:
     join: true
     read: [chat/*, mod/*]
-    create: {key: chat/*, while: {mod/muted/$user: null}}
+    create: {key: chat/*, value: {max_length: 500}, while: {mod/muted/$user: null}}

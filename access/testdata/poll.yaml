@@ -5,4 +5,4 @@ roles:
   guest:
     join: true
     read: [poll/*, vote/$user]
-    create: {key: vote/$user, while: {poll/state: open}}
+    create: {key: vote/$user, value: ['yes', 'no'], while: {poll/state: open}}

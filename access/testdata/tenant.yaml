@@ -6,8 +6,8 @@ roles:
     join: true
     peers: true
     read: true
-    write: [{store: docs}, cursor/$user]
+    write: [{store: docs, value: {max_length: 10000}}, {key: cursor/$user, value: {min: 0, max: 10000}}]
     lock: {store: docs}
-    send: ~presence
+    send: {topic: ~presence, value: {fields: {x: {min: 0, max: 100}, y: {min: 0, max: 100}}, nullable: true}}
     receive: ~presence
   viewer: {observe: true, read: {store: docs}}

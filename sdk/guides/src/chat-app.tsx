@@ -14,12 +14,12 @@ function Chat() {
     <>
       {messages.map(({ id, from, data }) => (
         <p key={id}>
-          <span>{from.name}: {String(data?.text)}</span>
+          <span>{from.name}: {data.text}</span>
           {!isGuest && <button type="button" onClick={() => remove(id)}>Delete</button>}
         </p>
       ))}
-      <input aria-label="Message" value={text} onChange={e => setText(e.target.value)} />
-      <button type="button" onClick={() => send({ text })}>Send</button>
+      <input aria-label="Message" maxLength={500} value={text} onChange={e => setText(e.target.value)} />
+      <button type="button" onClick={() => send({ text }).catch(alert)}>Send</button>
     </>
   )
 }

@@ -38,7 +38,13 @@ export function publish(room: Room<Show>, key: `ask/${string}`) {
   return room.transact(state => {
     if (state[key]) state[`q/${id}`] = state[key]
     delete state[key]
-  })
+  }, { while: { [key]: room.get(key) } }) // only the text that the host has read
+}
+
+// A host who was offline must not replace or extend a poll that another host has started since.
+function samePoll(room: Room<Show>) {
+  const [choice] = room.entries('choice/')
+  return { while: choice ? { [choice.key]: choice.value } : { poll: null } }
 }
 
 export function startPoll(room: Room<Show>, kind: 'single' | 'multiple', choices: string[], ttl = 60_000) {
@@ -47,11 +53,11 @@ export function startPoll(room: Room<Show>, kind: 'single' | 'multiple', choices
     for (const prefix of ['poll', 'vote/', 'choice/'] as const) tx.deletePrefix(prefix)
     for (const [i, text] of choices.entries()) state[`choice/${id}-${100 + i}`] = text // listed in the keys' order
     tx.set('poll', kind, { ttl })
-  })
+  }, samePoll(room))
 }
 
 export const extendPoll = (room: Room<Show>, ms: number) =>
   room.transact((state, tx) => {
     const end = room.entries('poll')[0]?.expires_at
     if (state.poll && end) tx.set('poll', state.poll, { ttl: Math.round(Date.parse(end) - room.time + ms) })
-  })
+  }, samePoll(room))

@@ -6,4 +6,4 @@ export const move = (room: Room, user: string, from: string, to: string) =>
     delete state[from]
     tx.set(to, user, { bind: true })
     return true
-  })
+  }, { optimistic: false }) // otherwise two people could each see themselves on the seat

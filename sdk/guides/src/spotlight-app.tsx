@@ -8,8 +8,9 @@ function Spotlight() {
   const room = useRoom()
   const isGuest = useSelf()[0]?.role === 'guest'
   const [spot] = useValue('spotlight')
+  const show = (peer: string) => spotlight(room, { peer, track: 'camera' }).catch(alert)
   return useOthers().map(({ peer, name }) => (
-    <button type="button" key={peer} disabled={isGuest} onClick={() => spotlight(room, { peer, track: 'camera' })}>
+    <button type="button" key={peer} disabled={isGuest} onClick={() => show(peer)}>
       {spot?.peer === peer ? `${name} is in the spotlight` : `Show ${name}`}
     </button>
   ))

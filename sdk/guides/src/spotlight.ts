@@ -13,4 +13,5 @@ export interface State {
 export const options = { servers: 'http://127.0.0.1:7400', defaults: {} }
 export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
 
-export const spotlight = (room: Room<State>, spot: Spot) => room.set('spotlight', spot, { bind: spot.peer })
+export const spotlight = (room: Room<State>, spot: Spot) =>
+  room.set('spotlight', spot, { bind: spot.peer, while: { spotlight: room.get('spotlight') }, optimistic: false })

@@ -16,7 +16,8 @@ export const onStage = (room: Room<State>, act: (signal: AbortSignal) => Promise
   })
 
 export async function clearStage(room: Room<State>) {
-  await room.breakLock('stage')
+  const fence = room.lockOf('stage')?.holders[0]?.fence // of the person whom this moderator sees on stage
+  if (fence) await room.breakLock('stage', { fence })
   await room.delete('stage').catch(e => {
     if (e.code !== 'locked') throw e // otherwise the next in line has the stage
   })

@@ -9,12 +9,11 @@ export interface State {
 export const options = { servers: 'http://127.0.0.1:7400', defaults: {} }
 export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
 
-export const startTimer = async (room: Room<State>, ms: number) => {
-  const started = room.set('timer', ms, { absent: true, ttl: ms })
-  await started.catch(e => {
-    if (e.code !== 'conflict') throw e // otherwise it runs already, for everybody
-  })
-}
+export const startTimer = (room: Room<State>, ms: number) =>
+  room.transact((state, tx) => {
+    const isRunning = state.timer && room.entries('timer')[0]?.expires_at // a tampered page can leave out the TTL
+    if (!isRunning) tx.set('timer', ms, { ttl: ms })
+  }, { optimistic: false })
 
 export const timeLeft = (room: Room<State>) => {
   const length = room.get('timer')

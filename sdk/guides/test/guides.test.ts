@@ -46,7 +46,7 @@ test('pins of several people at once are all there', async () => {
 
 test('hands are called in their order', async () => {
   for (const r of [rooms[1]!, rooms[0]!]) await raiseHand(r)
-  await expect(raiseHand(rooms[0]!)).rejects.toMatchObject({ code: 'conflict' })
+  await raiseHand(rooms[1]!) // it keeps its place
   await allSee(r => r.entries('hand/').length === 2)
   await Promise.all([callFirstHand(rooms[2]!), callFirstHand(rooms[0]!)]) // both call the same one
   await allSee(r => r.get('speaker') === rooms[1]!.self!.peer && r.entries('hand/').length === 1)

@@ -82,6 +82,7 @@ test('a moderator clears the stage', async () => {
   await onStage(guest, async () => {})
   const act = onStage(guest, async signal => {
     await forbidden(clearStage(guest))
+    await until(() => host.rev >= guest.rev)
     await clearStage(host)
     await until(() => signal.aborted)
   })
@@ -149,7 +150,7 @@ test('a queue', async () => {
 
 test('a chat', async () => {
   const { host, guest } = await under('chat')
-  await guest.send('chat', 'Hi')
+  await guest.send('chat', { text: 'Hi' })
   const { id } = await until(() => guest.messages('chat')[0])
   await forbidden(guest.deleteMessage('chat', id))
   await host.deleteMessage('chat', id)

@@ -34,12 +34,12 @@ async function enter(name: string, user: string, role: string, options: object =
 
 /** Plays one round, and returns how many votes were acknowledged after the host began to reveal. */
 async function playRound(host: Room<any>, guests: Room<any>[], round: number): Promise<number> {
-  await startRound(host)
+  await startRound(host, host.get('round'))
   const acknowledged: Record<string, string> = {}
   let late = 0
   let revealing = false
   const cast = async (guest: Room<any>, choice: string) => {
-    await vote(guest, guest.self!.user!, choice)
+    await vote(guest, round + 1, guest.self!.user!, choice)
     acknowledged[guest.self!.user!] = choice
     late += Number(revealing)
   }
@@ -53,7 +53,7 @@ async function playRound(host: Room<any>, guests: Room<any>[], round: number): P
     }
   })
   revealing = true
-  const [codes] = await Promise.all([Promise.all(voting), reveal(host)])
+  const [codes] = await Promise.all([Promise.all(voting), reveal(host, round + 1)])
   expect(new Set(codes)).toEqual(new Set(['forbidden']))
   expect(Object.keys(acknowledged)).toHaveLength(guests.length)
   expect(host.get('result')).toEqual(acknowledged)

@@ -91,7 +91,7 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
       [items, peers, name],
     )
     const key = (peer: string) => `${name}/${peer}` as KeyOf<S>
-    // The key is looked up in the write's turn. Before the join there is no peer, and after an outage it may be another.
+    // The key is made in the write's turn: there is no peer before the join, and perhaps another after an outage.
     const withOwnKey = (change: (own: KeyOf<S>, state: S, tx: Tx<S>) => void) =>
       store.transact((state, tx) => void (room.self && change(key(room.self.peer), state, tx)))
     return {

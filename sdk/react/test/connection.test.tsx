@@ -22,7 +22,9 @@ async function start<T>(name: string, hook: () => T, optional = false) {
   const link = await conclave.link({ delay: 150 })
   const wrapper = ({ children }: { children: ReactNode }) => (
     <StrictMode>
-      <RoomProvider room={name} servers={link.servers} WebSocket={WebSocket} optional={optional}>{children}</RoomProvider>
+      <RoomProvider room={name} servers={link.servers} WebSocket={WebSocket} optional={optional}>
+        {children}
+      </RoomProvider>
     </StrictMode>
   )
   return { host, link, ...renderHook(hook, { wrapper }) }
