@@ -430,7 +430,8 @@ export class Store<S extends object> {
     return this.attempt(async () => {
       if (this.guards) throw badRequest('the handle of a lock cannot break locks; use the room')
       try {
-        await askAsWrite(this.core, { do: 'release', ...placeOf(this.storeName, key), break: true, fence: options?.fence })
+        const at = placeOf(this.storeName, key)
+        await askAsWrite(this.core, { do: 'release', ...at, break: true, fence: options?.fence })
         return true
       } catch (e) {
         if ((e as ConclaveError).code !== 'not_holder') throw e

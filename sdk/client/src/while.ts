@@ -11,7 +11,9 @@ export interface WhileOption<S = Record<string, any>> {
    * default, `null` and `undefined`. The keys must be watched and readable. The compiler does not check the values of
    * key families, because it forgets to which family a computed key belongs.
    */
-  while?: { readonly [K in KeyOf<S>]?: Record<never, never> extends Record<K, true> ? unknown : S[K] | null | undefined }
+  while?: {
+    readonly [K in KeyOf<S>]?: Record<never, never> extends Record<K, true> ? unknown : S[K] | null | undefined
+  }
 }
 
 /** Returns a function that reads the keys of `while` in a transaction, and throws if one has another value. */

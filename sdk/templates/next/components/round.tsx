@@ -1,6 +1,8 @@
 import type { ConclaveError } from '@conclave/client'
 import { useEffect } from 'react'
-import { useCan, useCountdown, useEntries, useIsHost, useResult, useRoom, useSelf, useStatus, useValue } from '@/lib/hooks'
+import {
+  useCan, useCountdown, useEntries, useIsHost, useResult, useRoom, useSelf, useStatus, useValue,
+} from '@/lib/hooks'
 import { type Card, cards, reveal, startRound, vote } from '@/lib/poker'
 import { useSeated } from './seat'
 
