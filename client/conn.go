@@ -236,12 +236,12 @@ func (c *conn) read() (*wire.Frame, error) {
 		return nil, fmt.Errorf("connection: %w", err)
 	}
 	if kind != websocket.TextMessage {
-		return nil, errors.New("connection: binary frame")
+		return nil, fmt.Errorf("connection: %w: it is binary", errUnreadable)
 	}
 	f := &c.written
 	if !decodeWritten(c.frame.Bytes(), f) {
 		if f, err = decodeFrame(c.frame.Bytes()); err != nil {
-			return nil, fmt.Errorf("connection: frame: %w", err)
+			return nil, fmt.Errorf("connection: %w: %w", errUnreadable, err)
 		}
 	}
 	c.heard(f.ID)

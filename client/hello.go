@@ -88,7 +88,7 @@ func (r *Room) newHello(token string) *wire.Hello {
 	h.Deltas, h.IntervalMs, h.PeerCount, h.OwnLocks = o.Deltas, o.Interval.Milliseconds(), o.PeerCount, o.OwnLocks
 	if r.session != "" {
 		h.Resume = &wire.Resume{Session: r.session, Peer: r.peer, Key: r.key, Rev: new(r.stream.rev)}
-		if r.stream.unreadable {
+		if r.stream.unreadable.needsSnapshot {
 			h.Resume.Rev = nil
 		}
 	}

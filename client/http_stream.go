@@ -49,6 +49,8 @@ type Stream struct {
 	pages    pages
 	reset    string
 	ready    []Update
+
+	unreadable unreadableFrames
 }
 
 // Watch watches what the filters let through, as Room.Watch does; without any, everything that the
@@ -96,7 +98,8 @@ func (s *Stream) Rev() uint64 { return s.rev }
 
 // Next waits for the next Update. It returns the refusal of a server, or an error when ctx ends.
 // While no server can be reached, it tries again. Once a server has accepted the watch, it also does
-// so after a proxy's refusal or an error of the TokenSource.
+// so after a proxy's refusal or an error of the TokenSource. A snapshot replaces events that stay
+// unreadable; if that is unreadable too, the error is ErrInternal.
 func (s *Stream) Next(ctx context.Context) (Update, error) {
 	if s.refused != nil {
 		return Update{}, s.refused
@@ -117,6 +120,9 @@ func (s *Stream) Next(ctx context.Context) (Update, error) {
 		s.hangUp()
 		if ctx.Err() != nil {
 			return Update{}, fmt.Errorf("watch %s: %w", s.path, ctx.Err())
+		}
+		if final := s.unreadable.note(err, s.rev); final != nil {
+			return Update{}, fmt.Errorf("watch %s: %w", s.path, final)
 		}
 		if s.opened && isFinalRefusal(err) {
 			s.h.log.Error("watch ended", "path", s.path, "position", s.position, "err", err)
@@ -183,16 +189,19 @@ func (s *Stream) read(ctx context.Context) error {
 	defer stop()
 	id, data, err := s.message()
 	if errors.Is(err, bufio.ErrTooLong) {
-		s.position, s.received = "", "" // resuming would bring the same frame again, but a snapshot comes in pages
+		return fmt.Errorf("%w: %w", errUnreadable, wire.Errorf(wire.Unavailable, "it exceeds %d bytes", maxFrame))
 	}
 	if err != nil {
 		return wire.Errorf(wire.Unavailable, "stream broke: %v", err)
 	}
 	var f wire.Frame
 	if err := json.Unmarshal(data, &f); err != nil {
-		return wire.Errorf(wire.Unavailable, "stream is garbled: %v", err)
+		return fmt.Errorf("%w: %w", errUnreadable, wire.Errorf(wire.Unavailable, "stream is garbled: %v", err))
 	}
 	s.opened = true
+	if f.Rev != nil && f.Reset == "" && !more(&f) {
+		s.unreadable.reached(*f.Rev)
+	}
 	if id != "" {
 		s.received = id
 	}
@@ -208,7 +217,7 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 	if s.query != "" {
 		c.path += "?" + s.query
 	}
-	if s.position != "" {
+	if s.position != "" && !s.unreadable.needsSnapshot {
 		c.header.Set("Last-Event-ID", s.position)
 	}
 	s.server = s.h.current.Load()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // Mirror is a copy of a room's state in this process that follows the room. It has the entries,
@@ -27,6 +28,7 @@ type Mirror struct {
 	turn    sync.Mutex     // held while a revision is applied, or looked at by a function of the caller
 	notify  []func(Update) // guarded by turn
 	changed chan struct{}  // closed and replaced at each change; guarded by turn
+	early   earlyMessages  // guarded by turn
 
 	mu      sync.RWMutex
 	rev     uint64                      // guarded by mu, as all below
@@ -108,9 +110,10 @@ func newMirror(
 		complete = u.Snapshot != nil
 	}
 	follow, cancel := context.WithCancelCause(owner)
-	m.cancel = cancel
+	m.cancel, m.early.until = cancel, time.Now().Add(earlyFor)
 	running := run(func() {
 		defer close(m.ended)
+		defer m.dropEarly()
 		defer stop()
 		for {
 			u, err := next(follow)
@@ -137,6 +140,7 @@ func (m *Mirror) take(u Update) {
 	m.turn.Lock()
 	defer m.turn.Unlock()
 	m.apply(&u)
+	m.early.hold(&u)
 	for _, f := range m.notify {
 		f(u)
 	}
@@ -146,13 +150,14 @@ func (m *Mirror) take(u Update) {
 
 // OnChange calls f once with the state as it is, as a Snapshot, and then after every change with
 // the Update that was applied. So f sees everything, without a gap. Messages that the filters let
-// through come to f, too.
+// through come to f, too. In the Mirror's first second, that includes up to 1,000 which have arrived
+// before the call: they follow the Snapshot, with its Rev.
 //
 // While f runs the Mirror does not change: all that f reads from it is as of u.Rev. f must return
 // soon, and must not call OnChange, Until or Close of this Mirror, nor Close of the Room.
 func (m *Mirror) OnChange(f func(u Update)) {
 	m.turn.Lock()
-	defer m.turn.Unlock()
+	defer m.endTurnWithEarly(f)
 	f(Update{Rev: m.Rev(), Snapshot: m.snapshot()})
 	m.notify = append(m.notify, f)
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"conclave/client/wire"
 )
 
@@ -197,7 +195,9 @@ func (r *Room) detach(err error) {
 	r.conn, r.away = nil, err
 	r.dropOnce(err)
 	r.stream.detached()
-	r.stream.unreadable = errors.Is(err, websocket.ErrReadLimit)
+	if final := r.stream.unreadable.note(err, r.stream.rev); final != nil {
+		r.cancel(final)
+	}
 	for l, onDetach := range r.locks {
 		if onDetach {
 			delete(r.locks, l)
@@ -212,10 +212,16 @@ func (r *Room) receive(f *wire.Frame) (backlog bool) {
 	defer r.mu.Unlock()
 	if f.ID != 0 {
 		r.answered(f)
+		if len(r.stream.watches) == 0 { // only responses can show progress
+			r.stream.unreadable = unreadableFrames{}
+		}
 		return false
 	}
 	r.noteEndedGrants(f.Events)
 	r.stream.receive(f)
+	if f.Rev != nil && !r.stream.isLoading() {
+		r.stream.unreadable.reached(r.stream.rev)
+	}
 	if r.observe {
 		r.session = r.stream.session
 	}

@@ -134,7 +134,7 @@ func (b deltaBases) expand(f *wire.Frame) (err error) {
 		case EventPut, EventDelete:
 			if e.Delta != nil {
 				if e.Value, err = wire.ApplyDelta(b[[2]string{e.Store, e.Key}], e.Delta); err != nil {
-					return fmt.Errorf("connection: key %q: %w", e.Key, err)
+					return fmt.Errorf("connection: %w: key %q: %w", errUnreadable, e.Key, err)
 				}
 				e.Delta = nil
 			}

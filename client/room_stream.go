@@ -19,7 +19,7 @@ type roomStream struct {
 	pages   pages // received so far of a snapshot
 	reset   bool  // the next snapshot is for every watch that the server knows
 
-	unreadable bool // the frame after rev is too large, so the next connection starts with a snapshot
+	unreadable unreadableFrames
 
 	options       StreamOptions // that the node honours
 	tallies       []*Tally
@@ -126,6 +126,11 @@ func (s *roomStream) receive(f *wire.Frame) {
 			s.rev = max(s.rev, *f.Rev)
 		}
 	}
+}
+
+// isLoading reports whether a watch waits for its snapshot.
+func (s *roomStream) isLoading() bool {
+	return slices.ContainsFunc(s.watches, func(w *Watch) bool { return w.state == loading })
 }
 
 // noteSession stores the session that one of the events starts: an observer sees the next session

@@ -118,8 +118,14 @@ func add[T any](r *Record, list *[]T, item T) {
 func (r *Record) follow(user string, filters []client.Filter, stream client.StreamOptions, m *client.Mirror) {
 	w := &watcher{user: user, filters: filters, stream: stream, mirror: m}
 	add(r, &r.watchers, w)
+	var first uint64
 	m.OnChange(func(u client.Update) {
-		if r.shown(user, hall, u); len(u.Ephemeral) == 0 {
+		r.shown(user, hall, u)
+		if first == 0 {
+			first = u.Rev
+		}
+		isEarly := u.Rev == first && len(u.Events) == 1 && u.Events[0].Type == client.EventMessage
+		if len(u.Ephemeral) == 0 && !isEarly {
 			add(r, &w.copies, copyAt{u.Rev, copyOf(m), u.Snapshot != nil})
 		}
 	})
