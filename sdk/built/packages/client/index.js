@@ -3039,9 +3039,10 @@ var Store = class _Store {
     return this.h(async () => {
       if (this.$) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
+        const at = placeOf(this.p, key);
         return await askAsWrite(this.e, {
           do: "release",
-          ...placeOf(this.p, key),
+          ...at,
           break: !0,
           fence: options?.fence
         }), !0;

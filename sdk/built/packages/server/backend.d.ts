@@ -1,4 +1,5 @@
 import { type RoomOptions } from './api.js';
+import { type ListedRoom } from './list-rooms.js';
 import { ServerRoom } from './room.js';
 import { type Claims, type SigningKey } from './token.js';
 import { type Delivery, type VerifyOptions, type WebhookEvent } from './webhook.js';
@@ -20,6 +21,8 @@ export interface Backend {
     room<S extends object = Record<string, any>>(name: string, options: RoomOptions | undefined): ServerRoom<S>;
     /** Returns a handle for a room, without sending a request. */
     room<S extends object = Record<string, any>>(name: string): ServerRoom<S>;
+    /** Lists the rooms that have a live session, sorted by name. A `token` function gets the prefix followed by `*`. */
+    rooms(prefix?: string): Promise<ListedRoom[]>;
     /** Signs a user's token with the backend's `key`. */
     signToken(claims: Claims): Promise<string>;
     /** Like {@link verifyWebhook}, but also fetches a state that was too large for the request (`state_url`). */

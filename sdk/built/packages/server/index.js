@@ -145,6 +145,21 @@ var RoomApi = class _RoomApi {
   }
 };
 
+// src/list-rooms.ts
+async function listRooms(transport, prefix) {
+  if (typeof prefix !== "string" || prefix.includes("*"))
+    throw badRequest(`${JSON.stringify(prefix)} is not a prefix: pass a string without *`);
+  const rooms = [];
+  let after;
+  do {
+    const call = { method: "GET", query: { prefix: prefix || void 0, limit: 1e3, after }, returns: "rooms" };
+    const page = await transport.request(`${prefix}*`, "/v1/rooms", call);
+    rooms.push(...page.rooms);
+    after = page.next;
+  } while (after);
+  return rooms;
+}
+
 // src/store.ts
 import {
   DELETE
@@ -1050,6 +1065,7 @@ function createBackend(options) {
       if (options2.session !== void 0) segment("session", options2.session);
       return new ServerRoom(new RoomApi(transport, name, options2));
     },
+    rooms: (prefix = "") => listRooms(transport, prefix),
     async signToken(claims) {
       if (!key) throw badRequest("key: createBackend needs one to sign tokens");
       return signToken(key, claims);
