@@ -1,5 +1,6 @@
 // @vitest-environment jsdom
 // Under each policy, the guest Ada tries the largest value, wrong types and Bob's name. The others carry on.
+import { join } from 'node:path'
 import { joinRoom, type Room } from '@conclave/client'
 import { startConclave } from '@conclave/testing'
 import { cleanup, render } from '@testing-library/react'
@@ -33,7 +34,7 @@ interface Row {
 }
 
 // The starters have compiler settings of their own, so their files are loaded without their types.
-const load = (path: string) => import(/* @vite-ignore */ `${import.meta.dirname}/${path}`)
+const load = (path: string) => import(/* @vite-ignore */ join(import.meta.dirname, path))
 const guide = (name: string) => async () => {
   const { default: App } = await load(`../src/${name}-app.tsx`)
   return <App />
