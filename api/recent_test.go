@@ -52,7 +52,8 @@ func testRefusals_NameTheUserAndTheLineOfThePolicy(t *testing.T) {
 	all := awaitJSON(s, "/v1/rooms/r/refusals", keys.operator(), func(r wire.RefusedWrites) bool { return len(r.Refusals) == 4 })
 	for i, want := range []string{
 		"3 ada Ada guest put vote/ada forbidden: roles.guest.create[1] would allow this, but its condition does not hold: open is not true",
-		"1 ada Ada guest put mood forbidden: roles.guest.create[2] would allow this, but not with this value",
+		"1 ada Ada guest put mood forbidden: roles.guest.create[2] would allow this, but not with this value: " +
+			"it has the wrong type",
 		"1 ada Ada guest send chat forbidden: no line of roles.guest allows send here",
 		"1 bob  guest put seat conflict: ",
 	} {

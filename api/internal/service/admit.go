@@ -25,7 +25,8 @@ type Arrival struct {
 
 // Ticket goes with an admitted command, until settle has its result.
 type Ticket struct {
-	bulk    bool      // its work is in the backlog
+	inBacklog, bulk bool // whether its work is in a backlog, and in which
+
 	backend *fsm.Peer // the caller, if it is a peer with a backend's limits
 	session string
 	work    int  // that it was charged for

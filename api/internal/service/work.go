@@ -56,19 +56,19 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		list = limit.AppendWrites(list, by, c.Room, a.Session, quota, s.tokenQuotaOf(&payer), false)
 	}
 	list = s.AppendWork(list, &payer, c.Room, a.Session, t.used, t.used+t.work)
-	bulk := slack == 0 && isBulk(c, &payer, t.work)
-	if bulk && !s.backlog.take(payer.Token.Key, t.work) {
+	key, most := backlogOf(c, &payer, t.work, a.Pipelined, slack > 0)
+	if most > 0 && !s.backlog.take(key, t.work, most) {
 		bad := s.limits.Meter.Refuse(limit.CountTokenWork, RoomWork, backlogPause)
-		bad.Message = "work_per_s: this app's earlier bulk writes are not applied yet; repeat the request"
+		bad.Message = "work_per_s: this app's earlier writes are not applied yet; repeat the request"
 		return bad
 	}
 	if bad := s.limits.Meter.Take(slack, list...); bad != nil {
-		if bulk {
-			s.backlog.give(payer.Token.Key, t.work)
+		if most > 0 {
+			s.backlog.give(key, t.work)
 		}
 		return bad
 	}
-	t.bulk = bulk
+	t.inBacklog, t.bulk = most > 0, key.bulk
 	if c.Txn != nil {
 		s.limits.Meter.TrackPending(c.Room, c.Txn, 1)
 	}
@@ -100,8 +100,8 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 		s.Recent.Refused(s.node.View(), c, r.Refusal)
 	}
 	session, charged, payer := t.session, t.work, payerOf(&c.Caller, t.backend)
-	if t.bulk {
-		s.backlog.give(payer.Token.Key, charged)
+	if t.inBacklog {
+		s.backlog.give(backlogKey{payer.Token.Key, t.bulk}, charged)
 	}
 	if charged > 0 && c.Txn != nil {
 		s.limits.Meter.TrackPending(c.Room, c.Txn, -1)

@@ -75,7 +75,7 @@ func (h *handshake) authenticate() error {
 		return err
 	}
 	k.helloTimer.noteKnown()
-	k.isBackend.Store(h.who.HasToken() && h.who.IsBackend())
+	k.isBackend.Store(h.who.IsProvenBackend())
 	if bad := k.remote.MayRead(); bad != nil && len(h.watch) > 0 {
 		return bad
 	}

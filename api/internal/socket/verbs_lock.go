@@ -30,6 +30,7 @@ func (k *Socket) acquire(r *request) {
 	w := k.handler.svc.Grants.Announce(k.room, a.Store, a.Key)
 	if full := k.waits.add(r.ID, w); full != nil {
 		w.Forget()
+		k.handler.svc.Settle(c, r.ticket, nil)
 		k.refuse(r, full)
 		return
 	}

@@ -92,7 +92,7 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 		defer in.release()
 		sender, throttle := s.SenderOf(c.Request), s.limits.Throttle
 		user := limit.User{Addr: in.Remote.Addr, Caller: sender.Share(in.Remote.Addr), Name: c.Request.RemoteAddr}
-		if sender.HasToken() && sender.IsBackend() { // without tokens, it could be any guest
+		if sender.IsProvenBackend() {
 			throttle.Excuse(user.Addr, limit.HttpRequestTime)
 			in.Remote.Unmetered = !s.cfg.MetersBackends
 		}
