@@ -10,6 +10,8 @@ import (
 	"os/signal"
 	"sync"
 	"time"
+
+	"conclave/client"
 )
 
 func main() {
@@ -23,6 +25,15 @@ func main() {
 
 	log.Print("connecting to the nodes in CONCLAVE_SERVER, such as http://127.0.0.1:7400 for conclave dev")
 	checkout, err := followFlag(ctx, h, "checkout")
+	if err != nil {
+		log.Fatal(err)
+	}
+	c, err := client.Dial(ctx, fromEnvironment())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	orders, err := join(ctx, h, c, "orders")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -41,6 +52,9 @@ func main() {
 			return err
 		}
 		fmt.Println("instances:", instances, "checkout:", checkout(), "Ada may call:", allowed)
+		if err := ship(ctx, orders, "order-1"); err != nil {
+			return err
+		}
 		<-ctx.Done()
 		return context.Cause(ctx)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"time"
@@ -14,12 +15,29 @@ import (
 
 func fromEnvironment() client.Config {
 	key := client.SigningKey{ID: os.Getenv("CONCLAVE_KEY"), Secret: os.Getenv("CONCLAVE_SECRET")}
-	return client.Config{Servers: strings.Split(os.Getenv("CONCLAVE_SERVER"), ","), Token: client.ServerToken(key)}
+	servers := strings.Split(os.Getenv("CONCLAVE_SERVER"), ",")
+	return client.Config{Servers: servers, Token: client.ServerToken(key), Logger: slog.Default()}
 }
 
 func connect(cfg client.Config) (*client.HTTP, error) {
 	cfg.LastingRooms = []string{"services", "flags", "limits"}
 	return client.NewHTTP(cfg)
+}
+
+// join opens a room for good, and joins it. Closing the client leaves the room.
+func join(ctx context.Context, h *client.HTTP, c *client.Client, room string) (*client.Room, error) {
+	if _, err := h.OpenRoom(ctx, room, client.LastingFor(0)); err != nil {
+		return nil, err
+	}
+	return c.Join(ctx, room, client.JoinOptions{})
+}
+
+// ship processes an order under its lock.
+func ship(ctx context.Context, orders *client.Room, id string) error {
+	return orders.WithLock(ctx, id, func(ctx context.Context, lock *client.Lock) error {
+		_, err := lock.Put(ctx, "shipped", client.TTL(time.Hour))
+		return err
+	})
 }
 
 // lead waits until this process is the leader, and then runs work, whose context ends if the lock is lost.

@@ -17,8 +17,8 @@ import (
 	"conclave/internal/stack"
 )
 
-// withTokens runs a test in virtual time against a node that checks tokens. start connects one more process.
-func withTokens(t *testing.T, test func(t *testing.T, start func() *client.HTTP)) {
+// withNode runs a test in virtual time against a node that checks tokens.
+func withNode(t *testing.T, test func(t *testing.T, port *memnet.Listener, cfg client.Config)) {
 	t.Setenv("CONCLAVE_KEY", "app")
 	t.Setenv("CONCLAVE_SECRET", strings.Repeat("s", 32))
 	keys := filepath.Join(t.TempDir(), "keys.yaml")
@@ -31,8 +31,16 @@ func withTokens(t *testing.T, test func(t *testing.T, start func() *client.HTTP)
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { verifier.Close() })
-		cfg := stack.Start(t, stack.Options{Sim: sim.Options{Nodes: 1}, API: api.Config{Auth: verifier}}).Config()
+		node := stack.Start(t, stack.Options{Sim: sim.Options{Nodes: 1}, API: api.Config{Auth: verifier}})
+		cfg := node.Config()
 		cfg.Token = fromEnvironment().Token
+		test(t, node.Port(0), cfg)
+	})
+}
+
+// withTokens is withNode for HTTP clients. start connects one more process.
+func withTokens(t *testing.T, test func(t *testing.T, start func() *client.HTTP)) {
+	withNode(t, func(t *testing.T, _ *memnet.Listener, cfg client.Config) {
 		test(t, func() *client.HTTP {
 			h, err := connect(cfg)
 			if err != nil {

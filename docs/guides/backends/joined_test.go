@@ -1,0 +1,53 @@
+package main
+
+import (
+	"testing"
+	"time"
+
+	"conclave/client"
+	"conclave/internal/memnet"
+)
+
+func TestRecipes_AJoinedServiceCarriesOnAfterALongOutage(t *testing.T) {
+	withNode(t, func(t *testing.T, port *memnet.Listener, cfg client.Config) {
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		h, err := connect(cfg)
+		must(err)
+		defer h.Close()
+		c, err := client.Dial(t.Context(), cfg)
+		must(err)
+		defer c.Close()
+		orders, err := join(t.Context(), h, c, "orders")
+		must(err)
+		must(ship(t.Context(), orders, "before"))
+		held, err := orders.Lock(t.Context(), "held")
+		must(err)
+		peer := orders.Peer()
+
+		port.Refuse(true)
+		port.Reset()
+		time.Sleep(time.Second)
+		during := make(chan error, 1)
+		go func() { during <- ship(t.Context(), orders, "during") }()
+		time.Sleep(6 * time.Minute) // longer than the grace period and the linger
+		if held.Err() == nil {
+			t.Error("the service still believes in its lock")
+		}
+		port.Refuse(false)
+
+		must(<-during)
+		must(ship(t.Context(), orders, "held"))
+		_, err = orders.Get(t.Context(), "before")
+		must(err)
+		room, err := h.Room(t.Context(), "orders")
+		must(err)
+		if orders.Peer() == peer || !room.Lasting || room.SilenceMs != 0 {
+			t.Errorf("want a new peer in a room without a timeout, got %s in %+v", orders.Peer(), room)
+		}
+	})
+}
