@@ -3,7 +3,9 @@ package stack
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,8 +21,9 @@ const (
 )
 
 // BackendTrial runs the storm of a seed with backends as its clients: Go's HTTP client, behind a faulty proxy as its only
-// address. Besides the faults of Storm, followers catch up by snapshot, and the proxy has an outage beyond the default
-// patience or, for every fourth seed, beyond the servers' memory. It returns what Trial does.
+// address, and services that join the room over a faulty network. Besides the faults of Storm, followers catch up by
+// snapshot, and the proxy has an outage beyond the default patience or, for every fourth seed, beyond the servers'
+// memory. It returns what Trial does.
 func BackendTrial(t *testing.T, seed uint64) (rec *Record, wrong []error) {
 	t.Helper()
 	s, opts := Storm(seed)
@@ -37,7 +40,8 @@ func BackendTrial(t *testing.T, seed uint64) (rec *Record, wrong []error) {
 	wrong = sim.Try(t, s, func(t testing.TB) {
 		rec = &Record{history: sim.NewHistory()}
 		opts.Sim.Seed, opts.Sim.History = seed, rec.history
-		w := &world{Stack: Start(t, opts), rec: rec, seed: seed}
+		w := &world{rec: rec, seed: seed}
+		w.start(t, opts)
 		p = w.startProxy(w.rng("proxy"))
 		w.runBackends(s, p, outage)
 	})
@@ -49,9 +53,17 @@ func BackendTrial(t *testing.T, seed uint64) (rec *Record, wrong []error) {
 func (w *world) runBackends(s sim.Storm, p *proxy, outage time.Duration) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.ctx, w.calm = ctx, make(chan struct{})
-	defer func() { cancel(); w.working.Wait() }()
-	if _, err := w.newBackend("opener", callLimit).OpenRoom(ctx, office, client.Lasting()); err != nil {
+	defer func() { cancel(); w.working.Wait(); w.watching.Wait() }()
+	opener := w.newBackend("opener", callLimit)
+	_, err := opener.OpenRoom(ctx, office, client.Lasting(), client.Profile("standard"), client.Grace(hallGrace))
+	if err != nil {
 		w.t.Fatal(err)
+	}
+	joined, leave := context.WithCancel(ctx)
+	defer leave()
+	for i := range 2 {
+		d := w.newDevice(fmt.Sprint("service", i), "server")
+		w.working.Go(func() { d.serveJoined(joined) })
 	}
 	for i, patience := range []time.Duration{0, 0, time.Second, 15 * time.Minute} {
 		w.working.Go(w.newBackend(fmt.Sprint("writer", i), patience).keepWriting)
@@ -72,6 +84,7 @@ func (w *world) runBackends(s sim.Storm, p *proxy, outage time.Duration) {
 	w.Net.SetConditions(sim.LAN)
 	p.set(false, "")
 	time.Sleep(time.Second)
+	leave() // the outage would not affect them
 	if w.seed%8 == 4 {
 		p.outage("hide", outage)
 	} else {
@@ -93,6 +106,7 @@ type backend struct {
 func (w *world) newBackend(name string, patience time.Duration) *backend {
 	h, err := client.NewHTTP(client.Config{
 		Servers: []string{"http://" + proxyAddr}, DialContext: w.Clients.DialContext, Patience: patience,
+		Token: client.StaticToken(w.sign("backend", "server")),
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -118,20 +132,58 @@ func (b *backend) keepWriting() {
 // keepLocking runs a job under the lock again and again, as one instance of an owner.
 func (b *backend) keepLocking(owner string) {
 	w, rng := b.w, b.w.rng(b.name)
-	job := func(held context.Context, l *client.Lock) error {
-		from := w.rec.now()
-		select {
-		case <-held.Done():
-		case <-time.After(upTo(rng, 700*time.Millisecond)):
-		}
-		add(w.rec, &w.rec.beliefs, belief{owner + " as " + b.name, l.Fence(), from, w.rec.now()})
-		return nil
-	}
+	job := w.job(owner+" as "+b.name, rng, 700*time.Millisecond)
 	for w.rest(upTo(rng, 100*time.Millisecond)) {
 		wait := oneOf(rng, 0, 300*time.Millisecond, 300*time.Millisecond, 20*time.Second)
 		// checkHolders and checkFences judge what the jobs have done.
 		_ = b.WithLock(w.ctx, office, lockedKey, job,
 			client.LockOwner(owner), client.LockInstance(b.name), client.TTL(2*time.Second), client.Wait(wait))
+	}
+}
+
+// job returns work that records when its user has believed to hold the lock.
+func (w *world) job(user string, rng *rand.Rand, longest time.Duration) func(context.Context, *client.Lock) error {
+	return func(held context.Context, l *client.Lock) error {
+		from := w.rec.now()
+		select {
+		case <-held.Done():
+		case <-time.After(upTo(rng, longest)):
+		}
+		add(w.rec, &w.rec.beliefs, belief{user, l.Fence(), from, w.rec.now()})
+		return nil
+	}
+}
+
+// serveJoined writes and runs jobs as a peer, until ctx ends.
+func (d *device) serveJoined(ctx context.Context) {
+	c, err := client.Dial(ctx, d.config())
+	if err != nil {
+		return // its network is down; the test counts what all services have done
+	}
+	defer c.Close()
+	room, err := c.Join(ctx, office, client.JoinOptions{})
+	if err != nil {
+		return
+	}
+	var jobs sync.WaitGroup
+	jobs.Go(func() {
+		rng := d.rng(d.user + " locks")
+		job := d.job(d.user, rng, hallGrace/2)
+		for ctx.Err() == nil && d.rest(upTo(rng, time.Second)) {
+			// The outer lock determines when the inner one is confirmed, because they share a group.
+			_ = room.WithLock(ctx, d.user, func(held context.Context, _ *client.Lock) error {
+				return room.WithLock(held, lockedKey, job, client.TTL(oneOf(rng, 0, 2*time.Second)))
+			})
+		}
+	})
+	for ctx.Err() == nil && d.rest(upTo(d.rand, 200*time.Millisecond)) {
+		_ = d.write(d.user, func(ctx context.Context, value string) (uint64, error) { // checkBackends judges it
+			return revOf(room.Put(ctx, d.user, value))
+		})
+	}
+	jobs.Wait()
+	if err := room.Err(); err != nil {
+		d.t.Errorf("the room of %s has ended: %v", d.user, err)
 	}
 }
 

@@ -2,6 +2,7 @@ package stack
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"conclave/client"
@@ -18,7 +19,7 @@ func TestStorm_Backends_Both(t *testing.T) {
 	if seed := number(t, "SEED", 0); seed > 0 {
 		first, count = seed, 1
 	}
-	var written, unknown, jobs int64
+	var written, joined, unknown, jobs int64
 	for seed := first; seed < first+count; seed++ {
 		rec, wrong := BackendTrial(t, uint64(seed))
 		if len(wrong) > 0 {
@@ -30,10 +31,13 @@ func TestStorm_Backends_Both(t *testing.T) {
 			if client.MayHaveApplied(c.err) {
 				unknown++
 			}
+			if c.err == nil && strings.HasPrefix(c.user, "service") {
+				joined++
+			}
 		}
 	}
-	t.Logf("%d seeds: %d writes acknowledged, %d unknown, %d jobs", count, written, unknown, jobs)
-	if count >= 2 && (written < 10*count || unknown == 0 || jobs < count) {
+	t.Logf("%d seeds: %d writes acknowledged (%d of peers), %d unknown, %d jobs", count, written, joined, unknown, jobs)
+	if count >= 2 && (written-joined < 10*count || joined < count || unknown == 0 || jobs < count) {
 		t.Error("that is too little to say anything")
 	}
 }
