@@ -69,7 +69,8 @@ func (m *memberManager) prepareAddition(ctx context.Context, old raft.Server, r 
 			if err := m.refuseTakenAddress(a.Node, a.addr); err != nil {
 				return err
 			}
-			return a.admit(ctx, t, r.Replica || a.says.Replica)
+			resumes := r.Replace || r.Asker != "" // these may continue a replacement that was interrupted
+			return a.admit(ctx, t, r.Replica || a.says.Replica || resumes && m.machine.View().Replica(a.successorMark()))
 		}
 	case a.ServerID():
 		return m.prepareRepeat(ctx, old, a, r)
@@ -123,12 +124,20 @@ func (m *memberManager) probeApplicant(ctx context.Context, r memberRequest) (*a
 	return &applicant{who, r.PeerAddr, found}, nil
 }
 
+// successorMark is the name under which the node is marked as a replica while it replaces a member. That takes two
+// commits, and if the leader fails between them, the next one forgets the mark of the removed member's name.
+func (a *applicant) successorMark() string { return string(a.ServerID()) }
+
 // admit adds the node as a non-voter.
 func (a *applicant) admit(ctx context.Context, t *turn, replica bool) error {
 	if err := t.markReplica(ctx, a.Node, replica); err != nil {
 		return err
 	}
-	return t.put(raft.Server{ID: a.ServerID(), Address: raft.ServerAddress(a.addr), Suffrage: raft.Nonvoter})
+	err := t.put(raft.Server{ID: a.ServerID(), Address: raft.ServerAddress(a.addr), Suffrage: raft.Nonvoter})
+	if err == nil && t.m.machine.View().Replica(a.successorMark()) {
+		_ = t.markReplica(ctx, a.successorMark(), false) // the node was added, and the mark means nothing for a member
+	}
+	return err
 }
 
 // prepareRepeat prepares adding a node that is a member already. It keeps its role, and gets a new address if it has
@@ -180,10 +189,14 @@ func (m *memberManager) prepareReplacement(
 		}
 		m.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr, "not_heard_since",
 			formatTime(m.health.of(old.ID).Heard), "by", a.ServerID(), "by_at", a.addr, "operator", r.Replace)
+		replica := r.Replica || m.isReplica(old) || a.says.Replica && !r.Replace
+		if err := t.markReplica(ctx, a.successorMark(), replica); err != nil {
+			return err
+		}
 		if err := t.remove(old); err != nil {
 			return err
 		}
-		return a.admit(ctx, t, r.Replica || m.isReplica(old) || a.says.Replica && !r.Replace)
+		return a.admit(ctx, t, replica)
 	})
 }
 

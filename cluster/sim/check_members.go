@@ -106,6 +106,15 @@ func (s memberState) afterAttempt(c memberChange) []any {
 	return states
 }
 
+// afterResumption returns the further state that a change may leave if it continues the interrupted replacement of a
+// replica.
+func (s memberState) afterResumption(c memberChange) []any {
+	if c.verb != verbReplace || s.addr != "" {
+		return nil
+	}
+	return []any{memberState{addr: c.addr, replica: true, changed: true}}
+}
+
 // afterCall returns the state after a call, and whether its outcome is possible.
 func (s memberState) afterCall(c *memberCall) (memberState, bool) {
 	refusal, refused := errors.AsType[*fsm.Refusal](c.err)
@@ -133,9 +142,11 @@ var memberModel = porcupine.NondeterministicModel{
 		s, _ := state.(memberState)
 		switch in := input.(type) {
 		case memberChange:
-			return s.afterAttempt(in)
+			return append(s.afterAttempt(in), s.afterResumption(in)...)
 		case *memberCall:
-			if next, ok := s.afterCall(in); ok {
+			if next, ok := s.afterCall(in); ok && in.err == nil {
+				return append(s.afterResumption(in.memberChange), next)
+			} else if ok {
 				return []any{next}
 			}
 		}

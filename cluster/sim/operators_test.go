@@ -101,6 +101,27 @@ func TestG15_AReplacedReplicaDoesNotVote(t *testing.T) {
 	})
 }
 
+func TestG15_AReplicasSuccessorDoesNotVoteAfterAFailover(t *testing.T) {
+	withSpares(t, false, func(t *testing.T, c *Cluster, leader *cluster.Node) {
+		c.succeeds(leader.AddMember(t.Context(), contested, c.spare(), true, 0))
+		c.AwaitReady()
+		c.Retire(3)
+		addr, dying := c.spare(), c.Leader()
+		follower, replaced := c.Node((dying+1)%3), make(chan error, 1)
+		go func() { replaced <- follower.ReplaceMember(t.Context(), contested, addr, false, 0) }()
+		for len(follower.OwnStatus().Members) == 4 {
+			if len(replaced) > 0 {
+				t.Fatalf("the replacement has ended before the failover: %v", <-replaced)
+			}
+			time.Sleep(100 * time.Microsecond)
+		}
+		c.Kill(dying)
+		c.succeeds(<-replaced)
+		c.Restart(dying)
+		c.wantMembers(3, 1)
+	})
+}
+
 func TestG15_ANodesReplicaFlagAppliesToANewName(t *testing.T) {
 	withSpares(t, true, func(t *testing.T, c *Cluster, leader *cluster.Node) {
 		addr := c.spare()
