@@ -138,8 +138,12 @@ func listStore(
 		if err != nil {
 			return err
 		}
+		if len(all.Entries) == 0 {
+			all.Rev = got.Rev // a watch from a later page's revision would miss changes to the earlier pages
+		} else if got.Rev == 0 { // with --lasting, a room or store that is gone reads as empty
+			all.Entries, all.Rev = all.Entries[:0], 0
+		}
 		all.Entries = append(all.Entries, got.Entries...)
-		all.Rev = got.Rev
 		if got.Next == "" {
 			break
 		}
