@@ -78,8 +78,8 @@ func TestRoomImport_a_foreseeable_refusal_writes_nothing(t *testing.T) {
 				}
 			}
 			_, refused := importRoom(t.Context(), h, "new", file, true)
-			if _, err := h.Room(t.Context(), "new"); (refused != nil) != errors.Is(err, client.ErrNoSession) {
-				t.Errorf("a new room: the import says %v, and the room %v", refused, err)
+			if entries, _ := entriesIn(t, h, "new"); (refused != nil) != (len(entries) == 0) {
+				t.Errorf("a new room: the import says %v, and the room has %d keys", refused, len(entries))
 			}
 		})
 	}

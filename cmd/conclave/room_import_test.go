@@ -68,7 +68,7 @@ func TestRoomImport_MoreThanOneRequest(t *testing.T) {
 
 	temporary := func(f *roomfile.File) *roomfile.File { f.Lasting = false; return f }
 	_, err = importRoom(t.Context(), h, "small", temporary(fileOf("", 1201, "1")), false)
-	if !strings.Contains(fmt.Sprint(err), `add "profile": "large"`) {
+	if !strings.Contains(fmt.Sprint(err), "room open small --profile large --raise") {
 		t.Errorf("too many keys for a new room: %v", err)
 	}
 	if _, err := h.Put(t.Context(), "small", "old", 1, client.OpenSession(time.Hour)); err != nil {

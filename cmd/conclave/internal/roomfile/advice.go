@@ -56,7 +56,7 @@ func (f *filler) stepsToFit(ctx context.Context) (steps []string) {
 	}
 	upgraded := slices.Contains(info.Features, backendLimitsFeature)
 	room := cmp.Or(f.Session, &client.RoomInfo{Profile: cmp.Or(f.File.Profile, "standard")})
-	lasting, isNew, large := f.File.Lasting || room.Lasting, f.Opened || f.Session == nil, fsm.LargeLimits()
+	lasting, isNew, large := f.File.Lasting || room.Lasting, f.Session == nil, fsm.LargeLimits()
 	needsBackend := !f.size.fits(large, false)
 	needsLarge := room.Profile != "large" &&
 		!(room.Profile == "standard" && needsBackend && f.size.fits(fsm.StandardLimits(), true))

@@ -1,8 +1,8 @@
 // Package roomfile has the file format of `room export`, and fills a room from such a file or from a backup, for
 // `room import` and `snapshot restore`.
 //
-// Apps may use the room meanwhile. So every request after the first names its session, and no entry is written twice.
-// The package prints nothing, and starts no goroutines.
+// Apps may use the room meanwhile. So every request after the first names its session, and no entry is written again
+// after an app has changed it. The package prints nothing, and starts no goroutines.
 package roomfile
 
 import (
@@ -35,13 +35,15 @@ type filler struct {
 	Outcome
 	h    *client.HTTP
 	size roomSize // of the room, once it is filled
+
+	merged map[string]map[string]uint64 // the revisions at which merges have set entries, by store and key
 }
 
 // Fill writes the entries of a request into its room. Without an error, and unless the room was Kept, each entry was
 // written once or had its value already, whoever has opened the session. A failure leaves this behind:
 //
-//   - A refusal that a check foresees, or that of the first write, changes no entry. An import ends a room that it has
-//     opened, if that is still empty.
+//   - A refusal that a check foresees, or that of the first write, changes no entry. A room that an import has
+//     opened stays, because others may write to it at any moment.
 //   - If a limit or a missing right stops an import later, its writes are Undone, unless others have written since.
 //     If the undo fails, the former entries are in the RescueFile.
 //   - If a lock, a signal, an outage or the end of the session stops an import, it is Partial. A repeat finishes it.
@@ -51,10 +53,10 @@ type filler struct {
 // A room that has become persistent stays so.
 func Fill(ctx context.Context, h *client.HTTP, req Request) (Outcome, error) {
 	f := &filler{Outcome: Outcome{Request: req}, h: h, size: newRoomSize(req.File.Stores)}
+	f.merged = map[string]map[string]uint64{}
 	err := f.fill(ctx)
 	if err != nil && f.Backup == nil {
 		f.advise(ctx, err)
-		f.discardIfEmpty(ctx, err)
 	}
 	f.Keys = f.size.keys
 	return f.Outcome, err
@@ -85,20 +87,20 @@ func (f *filler) fill(ctx context.Context) (err error) {
 func (f *filler) openAndWrite(ctx context.Context) (err error) {
 	content, rest := f.split()
 	// `lasting` also applies to a rival's session. So if that must stay as it is, the new one becomes persistent in a
-	// second request, unless its content needs the limits of a persistent room.
+	// second request. Content that needs the limits of a persistent room follows after that.
 	keeps := f.Backup != nil && !f.Replace
 	lasting := f.File.Lasting && !keeps
 	f.Session, f.Opened, err = f.h.EnsureRoom(ctx, f.Room, append(f.settings(lasting), content...)...)
-	if f.File.Lasting && keeps && errors.Is(err, client.ErrLimitExceeded) {
-		lasting = true
-		f.Session, f.Opened, err = f.h.EnsureRoom(ctx, f.Room, append(f.settings(lasting), content...)...)
+	if f.File.Lasting && keeps && isOverProfile(err) {
+		rest = f.File
+		f.Session, f.Opened, err = f.h.EnsureRoom(ctx, f.Room, f.settings(false)...)
 	}
 	f.Partial = f.Backup != nil || client.MayHaveApplied(err)
 	switch {
 	case err != nil:
 		return err
 	case !f.Opened: // the servers have ignored the content
-		f.Kept, f.MadeLasting, rest = keeps, lasting, f.File
+		f.Kept, f.MadeLasting, rest = keeps, lasting && f.Backup == nil, f.File
 	case f.Session.StartedAt == "":
 		return wire.Errorf(wire.SessionEnded, "somebody has ended the room's new session")
 	}
@@ -119,12 +121,14 @@ func (f *filler) write(ctx context.Context, rest *File) (err error) {
 		}
 	}
 	if f.Backup != nil {
-		return f.restore(ctx, rest, present)
+		err = f.restore(ctx, rest, present)
+	} else if !f.Opened || rest.Len() > 0 {
+		err = f.importFile(ctx, present)
 	}
-	if f.Opened && rest.Len() == 0 {
-		return nil
+	if err != nil {
+		return err
 	}
-	return f.importFile(ctx, present)
+	return f.clearInherited(ctx)
 }
 
 // split returns the content that opens the room, and the other entries. An import sends all or none,
@@ -192,14 +196,30 @@ func (f *filler) allEntries(ctx context.Context) (entries, error) {
 	stores, err := f.h.Stores(ctx, f.Room)
 	all := entries{}
 	for _, s := range stores {
-		for e, err := range f.h.AllEntries(ctx, f.Room, client.InStore(s.Store), client.InSession(f.Session.Session)) {
-			if err != nil {
-				return nil, err
-			}
-			setIn(all, s.Store, e.Key, e)
+		keys, err := f.entriesIn(ctx, s.Store)
+		if err != nil {
+			return nil, err
+		}
+		if len(keys) > 0 {
+			all[s.Store] = keys
 		}
 	}
 	return all, err
+}
+
+func (f *filler) entriesIn(ctx context.Context, store string) (map[string]client.Entry, error) {
+	keys := map[string]client.Entry{}
+	for e, err := range f.h.AllEntries(ctx, f.Room, client.InStore(store), client.InSession(f.Session.Session)) {
+		switch {
+		case errors.Is(err, client.ErrNotFound): // an app has deleted the store's last key
+			clear(keys)
+		case err != nil:
+			return nil, err
+		default:
+			keys[e.Key] = e
+		}
+	}
+	return keys, nil
 }
 
 // heldLocks returns the locks that have a holder.

@@ -53,14 +53,3 @@ func (f *filler) checkImport(ctx context.Context, p *plan, persists bool) error 
 	}
 	return err
 }
-
-// discardIfEmpty ends a room that was opened for a file which it then refused.
-func (f *filler) discardIfEmpty(ctx context.Context, cause error) {
-	if !f.Opened || !isFinal(cause) {
-		return
-	}
-	now, _ := f.h.Room(ctx, f.Room) // a room that cannot be read stays
-	if now != nil && now.Session == f.Session.Session && now.Counts.Keys+now.Counts.Locks+now.Counts.Peers == 0 {
-		f.LeftEmpty = f.h.EndRoom(ctx, f.Room, client.InSession(now.Session)) != nil
-	}
-}

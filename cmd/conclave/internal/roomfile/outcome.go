@@ -24,8 +24,7 @@ type Outcome struct {
 
 	// The rest describes a failure.
 	Partial, Undone    bool
-	Unwritten          int  // entries of a backup that have waited for locks in vain
-	LeftEmpty          bool // the room that was opened could not be ended again
+	Unwritten          int // entries of a backup that have waited for locks in vain
 	RescueFile         string
 	UndoErr, RescueErr error
 	remedy             string // for a limit
@@ -60,7 +59,7 @@ func (o *Outcome) Explain(err error) string {
 		}
 	}
 	sayIf(o.remedy != "", "%s", o.remedy)
-	sayIf(o.MadeLasting && o.Backup == nil, "the room is now persistent")
+	sayIf(o.MadeLasting, "the room is now persistent")
 	rescue := []string{o.Room, o.RescueFile}
 	switch {
 	case o.Backup != nil && o.Partial:
@@ -83,7 +82,8 @@ func (o *Outcome) Explain(err error) string {
 		say("the import has written at least %d keys and deleted at least %d: repeat it to finish",
 			o.Written, o.Deleted)
 	}
-	sayIf(o.LeftEmpty, "the new room stays empty until a backend runs: conclave room end %s", room)
+	sayIf(o.Backup == nil && o.Opened && isFinal(err),
+		"the new room stays open, and if nobody uses it, a backend can run: conclave room end %s", room)
 	sayIf(o.RescueErr != nil, "the former entries could not be saved: %v", o.RescueErr)
 	sayIf(o.RescueErr == nil && o.RescueFile != "",
 		"a backend brings back the former entries with: conclave room import %s",
@@ -93,10 +93,7 @@ func (o *Outcome) Explain(err error) string {
 
 // Warning names the settings of a backup that a session lacks because somebody else has opened it, or returns "".
 func (o *Outcome) Warning() string {
-	s, rival := o.Session, "somebody else has opened "+o.Room+" during the restore, and "
-	if o.Kept && o.MadeLasting {
-		return rival + "it is now persistent"
-	}
+	s := o.Session
 	if o.Backup == nil || o.Kept || o.Opened || s == nil || s == o.Ended || s.StartedAt == "" {
 		return ""
 	}
@@ -117,5 +114,5 @@ func (o *Outcome) Warning() string {
 	if differs == nil {
 		return ""
 	}
-	return rival + "it keeps " + strings.Join(differs, ", ")
+	return "somebody else has opened " + o.Room + " during the restore, and it keeps " + strings.Join(differs, ", ")
 }

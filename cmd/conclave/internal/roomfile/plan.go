@@ -154,6 +154,7 @@ func (f *filler) send(ctx context.Context, s *step) error {
 		done, err := f.h.Txn(ctx, f.Room, s.txn(), session)
 		if err == nil {
 			s.rev = done.Rev
+			f.noteMerged(s)
 		}
 		return err
 	}
@@ -172,6 +173,35 @@ func (f *filler) send(ctx context.Context, s *step) error {
 		s.rev = done.Rev
 	}
 	return err
+}
+
+func (f *filler) noteMerged(s *step) {
+	for _, c := range s.changes {
+		if c.Do == "" && c.Value != nil {
+			setIn(f.merged, c.Store, c.Key, s.rev)
+		}
+	}
+}
+
+// clearInherited removes a TTL or binding that an app gave a key between the plan and its merge, which has kept it.
+func (f *filler) clearInherited(ctx context.Context) error {
+	for store, revs := range f.merged {
+		current, err := f.entriesIn(ctx, store)
+		if err != nil {
+			return err
+		}
+		for key, e := range current {
+			if e.Rev != revs[key] || e.ExpiresAt == "" && e.BoundTo == "" {
+				continue
+			}
+			put := change{Do: "put", Store: store, Key: key, Value: e.Value, ifRev: new(e.Rev)}
+			err := f.send(ctx, &step{changes: []change{put}})
+			if err != nil && !errors.Is(err, client.ErrConflict) { // an app's later write stands
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // txn puts each merge at the place of its first change.
