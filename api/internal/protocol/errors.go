@@ -141,8 +141,8 @@ func howToRaise(d *fsm.Details) string {
 	if isData && max(d.Actual, d.Max+1) > int64(most) {
 		return numbers + "; no built-in profile allows that much, so spread the data over several rooms"
 	}
-	return numbers +
-		"; a backend can give the room a larger profile, as in: conclave room open ROOM --profile large --raise"
+	return numbers + "; unless the policy names a profile, a backend can choose a larger one, " +
+		"as in: conclave room open ROOM --profile large --raise"
 }
 
 // Outcome is the error of a command: err if it did not get a result, else its refusal.
