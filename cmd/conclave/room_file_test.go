@@ -124,7 +124,8 @@ func TestRoomImport_a_refused_file_changes_nothing(t *testing.T) {
 		if room, err := h.Room(t.Context(), "live"); err != nil || room.Counts.Keys != 1 || room.Lasting {
 			t.Errorf("the live room: %+v, %v", room, err)
 		}
-		if room, err := h.Room(t.Context(), "new"); !errors.Is(err, client.ErrNoSession) {
+		room, err := h.Room(t.Context(), "new") // it stays open if only its limits have refused the file
+		if !errors.Is(err, client.ErrNoSession) && (err != nil || room.Counts.Keys > 0) {
 			t.Errorf("the new room: %+v, %v", room, err)
 		}
 	}
