@@ -137,8 +137,8 @@ upgrade: ## from a release or a commit to this tree, under load: make upgrade FR
 bench: ## every benchmark of the packages
 	go test -run '^$$' -bench . -benchmem $(TESTFLAGS) ./...
 
-bench-defaults: ## a backend beside etcd, both with default flags, into docs/benchmarks.md
-	cd bench && go run . -workloads defaults -systems conclave,etcd -raw results/defaults.json -page ../docs/benchmarks.md $(BENCHFLAGS)
+bench-defaults: ## a backend beside etcd and NATS, with default flags, into docs/benchmarks.md
+	cd bench && go run . -workloads defaults -raw results/defaults.json -page ../docs/benchmarks.md $(BENCHFLAGS)
 
 bench-peers: ## side by side with etcd and NATS, into docs/benchmarks.md
 	cd bench && go run . -page ../docs/benchmarks.md -plot ../docs/benchmarks.svg $(BENCHFLAGS)

@@ -40,7 +40,12 @@ func (c *testCluster) use(ctx context.Context, limit time.Duration, f func(conte
 // end stops the nodes and removes their data. The next use starts new ones.
 func (c *testCluster) end() {
 	if c.running != nil {
-		c.running.stop()
+		c.running.close()
+		for _, p := range c.running.procs {
+			if p.cmd != nil {
+				p.kill() // an orderly shutdown can take seconds
+			}
+		}
 	}
 	_ = os.RemoveAll(c.dir) // the folder above it is removed at the end
 	c.running, c.dir = nil, ""

@@ -125,7 +125,7 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			return &conclaveSession{conn: c, name: roomName(i % r.share), seen: map[string]uint64{}}, nil
 		}
 		r.dialBackend = func(_ context.Context, i int) (session, error) { return dialConclaveHTTP(cfg, i) }
-		r.dialApp = func(i int) (app, error) { return dialConclaveApp(cfg, i) }
+		r.dialApp = func(ctx context.Context, i int, c appClient) (app, error) { return dialConclaveApp(ctx, cfg, i, c) }
 		r.ready = func(ctx context.Context) error {
 			for i := range r.servers {
 				if err := serves(ctx, r.servers[i], cfg.TLS); err != nil {

@@ -3,15 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/client/v3/concurrency"
-	"go.uber.org/zap"
-
-	"conclave/client"
 	"conclave/cmd/conclave/load"
 )
 
@@ -22,8 +17,8 @@ const (
 	listedKeys    = 900
 	storedKeys    = 100_000
 	heldLocks     = 5_000
-	heldFor       = 20 * time.Second // longer than a lease
-	leaseSeconds  = 15               // the default of Conclave's client
+	heldFor       = leaseSeconds * time.Second
+	leaseSeconds  = 15 // the default of Conclave's client
 )
 
 // app is the one client of a backend, which knows all nodes.
@@ -43,33 +38,65 @@ type appRun struct {
 	apps []app
 }
 
-func defaultWorkloads() []workload {
-	var list []workload
-	add := func(name, detail string, better judged, backends int, run func(appRun, context.Context) (figures, error)) {
-		list = append(list, workload{
-			name: "defaults-" + name, detail: detail, better: better, defaults: true,
-			run: func(ctx context.Context, r *running, p timing) (figures, error) {
-				a := appRun{running: r, timing: p}
-				for i := range backends {
-					backend, err := r.dialApp(i)
-					if err != nil {
-						return figures{}, err
-					}
-					defer backend.close()
-					a.apps = append(a.apps, backend)
-				}
-				return run(a, ctx)
-			},
-		})
+// appClient is a way in which a backend uses Conclave. The other systems have only one.
+type appClient struct {
+	name, detail string
+	joins        bool
+	lockTTL      time.Duration // of a peer's locks
+}
+
+var (
+	overHTTP      = appClient{name: "http", detail: "HTTP"}
+	joined        = appClient{name: "join", detail: "`Join`", joins: true}
+	joinedWithTTL = appClient{name: "ttl", detail: "`Join` with a TTL", joins: true, lockTTL: leaseSeconds * time.Second}
+)
+
+// appWorkload has a row for each of its clients.
+type appWorkload struct {
+	name, detail string
+	better       judged
+	backends     int
+	run          func(appRun, context.Context) (figures, error)
+	clients      []appClient
+}
+
+func defaultWorkloads() (list []workload) {
+	both := []appClient{joined, overHTTP}
+	for _, w := range []appWorkload{
+		{"put", "put", byRate, 1, appRun.puts, both},
+		{"put-two", "put, two backends at two addresses", byRate, 2, appRun.puts, both},
+		{"lock", "lock and unlock of a new key", byRate, 1, appRun.locks, both},
+		{"get", "linearizable get", byRate, 1, appRun.gets, both},
+		{"list", "list of 900 entries", byRate, 1, appRun.lists, []appClient{overHTTP}},
+		{"store", "store 100,000 keys", bySeconds, 1, appRun.store, both},
+		{"hold", "hold 5,000 locks", byCores, 1, appRun.hold, []appClient{joined, joinedWithTTL, overHTTP}},
+	} {
+		first := w.with(w.clients[0])
+		for _, c := range w.clients[1:] {
+			first.otherClients = append(first.otherClients, w.with(c))
+		}
+		list = append(list, first)
 	}
-	add("put", "put", byRate, 1, appRun.puts)
-	add("put-two", "put, two backends at two addresses", byRate, 2, appRun.puts)
-	add("lock", "lock and unlock of a new key", byRate, 1, appRun.locks)
-	add("get", "linearizable get", byRate, 1, appRun.gets)
-	add("list", "list of 900 entries", byRate, 1, appRun.lists)
-	add("store", "store 100,000 keys", bySeconds, 1, appRun.store)
-	add("hold", "take 5,000 locks, which are then held for 20 s", bySeconds, 1, appRun.hold)
 	return list
+}
+
+func (w appWorkload) with(c appClient) workload {
+	return workload{
+		name: "defaults-" + w.name + "-" + c.name, detail: c.detail + ": " + w.detail, better: w.better,
+		defaults: true, oneRound: w.better != byRate, skipsNATS: !strings.HasPrefix(w.name, "put"),
+		run: func(ctx context.Context, r *running, p timing) (figures, error) {
+			a := appRun{running: r, timing: p}
+			for i := range w.backends {
+				backend, err := r.dialApp(ctx, i, c)
+				if err != nil {
+					return figures{}, err
+				}
+				defer backend.close()
+				a.apps = append(a.apps, backend)
+			}
+			return w.run(a, ctx)
+		},
+	}
 }
 
 func (a appRun) repeat(ctx context.Context, op func(backend app, lane int) error) (figures, error) {
@@ -145,102 +172,12 @@ func (a appRun) hold(ctx context.Context) (figures, error) {
 	if err != nil {
 		return figures{}, err
 	}
-	time.Sleep(heldFor)
+	begin := time.Now().Add(time.Second) // so the locks are held for longer than a lease
+	spent, _, err := a.spent(ctx, begin, begin.Add(heldFor))
+	if err != nil {
+		return figures{}, err
+	}
+	taken.CorePercent = 100 * spent.Seconds() / heldFor.Seconds()
 	_, err = a.each(heldLocks, func(i int) error { return unlocks[i]() })
 	return taken, err
-}
-
-// conclaveApp is set up as in docs/guides/backends.md.
-type conclaveApp struct {
-	h     *client.HTTP
-	value string
-}
-
-func dialConclaveApp(cfg client.Config, i int) (app, error) {
-	cfg.LastingRooms = []string{appRoom}
-	if i > 0 {
-		cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(1+i))}}).DialContext
-	}
-	h, err := client.NewHTTP(cfg)
-	return conclaveApp{h, string(valueOf(0))}, err
-}
-
-func (a conclaveApp) put(ctx context.Context, key string) error {
-	_, err := a.h.Put(ctx, appRoom, key, a.value)
-	return err
-}
-
-func (a conclaveApp) get(ctx context.Context, key string) error {
-	_, err := a.h.Get(ctx, appRoom, key)
-	return err
-}
-
-func (a conclaveApp) list(ctx context.Context) (int, error) {
-	page, err := a.h.List(ctx, appRoom, client.Prefix("key-"))
-	if err != nil {
-		return 0, err
-	}
-	return len(page.Entries), nil
-}
-
-func (a conclaveApp) lock(ctx context.Context, key string) (func() error, error) {
-	l, err := a.h.Lock(ctx, appRoom, key)
-	return func() error { return l.Unlock(ctx) }, err
-}
-
-func (a conclaveApp) close() { _ = a.h.Close() }
-
-// etcdApp has one lease for all its locks. etcd treats all addresses alike, so each uses the default one.
-type etcdApp struct {
-	c       *clientv3.Client
-	session *concurrency.Session
-	value   string
-}
-
-func dialEtcdApp(endpoints []string) (app, error) {
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
-	if err != nil {
-		return nil, err
-	}
-	session, err := concurrency.NewSession(c, concurrency.WithTTL(leaseSeconds))
-	if err != nil {
-		_ = c.Close()
-		return nil, err
-	}
-	return etcdApp{c, session, string(valueOf(0))}, nil
-}
-
-func (a etcdApp) put(ctx context.Context, key string) error {
-	_, err := a.c.Put(ctx, key, a.value)
-	return err
-}
-
-func (a etcdApp) get(ctx context.Context, key string) error {
-	_, err := a.c.Get(ctx, key)
-	return err
-}
-
-func (a etcdApp) list(ctx context.Context) (int, error) {
-	r, err := a.c.Get(ctx, "key-", clientv3.WithPrefix())
-	if err != nil {
-		return 0, err
-	}
-	return len(r.Kvs), nil
-}
-
-func (a etcdApp) lock(ctx context.Context, key string) (func() error, error) {
-	m := concurrency.NewMutex(a.session, key)
-	return func() error {
-		select {
-		case <-a.session.Done():
-			return concurrency.ErrSessionExpired
-		default:
-			return m.Unlock(ctx)
-		}
-	}, m.Lock(ctx)
-}
-
-func (a etcdApp) close() {
-	_ = a.session.Close()
-	_ = a.c.Close()
 }

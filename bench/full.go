@@ -20,7 +20,7 @@ const (
 	fullClients = 64
 )
 
-// fullBench is "bench full". It fills each system once, and takes all figures from that cluster.
+// fullBench is "bench full". In each round, it fills each system once, and takes all figures from that cluster.
 type fullBench struct {
 	entries, rate  int
 	rest, duration time.Duration
@@ -56,6 +56,7 @@ func benchFull(ctx context.Context, args []string) error {
 		raw    = f.String("raw", "results/full.json", "`file` for all results")
 		page   = f.String("page", "", "Markdown `file` for the report, between its markers; empty: stdout")
 		render = f.Bool("render", false, "do not measure: make the page from the raw file")
+		rounds = f.Int("rounds", 1, "how often each system is filled and measured; the report has medians and ranges")
 		update = f.Bool("update", false, "keep the results of the other systems in the raw file")
 	)
 	f.IntVar(&b.entries, "entries", 1_000_000, "`number` of entries, a multiple of 1,000")
@@ -66,8 +67,8 @@ func benchFull(ctx context.Context, args []string) error {
 	f.StringVar(&b.parts, "parts", "",
 		"comma-separated `names` of paced, throughput, restart, backup (with the run with snapshots), join; empty: all")
 	_ = f.Parse(args) // it exits
-	if b.entries < 1 || b.entries%fullPerRoom != 0 || b.rate < 1 {
-		return errors.New("want a positive -rate, and a positive multiple of 1,000 for -entries")
+	if b.entries < 1 || b.entries%fullPerRoom != 0 || b.rate < 1 || *rounds < 1 {
+		return errors.New("want a positive -rate and -rounds, and a positive multiple of 1,000 for -entries")
 	}
 
 	setup := fullSetup{Machine: machine(), Entries: b.entries, Rate: b.rate, PacedS: b.duration.Seconds()}
@@ -96,6 +97,9 @@ func benchFull(ctx context.Context, args []string) error {
 	}
 	var failed error
 	for _, s := range systems {
+		res.Systems = slices.DeleteFunc(res.Systems, func(old *fullFigures) bool { return old.System == s.name })
+	}
+	for _, s := range slices.Repeat(systems, *rounds) {
 		got := &fullFigures{System: s.name, Version: s.version}
 		err := once(ctx, work, s, 15*time.Minute+b.rest+2*b.duration, func(ctx context.Context, r *running) error {
 			return b.measure(ctx, r, got)
@@ -108,7 +112,7 @@ func benchFull(ctx context.Context, args []string) error {
 			log.Printf("%s FAILED: %s", s.name, got.Failure)
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", s.name, err))
 		}
-		res.set(got)
+		res.Systems = append(res.Systems, got)
 		if err := save(res, *raw); err != nil {
 			return err
 		}

@@ -1,9 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -23,7 +23,7 @@ type fullSetup struct {
 	PacedS  float64 `json:"paced_s"`
 }
 
-// fullFigures is one column. What was not measured is zero.
+// fullFigures is one run of a system. What was not measured is zero.
 type fullFigures struct {
 	System  string `json:"system"`
 	Version string `json:"version"`
@@ -45,14 +45,22 @@ type fullFigures struct {
 	Snapshotting *pacedRun    `json:"with_snapshots,omitempty"`
 }
 
-// set adds or replaces the column of a system.
-func (r *fullResults) set(f *fullFigures) {
-	i := slices.IndexFunc(r.Systems, func(old *fullFigures) bool { return old.System == f.System })
-	if i < 0 {
-		r.Systems = append(r.Systems, f)
-	} else {
-		r.Systems[i] = f
+// fullColumn has the runs of one system.
+type fullColumn []*fullFigures
+
+// columns returns Conclave first.
+func (r *fullResults) columns() (columns []fullColumn) {
+	for _, f := range r.Systems {
+		switch i := slices.IndexFunc(columns, func(c fullColumn) bool { return c[0].System == f.System }); {
+		case i >= 0:
+			columns[i] = append(columns[i], f)
+		case f.System == product:
+			columns = slices.Insert(columns, 0, fullColumn{f})
+		default:
+			columns = append(columns, fullColumn{f})
+		}
 	}
+	return columns
 }
 
 func (r *fullResults) publish(page string) error {
@@ -63,77 +71,113 @@ func (r *fullResults) table() string {
 	var b strings.Builder
 	head := []string{fmt.Sprintf("%s entries in %s rooms", thousands(r.Entries), thousands(r.Entries/fullPerRoom))}
 	var versions []string
-	for _, f := range r.Systems {
-		head = append(head, f.System)
-		versions = append(versions, f.System+" "+f.Version)
+	for _, c := range r.columns() {
+		head = append(head, c[0].System)
+		versions = append(versions, c[0].System+" "+c[0].Version)
 	}
 	fmt.Fprintf(&b, "%s, %s. %s.\n\n```\n%s\n```\n\n", r.Date, r.Machine, strings.Join(versions, ", "), r.Command)
 	b.WriteString(tableHead(head...))
-	row := func(title string, cell func(f *fullFigures) string) {
+	row := func(title string, of func(f *fullFigures) fullCell) {
 		cells := []string{title}
-		for _, f := range r.Systems {
-			cells = append(cells, cell(f))
+		for _, c := range r.columns() {
+			cells = append(cells, c.summary(of))
 		}
 		if slices.ContainsFunc(cells[1:], func(c string) bool { return c != noFigure }) {
 			b.WriteString(tableRow(cells...))
 		}
 	}
-	row("time to fill, s", func(f *fullFigures) string { return measured(f.FillS) })
+	row("time to fill, s", func(f *fullFigures) fullCell { return cellOf(f.FillS) })
 	row("peak memory of a node while it is filled and overwritten, MB",
-		func(f *fullFigures) string { return measured(f.LoadPeakMB) })
+		func(f *fullFigures) fullCell { return cellOf(f.LoadPeakMB) })
 	row(fmt.Sprintf("%s puts a second for %.0f s: p99, longest, ms", thousands(r.Rate), r.PacedS),
-		func(f *fullFigures) string { return f.Paced.cell(r.Rate) })
-	row("the same with a snapshot on every node", func(f *fullFigures) string { return f.Snapshotting.cell(r.Rate) })
-	row("64 clients, puts a second", func(f *fullFigures) string { return measured(f.Throughput.Rate) })
+		func(f *fullFigures) fullCell { return f.Paced.cell(r.Rate) })
+	row("the same with a snapshot on every node", func(f *fullFigures) fullCell { return f.Snapshotting.cell(r.Rate) })
+	row("64 clients, puts a second", func(f *fullFigures) fullCell { return cellOf(f.Throughput.Rate) })
 	row("CPU time of such a put: nodes, client, µs",
-		func(f *fullFigures) string { return pair(f.Throughput.CPU, f.Throughput.Client) })
-	row("all three killed: first write after, s", func(f *fullFigures) string { return measured(f.RestartS) })
-	row("an empty node joins under load: voter after, s", func(f *fullFigures) string { return f.Join.cell() })
-	row("backup: MB, s", func(f *fullFigures) string { return pair(f.BackupMB, f.BackupS) })
+		func(f *fullFigures) fullCell { return cellOf(f.Throughput.CPU, f.Throughput.Client) })
+	row("all three killed: first write after, s", func(f *fullFigures) fullCell { return cellOf(f.RestartS) })
+	row("an empty node joins under load: voter after, s", func(f *fullFigures) fullCell { return f.Join.cell() })
+	row("backup: MB, s", func(f *fullFigures) fullCell { return cellOf(f.BackupMB, f.BackupS) })
 	row("restore: first write, three voters after, s",
-		func(f *fullFigures) string { return pair(f.RestoreS, f.RestoreAllS) })
-	row("peak memory of a node in any row, MB", func(f *fullFigures) string { return measured(f.PeakMB) })
-	row("the same without mapped files, MB", func(f *fullFigures) string { return measured(f.AnonymousMB) })
+		func(f *fullFigures) fullCell { return cellOf(f.RestoreS, f.RestoreAllS) })
+	row("peak memory of a node in any row, MB", func(f *fullFigures) fullCell { return cellOf(f.PeakMB) })
+	row("the same without mapped files, MB", func(f *fullFigures) fullCell { return cellOf(f.AnonymousMB) })
 	for _, f := range r.Systems {
 		if f.Failure != "" {
-			fmt.Fprintf(&b, "\n%s did not finish: %s\n", f.System, f.Failure)
+			fmt.Fprintf(&b, "\nA run of %s did not finish: %s\n", f.System, f.Failure)
 		}
 	}
 	return b.String()
 }
 
-func pair(a, b float64) string {
-	if a == 0 {
-		return noFigure
-	}
-	return measured(a) + ", " + measured(b)
+// fullCell is what one run contributes to a cell. A figure that was not measured is zero.
+type fullCell struct {
+	figures [2]float64
+	notes   []string
 }
 
-func (p *pacedRun) cell(rate int) string {
-	if p == nil {
-		return noFigure
+func cellOf(figures ...float64) (c fullCell) {
+	copy(c.figures[:], figures)
+	return c
+}
+
+// summary returns the median and the range of each figure, and the notes of all runs.
+func (c fullColumn) summary(of func(*fullFigures) fullCell) string {
+	var values [2][]float64
+	var texts, notes []string
+	for _, run := range c {
+		cell := of(run)
+		notes = append(notes, cell.notes...)
+		for i, v := range cell.figures {
+			if v > 0 {
+				values[i] = append(values[i], v)
+			}
+		}
 	}
-	cell := pair(p.Puts.P99, p.Puts.Max)
+	for _, runs := range values {
+		if len(runs) > 0 {
+			texts = append(texts, medianAndRange(runs))
+		}
+	}
+	slices.Sort(notes)
+	return strings.Join(append([]string{cmp.Or(strings.Join(texts, ", "), noFigure)}, slices.Compact(notes)...), "; ")
+}
+
+func medianAndRange(values []float64) string {
+	low, high := number(slices.Min(values)), number(slices.Max(values))
+	if low == high {
+		return low
+	}
+	return fmt.Sprintf("%s (%s–%s)", number(middle(values)), low, high)
+}
+
+func (p *pacedRun) cell(rate int) fullCell {
+	if p == nil {
+		return fullCell{}
+	}
+	c := cellOf(p.Puts.P99, p.Puts.Max)
 	if p.Snapshots != nil {
 		var counts []string
 		for _, n := range p.Snapshots {
-			counts = append(counts, strconv.Itoa(n))
+			counts = append(counts, fmt.Sprint(n))
 		}
-		cell += " (snapshots: " + strings.Join(counts, "+") + ")"
+		c.notes = append(c.notes, "snapshots: "+strings.Join(counts, "+"))
 	}
 	if p.Failed > 0 {
-		cell += fmt.Sprintf("; %d puts failed", p.Failed)
+		c.notes = append(c.notes, fmt.Sprintf("%d puts failed in a run", p.Failed))
 	}
 	if p.Puts.Rate < 0.95*float64(rate) {
-		cell += fmt.Sprintf("; only %.0f a second", p.Puts.Rate)
+		c.notes = append(c.notes, fmt.Sprintf("only %.0f a second in a run", p.Puts.Rate))
 	}
-	return cell
+	return c
 }
 
-func (j *joinFigures) cell() string {
+func (j *joinFigures) cell() fullCell {
 	if j == nil {
-		return noFigure
+		return fullCell{}
 	}
-	return fmt.Sprintf("%s (snapshots received: %d, failed puts: %d, health warnings: %d)",
-		number(j.VoterS), j.Snapshots, j.Load.Failed, len(j.Sick))
+	c := cellOf(j.VoterS)
+	c.notes = append(c.notes,
+		fmt.Sprintf("snapshots received: %d, failed puts: %d, health warnings: %d", j.Snapshots, j.Load.Failed, len(j.Sick)))
+	return c
 }

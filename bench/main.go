@@ -148,6 +148,9 @@ func (r *results) measure(
 			c.end()
 		}
 	}()
+	if w.oneRound {
+		rounds = 1
+	}
 	for round := range rounds {
 		for _, s := range systems {
 			variant := s
@@ -157,39 +160,48 @@ func (r *results) measure(
 			if w.defaults {
 				variant = s.defaults
 			}
-			if variant == nil {
+			if variant == nil || w.skipsNATS && s.name == "NATS" {
 				continue
 			}
 			if clusters[s] == nil {
 				clusters[s] = &testCluster{system: variant, work: work}
 			}
 			var f figures
-			// The time limit ends a run that hangs.
-			err := clusters[s].use(ctx, 3*time.Minute+p.warmUp+p.measure,
-				func(ctx context.Context, r *running) (err error) {
-					if w.roundTrip > 0 {
-						undo, err := separate(ctx, r.peerPorts, w.roundTrip)
-						if err != nil {
-							return err
-						}
-						defer undo()
-						time.Sleep(s.learnsDistance)
-					}
-					f, err = w.run(ctx, r, p)
+			var err error
+			for i, row := range w.withEachClient() {
+				if i == 0 || isConclave(s.name) {
+					f, err = clusters[s].run(ctx, row, p)
+				}
+				if err != nil || !keep {
+					clusters[s].end()
+				}
+				if ctx.Err() != nil {
+					return ctx.Err()
+				}
+				if err := r.add(run{Workload: row.name, System: s.name, Round: round + 1, Figures: f}, err); err != nil {
 					return err
-				})
-			if err != nil || !keep {
-				clusters[s].end()
-			}
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			if err := r.add(run{Workload: w.name, System: s.name, Round: round + 1, Figures: f}, err); err != nil {
-				return err
+				}
 			}
 		}
 	}
 	return nil
+}
+
+// run runs a workload once. A time limit ends it if it hangs.
+func (c *testCluster) run(ctx context.Context, w workload, p timing) (f figures, err error) {
+	err = c.use(ctx, 3*time.Minute+p.warmUp+p.measure, func(ctx context.Context, r *running) (err error) {
+		if w.roundTrip > 0 {
+			undo, err := separate(ctx, r.peerPorts, w.roundTrip)
+			if err != nil {
+				return err
+			}
+			defer undo()
+			time.Sleep(c.system.learnsDistance)
+		}
+		f, err = w.run(ctx, r, p)
+		return err
+	})
+	return f, err
 }
 
 // add notes how a run has ended. Only a failure of Conclave is an error: that of a peer leaves a gap in the report.
@@ -299,6 +311,9 @@ func (f figures) String() string {
 	}
 	if f.Client > 0 {
 		s += fmt.Sprintf(", client %.1f µs", f.Client)
+	}
+	if f.CorePercent > 0 {
+		s += fmt.Sprintf(", %.1f %% of a core", f.CorePercent)
 	}
 	if f.Gaps > 0 {
 		s += fmt.Sprintf(", %d GAPS", f.Gaps)

@@ -47,6 +47,7 @@ cluster { name: bench, listen: 127.0.0.1:%d, routes: [%s] }
 		}
 		shared := &natsPool{urls: urls, conns: map[int]*nats.Conn{}, js: map[int]jetstream.JetStream{}}
 		r.close, r.leader, r.fill = shared.close, shared.leader, shared.fill
+		r.dialApp = shared.dialApp
 		r.dial = func(_ context.Context, i int) (session, error) {
 			return &natsSession{pool: shared, i: i, at: i % r.share, seen: map[string]uint64{}}, nil
 		}
@@ -67,7 +68,9 @@ cluster { name: bench, listen: 127.0.0.1:%d, routes: [%s] }
 		}
 		return r, nil
 	}
-	return &system{name: "NATS", version: version, nodes: nodes, plan: plan}, nil
+	s := &system{name: "NATS", version: version, nodes: nodes, plan: plan}
+	s.defaults = s
+	return s, nil
 }
 
 const natsBucket = "bench"

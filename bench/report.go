@@ -76,7 +76,7 @@ func (r *results) systems() []string {
 	}
 	first := slices.Index(names, product)
 	for i, name := range slices.Backward(names) {
-		if first < 0 && name != "etcd" && name != "NATS" {
+		if first < 0 && isConclave(name) {
 			first = i
 		}
 	}
@@ -144,7 +144,7 @@ func (r *results) table() string {
 	var b strings.Builder
 	names := r.systems()
 	ratioFormat := "**%.1f ×** (%.1f–%.1f)"
-	if slices.ContainsFunc(names[1:], func(name string) bool { return name != "etcd" && name != "NATS" }) {
+	if slices.ContainsFunc(names[1:], isConclave) {
 		ratioFormat = "**%.2f ×** (%.2f–%.2f)" // two builds differ by little
 	}
 	head := append([]string{"workload", "judged by"}, names...)
@@ -162,6 +162,9 @@ func (r *results) table() string {
 			if median, low, high, ok := r.ratio(w, peer); ok {
 				cell = fmt.Sprintf(ratioFormat, median, low, high)
 			}
+			if w.oneRound {
+				cell, _, _ = strings.Cut(cell, " (")
+			}
 			cells = append(cells, cell)
 		}
 		b.WriteString(tableRow(cells...))
@@ -176,7 +179,7 @@ func (r *results) table() string {
 
 // rows returns the workloads, and after each rate with default flags the p99 of the same runs.
 func rows() (list []workload) {
-	for _, w := range workloads() {
+	for _, w := range allWorkloads() {
 		list = append(list, w)
 		if w.defaults && w.better == byRate {
 			w.detail, w.better = "the same runs", byP99
@@ -186,12 +189,19 @@ func rows() (list []workload) {
 	return list
 }
 
+func allWorkloads() (list []workload) {
+	for _, w := range workloads() {
+		list = append(list, w.withEachClient()...)
+	}
+	return list
+}
+
 // costs returns the CPU time and the tail latency of the same runs as Markdown.
 func (r *results) costs() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "In the order %s:\n\n", strings.Join(r.systems(), " / "))
 	b.WriteString(tableHead("workload", "CPU time of the nodes per operation, µs", "of the client, µs", "p99, ms"))
-	for _, w := range workloads() {
+	for _, w := range allWorkloads() {
 		if len(r.figures(w, r.systems()[0], figures.cpu)) == 0 {
 			continue
 		}

@@ -41,3 +41,16 @@ func TestResults_ARatioIsThatOfTheFiguresBesideIt(t *testing.T) {
 		t.Errorf("the report lacks %q:\n%s", want, r.table())
 	}
 }
+
+func TestFullResults_HaveTheMedianAndRangeOfTheRuns(t *testing.T) {
+	r := &fullResults{Systems: []*fullFigures{{System: "etcd", FillS: 40}, {System: product, Failure: "no leader"}}}
+	for i, p99 := range []float64{137, 22, 56} {
+		paced := &pacedRun{Puts: figures{P99: p99, Max: 200}, Failed: int64(i / 2 * 7)}
+		r.Systems = append(r.Systems, &fullFigures{System: product, Paced: paced})
+	}
+	for _, want := range []string{"| – | 40.0 |", "| 56.0 (22.0–137), 200; 7 puts failed in a run | – |", "no leader"} {
+		if !strings.Contains(r.table(), want) {
+			t.Errorf("the report lacks %q:\n%s", want, r.table())
+		}
+	}
+}

@@ -37,6 +37,8 @@ type system struct {
 	defaults       *system       // the same with default flags, except for tokens; likewise
 }
 
+func isConclave(system string) bool { return system != "etcd" && system != "NATS" }
+
 // start starts the nodes with their data under dir, and returns once the cluster
 // takes writes.
 func (s *system) start(ctx context.Context, dir string) (*running, error) {
@@ -72,7 +74,7 @@ type running struct {
 	// dialBackend is nil unless the system has another client for backends, which need only be able to put.
 	dialBackend func(ctx context.Context, i int) (session, error)
 	// dialApp makes the client of backend number i, on a cluster of system.defaults.
-	dialApp func(i int) (app, error)
+	dialApp func(ctx context.Context, i int, c appClient) (app, error)
 	// fill writes the entries that filledKey names, as fast as the system allows.
 	fill func(ctx context.Context, rooms, keys int) error
 	// leader is the index of the node that leads.

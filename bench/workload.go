@@ -32,6 +32,7 @@ type figures struct {
 	Seconds float64 `json:"seconds,omitempty"`
 
 	SlowestNode float64 `json:"slowest_node_p50_ms,omitempty"` // the highest of the nodes' medians
+	CorePercent float64 `json:"core_percent,omitempty"`        // the CPU time of all nodes, in percent of one core
 }
 
 func (f figures) cpu() float64    { return f.CPU }
@@ -51,7 +52,14 @@ type workload struct {
 	roundTrip time.Duration // between the nodes
 	secure    bool          // it runs on system.secure
 	defaults  bool          // it runs on system.defaults
+	oneRound  bool          // it takes too long for more
+	skipsNATS bool
+
+	otherClients []workload // the same with other clients of Conclave, which share the runs of the other systems
 }
+
+// withEachClient returns the workload and its otherClients.
+func (w workload) withEachClient() []workload { return append([]workload{w}, w.otherClients...) }
 
 // judged is the figure that the ratio between two systems compares.
 type judged int
@@ -63,18 +71,20 @@ const (
 	byMax
 	bySlowestNode
 	bySeconds
+	byCores
 )
 
 func (j judged) value(f figures) float64 {
 	return map[judged]float64{
 		byRate: f.Rate, byP50: f.P50, byP99: f.P99, byMax: f.Max, bySlowestNode: f.SlowestNode, bySeconds: f.Seconds,
+		byCores: f.CorePercent,
 	}[j]
 }
 
 func (j judged) unit() string {
 	return map[judged]string{
 		byRate: "per second", byP50: "p50, ms", byP99: "p99, ms", byMax: "longest, ms",
-		bySlowestNode: "p50 of the slowest node, ms", bySeconds: "seconds",
+		bySlowestNode: "p50 of the slowest node, ms", bySeconds: "seconds", byCores: "CPU of the nodes, % of a core",
 	}[j]
 }
 

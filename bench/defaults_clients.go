@@ -1,0 +1,175 @@
+package main
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+	"go.uber.org/zap"
+
+	"conclave/client"
+)
+
+// conclaveApp is set up as in docs/guides/backends.md.
+type conclaveApp struct {
+	h     *client.HTTP
+	value string
+}
+
+func dialConclaveApp(ctx context.Context, cfg client.Config, i int, c appClient) (app, error) {
+	cfg.LastingRooms = []string{appRoom}
+	if i > 0 {
+		cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(1+i))}}).DialContext
+	}
+	h, err := client.NewHTTP(cfg)
+	a := conclaveApp{h, string(valueOf(0))}
+	if err != nil || !c.joins {
+		return a, err
+	}
+	return a.join(ctx, cfg, c.lockTTL)
+}
+
+func (a conclaveApp) put(ctx context.Context, key string) error {
+	_, err := a.h.Put(ctx, appRoom, key, a.value)
+	return err
+}
+
+func (a conclaveApp) get(ctx context.Context, key string) error {
+	_, err := a.h.Get(ctx, appRoom, key)
+	return err
+}
+
+func (a conclaveApp) list(ctx context.Context) (int, error) {
+	page, err := a.h.List(ctx, appRoom, client.Prefix("key-"))
+	if err != nil {
+		return 0, err
+	}
+	return len(page.Entries), nil
+}
+
+func (a conclaveApp) lock(ctx context.Context, key string) (func() error, error) {
+	l, err := a.h.Lock(ctx, appRoom, key)
+	return func() error { return l.Unlock(ctx) }, err
+}
+
+func (a conclaveApp) close() { _ = a.h.Close() }
+
+// joinedApp is a conclaveApp that puts, gets and locks as a peer.
+type joinedApp struct {
+	conclaveApp
+	room    *client.Room
+	lockTTL time.Duration
+}
+
+func (a conclaveApp) join(ctx context.Context, cfg client.Config, lockTTL time.Duration) (app, error) {
+	if _, err := a.h.OpenRoom(ctx, appRoom, client.LastingFor(0)); err != nil {
+		return nil, err
+	}
+	c, err := client.Dial(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	room, err := c.Join(ctx, appRoom, client.JoinOptions{})
+	return joinedApp{a, room, lockTTL}, err
+}
+
+func (a joinedApp) put(ctx context.Context, key string) error {
+	_, err := a.room.Put(ctx, key, a.value)
+	return err
+}
+
+func (a joinedApp) get(ctx context.Context, key string) error {
+	_, err := a.room.Get(ctx, key)
+	return err
+}
+
+func (a joinedApp) lock(ctx context.Context, key string) (func() error, error) {
+	l, err := a.room.Lock(ctx, key, client.TTL(a.lockTTL))
+	return func() error { return l.Unlock(ctx) }, err
+}
+
+func (a joinedApp) close() {
+	_ = a.room.Close()
+	a.conclaveApp.close()
+}
+
+// etcdApp has one lease for all its locks. etcd treats all addresses alike, so each uses the default one.
+type etcdApp struct {
+	c       *clientv3.Client
+	session *concurrency.Session
+	value   string
+}
+
+func dialEtcdApp(endpoints []string) (app, error) {
+	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+	if err != nil {
+		return nil, err
+	}
+	session, err := concurrency.NewSession(c, concurrency.WithTTL(leaseSeconds))
+	if err != nil {
+		_ = c.Close()
+		return nil, err
+	}
+	return etcdApp{c, session, string(valueOf(0))}, nil
+}
+
+func (a etcdApp) put(ctx context.Context, key string) error {
+	_, err := a.c.Put(ctx, key, a.value)
+	return err
+}
+
+func (a etcdApp) get(ctx context.Context, key string) error {
+	_, err := a.c.Get(ctx, key)
+	return err
+}
+
+func (a etcdApp) list(ctx context.Context) (int, error) {
+	r, err := a.c.Get(ctx, "key-", clientv3.WithPrefix())
+	if err != nil {
+		return 0, err
+	}
+	return len(r.Kvs), nil
+}
+
+func (a etcdApp) lock(ctx context.Context, key string) (func() error, error) {
+	m := concurrency.NewMutex(a.session, key)
+	return func() error {
+		select {
+		case <-a.session.Done():
+			return concurrency.ErrSessionExpired
+		default:
+			return m.Unlock(ctx)
+		}
+	}, m.Lock(ctx)
+}
+
+func (a etcdApp) close() {
+	_ = a.session.Close()
+	_ = a.c.Close()
+}
+
+// natsApp can only put. Its connection belongs to the pool.
+type natsApp struct {
+	app   // nil
+	kv    jetstream.KeyValue
+	value []byte
+}
+
+func (p *natsPool) dialApp(ctx context.Context, i int, _ appClient) (app, error) {
+	js, err := p.get(i)
+	if err != nil {
+		return nil, err
+	}
+	kv, err := js.KeyValue(ctx, natsBucket)
+	return natsApp{kv: kv, value: valueOf(0)}, err
+}
+
+func (a natsApp) put(ctx context.Context, key string) error {
+	_, err := a.kv.Put(ctx, key, a.value)
+	return err
+}
+
+func (natsApp) close() {}
