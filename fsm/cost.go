@@ -66,7 +66,7 @@ func (s *Session) Cost(t *Txn, coming func(store, key string) int) int {
 }
 
 // PolicyCost estimates the cost of the policy's conditions for a command, as if all of them were looked at for each key
-// that it writes. It comes on top of Session.Cost.
+// that it writes, and of checking its values. It comes on top of Session.Cost.
 func (v *View) PolicyCost(cmd *Command) int {
 	if cmd.Txn == nil || v.s.policies.len() == 0 { // the default policy has no conditions
 		return 0
@@ -75,12 +75,12 @@ func (v *View) PolicyCost(cmd *Command) int {
 	if no != nil || !r.bound {
 		return 0
 	}
-	n := r.policy.Conditions(r.Who.Role)
-	if n == 0 {
-		return 0
-	}
 	s := v.Session(cmd.Room)
-	return n * conditionCost * max(s.writes(cmd.Txn.Then), s.writes(cmd.Txn.Else))
+	n, values := r.policy.Conditions(r.Who.Role), r.valuesCost(s, cmd.Txn)
+	if n == 0 {
+		return values
+	}
+	return values + n*conditionCost*max(s.writes(cmd.Txn.Then), s.writes(cmd.Txn.Else))
 }
 
 // writes returns how many keys a branch may write. s may be nil.

@@ -26,6 +26,9 @@ func (s *Handlers) postEphemeral(c *gin.Context, in *web.Input, cmd *fsm.Command
 	if err := s.front.MayAudit(in); err != nil {
 		return err
 	}
+	if bad := s.svc.ChargeEphemeral(cmd.Room, cmd.Session, &by, m); bad != nil {
+		return bad
+	}
 	if err := s.svc.Allowed(in.Request().Context(), cmd.Room, &by, service.MaySend(&by, m)); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 const (
 	bulkWork     = 32 << 10 // from which a write is a bulk write
 	maxBacklog   = 8 << 20
+	longBacklog  = 2 << 20 // from which sockets stop pipelining
 	backlogPause = 100 * time.Millisecond
 )
 
@@ -43,6 +44,16 @@ func backlogOf(c *fsm.Command, payer *fsm.Caller, work int, pipelined, hasSlack 
 		return key, 2 * maxBacklog
 	}
 	return key, maxBacklog
+}
+
+// HasLongBacklog reports whether the caller of a command is a backend with many small writes in flight. Its socket
+// should then wait for its earlier requests. Refusals would only make it send faster, and starve Raft of CPU time.
+func (s *Service) HasLongBacklog(c *fsm.Command) bool {
+	v := s.node.View()
+	payer := payerOf(&c.Caller, v.BackendPeer(v.Session(c.Room), &c.Caller))
+	s.backlog.mu.Lock()
+	defer s.backlog.mu.Unlock()
+	return payer.Token != nil && s.backlog.work[backlogKey{signer: payer.Token.Key}] >= longBacklog
 }
 
 // take adds work of any size, unless the backlog is full.

@@ -49,7 +49,9 @@ func (p *Principal) IsBackend() bool { return isBackend(p.id) }
 
 // IsProvenBackend reports whether a token, or the key of a peer, shows that the sender is a backend. Without tokens, it
 // could be any guest.
-func (p *Principal) IsProvenBackend() bool { return p.HasToken() && p.IsBackend() || p.peer.IsBackend() }
+func (p *Principal) IsProvenBackend() bool {
+	return p.HasToken() && p.IsBackend() || p.peer.IsBackend()
+}
 
 // IsHidden reports whether the sender may observe, but must not join.
 func (p *Principal) IsHidden() bool { return p.id != nil && p.id.Hidden }

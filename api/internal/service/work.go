@@ -125,6 +125,21 @@ func (s *Service) ChargeWork(c *fsm.Command, work int) {
 	s.limits.Meter.Correct(s.AppendWork(nil, &payer, c.Room, c.Session, PlainWork, PlainWork+work)...)
 }
 
+// freeMessageWork is how much work on the fields and items of an ephemeral message only counts as CPU time.
+const freeMessageWork = 128 << 10
+
+// ChargeEphemeral charges the work budgets for an ephemeral message that the policy takes long to check.
+func (s *Service) ChargeEphemeral(room, session string, by *fsm.Caller, m *fsm.Message) *wire.Error {
+	if s.auth == nil {
+		return nil
+	}
+	work := s.node.View().MessageCost(room, by, m)
+	if work <= freeMessageWork {
+		return nil
+	}
+	return s.limits.Meter.Take(0, s.AppendWork(nil, by, room, session, freeMessageWork, work)...)
+}
+
 // refund gives back the write that a command was charged, because it was forbidden. It is in the log all the same,
 // so refunds have a rate, too: otherwise nothing would stop a flood of such commands.
 func (s *Service) refund(c *fsm.Command, session string) {

@@ -128,6 +128,9 @@ func (k *Socket) admit(r *request, c *fsm.Command) bool {
 		return false
 	}
 	k.awaitSeries()
+	if k.isBackend.Load() && k.handler.svc.HasLongBacklog(c) {
+		k.window.AwaitEarlier(k.reader.ctx)
+	}
 	// Writes without a result may still change what the caller may do. Then only the log can decide about this one.
 	submitted, completed := k.order.Writes()
 	var err error

@@ -21,6 +21,10 @@ func (k *Socket) sendVerb(r *request) {
 		k.refuse(r, bad)
 		return
 	}
+	if bad := k.handler.svc.ChargeEphemeral(k.room, k.session, &k.caller, m); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
 	v := k.handler.node.View()
 	if session, err := protocol.LiveSession(v, k.room, k.session); err == nil {
 		if k.beginConfirmation(v, session, m) {
