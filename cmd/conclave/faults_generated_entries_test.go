@@ -125,6 +125,7 @@ var helloLoads = map[string]loadEntry{
 	"kept_last":   {hello: `"watch":[` + joined(64, always(`{"topics":["*"]}`)) + `],"kept_last":499`},
 	"peer_count":  {hello: `"watch":[{}],"peer_count":true`},
 	"own_locks":   {hello: `"watch":[{}],"own_locks":true`},
+	"rights":      {hello: `"watch":[{}],"rights":true`},
 	"lasting":     {hello: `"lasting":true`},
 	"silence_ms":  {hello: `"lasting":true,"silence_ms":315360000000`},
 	"grace_ms":    {hello: `"grace_ms":600000`},

@@ -40,6 +40,11 @@ func newKeys(round int) string {
 	}) + `]`
 }
 
+// mostFields is an object with as many fields as a rule may name.
+func mostFields(value string) string {
+	return "{" + joined(64, func(i int) string { return fmt.Sprintf(`"%d":%s`, i, value) }) + "}"
+}
+
 func itemTally(i int) string {
 	return fmt.Sprintf(`"store":"s0","by":"item","prefix":"%s"`, strings.Repeat("v", i%2))
 }
@@ -76,6 +81,18 @@ var policyLoads = map[string]policyLoad{
 	"value": {
 		guest: `"send":` + mostLines(func(i int) string { return fmt.Sprintf(`{"value":{"max_length":%d}}`, 4000+i) }),
 		verb:  "send", loadEntry: verbLoads["send"],
+	},
+	"items": { // each rule refuses only the last item
+		guest: `"write":` + mostLines(func(i int) string { return fmt.Sprintf(`{"value":{"items":{"min":0,"max":%d}}}`, 1+i) }),
+		verb:  "put", loadEntry: loadEntry{request: always(`"key":"k","value":[` + strings.Repeat("1,", 32_000) + `99]`)},
+	},
+	"fields": {
+		guest: `"write":{"value":{"items":{"fields":` + mostFields(`{"items":{"max":1}}`) + `}}}`,
+		verb:  "put", loadEntry: loadEntry{request: always(`"key":"k","value":[` + joined(115, always(mostFields(`[1]`))) + `]`)},
+	},
+	"items of messages": { // ephemeral messages are checked outside the log
+		guest: `"send":` + mostLines(func(i int) string { return fmt.Sprintf(`{"value":{"items":{"min":0,"max":%d}}}`, 1+i) }),
+		verb:  "send", loadEntry: loadEntry{request: always(`"topic":"t","ephemeral":true,"data":[` + strings.Repeat("1,", 2000) + `99]`)},
 	},
 	"every": {
 		guest: `"send":` + mostLines(func(i int) string { return fmt.Sprintf(`{"topic":"t%d","every":"3600s"}`, i) }),

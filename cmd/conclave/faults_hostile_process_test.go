@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -97,7 +98,7 @@ func TestHostileClients(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	h := &hostility{t: t, c: c, ctx: ctx, from: hostileAddr, room: os.Getenv("HOSTILE_ROOM")}
-	for _, kind := range hostile {
+	for _, kind := range slices.Concat(hostile, hostileBackends) {
 		if kind.name == load {
 			h.done.Go(func() { kind.load(h) })
 		}

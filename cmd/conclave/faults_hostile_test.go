@@ -29,11 +29,13 @@ import (
 // a greater ratio a failure, which `make faults` does. The suite judges only what is
 // counted, since times depend on the machine. The memory of each node must stay below mostMemory.
 
-// hostile are the loads by name. Each works until its context ends.
-var hostile = []struct {
+// hostileLoad works until its context ends.
+type hostileLoad struct {
 	name string
 	load func(h *hostility)
-}{
+}
+
+var hostile = []hostileLoad{
 	{"computed lists", (*hostility).lists},
 	{"computed objects", (*hostility).objects},
 	{"a lock that many wait to share", (*hostility).sharers},
@@ -217,6 +219,8 @@ type hostility struct {
 	room string
 	done sync.WaitGroup
 
+	mayTimeOut bool // its writes queue up behind each other, on a slow machine for too long
+
 	rounds               atomic.Int64 // of what the load does over and over
 	ok, waiting, limited atomic.Int64 // answers
 	other                atomic.Pointer[string]
@@ -248,8 +252,11 @@ type rawPeer struct {
 }
 
 // peer joins the room at one of the nodes.
-func (h *hostility) peer(node int) *rawPeer {
-	url := "ws://" + h.c.nodes[node%len(h.c.nodes)].http + "/v1/rooms/" + h.room + "/socket"
+func (h *hostility) peer(node int) *rawPeer { return h.peerOf(h.room, node, "") }
+
+// peerOf joins any room, with more fields in its hello.
+func (h *hostility) peerOf(room string, node int, fields string) *rawPeer {
+	url := "ws://" + h.c.nodes[node%len(h.c.nodes)].http + "/v1/rooms/" + room + "/socket"
 	dialer := websocket.Dialer{NetDialContext: h.dial}
 	conn, _, err := dialer.DialContext(h.ctx, url, nil)
 	if err != nil {
@@ -261,7 +268,7 @@ func (h *hostility) peer(node int) *rawPeer {
 	h.peers = append(h.peers, p)
 	h.mu.Unlock()
 	h.done.Go(p.read)
-	p.ask(fmt.Sprintf(`"do":"hello","v":1,"client":"raw-%p-%d"}`, p, time.Now().UnixNano()))
+	p.ask(fmt.Sprintf(`"do":"hello","v":1,"client":"raw-%p-%d"%s}`, p, time.Now().UnixNano(), fields))
 	return p
 }
 
@@ -312,6 +319,8 @@ func (p *rawPeer) read() {
 		var start [200]byte
 		n, _ := io.ReadFull(r, start[:]) // most are shorter
 		switch answer := start[:n]; {
+		case p.h.ctx.Err() != nil:
+			return // the end of the load may have cut the answer short
 		case !bytes.HasPrefix(answer, []byte(`{"id":`)):
 			continue // not an answer
 		case bytes.Contains(answer, []byte(`"ok":`)):
@@ -320,6 +329,7 @@ func (p *rawPeer) read() {
 			p.h.waiting.Add(1)
 		case bytes.Contains(answer, []byte(`"rate_limited"`)):
 			p.h.limited.Add(1)
+		case p.h.mayTimeOut && bytes.Contains(answer, []byte(` in time"`)):
 		default:
 			text := string(answer)
 			p.h.other.CompareAndSwap(nil, &text)
