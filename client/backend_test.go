@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"conclave/client/wire"
-	"conclave/internal/tier"
 )
 
 func TestLock_is_confirmed_in_a_group_and_never_late(t *testing.T) {
@@ -90,7 +89,6 @@ func TestWatch_resets_only_if_its_backlog_exceeds_a_snapshot(t *testing.T) {
 }
 
 func TestMirror_over_HTTP_follows_a_transaction_of_120000_deletes(t *testing.T) {
-	tier.Long(t)
 	deletes := make([]string, 120_000)
 	for i := range deletes {
 		deletes[i] = fmt.Sprintf(`{"type":"delete","store":"default","key":"%0100d","rev":11}`, i)

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"conclave/internal/tier"
 )
 
 // garble sends an unreadable frame, at which the client hangs up.
@@ -61,7 +59,6 @@ func snapshotEvent(rev int, entries string) string {
 }
 
 func TestStream_takes_a_snapshot_in_place_of_an_oversized_frame(t *testing.T) {
-	tier.Long(t)
 	var resumed []string
 	oversized := "data: " + strings.Repeat(" ", maxFrame) + "{}\n\n"
 	serve := func(w http.ResponseWriter, r *http.Request) {
