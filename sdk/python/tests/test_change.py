@@ -238,3 +238,14 @@ async def test_an_edit_keeps_the_deadline_of_a_write_in_its_batch(room):
     await asyncio.gather(room.set("k", 0, ttl=600), *(room.change("k", lambda n: n + 1) for _ in range(3)))
     assert room["k"] == 3
     assert room.entry("k").expires_at
+
+
+@pytest.mark.parametrize("kind", [asyncio.CancelledError, BaseException])
+async def test_a_base_exception_fails_only_its_own_write(room, kind):
+    def fail(_):
+        raise kind
+
+    calls = room.set("before", 1), room.change("k", fail), room.transact(fail), room.set("after", 1)
+    outcomes = await asyncio.gather(*calls, return_exceptions=True)
+    assert [type(outcome) for outcome in outcomes[1:3]] == [kind, kind]
+    assert room.to_dict() == {"before": 1, "after": 1}

@@ -1,3 +1,5 @@
+import asyncio
+
 import pytest
 
 from conclave import ConclaveError
@@ -64,3 +66,21 @@ async def test_early_messages_reach_listeners_that_start_together_but_not_their_
     feed.end(None)
     assert [n async for n in beside] == list(range(500, 1_500))
     assert [n async for n in successor] == []
+
+
+async def test_early_messages_reach_each_task_that_starts_together_once():
+    early = EarlyMessages()
+    early.hold({"data": "hello"})
+
+    async def listen():
+        feed = Feed()
+        stream = feed.subscribe(lambda message: [message["data"]], None)
+        early.replay("topic", stream)
+        feed.end(None)
+        return [data async for data in stream]
+
+    async def listen_twice():
+        return await listen() + await listen()
+
+    assert await asyncio.gather(listen_twice(), listen_twice()) == [["hello"], ["hello"]]
+    assert await asyncio.create_task(listen()) == []

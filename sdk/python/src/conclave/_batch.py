@@ -46,7 +46,7 @@ class Batch:
     _length: int = 0
 
     def add(self, write: Write) -> bool:
-        """Add a write, and report whether another may follow. Only the first one can raise an exception."""
+        """Add a write, and report whether another may follow. Only the first one can raise an `Exception`."""
         if self.writes and (write.leads or not write.build):
             return False
         try:

@@ -276,7 +276,7 @@ class Connection:
     def waiting_for(self) -> ConclaveError:
         """Explain why the client has not joined yet."""
         if self.status == "connected":
-            return unavailable("the room's snapshot has not arrived")
+            return unavailable("the room's snapshot has not arrived; in a large room, use watch or a longer timeout")
         return self.error or unavailable(f"could not {self._link.step}")
 
     async def leave(self) -> None:

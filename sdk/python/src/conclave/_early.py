@@ -22,6 +22,7 @@ class EarlyMessages:
     def __init__(self) -> None:
         self._held: deque[Object] | None = deque(maxlen=_MAX_HELD)
         self._first: dict[str, tuple[ref[Stream[Any]], float]] = {}
+        self._starting: dict[str, set[object]] = {}  # the tasks that listen in the same loop iteration as the first
         self._timer: asyncio.TimerHandle | None = None
 
     def hold(self, message: Object) -> None:
@@ -41,6 +42,14 @@ class EarlyMessages:
             return
         reference, began = self._first.setdefault(topic, (ref(stream), now()))
         first = reference()
-        if first is stream or (first and not first._ended and now() < began + _SHARED_FOR):
+        if first is stream:
+            self._starting[topic] = set()
+            asyncio.get_running_loop().call_soon(self._starting.pop, topic)
+        # The first listener may have read a held message and finished before the task beside it has had its turn.
+        tasks, task = self._starting.get(topic), asyncio.current_task()
+        together = tasks is not None and task not in tasks
+        if tasks is not None:
+            tasks.add(task)
+        if together or (first and not first._ended and now() < began + _SHARED_FOR):
             for message in list(self._held):
                 stream._push(message)

@@ -101,8 +101,10 @@ class Writer:
                     del self._queue[write]
                 elif not batch.add(write):
                     break
-        except Exception as error:  # the first write's function has raised it, or has made too large a request
-            self._settle(next(iter(self._queue)), error)
+        except (KeyboardInterrupt, SystemExit):
+            raise
+        except BaseException as error:  # nothing was awaited, so even a CancelledError comes from the write's function
+            self._settle(write, error)
             return None
         if not batch.writes:
             return None
@@ -158,13 +160,13 @@ class Writer:
         await core.connection.changed.until(lambda: core.complete or core.closed)
         return ok, request.repeats > 0
 
-    def _settle(self, write: Write, outcome: Object | Exception) -> None:
+    def _settle(self, write: Write, outcome: Object | BaseException) -> None:
         self._queue.pop(write, None)
         if write.result.done():
             return
         if isinstance(outcome, StopIteration):  # a future refuses this one
             outcome = RuntimeError("the application's function has raised StopIteration")
-        if isinstance(outcome, Exception):
+        if isinstance(outcome, BaseException):
             write.result.set_exception(outcome)
         else:
             write.result.set_result(outcome)
