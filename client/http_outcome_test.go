@@ -257,3 +257,20 @@ func TestHTTP_clones_of_a_process_share_no_keys(t *testing.T) {
 		}
 	})
 }
+
+func TestStream_names_silence_as_the_cause(t *testing.T) {
+	frozen := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	answers := []http.HandlerFunc{events(firstSnapshot, true), frozen, refuses(wire.Errorf(wire.Forbidden, "no"))}
+	httpBubble(t, answers, func(t *testing.T, h *HTTP, _ *[]heard) {
+		var log strings.Builder
+		h.log = slog.New(slog.NewTextHandler(&log, nil))
+		m, err := h.Mirror(t.Context(), "room")
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-m.Done()
+		if got := log.String(); strings.Contains(got, "canceled") || !strings.Contains(got, "does not respond") {
+			t.Errorf("logged %s", got)
+		}
+	})
+}

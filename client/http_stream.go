@@ -3,6 +3,7 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,8 @@ import (
 // after two missed ones the connection counts as lost.
 const streamSilence = 45 * time.Second
 
+var errSilentStream = errors.New("the server does not respond")
+
 // Stream watches a room over HTTP and delivers the same Updates as a Watch. When its connection
 // breaks, it goes on at the next server: no event is missing and none comes twice, or the next
 // Update is a Snapshot with the Reset that says why.
@@ -35,8 +38,9 @@ type Stream struct {
 	filters []Filter // if there are several: the server is asked for everything
 	refused error    // what is wrong with the filters
 
-	server uint32        // of the latest request
-	body   io.ReadCloser // of the running request, nil between two
+	server uint32          // of the latest request
+	body   io.ReadCloser   // of the running request, nil between two
+	own    context.Context // of the running request
 	cancel context.CancelFunc
 	lines  *bufio.Reader
 	quiet  *time.Timer // ends the request when the server goes silent
@@ -192,7 +196,7 @@ func (s *Stream) read(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", errUnreadable, wire.Errorf(wire.Unavailable, "it exceeds %d bytes", maxFrame))
 	}
 	if err != nil {
-		return wire.Errorf(wire.Unavailable, "stream broke: %v", err)
+		return wire.Errorf(wire.Unavailable, "stream broke: %v", cmp.Or(context.Cause(s.own), err))
 	}
 	var f wire.Frame
 	if err := json.Unmarshal(data, &f); err != nil {
@@ -222,18 +226,20 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 	}
 	s.server = s.h.current.Load()
 	base := s.h.base(s.server)
-	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	own, end := context.WithCancelCause(context.WithoutCancel(ctx))
+	cancel := func() { end(nil) }
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
 	if s.h.ctx.Err() == nil { // Close ends the connection. A Stream that is still in use connects again
 		unregister := context.AfterFunc(s.h.ctx, cancel)
 		context.AfterFunc(own, func() { unregister() })
 	}
-	quiet := time.AfterFunc(attemptLimit, cancel)
-	responded := s.h.leaveIfSilent(own, s.server, cancel)
+	quiet := time.AfterFunc(attemptLimit, func() { end(errSilentStream) })
+	responded := s.h.leaveIfSilent(own, s.server, func() { end(errSilentServer) })
 	resp, err := s.h.send(own, c, base, token)
 	responded()
 	if err != nil {
+		err = cmp.Or(context.Cause(own), err) // HTTP/2 does not report the cause
 		quiet.Stop()
 		cancel()
 		return notAnswered(ctx, c, base, err, false)
@@ -245,7 +251,7 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 		return readError(answerError(resp))
 	}
 	quiet.Reset(streamSilence)
-	s.body, s.cancel, s.quiet = resp.Body, cancel, quiet
+	s.body, s.own, s.cancel, s.quiet = resp.Body, own, cancel, quiet
 	s.lines = bufio.NewReader(resp.Body)
 	return nil
 }
