@@ -15,3 +15,14 @@ func TestHowToRaise_AdvisesTheLargeProfileOnlyIfThatHelps(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusal_RequestMemoryNamesAFullCluster(t *testing.T) {
+	for most, blamesKeys := range map[int64]bool{0: false, 1 << 20: true} {
+		got := Refusal(&fsm.Refusal{
+			Code: "limit_exceeded", Message: "over", Details: fsm.Details{Limit: "request_memory", Max: most},
+		}).Message
+		if strings.Contains(got, "Idempotency-Key") != blamesKeys || !strings.Contains(got, "conclave cluster limits") {
+			t.Errorf("a share of %d bytes: got %q", most, got)
+		}
+	}
+}

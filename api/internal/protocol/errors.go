@@ -68,9 +68,12 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 		message += ": " + access.Mismatch{Field: r.Details.Field, Constraint: r.Details.Constraint}.String()
 	case r.Details.ConditionKey != "":
 		message += fmt.Sprintf("; the condition is on the key %q", r.Details.ConditionKey)
+	case r.Details.Limit == "request_memory" && r.Details.Max == 0:
+		message += ": the cluster's limit bytes, or the caller's share of it, is used up; " +
+			"end rooms that are not needed, or raise it with conclave cluster limits"
 	case r.Details.Limit == "request_memory":
 		message += ": each Idempotency-Key is kept for ten minutes; let a current client choose the keys, " +
-			"or number them and send Idempotency-Floor"
+			"or number them and send Idempotency-Floor. A nearly full cluster also keeps fewer: see conclave cluster limits"
 	case r.Details.Limit == "command_keys":
 		message += fmt.Sprintf(": one request changes at most %d keys of a store; delete by longer prefixes, "+
 			"or write and delete the keys in steps, as conclave room import --prune does", r.Details.Max)
