@@ -8,7 +8,7 @@ import (
 	"conclave/internal/memnet"
 )
 
-func TestRecipes_AJoinedServiceCarriesOnAfterALongOutage(t *testing.T) {
+func TestRecipes_AJoinedServiceCarriesOnAfterAnOutageAndInANewSession(t *testing.T) {
 	withNode(t, func(t *testing.T, port *memnet.Listener, cfg client.Config) {
 		must := func(err error) {
 			t.Helper()
@@ -48,6 +48,15 @@ func TestRecipes_AJoinedServiceCarriesOnAfterALongOutage(t *testing.T) {
 		must(err)
 		if orders.Peer() == peer || !room.Lasting || room.SilenceMs != 0 {
 			t.Errorf("want a new peer in a room without a timeout, got %s in %+v", orders.Peer(), room)
+		}
+
+		must(h.EndRoom(t.Context(), "orders")) // as a restore does
+		time.Sleep(time.Second)
+		must(ship(t.Context(), orders, "next"))
+		room, err = h.Room(t.Context(), "orders")
+		must(err)
+		if !room.Lasting {
+			t.Error("the next session is temporary")
 		}
 	})
 }

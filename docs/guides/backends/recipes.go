@@ -29,7 +29,7 @@ func join(ctx context.Context, h *client.HTTP, c *client.Client, room string) (*
 	if _, err := h.OpenRoom(ctx, room, client.LastingFor(0)); err != nil {
 		return nil, err
 	}
-	return c.Join(ctx, room, client.JoinOptions{})
+	return c.Join(ctx, room, client.JoinOptions{Lasting: true, NextSession: true})
 }
 
 // ship processes an order under its lock.
