@@ -12,7 +12,9 @@ import (
 
 const (
 	// partCost is the work of checking one field or item, on top of its bytes.
-	partCost = 32
+	partCost = 128
+	// escapeCost is the work for each byte of a string that has escapes, and so must be decoded.
+	escapeCost = 4
 	// maxShownName limits how many bytes of a field's name a Mismatch repeats.
 	maxShownName = 64
 )
@@ -149,7 +151,11 @@ func (c *valueCheck) allowsItems(r *valueRule, data []byte) bool {
 
 func (c *valueCheck) allowsPart(r *valueRule, data []byte) bool {
 	v := readValue(data)
-	if !c.spend(partCost) || !c.allows(r, &v, data) {
+	cost := partCost
+	if v.kind == typeText {
+		cost += decodingCost(data)
+	}
+	if !c.spend(cost) || !c.allows(r, &v, data) {
 		return false
 	}
 	c.accepted++

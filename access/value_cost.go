@@ -25,7 +25,14 @@ func (p *Policy) ValueCost(who Who, store, name string, data []byte, actions ...
 	for _, before := range []byte(",[{") {
 		parts += bytes.Count(data, []byte{before})
 	}
-	return most * (len(data) + parts*partCost)
+	return most * (len(data) + decodingCost(data) + parts*partCost)
+}
+
+func decodingCost(data []byte) int {
+	if bytes.IndexByte(data, '\\') < 0 {
+		return 0
+	}
+	return escapeCost * len(data)
 }
 
 // hasParts reports whether the constraint, which may be nil, checks fields or items.

@@ -35,7 +35,7 @@ func (s *State) nameField(no *Refusal, r *Rights, do access.Action, value []byte
 func (c *change) nameHiddenField(no *Refusal, value []byte) *Refusal {
 	for _, do := range [...]access.Action{access.Create, access.Change} {
 		if no.Details.Constraint == "" {
-			c.s.nameField(no, &c.rights, do, value, c)
+			no = c.s.nameField(no, &c.rights, do, value, c)
 		}
 	}
 	return no

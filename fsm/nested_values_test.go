@@ -89,7 +89,7 @@ func TestNestedValues_ARefusalTellsNothingAboutAHiddenEntry(t *testing.T) {
 }
 
 func TestNestedValues_WorkIsChargedAndItsEndLiftsNoQuota(t *testing.T) {
-	list := "[" + strings.Repeat("1,", 29_999) + "2]"
+	list := "[" + strings.Repeat("1,", 7_999) + "2]"
 	for others, want := range []string{"max_keys", "max_keys", "work_bytes", "work_bytes", "work_bytes", "work_bytes", 50: "work_bytes"} {
 		if want == "" {
 			continue

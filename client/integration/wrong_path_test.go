@@ -27,7 +27,8 @@ func TestHTTP_ADamagedPathIsNoAbsentKey(t *testing.T) {
 			"/v1/rooms/r/locks/default/a/b": 400, "/rooms/r": 400,
 			"/v1/rooms/r/newer": 404, "/v1/rooms/v1/newer": 404, "/v1/newer": 404,
 		} {
-			resp, err := plain.Get(server + path)
+			req, _ := http.NewRequestWithContext(ctx, http.MethodGet, server+path, nil)
+			resp, err := plain.Do(req)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 
-	"conclave/access"
 	"conclave/access/token"
 	"conclave/client/wire"
 	"conclave/cluster"
@@ -57,31 +56,7 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 	if _, ok := wire.Codes[code]; !ok {
 		return wire.Errorf(wire.Internal, "refused with the unknown code %q", r.Code)
 	}
-	message := r.Message
-	switch { // advice is added here, because the messages of the state machine are part of its rules
-	case message == "":
-		message = string(code)
-	case code == wire.NoSession:
-		message = "the room has no live session; add ?lasting=true to a write to open a persistent one, " +
-			"or ?open_ms= for a temporary one, or use PUT /v1/rooms/{room}"
-	case r.Details.Constraint != "":
-		message += ": " + access.Mismatch{Field: r.Details.Field, Constraint: r.Details.Constraint}.String()
-	case r.Details.ConditionKey != "":
-		message += fmt.Sprintf("; the condition is on the key %q", r.Details.ConditionKey)
-	case r.Details.Limit == "request_memory" && r.Details.Max == 0:
-		message += ": the cluster's limit bytes, or the caller's share of it, is used up; " +
-			"end rooms that are not needed, or raise it with conclave cluster limits"
-	case r.Details.Limit == "request_memory":
-		message += ": each Idempotency-Key is kept for ten minutes; let a current client choose the keys, " +
-			"or number them and send Idempotency-Floor. A nearly full cluster also keeps fewer: see conclave cluster limits"
-	case r.Details.Limit == "command_keys":
-		message += fmt.Sprintf(": one request changes at most %d keys of a store; delete by longer prefixes, "+
-			"or write and delete the keys in steps, as conclave room import --prune does", r.Details.Max)
-	case code == wire.LimitExceeded && r.Details.Reason == "" &&
-		(isOfProfile(r.Details.Limit) || r.Details.Limit == "session_keys"):
-		message += howToRaise(&r.Details)
-	}
-	e := wire.Errorf(code, "%s", message)
+	e := wire.Errorf(code, "%s", messageOf(r))
 	d := &r.Details
 	switch {
 	case d.Exists != nil: // a conflict over an entry
@@ -126,26 +101,6 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 		e.With("index", *d.Index)
 	}
 	return e
-}
-
-// howToRaise continues the message of a refusal for a limit of the room's profile.
-func howToRaise(d *fsm.Details) string {
-	numbers := fmt.Sprintf(": %d is more than %d", d.Actual, d.Max)
-	if d.Actual == 0 { // the caller may not know it
-		numbers = fmt.Sprintf(": at most %d", d.Max)
-	}
-	large := fsm.LargeLimits()
-	most, isData := map[string]int{
-		"session_keys": 0, "keys_per_store": large.KeysPerStore, "session_bytes": large.SessionBytes, "locks": large.Locks,
-	}[d.Limit]
-	if d.Limit == "value_bytes" && max(d.Actual, d.Max+1) > int64(large.ValueBytes) {
-		return numbers + "; no built-in profile allows that much, so split the value"
-	}
-	if isData && max(d.Actual, d.Max+1) > int64(most) {
-		return numbers + "; no built-in profile allows that much, so spread the data over several rooms"
-	}
-	return numbers + "; unless the policy names a profile, a backend can choose a larger one, " +
-		"as in: conclave room open ROOM --profile large --raise"
 }
 
 // Outcome is the error of a command: err if it did not get a result, else its refusal.

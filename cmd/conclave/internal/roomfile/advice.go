@@ -58,8 +58,8 @@ func (f *filler) stepsToFit(ctx context.Context) (steps []string) {
 	room := cmp.Or(f.Session, &client.RoomInfo{Profile: cmp.Or(f.File.Profile, "standard")})
 	lasting, isNew, large := f.File.Lasting || room.Lasting, f.Session == nil, fsm.LargeLimits()
 	needsBackend := !f.size.fits(large, false)
-	needsLarge := room.Profile != "large" &&
-		!(room.Profile == "standard" && needsBackend && f.size.fits(fsm.StandardLimits(), true))
+	standardIsEnough := room.Profile == "standard" && needsBackend && f.size.fits(fsm.StandardLimits(), true)
+	needsLarge := room.Profile != "large" && !standardIsEnough
 	if !f.size.fits(large, true) || needsLarge && !isNew && lowers(room.Limits, wire.Limits(large)) {
 		return nil
 	}
