@@ -26,7 +26,8 @@ func messageOf(r *fsm.Refusal) string {
 			"end rooms that are not needed, or raise it with conclave cluster limits"
 	case r.Details.Limit == "request_memory":
 		message += ": each Idempotency-Key is kept for ten minutes; let a current client choose the keys, " +
-			"or number them and send Idempotency-Floor. A nearly full cluster also keeps fewer: see conclave cluster limits"
+			"or number them and send Idempotency-Floor. " +
+			"A nearly full cluster also keeps fewer: see conclave cluster limits"
 	case r.Details.Limit == "command_keys":
 		message += fmt.Sprintf(": one request changes at most %d keys of a store; delete by longer prefixes, "+
 			"or write and delete the keys in steps, as conclave room import --prune does", r.Details.Max)

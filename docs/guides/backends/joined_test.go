@@ -51,7 +51,7 @@ func TestRecipes_AJoinedServiceCarriesOnAfterAnOutageAndInANewSession(t *testing
 		}
 
 		must(h.EndRoom(t.Context(), "orders")) // as a restore does
-		time.Sleep(time.Second)
+		time.Sleep(time.Minute)                // until the client has joined again, calls belong to the old session
 		must(ship(t.Context(), orders, "next"))
 		room, err = h.Room(t.Context(), "orders")
 		must(err)
