@@ -37,7 +37,7 @@ type Mismatch struct {
 // String describes the mismatch, as in `the field "text" exceeds max_length`.
 func (m Mismatch) String() string {
 	subject := "it "
-	if m.Field != "" {
+	if m.Field != "" || m.Constraint == "unknown" { // a caller can send a field whose name is empty
 		subject = "the field " + strconv.Quote(m.Field) + " "
 	}
 	switch m.Constraint {

@@ -141,3 +141,11 @@ func FuzzNestedValues(f *testing.F) {
 		}
 	})
 }
+
+func TestNestedValues_ARefusalNamesAFieldWithAnEmptyName(t *testing.T) {
+	p := guestRules(t, `write: {value: {fields: {a: 1}}}`)
+	_, m := p.ExplainValue(author, access.Create, "default", "k", []byte(`{"":1}`), nil)
+	if got := m.String(); got != `the field "" is unknown` {
+		t.Errorf("got %q", got)
+	}
+}

@@ -194,16 +194,17 @@ func (r *rule) checkPrefix() error {
 	return nil
 }
 
-// LineWith returns the first line that matches a request, whose conditions hold, and that has a member. It is "" if
-// there is none.
-func (p *Policy) LineWith(member string, who Who, do Action, store, name string, state State) string {
+// LinesWith returns the lines that match a request, whose conditions hold, and that have a member, joined by "or". It
+// is "" if there is none.
+func (p *Policy) LinesWith(member string, who Who, do Action, store, name string, state State) string {
+	var lines []string
 	if do.subject() == aboutTopic {
 		store = defaultStore
 	}
 	for i, rules := 0, p.rulesFor(who.Role, do); i < len(rules); i++ {
 		if r := &rules[i]; slices.Contains(r.limits(do), member) && r.allows(&who, store, name, state) {
-			return r.line
+			lines = append(lines, r.line)
 		}
 	}
-	return ""
+	return strings.Join(lines, " or ")
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -117,5 +118,18 @@ func TestNestedValues_NeedRules9(t *testing.T) {
 	no := w.one(single("r", w.joinedAs("r", "ada", "guest"), putOp("like/ada/1", "2"))).Refusal
 	if no == nil || no.Details.Constraint != "" {
 		t.Errorf("got %+v, want the refusal of rules 8", no)
+	}
+}
+
+func TestNestedValues_NoEarlyRefusalHidesTheFieldOfAMessage(t *testing.T) {
+	w := newWorld(t)
+	w.setPolicy("*", guestPolicy(`"send":{"topic":"chat","value":{"fields":{"text":{"type":"text"}}}}`))
+	ada := w.joinedAs("r", "ada", "guest")
+	rights, _ := w.s.Publish().Rights("r", &ada)
+	send := sayOp("chat", "")
+	send.Message.Data = []byte(`{"text":7}`)
+	cmd := single("r", ada, send)
+	if no := cmp.Or(rights.Never(&cmd), w.one(cmd).Refusal); no == nil || no.Details.Field != "text" {
+		t.Errorf("got %+v, want the field text", no)
 	}
 }

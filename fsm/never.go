@@ -28,7 +28,11 @@ func (r *Rights) Never(c *Command) *Refusal {
 	case c.Kind == CommandTxn && r.None() == nil && (!c.Txn.Single || c.Txn.Then[0].Kind.editsMany()):
 		return nil // the state machine says more exactly which right is missing
 	}
-	return r.Lacks(c)
+	no := r.Lacks(c)
+	if no != nil && no.Details.Reason == access.MemberValue {
+		return nil // which field of a message is at fault depends on the rules whose conditions hold
+	}
+	return no
 }
 
 // Lacks refuses a command that needs a right which its caller has in no state of the room.

@@ -49,17 +49,22 @@ func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name s
 			actions[0] = access.Change
 		}
 	}
+	if action == "create" && (reason == access.MemberMaxKeys || reason == access.MemberMaxTotal) {
+		actions = []access.Action{access.Create, access.Claim}
+	}
 	members := []string{reason}
 	if reason == access.BypassTo || reason == access.BypassEphemeral {
 		members = []string{access.MemberEvery, access.MemberValue}
 	}
 	for _, do := range actions {
 		for _, member := range members {
-			if line := cmp.Or(r.policy.LineWith(member, r.Who, do, store, name, asOf{v.Session(room)}),
-				r.policy.LineWith(member, r.Who, do, store, name, access.Whatever)); line != "" {
+			if line := cmp.Or(r.policy.LinesWith(member, r.Who, do, store, name, asOf{v.Session(room)}),
+				r.policy.LinesWith(member, r.Who, do, store, name, access.Whatever)); line != "" {
 				return wouldAllow(line, reason)
 			}
 		}
+	}
+	for _, do := range actions {
 		if why := v.WhyNot(room, by, do, store, name); why != "" {
 			return why
 		}
