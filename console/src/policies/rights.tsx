@@ -3,6 +3,7 @@ import { oneLine } from '../json.js'
 import type { PolicyCheck, Rule } from '../shapes.js'
 import { Card } from '../ui/parts.js'
 import { Json, Text } from '../ui/text.js'
+import { restrictions, rulesFor } from './rules.js'
 
 /** The actions of a policy, with the word for what each is about. */
 export const actions: Record<string, 'Key' | 'Topic' | 'Role' | ''> = {
@@ -50,13 +51,13 @@ export function Rights({ check, deciding }: { check?: PolicyCheck; deciding?: st
               <tr key={action}>
                 <th scope="row">{action}</th>
                 {roles.map(role => {
-                  const fitting = rules.filter(rule => rule.role === role && rule.actions.includes(action))
+                  const fitting = rulesFor(rules, role, action)
                   return (
                     <td key={role}>
                       {fitting.length === 0 && <span className="soft">no</span>}
                       {fitting.map(rule => (
                         <div key={rule.path} className={rule.path === deciding ? 'allows deciding' : 'allows'}>
-                          <Allows rule={rule} />
+                          <Allows rule={rule} action={action} />
                         </div>
                       ))}
                     </td>
@@ -71,7 +72,7 @@ export function Rights({ check, deciding }: { check?: PolicyCheck; deciding?: st
   )
 }
 
-function Allows({ rule: { allows } }: { rule: Rule }) {
+function Allows({ rule: { allows }, action }: { rule: Rule; action: string }) {
   if (allows === true) return <strong>yes</strong>
   const where = typeof allows === 'string' ? { key: allows } : allows
   return (
@@ -79,14 +80,11 @@ function Allows({ rule: { allows } }: { rule: Rule }) {
       <code>
         <Text>{`${where.store ? `${where.store} › ` : ''}${where.key ?? where.topic ?? '*'}`}</Text>
       </code>
-      {(['value', 'while'] as const).map(
-        member =>
-          member in where && (
-            <small key={member}>
-              {member} <Json>{oneLine([where, member], Infinity)}</Json>
-            </small>
-          ),
-      )}
+      {restrictions(where, action).map(member => (
+        <small key={member}>
+          {member} <Json>{oneLine([where, member], Infinity)}</Json>
+        </small>
+      ))}
     </>
   )
 }
