@@ -26,6 +26,12 @@ func TestReport_puts_the_code_first(t *testing.T) {
 			wire.Errorf(wire.LimitExceeded, "over the limit bytes").With("limit", "bytes").With("max", 1e6).With("actual", 3e7),
 			false, "limit_exceeded: over the limit bytes: 30000000 is more than 1000000\n",
 		},
+		{
+			wire.Errorf(wire.Unauthenticated, "a token is needed").With("reason", "missing"), false,
+			"unauthenticated: a token is needed: set CONCLAVE_TOKEN, or pass --token-file; " +
+				"with CONCLAVE_KEY and CONCLAVE_SECRET, the command signs its own\n",
+		},
+		{wire.Errorf(wire.Unauthenticated, "too old").With("reason", "expired"), false, "unauthenticated: too old\n"},
 		{cli.Usagef("no such flag"), false, "usage: no such flag\n"},
 		{errors.New("disk full"), false, "unavailable: disk full\n"},
 		{fmt.Errorf("get: %w", context.Canceled), false, "interrupted: get: context canceled\n"},
