@@ -191,9 +191,12 @@ func TestLifecycle(t *testing.T) {
 		t.Fatal(err)
 	}
 	shown := map[string]bool{}
-	for line := range strings.Lines(string(page)) {
-		if line = strings.TrimSpace(line); strings.HasPrefix(line, "| ") && !strings.HasPrefix(line, "| ---") && !strings.HasPrefix(line, "| from ") {
-			shown[line] = true
+	for block := range strings.SplitSeq(string(page), "\n\n") {
+		if !strings.HasPrefix(block, "| from ") { // only these tables list transitions
+			continue
+		}
+		for _, row := range strings.Split(strings.TrimSpace(block), "\n")[2:] {
+			shown[row] = true
 		}
 	}
 	for row := range rows {
