@@ -106,6 +106,13 @@ func TestNestedValues_AFieldMayBeNamedLikeAnAction(t *testing.T) {
 	}
 }
 
+func TestNestedValues_AFieldWithoutAConstraintGetsAWarning(t *testing.T) {
+	d, err := policytext.Read([]byte("roles:\n guest:\n  write:\n   value:\n    fields:\n     author:\n     none: null\n"))
+	if err != nil || len(d.Warnings) != 1 || d.Warnings[0].Line != 6 {
+		t.Errorf("got %+v, %v; want a warning in line 6", d, err)
+	}
+}
+
 func FuzzNestedValues(f *testing.F) {
 	f.Add(`{"fields":{"b":"$user","a":{"items":[1,"x"],"max_items":2}},"optional":["a"]}`, `{"a":[1,"x"],"b":"ada"}`)
 	f.Add(`{"items":{"fields":{"a":{"max_length":1,"nullable":true}}}}`, `[{"a":null},{"a":"xy"}]`)

@@ -194,10 +194,13 @@ func (r *rule) checkPrefix() error {
 	return nil
 }
 
-// LinesWith returns the lines that match a request, whose conditions hold, and that have a member, joined by "or". It
-// is "" if there is none.
-func (p *Policy) LinesWith(member string, who Who, do Action, store, name string, state State) string {
-	var lines []string
+// LineWith returns the first of LinesWith, or "" if there is none.
+func (p *Policy) LineWith(member string, who Who, do Action, store, name string, state State) string {
+	return cmp.Or(p.LinesWith(member, who, do, store, name, state)...)
+}
+
+// LinesWith returns the lines that match a request, whose conditions hold, and that have a member.
+func (p *Policy) LinesWith(member string, who Who, do Action, store, name string, state State) (lines []string) {
 	if do.subject() == aboutTopic {
 		store = defaultStore
 	}
@@ -206,5 +209,5 @@ func (p *Policy) LinesWith(member string, who Who, do Action, store, name string
 			lines = append(lines, r.line)
 		}
 	}
-	return strings.Join(lines, " or ")
+	return lines
 }

@@ -16,11 +16,11 @@ func TestG12_NestedValuesAreChargedBeforeTheyAreChecked(t *testing.T) {
 		costly := strings.Repeat(`{"topic":"costly","value":{"items":2}},`, 10)
 		s.setPolicy(file, `{"roles":{"guest":{"join":true,"write":["free",{"key":"k","value":{"items":1}}],`+
 			`"send":[`+costly+`{"value":{"items":1}}]}}}`)
-		c, list := s.sockets().join("r", file.hello("u", "guest")), "["+strings.Repeat("1,", 1999)+"1]"
+		c, list := s.sockets().join("r", file.hello("u", "guest")), "["+strings.Repeat("1,", 499)+"1]"
 		c.wantLimit("", 80, "send", `"topic":"plain","ephemeral":true,"data":`+list)
 		c.wantLimit("work_per_s", 10, "send", `"topic":"costly","ephemeral":true,"data":`+list)
 
-		for key, want := range map[string]int{"free": 0, "k": len(list) + 2000*32} {
+		for key, want := range map[string]int{"free": 0, "k": len(list) + 500*128} {
 			cmd := &fsm.Command{
 				Kind: fsm.CommandTxn, Room: "r", Caller: fsm.Caller{Kind: fsm.CallerPeer, Peer: c.hello.Peer},
 				Txn: protocol.SingleOp(fsm.Operation{Kind: fsm.OpPut, Store: fsm.DefaultStore, Key: key, Value: []byte(list)}),

@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"cmp"
 	"fmt"
+	"strings"
 
 	"conclave/access"
 )
@@ -49,18 +49,18 @@ func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name s
 			actions[0] = access.Change
 		}
 	}
-	if action == "create" && (reason == access.MemberMaxKeys || reason == access.MemberMaxTotal) {
-		actions = []access.Action{access.Create, access.Claim}
-	}
 	members := []string{reason}
 	if reason == access.BypassTo || reason == access.BypassEphemeral {
 		members = []string{access.MemberEvery, access.MemberValue}
 	}
 	for _, do := range actions {
 		for _, member := range members {
-			if line := cmp.Or(r.policy.LinesWith(member, r.Who, do, store, name, asOf{v.Session(room)}),
-				r.policy.LinesWith(member, r.Who, do, store, name, access.Whatever)); line != "" {
-				return wouldAllow(line, reason)
+			lines := r.policy.LinesWith(member, r.Who, do, store, name, asOf{v.Session(room)})
+			if lines == nil {
+				lines = r.policy.LinesWith(member, r.Who, do, store, name, access.Whatever)
+			}
+			if lines != nil {
+				return wouldAllow(strings.Join(lines, " or "), reason)
 			}
 		}
 	}

@@ -120,6 +120,10 @@ func (d *Document) checkWords(root ast.Node) error {
 		switch _, isText := member.Value.(*ast.StringNode); {
 		case isAction && (value.Type == token.IntegerType || value.Type == token.FloatType):
 			return remark("is a number: write true to allow %s, or a name in quotes", name)
+		case isPart && value.Type == token.ImplicitNullType:
+			d.Warnings = append(d.Warnings, Remark{
+				member.Key.GetToken().Position.Line, fmt.Sprintf("%q has no constraint, so it allows only null", name),
+			})
 		case !isText || value.Type != token.StringType:
 		case isAction && switchWords[word] != "":
 			return remark("would be the name of a key: write true to allow %s, leave the line out to deny it, "+

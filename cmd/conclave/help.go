@@ -34,7 +34,7 @@ var serveTasks = []task{
 		token-writes-burst`},
 	{"Raft and the disk", "timeout deadline disk-limit snapshot-threshold trailing-logs compare-interval"},
 	{"Shutdown", "stop-timeout stop-wait drain-delay until-stdin-ends"},
-	{"Logging", "log-level log-format"},
+	{"Logging", "log-level log-format log-refusals"},
 }
 
 // groupHelp gives the two longest help texts an example first, then their items by task, and the details last.

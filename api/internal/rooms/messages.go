@@ -37,6 +37,11 @@ func (s *Handlers) postEphemeral(c *gin.Context, in *web.Input, cmd *fsm.Command
 		return err
 	}
 	session, err := protocol.LiveSession(v, cmd.Room, cmd.Session)
+	if err == nil {
+		if _, no := v.Ephemeral(session, m, by); no != nil && no.Code == fsm.CodeForbidden {
+			err = no
+		}
+	}
 	if err != nil { // this node may be behind
 		if v, err = s.node.Read(in.Request().Context()); err == nil {
 			session, err = protocol.LiveSession(v, cmd.Room, cmd.Session)
