@@ -75,9 +75,10 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 
 // outgrowAsPeer joins a new room with the role server, writes one key too many for a guest, and ends the room.
 func (k *Client) outgrowAsPeer(room string) {
-	merge := fsm.Operation{Kind: fsm.OpMerge}
+	merge, value := fsm.Operation{Kind: fsm.OpMerge}, k.value()
+	k.request++
 	for i := range Limits.KeysPerStore + 1 {
-		merge.Set = append(merge.Set, fsm.KeyValue{Key: fmt.Sprintf("%04d", i), Value: []byte("1")})
+		merge.Set = append(merge.Set, fsm.KeyValue{Key: fmt.Sprintf("%04d", i), Value: value})
 	}
 	write := single(room, merge)
 	write.Open.Lasting = true
@@ -87,6 +88,7 @@ func (k *Client) outgrowAsPeer(room string) {
 	})
 	if joined != nil && joined.Refusal == nil {
 		write.Open, write.Caller = nil, fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, User: k.Name}
+		write.Client, write.Request = k.Name, k.request
 		k.perform(write)
 	}
 	k.perform(&fsm.Command{Kind: fsm.CommandEnd, Room: room})
