@@ -7,7 +7,7 @@ import { button, expectAccessible, open, part, press, sees, stage, test, type } 
 
 /** The titles of the pages, without the number of warnings. */
 async function pagesOf(page: Page) {
-  const links = await page.getByRole('navigation').getByRole('link').allTextContents()
+  const links = await page.getByRole('navigation').getByRole('link').filter({ hasNotText: 'Manual' }).allTextContents()
   return links.map(text => text.replace(/\d+$/, ''))
 }
 
@@ -29,6 +29,7 @@ test('conclave console opens a room with a token for one hour, which leaves the 
   await page.goto(address)
   await sees(part(page, 'People'), 'Ada')
   expect(await pagesOf(page)).toEqual(['Rooms', 'Cluster', 'Policies', 'Webhooks'])
+  expect(await page.getByRole('link', { name: 'Manual' }).getAttribute('href')).toBe('../docs/')
   await sees(page.getByTitle('1 warning'), '1') // the cluster has no policy
   await page.reload()
   await sees(part(page, 'People'), 'Ada')
