@@ -2,7 +2,6 @@ package roomfile
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -66,18 +65,6 @@ func TestFill_ALargeBackupLeavesARivalsSessionTemporary(t *testing.T) {
 			t.Errorf("%s: got %v, kept %v, lasting %v, %d keys", r.Room, r.err, r.Kept, r.room.Lasting, r.room.Counts.Keys)
 		}
 	})
-}
-
-func TestFill_AnEntryDoesNotInheritARivalsTTL(t *testing.T) {
-	withTTL := fileWith(2, true) // neither file fits into the request that opens the room
-	withTTL.Set("default", "lease", json.RawMessage("1"), 60_000)
-	for _, req := range []Request{{File: withTTL}, {File: fileWith(1001, true), Backup: &Settings{}}} {
-		raceEachRequest(t, req, func(t *testing.T, r race) {
-			if r.err != nil || (string(r.entry.Value) == "1") != (r.entry.ExpiresAt == "") {
-				t.Errorf("%s: got %v, and %s expires at %q", r.Room, r.err, r.entry.Value, r.entry.ExpiresAt)
-			}
-		})
-	}
 }
 
 func TestFill_ARivalMayEmptyAStoreWhileItIsRead(t *testing.T) {

@@ -36,7 +36,7 @@ type filler struct {
 	h    *client.HTTP
 	size roomSize // of the room, once it is filled
 
-	merged map[string]map[string]uint64 // the revisions at which merges have set entries, by store and key
+	unconfirmed map[entryName]*change // written entries that may have inherited an app's TTL: see inherited.go
 }
 
 // Fill writes the entries of a request into its room. Without an error, and unless the room was Kept, each entry was
@@ -49,11 +49,13 @@ type filler struct {
 //   - If a lock, a signal, an outage or the end of the session stops an import, it is Partial. A repeat finishes it.
 //   - A restore is never undone. Once it may have changed the room it is Partial, and the RescueFile has the entries of
 //     the session that it has ended. If keys stay locked, it writes all others first.
+//   - If an entry may have inherited an app's TTL, and that cannot be found out or cleared, all others are written
+//     first. The room is then Partial, and the error is a conflict that names the key.
 //
 // A room that has become persistent stays so.
 func Fill(ctx context.Context, h *client.HTTP, req Request) (Outcome, error) {
 	f := &filler{Outcome: Outcome{Request: req}, h: h, size: newRoomSize(req.File.Stores)}
-	f.merged = map[string]map[string]uint64{}
+	f.unconfirmed = map[entryName]*change{}
 	err := f.fill(ctx)
 	if err != nil && f.Backup == nil {
 		f.advise(ctx, err)
@@ -128,7 +130,7 @@ func (f *filler) write(ctx context.Context, rest *File) (err error) {
 	if err != nil {
 		return err
 	}
-	return f.clearInherited(ctx)
+	return f.checkConfirmed()
 }
 
 // split returns the content that opens the room, and the other entries. An import sends all or none,
@@ -196,7 +198,7 @@ func (f *filler) allEntries(ctx context.Context) (entries, error) {
 	stores, err := f.h.Stores(ctx, f.Room)
 	all := entries{}
 	for _, s := range stores {
-		keys, err := f.entriesIn(ctx, s.Store)
+		keys, err := f.entriesIn(ctx, s.Store, "", "")
 		if err != nil {
 			return nil, err
 		}
@@ -207,14 +209,17 @@ func (f *filler) allEntries(ctx context.Context) (entries, error) {
 	return all, err
 }
 
-func (f *filler) entriesIn(ctx context.Context, store string) (map[string]client.Entry, error) {
-	keys := map[string]client.Entry{}
-	for e, err := range f.h.AllEntries(ctx, f.Room, client.InStore(store), client.InSession(f.Session.Session)) {
+// entriesIn returns the entries whose keys follow after and do not follow last. An empty bound is none.
+func (f *filler) entriesIn(ctx context.Context, store, after, last string) (map[string]client.Entry, error) {
+	keys, session := map[string]client.Entry{}, client.InSession(f.Session.Session)
+	for e, err := range f.h.AllEntries(ctx, f.Room, client.InStore(store), client.After(after), session) {
 		switch {
 		case errors.Is(err, client.ErrNotFound): // an app has deleted the store's last key
 			clear(keys)
 		case err != nil:
 			return nil, err
+		case last != "" && e.Key > last:
+			return keys, nil
 		default:
 			keys[e.Key] = e
 		}

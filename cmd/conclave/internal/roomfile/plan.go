@@ -45,6 +45,9 @@ type change struct {
 	boundTo        string
 	ifRev          *uint64
 	grows          bool
+
+	after       string // the file's previous key in this store, or ""
+	rewrittenAt uint64 // the revision at which clearInherited has written the entry again, or 0
 }
 
 type entryName struct{ store, key string }
@@ -69,10 +72,12 @@ func newPlan(file *File, present entries, prune bool) (p *plan, after map[string
 			}
 		}
 	}
+	previous := map[string]string{}
 	for store, key := range file.keys() {
 		old, value := present[store][key], compactJSON(file.Stores[store][key])
 		setIn(after, store, key, value)
 		c := change{Store: store, Key: key, Value: value, ttlMs: file.TTLMs[store][key], grows: len(value) > len(old.Value)}
+		c.after, previous[store] = previous[store], key
 		needsPut := c.ttlMs != 0 || old.ExpiresAt != "" || old.BoundTo != "" // a merge would keep the old TTL and binding
 		if needsPut || isDeep(value) {
 			c.Do = "put"
@@ -138,6 +143,9 @@ func (f *filler) run(ctx context.Context, p *plan) error {
 		switch {
 		case err == nil:
 			p.ran = append(p.ran, queue[i])
+			if err := f.clearInherited(ctx, queue[i]); err != nil {
+				return err
+			}
 		case errors.Is(err, client.ErrLimitExceeded) && i < len(p.writes) && len(p.prunes) > 0:
 			queue = append(queue, queue[i])
 		default:
@@ -154,7 +162,6 @@ func (f *filler) send(ctx context.Context, s *step) error {
 		done, err := f.h.Txn(ctx, f.Room, s.txn(), session)
 		if err == nil {
 			s.rev = done.Rev
-			f.noteMerged(s)
 		}
 		return err
 	}
@@ -173,35 +180,6 @@ func (f *filler) send(ctx context.Context, s *step) error {
 		s.rev = done.Rev
 	}
 	return err
-}
-
-func (f *filler) noteMerged(s *step) {
-	for _, c := range s.changes {
-		if c.Do == "" && c.Value != nil {
-			setIn(f.merged, c.Store, c.Key, s.rev)
-		}
-	}
-}
-
-// clearInherited removes a TTL or binding that an app gave a key between the plan and its merge, which has kept it.
-func (f *filler) clearInherited(ctx context.Context) error {
-	for store, revs := range f.merged {
-		current, err := f.entriesIn(ctx, store)
-		if err != nil {
-			return err
-		}
-		for key, e := range current {
-			if e.Rev != revs[key] || e.ExpiresAt == "" && e.BoundTo == "" {
-				continue
-			}
-			put := change{Do: "put", Store: store, Key: key, Value: e.Value, ifRev: new(e.Rev)}
-			err := f.send(ctx, &step{changes: []change{put}})
-			if err != nil && !errors.Is(err, client.ErrConflict) { // an app's later write stands
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // txn puts each merge at the place of its first change.

@@ -1,6 +1,7 @@
 package roomfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -53,7 +54,7 @@ func (f *filler) undo(ctx context.Context, ran []*step, before entries) error {
 		for _, c := range slices.Backward(s.changes) {
 			now, exists := current[c.Store][c.Key]
 			prunedOrExpired := !exists && (c.Value == nil || c.ttlMs != 0 && time.Since(s.sent) >= millis(c.ttlMs))
-			if now.Rev != s.rev && !prunedOrExpired {
+			if now.Rev != cmp.Or(c.rewrittenAt, s.rev) && !prunedOrExpired {
 				continue
 			}
 			undo := change{Do: "delete", Store: c.Store, Key: c.Key, ifRev: new(now.Rev)}
