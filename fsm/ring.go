@@ -36,10 +36,11 @@ type Ring struct {
 	mu       sync.RWMutex
 	slots    []slot // oldest first
 	floor    uint64
-	total    int64 // bytes ever appended
-	changed  int64 // the part of total that was not unchanged: see Frame.ChangedSize
-	events   int   // in the slots
-	replaced int   // bytes of the replaced values that the slots keep
+	total    int64      // bytes ever appended
+	changed  int64      // the part of total that was not unchanged: see Frame.ChangedSize
+	events   int        // in the slots
+	replaced int        // bytes of the replaced values that the slots keep
+	index    *ringIndex // nil until somebody reads the history
 	activity activity
 	closed   bool
 	restored bool
@@ -128,7 +129,7 @@ func (r *Ring) ChangedBacklog(after uint64) int {
 func (r *Ring) memory() int {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return 2*int(r.total-r.before(0)) + 640*r.events + r.replaced
+	return 2*int(r.total-r.before(0)) + 640*r.events + r.replaced + r.indexBytes()
 }
 
 // Closed reports whether nothing will be appended any more: the session has ended, as its last frame says, or restored
@@ -199,7 +200,7 @@ func (r *Ring) dropBefore(at int64) {
 
 // dropWhile drops the oldest frames, but not the newest one. Callers hold mu.
 func (r *Ring) dropWhile(old func(slot) bool) {
-	drop := 0
+	drop, events := 0, r.events
 	for ; drop < len(r.slots)-1 && old(r.slots[drop]); drop++ {
 		kept, _ := r.slots[drop].frame.replacedBytes()
 		r.events, r.replaced = r.events-r.slots[drop].frame.count(), r.replaced-kept
@@ -208,6 +209,7 @@ func (r *Ring) dropWhile(old func(slot) bool) {
 		return
 	}
 	r.floor = r.slots[drop-1].frame.Rev
+	r.noteDropped(events - r.events)
 	clear(r.slots[:drop])
 	r.slots = r.slots[drop:]
 	if 4*len(r.slots) < cap(r.slots) {
@@ -222,6 +224,7 @@ func (r *Ring) dropFrames() {
 	if n := len(r.slots); n > 0 {
 		r.floor, r.slots, r.events, r.replaced = r.slots[n-1].frame.Rev, nil, 0, 0
 	}
+	r.index = nil
 }
 
 // keepTail drops all but the newest frames, which have at most so many bytes together.

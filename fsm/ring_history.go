@@ -4,14 +4,25 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"sort"
 )
 
-// Backward yields the frames up to a revision, the newest first. It ends early if the next frame is dropped meanwhile.
-func (r *Ring) Backward(upTo uint64) iter.Seq[*Frame] {
-	return func(yield func(*Frame) bool) {
-		for f := r.newestUpTo(upTo); f != nil; f = r.newestUpTo(f.Rev - 1) {
+// Backward yields the events up to a revision that a filter selects, the newest first, each as its frame and its index
+// in that. It reads no other frames, and ends early if the next one is dropped meanwhile.
+func (r *Ring) Backward(upTo uint64, filter HistoryFilter) iter.Seq2[*Frame, int] {
+	return func(yield func(*Frame, int) bool) {
+		positions := r.positionsOf(filter)
+		end := sort.Search(len(positions), func(i int) bool { return positions[i].rev > upTo })
+		var f *Frame
+		for _, p := range slices.Backward(positions[:end]) {
+			if f == nil || f.Rev != p.rev {
+				f = r.newestUpTo(p.rev)
+			}
+			if f == nil {
+				return
+			}
 			f.fill()
-			if !yield(f) {
+			if found, _ := filter.kind().filterOf(f.Events[p.at]); found == filter && !yield(f, p.at) {
 				return
 			}
 		}

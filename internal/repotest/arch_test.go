@@ -210,6 +210,7 @@ var impure = map[string]string{
 	"fsm/event.go":    "caches an event's encoding, once for all goroutines",
 	"fsm/frame.go":    "makes the event of a put and the encoding of a frame, once for all goroutines",
 
+	"fsm/ring_index.go":       "outside the replicated state; built by the ring's readers under a lock",
 	"fsm/packed_entry.go":     "uses unsafe to keep an entry behind a single pointer",
 	"fsm/restore_pipeline.go": "decodes a snapshot on several cores, and adds its records in their order",
 }

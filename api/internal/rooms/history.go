@@ -33,12 +33,10 @@ func (s *Handlers) GetHistory(c *gin.Context, in *web.Input) error {
 	if before > 0 {
 		upTo = min(upTo, uint64(before-1))
 	}
-	wanted := func(e *fsm.Event) bool {
-		return (all && e.For(nil) || isChange(e)) && (store == "" || e.Store == store) && (key == "" || e.Key == key)
-	}
+	filter := fsm.HistoryFilter{Store: store, Key: key, All: all}
 	page := historyPage{floor: x.LastEventRev}
 	if ring := s.node.Ring(x.Room); ring != nil && ring.Session() == x.ID {
-		page = latestEvents(ring, upTo, int(cmp.Or(limit, defaultHistory)), wanted, all)
+		page = latestEvents(ring, upTo, int(cmp.Or(limit, defaultHistory)), filter)
 	}
 	return in.AnswerLarge(x.View.Rev(), page.size, func(b []byte) []byte {
 		b = append(b, `{"events":[`...)
@@ -61,8 +59,6 @@ func (s *Handlers) GetHistory(c *gin.Context, in *web.Input) error {
 		return append(b, '}')
 	})
 }
-
-func isChange(e *fsm.Event) bool { return e.Type == fsm.EventPut || e.Type == fsm.EventDelete }
 
 // appendCircumstances appends the members of an event that watchers do not get, because they see it happen.
 func appendCircumstances(b []byte, e *fsm.Event, previous []byte) []byte {
@@ -90,30 +86,25 @@ type historyPage struct {
 
 // latestEvents reads a ring backwards until a page is full. It does not cut a transaction, so the page may have more
 // than limit events.
-func latestEvents(ring *fsm.Ring, upTo uint64, limit int, wanted func(*fsm.Event) bool, withPrevious bool) historyPage {
+func latestEvents(ring *fsm.Ring, upTo uint64, limit int, filter fsm.HistoryFilter) historyPage {
 	const eventHead = 320 // as in EncodeFrame
 	p := historyPage{previous: map[*fsm.Event][]byte{}}
-collect:
-	for f := range ring.Backward(upTo) {
-		full := len(p.events) >= limit || p.size > protocol.MaxPageBytes
-		for i, e := range slices.Backward(f.Events) {
-			if !wanted(e) {
-				continue
-			}
-			if full {
-				p.next = p.events[len(p.events)-1].Rev
-				break collect
-			}
-			if withPrevious {
-				p.previous[e] = ring.PreviousValue(f, i)
-			}
-			p.events = append(p.events, e)
-			p.size += eventHead + len(e.Key) + len(e.Data) + len(p.previous[e])
-			if e.Entry != nil {
-				p.size += len(e.Entry.Value)
-			} else if e.Peer != nil {
-				p.size += protocol.WhoBytes + len(e.Peer.Data)
-			}
+	var last *fsm.Frame
+	for f, i := range ring.Backward(upTo, filter) {
+		if f != last && (len(p.events) >= limit || p.size > protocol.MaxPageBytes) {
+			p.next = last.Rev
+			break
+		}
+		e := f.Events[i]
+		if filter.All {
+			p.previous[e] = ring.PreviousValue(f, i)
+		}
+		p.events, last = append(p.events, e), f
+		p.size += eventHead + len(e.Key) + len(e.Data) + len(p.previous[e])
+		if e.Entry != nil {
+			p.size += len(e.Entry.Value)
+		} else if e.Peer != nil {
+			p.size += protocol.WhoBytes + len(e.Peer.Data)
 		}
 	}
 	slices.Reverse(p.events)
