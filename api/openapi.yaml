@@ -1400,7 +1400,16 @@ paths:
       summary: Create or update a webhook
       description: >-
         Pending deliveries are kept, and a paused webhook stays paused. The node that serves the request must have the
-        signing key.
+        signing key. A condition needs the feature `webhook_conditions`.
+      parameters:
+        - name: If-Match
+          in: header
+          description: The `rev` of the current webhook.
+          schema: {$ref: "#/components/schemas/Tag"}
+        - name: If-None-Match
+          in: header
+          description: Sets the webhook only if none has this name.
+          schema: {type: string, enum: ["*"]}
       requestBody:
         required: true
         content:
@@ -2080,7 +2089,7 @@ components:
             `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch; also `tests` in a condition),
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
-            (LiveKit's `DeleteRoom` and shutdown). Backends: `raise`, `lock_instances`, `request_floors`.
+            (LiveKit's `DeleteRoom` and shutdown), `webhook_conditions`. Backends: `raise`, `lock_instances`, `request_floors`.
         cluster: {type: string, description: "The id of the node's cluster, once it is in one."}
       required: [v, version, node, features]
     Ready:

@@ -42,15 +42,21 @@ func (h *HTTP) DeletePolicy(ctx context.Context, rooms string, ifRev *uint64) er
 func policyCall(method, rooms string, policy any, ifRev *uint64) *call {
 	c := newCall(method, "/v1/policy", policy)
 	c.query = url.Values{"rooms": {rooms}}
-	switch {
-	case ifRev == nil:
+	if ifRev == nil {
 		c.repeat = true // it sets the same again
-	case *ifRev == 0:
-		c.header.Set("If-None-Match", "*")
-	default:
-		c.header.Set("If-Match", strconv.Quote(strconv.FormatUint(*ifRev, 10)))
+	} else {
+		c.expectRev(*ifRev)
 	}
 	return c
+}
+
+// expectRev makes a change of a policy or a webhook depend on its revision. With 0, it must not exist.
+func (c *call) expectRev(rev uint64) {
+	if rev == 0 {
+		c.header.Set("If-None-Match", "*")
+	} else {
+		c.header.Set("If-Match", strconv.Quote(strconv.FormatUint(rev, 10)))
+	}
 }
 
 // PolicyQuestion asks whether somebody may do something: who it is, by the claims of a token, and what.

@@ -30,6 +30,16 @@ func (h *HTTP) SetWebhook(ctx context.Context, name string, settings wire.Webhoo
 	return answer[wire.Webhook](ctx, h, webhookCall(http.MethodPut, webhookPath(name), settings))
 }
 
+// SetWebhookIf is SetWebhook if the webhook has this revision, or with 0, if it does not exist. Otherwise the error is
+// ErrConflict. It needs the feature "webhook_conditions": nodes before 0.9.0 ignore the condition.
+func (h *HTTP) SetWebhookIf(
+	ctx context.Context, name string, settings wire.WebhookSettings, rev uint64,
+) (*wire.Webhook, error) {
+	c := newCall(http.MethodPut, webhookPath(name), settings)
+	c.expectRev(rev)
+	return answer[wire.Webhook](ctx, h, c)
+}
+
 // DeleteWebhook deletes a webhook with all that waits.
 func (h *HTTP) DeleteWebhook(ctx context.Context, name string) error {
 	return h.do(ctx, webhookCall(http.MethodDelete, webhookPath(name), nil), nil)

@@ -49,6 +49,7 @@ var features = []feature{
 	{"quota_rules", quotaRules, quotaRuleIn},
 	{"policy_grace", policiesSetGrace, policyGraceIn},
 	{"nested_values", nestedValues, nestedValueIn},
+	{"webhook_conditions", webhooksHaveConditions, webhookConditionIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.
@@ -142,6 +143,13 @@ func manyKeysIn(cmd *Command) string {
 func maxBodyIn(cmd *Command) string {
 	if x := cmd.Webhook; x != nil && x.Settings != nil && x.Settings.MaxBody != 0 {
 		return "max_body"
+	}
+	return ""
+}
+
+func webhookConditionIn(cmd *Command) string {
+	if cmd.Webhook != nil && cmd.Webhook.IfRev != nil {
+		return "If-Match, If-None-Match"
 	}
 	return ""
 }

@@ -120,6 +120,8 @@ const (
 	nestedValues = 9 // see access.Policy.NestedValue; the refusal of a value also names its constraint
 
 	peersCanBeBackends = 9 // see Peer.IsBackend
+
+	webhooksHaveConditions = 9 // see WebhookChange.IfRev
 )
 
 // has reports whether a rule is in force.

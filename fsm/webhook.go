@@ -46,6 +46,8 @@ type WebhookChange struct {
 	Name     string           `cbor:"2,keyasint"`
 	Settings *WebhookSettings `cbor:"3,keyasint,omitempty"`
 	Report   *Report          `cbor:"4,keyasint,omitempty"`
+	// IfRev is the revision that the webhook must have for WebhookSet. With 0, it must not exist.
+	IfRev *uint64 `cbor:"5,keyasint,omitempty"`
 }
 
 // WebhookSettings say what a receiver is told, and where. Immutable.
@@ -176,6 +178,12 @@ func (c *change) changeWebhook(x *WebhookChange) *Refusal {
 	if x.Do == WebhookSet && len(x.Settings.Watch) > 0 && !c.has(keysCanEnd) {
 		return badRequest("watch", "watch: is not known to the rules of this cluster")
 	}
+	if x.IfRev != nil && !c.has(webhooksHaveConditions) {
+		return badRequest("If-Match", "If-Match: is not known to the rules of this cluster")
+	}
+	if x.IfRev != nil && *x.IfRev != w.Rev {
+		return &Refusal{Code: CodeConflict, Message: "the webhook has changed", Details: Details{Rev: w.Rev}}
+	}
 	if x.Do == WebhookRedeliver && w.Paused {
 		return refuse(CodeConflict, "the webhook is paused: start it")
 	}
@@ -217,6 +225,7 @@ func (f *form) webhook(x *WebhookChange) {
 	}
 	f.name("name", x.Name, MaxStoreBytes)
 	f.check("webhook", (x.Settings != nil) == (x.Do == WebhookSet) && (x.Report != nil) == (x.Do == WebhookReport))
+	f.check("webhook", x.IfRev == nil || x.Do == WebhookSet)
 	if s := x.Settings; s != nil {
 		f.name("rooms", s.Rooms, MaxKeyBytes+1)
 		f.check("rooms", !strings.Contains(strings.TrimSuffix(s.Rooms, "*"), "*"))

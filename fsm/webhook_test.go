@@ -263,3 +263,28 @@ func TestWebhook_NeedsTheNewRules(t *testing.T) {
 		}
 	}
 }
+
+func TestWebhook_ASetCanDependOnItsRevision(t *testing.T) {
+	set := func(rooms string, ifRev uint64) Command {
+		s := &WebhookSettings{Rooms: rooms, URL: "https://app.example/hook", Key: "k", Events: []NoticeType{NoticeEnded}}
+		return Command{Kind: CommandWebhook, Webhook: &WebhookChange{Do: WebhookSet, Name: "h", Settings: s, IfRev: &ifRev}}
+	}
+	w := newWorld(t)
+	conflicts := func(cmd Command) {
+		t.Helper()
+		if no := w.one(cmd).Refusal; no == nil || no.Code != CodeConflict {
+			t.Errorf("for the rooms %s: got %v", cmd.Webhook.Settings.Rooms, no)
+		}
+	}
+	conflicts(set("a", 1))
+	first := w.must(set("a", 0)).Rev
+	conflicts(set("b", 0))
+	w.must(set("c", first))
+	conflicts(set("d", first))
+	if got := w.s.Publish().Webhook("h").Settings.Rooms; got != "c" {
+		t.Errorf("the webhook is for %s", got)
+	}
+	if old, cmd := newWorldAt(t, EighthRules), set("a", 0); old.s.Publish().TooNew(&cmd) == nil {
+		t.Error("a node of 0.8.0 could get the condition")
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,6 +17,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/declared"
 	"conclave/cmd/conclave/internal/exitcode"
 )
 
@@ -96,17 +96,17 @@ settings. FILE is YAML; - reads it from standard input:
 			if strings.ContainsAny(name, ". ") {
 				return cli.Usagef("%q is no name for a webhook: give --name one of letters, digits, _ and -", name)
 			}
-			if old, err := h.Webhook(cmd.Context(), name); err == nil {
-				settings.Rooms = cmp.Or(settings.Rooms, old.Rooms) // a forgotten flag must not send all rooms
-			} else if !errors.Is(err, client.ErrNotFound) {
-				return err
+			keepRooms := func(old wire.WebhookSettings) (wire.WebhookSettings, error) {
+				changed := settings
+				changed.Rooms = cmp.Or(settings.Rooms, old.Rooms) // a forgotten flag must not send all rooms
+				return changed, nil
 			}
-			hook, err := h.SetWebhook(cmd.Context(), name, settings)
+			hook, err := declared.SetWebhook(cmd.Context(), h, name, keepRooms)
 			if err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("rooms") { // cli.WarnOfDoubts looks at the flag
-				cli.WarnOfRoomList(cmd.ErrOrStderr(), settings.Rooms)
+				cli.WarnOfRoomList(cmd.ErrOrStderr(), hook.Rooms)
 			}
 			return conn.Print(cmd.OutOrStdout(), hook, func(w io.Writer) { printWebhook(w, hook) })
 		}),

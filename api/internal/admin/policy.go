@@ -120,15 +120,23 @@ func setPolicy(in *web.Input) *fsm.SetPolicy {
 	if set.Rooms, ok = rooms(in); !ok {
 		in.Refuse("rooms", `is missing; "*" means all rooms`)
 	}
+	set.IfRev = expectedRev(in, "only if no policy is set for these rooms")
+	return set
+}
+
+// expectedRev takes the revision in If-Match, or 0 for If-None-Match, whose meaning is ifNone. It returns nil without
+// either header.
+func expectedRev(in *web.Input, ifNone string) (rev *uint64) {
 	if tag, ok := in.Header("If-Match"); ok {
-		set.IfRev = in.EntityTag("If-Match", tag)
+		rev = in.EntityTag("If-Match", tag)
 	}
 	if tag, ok := in.Header("If-None-Match"); ok {
-		if set.IfRev = new(uint64); tag != "*" {
-			in.Refuse("If-None-Match", `must be "*": only if no policy is set for these rooms`)
+		rev = new(uint64)
+		if tag != "*" {
+			in.Refuse("If-None-Match", `must be "*": %s`, ifNone)
 		}
 	}
-	return set
+	return rev
 }
 
 // operate applies a command of an operator.

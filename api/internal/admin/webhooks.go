@@ -88,7 +88,7 @@ func answerWebhook(c *gin.Context, v *fsm.View, name string) error {
 // PutWebhook answers PUT /v1/webhooks/{name}.
 func (s *Handlers) PutWebhook(c *gin.Context, in *web.Input) error {
 	name, o := webhookName(in), in.Object()
-	set := webhookSettings(o)
+	set, ifRev := webhookSettings(o), expectedRev(in, "only if no webhook has this name")
 	o.Done()
 	if err := s.requireOperator(c, in); err != nil {
 		return err
@@ -96,7 +96,7 @@ func (s *Handlers) PutWebhook(c *gin.Context, in *web.Input) error {
 	if _, err := s.Sender.Secret(set.Key); err != nil {
 		return protocol.BadRequest("key", "%v", err)
 	}
-	return s.changeWebhook(c, in, &fsm.WebhookChange{Do: fsm.WebhookSet, Name: name, Settings: set})
+	return s.changeWebhook(c, in, &fsm.WebhookChange{Do: fsm.WebhookSet, Name: name, Settings: set, IfRev: ifRev})
 }
 
 // WebhookAction returns the handler of an action that has no parameters.

@@ -111,18 +111,13 @@ func (w Webhook) compare(ctx context.Context, h *client.HTTP) ([]Change, error) 
 	wanted, _ := json.Marshal(after)
 	change.Diff = difference(old, wanted, w.Path)
 	change.Apply = func(ctx context.Context) error {
-		// A webhook has no revision to make this conditional on, and a person may have read the difference for minutes.
-		now, err := h.Webhook(ctx, w.Name)
-		if isAbsent(err) {
-			now = &wire.Webhook{}
-		} else if err != nil {
-			return err
-		}
-		found := normal(now.WebhookSettings)
-		if !reflect.DeepEqual(found, normal(current.WebhookSettings)) && !reflect.DeepEqual(found, normal(w.Settings)) {
-			return wire.Errorf(wire.Conflict, "somebody else has changed the webhook %s since it was compared", w.Name)
-		}
-		_, err = h.SetWebhook(ctx, w.Name, w.Settings)
+		_, err := SetWebhook(ctx, h, w.Name, func(now wire.WebhookSettings) (wire.WebhookSettings, error) {
+			found := normal(now)
+			if !reflect.DeepEqual(found, normal(current.WebhookSettings)) && !reflect.DeepEqual(found, normal(w.Settings)) {
+				return now, wire.Errorf(wire.Conflict, "somebody else has changed the webhook %s since it was compared", w.Name)
+			}
+			return w.Settings, nil
+		})
 		return err
 	}
 	return []Change{change}, nil

@@ -1,8 +1,8 @@
 // Package declared compares a policy and webhooks in files with those of a cluster, and applies the difference.
 //
-// It guarantees that a policy is replaced only if it is still the one that was compared. It must never delete anything,
-// or print the secret parts of a URL. `conclave apply` and `conclave serve` call it; it reaches the cluster through the
-// public API, and owns no goroutine.
+// It guarantees that a policy or a webhook is replaced only if it is still the one that was compared. It must never
+// delete anything, or print the secret parts of a URL. `conclave apply`, `webhook set` and `serve` call it; it reaches
+// the cluster through the public API, and owns no goroutine.
 package declared
 
 import (
