@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"conclave/access"
 	"conclave/fsm"
@@ -211,13 +212,19 @@ func (c *Counter) finish(rev uint64) {
 	}
 }
 
+// resultBuffers has the buffers in which results are encoded. One write can change thousands of results, and the garbage
+// of growing a buffer for each would raise the peak of the node's memory.
+var resultBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // Result returns the current counts. rev is the revision that the counter has reached.
 func (c *Counter) Result(rev uint64) Result {
 	if c.fields != "" {
 		return Result{c.fields, rev}
 	}
 	const head = `"counts":{`
-	b, other := []byte(head), c.total
+	buffer := resultBuffers.Get().(*[]byte)
+	defer resultBuffers.Put(buffer)
+	b, other := append((*buffer)[:0], head...), c.total
 	for i, v := range c.mostFrequent() {
 		fitting := len(b)
 		if i > 0 {
@@ -230,11 +237,12 @@ func (c *Counter) Result(rev uint64) Result {
 		}
 		other -= v.count
 	}
-	c.fields = string(b) + `},"other":` + strconv.Itoa(other) + `,"total":` + strconv.Itoa(c.total)
+	b = strconv.AppendInt(append(b, `},"other":`...), int64(other), 10)
+	b = strconv.AppendInt(append(b, `,"total":`...), int64(c.total), 10)
 	if c.scope.ByItem {
-		c.fields += `,"users":` + strconv.Itoa(len(c.authors.counts))
+		b = strconv.AppendInt(append(b, `,"users":`...), int64(len(c.authors.counts)), 10)
 	}
-	c.fieldsLen = len(c.fields)
+	c.fields, c.fieldsLen, *buffer = string(b), len(b), b
 	return Result{c.fields, rev}
 }
 

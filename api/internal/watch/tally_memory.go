@@ -60,8 +60,11 @@ func (f *feed) reserveTally(c *tally.Counter, bytes int) {
 	f.settle()
 }
 
-// hasSlack reports whether more bytes keep the memory that is really in use within twice the pool. Callers hold mu.
-func (m *tallyMemory) hasSlack(more int) bool { return m.pool.Used()+m.unsettled+more <= 2*m.pool.Max }
+// hasSlack reports whether more bytes keep the memory that is really in use within the pool and a quarter. That quarter
+// is for displaced tallies, which their feeds free a moment later. Callers hold mu.
+func (m *tallyMemory) hasSlack(more int) bool {
+	return m.pool.Used()+m.unsettled+more <= m.pool.Max+m.pool.Max/4
+}
 
 // reserve charges a tally, and displaces those of whoever holds the most if the pool is full. Their feeds may be locked,
 // so each of them learns that on a goroutine of its own. Callers hold mu, and that of the tally's feed.
