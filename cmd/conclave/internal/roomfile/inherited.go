@@ -97,6 +97,9 @@ func (f *filler) rewrite(ctx context.Context, c *change, ifRev uint64) error {
 			c.rewrittenAt = put.rev
 			return err
 		}
+		if len(f.unconfirmed) > 0 { // the command fails anyway, so it does not wait for each key
+			break
+		}
 		time.Sleep(lockPause) // the next request notices a signal
 	}
 	f.unconfirmed[entryName{c.Store, c.Key}] = c
