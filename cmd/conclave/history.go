@@ -22,8 +22,9 @@ func newHistory() *cobra.Command {
 		Use:   "history ROOM [KEY]",
 		Short: "Show who recently changed or deleted keys",
 		Long: `Show who changed or deleted a key, or any key of a room, oldest first. A node keeps
-about a megabyte of a room's events, until the room has been inactive for ten minutes or
-the node restarts. For an inactive persistent room, it keeps the last 16 KiB.`,
+about a megabyte of a room's events, or as much as the room has if that is more, until
+the room has been inactive for ten minutes or the node restarts. For an inactive
+persistent room, it keeps the last 16 KiB.`,
 		Example: `  conclave history demo seat`,
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) (err error) {
@@ -46,7 +47,7 @@ the node restarts. For an inactive persistent room, it keeps the last 16 KiB.`,
 	conn.Flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&q.Store, "store", "", "`name` of the store; default: \"default\" with KEY, all stores without")
-	f.IntVar(&q.Limit, "limit", 100, "the `number` of changes, at most 1000")
+	f.IntVar(&q.Limit, "limit", 100, "the `number` of changes, at most 1000; a transaction is always shown whole")
 	f.Uint64Var(&q.Before, "before", 0, "only changes before this `revision`")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	return cmd

@@ -19,6 +19,9 @@ const freeTallyBytes = 2 << 10
 // take turns, because no rate limit slows down this work.
 const resumeEvery = 5 * time.Second
 
+// smallShare divides the pool's size to give the most that a small holder has: see hasSlack.
+const smallShare = 32
+
 // tallyMemory is the pool of all tallies of a node. Its lock is taken after that of a feed.
 type tallyMemory struct {
 	mu   sync.Mutex
@@ -48,7 +51,7 @@ func (f *feed) chargeTally(t *sharedTally) {
 func (f *feed) reserveTally(c *tally.Counter, bytes int) {
 	t, m := f.tallies[c.Scope()], &f.hub.tallies
 	m.mu.Lock()
-	fits := inSteps(bytes) <= t.charged || m.hasSlack(inSteps(bytes)-t.charged)
+	fits := inSteps(bytes) <= t.charged || m.hasSlack(t, inSteps(bytes)-t.charged)
 	if fits && t.displaced == 0 {
 		m.reserve(t, bytes)
 	}
@@ -60,10 +63,15 @@ func (f *feed) reserveTally(c *tally.Counter, bytes int) {
 	f.settle()
 }
 
-// hasSlack reports whether more bytes keep the memory that is really in use within the pool and a quarter. That quarter
-// is for displaced tallies, which their feeds free a moment later. Callers hold mu.
-func (m *tallyMemory) hasSlack(more int) bool {
-	return m.pool.Used()+m.unsettled+more <= m.pool.Max+m.pool.Max/4
+// hasSlack reports whether a tally may take more bytes, given the memory that is really in use. That includes displaced
+// tallies, which their feeds free a moment later. Large holders must stop much earlier than small ones, so that they
+// cannot use up the slack that an ordinary poll needs. Callers hold mu.
+func (m *tallyMemory) hasSlack(t *sharedTally, more int) bool {
+	most := m.pool.Max + m.pool.Max/4
+	if m.pool.UsedBy(t.payer.stream.caller)+more <= m.pool.Max/smallShare {
+		most = 2 * m.pool.Max
+	}
+	return m.pool.Used()+m.unsettled+more <= most
 }
 
 // reserve charges a tally, and displaces those of whoever holds the most if the pool is full. Their feeds may be locked,
@@ -126,7 +134,7 @@ func (f *feed) admit(t *sharedTally) bool {
 	m.forget(t)
 	bytes := inSteps(t.Bytes())
 	_, largest := m.pool.Largest()
-	if bytes > 0 && (m.pool.Used()+bytes > m.pool.Max && held+bytes >= largest || !m.hasSlack(bytes)) {
+	if bytes > 0 && (m.pool.Used()+bytes > m.pool.Max && held+bytes >= largest || !m.hasSlack(t, bytes)) {
 		return false
 	}
 	m.reserve(t, bytes)
