@@ -36,7 +36,7 @@ type filler struct {
 	h    *client.HTTP
 	size roomSize // of the room, once it is filled
 
-	unconfirmed map[entryName]*change // written entries that may have inherited an app's TTL: see inherited.go
+	unconfirmed map[entryName]bool // written entries that may have inherited an app's TTL: see inherited.go
 }
 
 // Fill writes the entries of a request into its room. Without an error, and unless the room was Kept, each entry was
@@ -49,13 +49,13 @@ type filler struct {
 //   - If a lock, a signal, an outage or the end of the session stops an import, it is Partial. A repeat finishes it.
 //   - A restore is never undone. Once it may have changed the room it is Partial, and the RescueFile has the entries of
 //     the session that it has ended. If keys stay locked, it writes all others first.
-//   - If an entry may have inherited an app's TTL, and that cannot be found out or cleared, all others are written
-//     first. The room is then Partial, and the error is a conflict that names the key.
+//   - If an entry may expire with a TTL that an app gave its key just before the write, all others are written first.
+//     The room is then Partial, and the error is a conflict that names the key.
 //
 // A room that has become persistent stays so.
 func Fill(ctx context.Context, h *client.HTTP, req Request) (Outcome, error) {
 	f := &filler{Outcome: Outcome{Request: req}, h: h, size: newRoomSize(req.File.Stores)}
-	f.unconfirmed = map[entryName]*change{}
+	f.unconfirmed = map[entryName]bool{}
 	err := f.fill(ctx)
 	if err != nil && f.Backup == nil {
 		f.advise(ctx, err)

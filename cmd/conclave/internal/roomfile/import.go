@@ -11,7 +11,7 @@ import (
 
 // importFile writes what differs from the file. It refuses a file that the room cannot hold before it changes an entry.
 func (f *filler) importFile(ctx context.Context, present entries) error {
-	p, after := newPlan(f.File, present, f.Prune)
+	p, after := f.newPlan(f.File, present)
 	f.size = newRoomSize(after)
 	persists := f.File.Lasting && !f.Session.Lasting
 	if persists || len(p.writes)+len(p.prunes) > 1 {

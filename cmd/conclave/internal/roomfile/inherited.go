@@ -12,16 +12,44 @@ import (
 )
 
 // A merge keeps an entry's TTL and its binding to a peer, so a plan has a put for each key that has either. But an app
-// can add one between the plan and the merge, and no node has a merge that would clear it. The file's value would then
-// expire with the app's TTL. So each merge is checked afterwards.
+// can add one between the plan and the merge, and the file's value would then expire with the app's TTL. So a key that
+// was absent is deleted and set in the same transaction. That would reset the version of a key that existed, so those
+// are checked afterwards instead.
 
 // eventsLimit bounds the wait for events that have already happened.
 const eventsLimit = time.Minute
 
-// clearInherited writes those entries of a step again that have inherited a TTL or a binding, also if they have expired
-// by now. It leaves alone what an app has written or deleted since.
+// sendMerges sends a step as one transaction. It deletes the new keys first, unless that is refused: the caller may lack
+// the right to delete, or the transaction may become too large.
+func (f *filler) sendMerges(ctx context.Context, s *step) (*client.TxnResult, error) {
+	plain, session := s.txn(), client.InSession(f.Session.Session)
+	var deletes []client.Op
+	for store, merged := range s.merged() {
+		op := client.MergeOp(nil)
+		op.Store = store
+		for _, c := range merged {
+			if c.isNew {
+				op.Delete = append(op.Delete, c.Key)
+			}
+		}
+		if op.Delete != nil {
+			deletes = append(deletes, op)
+		}
+	}
+	if deletes != nil {
+		done, err := f.h.Txn(ctx, f.Room, client.Txn{Then: append(deletes, plain.Then...)}, session)
+		if !isFinal(err) {
+			s.recreated = err == nil
+			return done, err
+		}
+	}
+	return f.h.Txn(ctx, f.Room, plain, session)
+}
+
+// clearInherited removes the TTL or binding that entries of a step have inherited. It leaves alone what an app has
+// written or deleted since, and notes the entries that may have expired by now as unconfirmed.
 func (f *filler) clearInherited(ctx context.Context, s *step) error {
-	changed := map[entryName]*change{}
+	changed := map[entryName]bool{}
 	for store, merged := range s.merged() {
 		after, last := merged[0].after, merged[0].Key
 		for _, c := range merged {
@@ -38,34 +66,32 @@ func (f *filler) clearInherited(ctx context.Context, s *step) error {
 			}
 			switch {
 			case !exists || errors.Is(err, client.ErrConflict):
-				changed[entryName{store, c.Key}], err = c, nil
+				changed[entryName{store, c.Key}], err = true, nil
+			case errors.Is(err, client.ErrLocked):
+				f.unconfirmed[entryName{store, c.Key}], err = true, nil
 			case err != nil:
 				return err
 			}
 		}
 	}
-	for _, c := range f.expiredAfter(ctx, s.rev, changed) {
-		if err := f.rewrite(ctx, c, 0); err != nil && !errors.Is(err, client.ErrConflict) {
-			return err
-		}
-	}
+	f.findExpired(ctx, s.rev, changed)
 	return nil
 }
 
-// merged returns the entries that a step sets through merges, by store.
+// merged returns the entries that a step sets through merges, by store. It leaves out those that were recreated.
 func (s *step) merged() map[string][]*change {
 	stores := map[string][]*change{}
 	for i := range s.changes {
-		if c := &s.changes[i]; c.Do == "" && c.Value != nil {
+		if c := &s.changes[i]; c.Do == "" && c.Value != nil && (!c.isNew || !s.recreated) {
 			stores[c.Store] = append(stores[c.Store], c)
 		}
 	}
 	return stores
 }
 
-// expiredAfter takes keys that have changed after a revision. It returns those whose first change was the end of a TTL
-// or of a binding, and not an app's write. If it cannot read these events, it notes the keys as unconfirmed.
-func (f *filler) expiredAfter(ctx context.Context, rev uint64, changed map[entryName]*change) (expired []*change) {
+// findExpired takes keys that have changed after a revision. It notes them as unconfirmed, unless the room's events
+// show that the first change was an app's write or delete.
+func (f *filler) findExpired(ctx context.Context, rev uint64, changed map[entryName]bool) {
 	ctx, cancel := context.WithTimeout(ctx, eventsLimit)
 	defer cancel()
 	events := f.h.WatchAfter(f.Room, fmt.Sprintf("%s.%d", f.Session.Session, rev),
@@ -75,42 +101,31 @@ func (f *filler) expiredAfter(ctx context.Context, rev uint64, changed map[entry
 		u, err := events.Next(ctx)
 		if err != nil || u.Snapshot != nil {
 			maps.Copy(f.unconfirmed, changed)
-			break
+			return
 		}
 		for _, e := range u.Events {
 			name := entryName{e.Store, e.Key}
-			if c := changed[name]; c != nil && (e.Reason == "expired" || e.Reason == "unbound") {
-				expired = append(expired, c)
+			if changed[name] && (e.Reason == "expired" || e.Reason == "unbound") {
+				f.unconfirmed[name] = true
 			}
 			delete(changed, name)
 		}
 	}
-	return expired
 }
 
-// rewrite puts a merged entry if its key is at a revision. If the key stays locked, it notes it as unconfirmed.
-func (f *filler) rewrite(ctx context.Context, c *change, ifRev uint64) error {
-	put := &step{changes: []change{{Do: "put", Store: c.Store, Key: c.Key, Value: c.Value, ifRev: &ifRev}}}
-	for range lockAttempts {
-		err := f.send(ctx, put)
-		if !errors.Is(err, client.ErrLocked) {
-			c.rewrittenAt = put.rev
-			return err
-		}
-		if len(f.unconfirmed) > 0 { // the command fails anyway, so it does not wait for each key
-			break
-		}
-		time.Sleep(lockPause) // the next request notices a signal
-	}
-	f.unconfirmed[entryName{c.Store, c.Key}] = c
-	return nil
+// rewrite puts a merged entry again, if its key is still at the merge's revision.
+func (f *filler) rewrite(ctx context.Context, c *change, rev uint64) error {
+	put := &step{changes: []change{{Do: "put", Store: c.Store, Key: c.Key, Value: c.Value, ifRev: &rev}}}
+	err := f.send(ctx, put)
+	c.rewrittenAt = put.rev
+	return err
 }
 
 // checkConfirmed fails if an entry may be lost to an app's TTL or binding. It names one such key.
 func (f *filler) checkConfirmed() error {
 	for name := range f.unconfirmed {
-		return wire.Errorf(wire.Conflict, "an app has changed this key while it was written, and the entry may have "+
-			"expired with that app's TTL or peer (keys in doubt: %d)", len(f.unconfirmed)).
+		return wire.Errorf(wire.Conflict, "an app has changed this key while it was written, and the entry may "+
+			"have expired with that app's TTL or peer (keys in doubt: %d)", len(f.unconfirmed)).
 			With("store", name.store).With("key", name.key)
 	}
 	return nil

@@ -35,6 +35,8 @@ type step struct {
 	changes []change
 	sent    time.Time
 	rev     uint64 // once it has run
+
+	recreated bool // it has deleted its new keys before it set them: see sendMerges
 }
 
 // change is an operation on one key. Without Do, it is part of a merge, and deletes the key if it has no Value.
@@ -46,6 +48,7 @@ type change struct {
 	ifRev          *uint64
 	grows          bool
 
+	isNew       bool   // the key was absent when the plan was made
 	after       string // the file's previous key in this store, or ""
 	rewrittenAt uint64 // the revision at which clearInherited has written the entry again, or 0
 }
@@ -60,12 +63,12 @@ type mergeName struct {
 
 // newPlan plans to write what differs from the file, and returns the room's content after that. Changes that free space
 // come first, so that the room exceeds no limit on the way.
-func newPlan(file *File, present entries, prune bool) (p *plan, after map[string]map[string]json.RawMessage) {
+func (f *filler) newPlan(file *File, present entries) (p *plan, after map[string]map[string]json.RawMessage) {
 	p, after = new(plan), map[string]map[string]json.RawMessage{}
 	var pruned, shrinking, growing []change
 	for store, keys := range present {
 		for key, e := range keys {
-			if prune && e.BoundTo == "" && file.Stores[store][key] == nil {
+			if f.Prune && f.Backup == nil && e.BoundTo == "" && file.Stores[store][key] == nil {
 				pruned = append(pruned, change{Store: store, Key: key})
 			} else {
 				setIn(after, store, key, e.Value)
@@ -77,9 +80,10 @@ func newPlan(file *File, present entries, prune bool) (p *plan, after map[string
 		old, value := present[store][key], compactJSON(file.Stores[store][key])
 		setIn(after, store, key, value)
 		c := change{Store: store, Key: key, Value: value, ttlMs: file.TTLMs[store][key], grows: len(value) > len(old.Value)}
-		c.after, previous[store] = previous[store], key
+		c.isNew, c.after = old.Rev == 0, previous[store]
+		previous[store] = key
 		needsPut := c.ttlMs != 0 || old.ExpiresAt != "" || old.BoundTo != "" // a merge would keep the old TTL and binding
-		if needsPut || isDeep(value) {
+		if needsPut || isDeep(value) || f.Backup != nil && !c.isNew {        // a restore need not be one transaction
 			c.Do = "put"
 		}
 		if c.grows {
@@ -91,32 +95,42 @@ func newPlan(file *File, present entries, prune bool) (p *plan, after map[string
 		}
 	}
 	all := slices.Concat(pruned, shrinking, growing)
-	p.writes = divide(all)
+	p.writes = f.divide(all)
 	if len(p.writes) > 1 && len(pruned) > 0 {
-		p.prunes, p.writes = divide(pruned), divide(all[len(pruned):])
+		p.prunes, p.writes = f.divide(pruned), f.divide(all[len(pruned):])
 	}
 	return p, after
 }
 
-// divide puts changes into steps, in their order.
-func divide(changes []change) (steps []*step) {
-	size, singles, merges := 0, 0, map[mergeName]bool{}
+// divide puts changes into steps, in their order. Each step has space for deleting its new keys (see sendMerges), unless
+// an import fits into a single transaction without that.
+func (f *filler) divide(changes []change) []*step {
+	if steps := pack(changes, false); len(steps) <= 1 && f.Backup == nil {
+		return steps
+	}
+	return pack(changes, true)
+}
+
+func pack(changes []change, withDeletes bool) (steps []*step) {
+	size, ops, merges := 0, 0, map[mergeName]bool{}
 	for _, c := range changes {
-		more := mergedEntryBytes + len(c.Key) + len(c.Value)
-		if isDeep(c.Value) {
+		name, more, moreOps := mergeName{c.Store, c.grows}, mergedEntryBytes+len(c.Key)+len(c.Value), 1
+		switch {
+		case isDeep(c.Value):
 			more = requestBytes // it is sent alone
+		case withDeletes && c.Do == "" && c.grows:
+			more, moreOps = more+mergedEntryBytes+len(c.Key), 2
 		}
-		if steps == nil || size+more > requestBytes || singles+len(merges) == fsm.MaxOperations {
-			steps, size, singles = append(steps, new(step)), 0, 0
+		if steps == nil || size+more > requestBytes || ops+moreOps > fsm.MaxOperations {
+			steps, size, ops = append(steps, new(step)), 0, 0
 			clear(merges)
 		}
 		last := steps[len(steps)-1]
 		last.changes, size = append(last.changes, c), size+more
-		if c.Do == "" {
-			merges[mergeName{c.Store, c.grows}] = true
-		} else {
-			singles++
+		if c.Do != "" || !merges[name] {
+			ops += moreOps
 		}
+		merges[name] = merges[name] || c.Do == ""
 	}
 	return steps
 }
@@ -159,7 +173,7 @@ func (f *filler) send(ctx context.Context, s *step) error {
 	s.sent = time.Now()
 	c, session := s.changes[0], client.InSession(f.Session.Session)
 	if !isDeep(c.Value) {
-		done, err := f.h.Txn(ctx, f.Room, s.txn(), session)
+		done, err := f.sendMerges(ctx, s)
 		if err == nil {
 			s.rev = done.Rev
 		}

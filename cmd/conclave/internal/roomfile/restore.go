@@ -9,10 +9,10 @@ import (
 	"conclave/client/wire"
 )
 
-// A restore waits for about ten seconds for keys that an app has locked in the new session.
+// A restore waits for keys that an app has locked in the new session, until it has written nothing for lockWait.
 const (
-	lockAttempts = 100
-	lockPause    = 100 * time.Millisecond
+	lockWait  = 10 * time.Second
+	lockPause = 100 * time.Millisecond
 )
 
 // replace ends the live session and fills a new one. If that fails, it saves the entries that the session had.
@@ -56,15 +56,19 @@ func (f *filler) restore(ctx context.Context, rest *File, present entries) error
 			return err
 		}
 	}
-	p, _ := newPlan(rest, present, false)
-	for attempt := 1; ; attempt++ {
+	p, _ := f.newPlan(rest, present)
+	var stuckSince time.Time
+	for {
 		err := f.run(ctx, p)
 		f.count(p.ran)
 		waiting := changesOf(p.writes[len(p.ran):])
 		if !errors.Is(err, client.ErrLocked) {
 			return err
 		}
-		if attempt == lockAttempts {
+		if stuckSince.IsZero() || len(p.ran) > 0 {
+			stuckSince = time.Now()
+		}
+		if time.Since(stuckSince) >= lockWait {
 			f.Unwritten = len(waiting)
 			return err
 		}
@@ -89,5 +93,5 @@ func (f *filler) lockedLast(ctx context.Context, changes []change, cause error) 
 			free = append(free, c)
 		}
 	}
-	return &plan{writes: append(divide(free), locked...)}, err
+	return &plan{writes: append(f.divide(free), locked...)}, err
 }

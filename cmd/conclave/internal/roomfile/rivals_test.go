@@ -282,8 +282,8 @@ func (x *trial) checkFailure(done *Outcome, err error) {
 
 func TestFill_ARestoreWritesAllButTheKeysThatStayLocked(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
-		cfg := stack.Start(t, stack.Options{}).Config()
-		app, file := connect(t, cfg), fileWith(50, true)
+		cfg := stack.Start(t, stack.Options{Latency: 75 * time.Millisecond}).Config()
+		app, file, began := connect(t, cfg), fileWith(50, true), time.Now()
 		requests := 0
 		cfg.Token = func(ctx context.Context) (_ string, err error) {
 			requests++
@@ -296,6 +296,9 @@ func TestFill_ARestoreWritesAllButTheKeysThatStayLocked(t *testing.T) {
 		room, _ := app.Room(t.Context(), "r")
 		if !errors.Is(err, client.ErrLocked) || room.Counts.Keys != 49 || !strings.Contains(done.Explain(err), "all but 1 ") {
 			t.Errorf("got %v, and %d keys", err, room.Counts.Keys)
+		}
+		if took := time.Since(began); took < lockWait || took > 2*lockWait {
+			t.Errorf("it has waited for %v", took)
 		}
 	})
 }

@@ -64,7 +64,7 @@ func (f *filler) undo(ctx context.Context, ran []*step, before entries) error {
 			back = append(back, undo)
 		}
 	}
-	return f.run(ctx, &plan{writes: divide(back)})
+	return f.run(ctx, &plan{writes: f.divide(back)})
 }
 
 // rescue saves entries that a failed command has removed from a room, in a file that only its owner can read.
