@@ -31,7 +31,7 @@ func (h *HTTP) SetWebhook(ctx context.Context, name string, settings wire.Webhoo
 }
 
 // SetWebhookIf is SetWebhook if the webhook has this revision, or with 0, if it does not exist. Otherwise the error is
-// ErrConflict. It needs the feature "webhook_conditions": nodes before 0.9.0 ignore the condition.
+// ErrConflict. Without the feature "webhook_conditions", it is ErrBadRequest.
 func (h *HTTP) SetWebhookIf(
 	ctx context.Context, name string, settings wire.WebhookSettings, rev uint64,
 ) (*wire.Webhook, error) {

@@ -182,7 +182,7 @@ func (c *change) changeWebhook(x *WebhookChange) *Refusal {
 		return badRequest("If-Match", "If-Match: is not known to the rules of this cluster")
 	}
 	if x.IfRev != nil && *x.IfRev != w.Rev {
-		return &Refusal{Code: CodeConflict, Message: "the webhook has changed", Details: Details{Rev: w.Rev}}
+		return &Refusal{Code: CodeConflict, Message: "the webhook is not as expected", Details: Details{Rev: w.Rev}}
 	}
 	if x.Do == WebhookRedeliver && w.Paused {
 		return refuse(CodeConflict, "the webhook is paused: start it")

@@ -90,6 +90,9 @@ func (s *Handlers) PutWebhook(c *gin.Context, in *web.Input) error {
 	name, o := webhookName(in), in.Object()
 	set, ifRev := webhookSettings(o), expectedRev(in, "only if no webhook has this name")
 	o.Done()
+	if c.GetHeader("If-Match") != "" && c.GetHeader("If-None-Match") != "" {
+		in.Refuse("If-Match", "cannot be combined with If-None-Match")
+	}
 	if err := s.requireOperator(c, in); err != nil {
 		return err
 	}

@@ -112,8 +112,8 @@ func (w Webhook) compare(ctx context.Context, h *client.HTTP) ([]Change, error) 
 	change.Diff = difference(old, wanted, w.Path)
 	change.Apply = func(ctx context.Context) error {
 		_, err := SetWebhook(ctx, h, w.Name, func(now wire.WebhookSettings) (wire.WebhookSettings, error) {
-			found := normal(now)
-			if !reflect.DeepEqual(found, normal(current.WebhookSettings)) && !reflect.DeepEqual(found, normal(w.Settings)) {
+			unchanged := reflect.DeepEqual(normal(now), normal(current.WebhookSettings))
+			if !unchanged && !isSame(now, w.Settings) {
 				return now, wire.Errorf(wire.Conflict, "somebody else has changed the webhook %s since it was compared", w.Name)
 			}
 			return w.Settings, nil

@@ -1,8 +1,11 @@
 package declared
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"net"
+	"sync/atomic"
 	"testing"
 
 	"conclave/api"
@@ -67,7 +70,7 @@ func TestSetWebhook_WorksBeforeTheUpgradeIsFinished(t *testing.T) {
 }
 
 func TestApply_KeepsAWebhookThatChangesBeforeAnyOfItsRequests(t *testing.T) {
-	for at := 2; at <= 3; at++ { // the first request compares
+	for at := 2; at <= 4; at++ { // the first request compares
 		memnet.Bubble(t, func(t *testing.T) {
 			rival, cfg := startNode(t, fsm.NewestRules)
 			requests := 0
@@ -87,4 +90,69 @@ func TestApply_KeepsAWebhookThatChangesBeforeAnyOfItsRequests(t *testing.T) {
 			}
 		})
 	}
+}
+
+// lossyConn loses the response to a PUT, and calls afterPut in its place.
+type lossyConn struct {
+	net.Conn
+	sentPut  atomic.Bool
+	afterPut func()
+}
+
+func (c *lossyConn) Write(b []byte) (int, error) {
+	c.sentPut.Store(bytes.HasPrefix(b, []byte("PUT ")) || c.sentPut.Load())
+	return c.Conn.Write(b)
+}
+
+func (c *lossyConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 && c.sentPut.Load() {
+		c.afterPut()
+		return 0, net.ErrClosed
+	}
+	return n, err
+}
+
+func TestSetWebhook_AfterALostResponseARivalsChangeStands(t *testing.T) {
+	for _, want := range []string{"mine", "theirs", ""} {
+		memnet.Run(t, "the rooms are "+want, func(t *testing.T) {
+			rival, cfg := startNode(t, fsm.NewestRules)
+			_, rivalErr := rival.SetWebhook(t.Context(), "h", settingsFor("first"))
+			afterPut := func() {
+				switch want {
+				case "theirs":
+					_, rivalErr = rival.SetWebhook(t.Context(), "h", settingsFor(want))
+				case "":
+					rivalErr = rival.DeleteWebhook(t.Context(), "h")
+				}
+			}
+			dial := cfg.DialContext
+			cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+				conn, err := dial(ctx, network, addr)
+				return &lossyConn{Conn: conn, afterPut: afterPut}, err
+			}
+			_, err := SetWebhook(t.Context(), connect(t, cfg), "h", func(wire.WebhookSettings) (wire.WebhookSettings, error) {
+				return settingsFor("mine"), nil
+			})
+			hook, _ := currentWebhook(t.Context(), rival, "h")
+			if rivalErr != nil || hook.Rooms != want || (err == nil) != (want == "mine") || err != nil && !client.MayHaveApplied(err) {
+				t.Errorf("got %v and %v, and the rooms are %q", err, rivalErr, hook.Rooms)
+			}
+		})
+	}
+}
+
+func TestSetWebhook_DoesNotBringBackADeletedWebhook(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		h, _ := startNode(t, fsm.NewestRules)
+		_, err := h.SetWebhook(t.Context(), "h", settingsFor("few"))
+		if err == nil {
+			_, err = SetWebhook(t.Context(), h, "h", func(now wire.WebhookSettings) (wire.WebhookSettings, error) {
+				return now, h.DeleteWebhook(t.Context(), "h")
+			})
+		}
+		if !errors.Is(err, client.ErrConflict) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
