@@ -33,7 +33,8 @@ func TestRing_APageOfHistoryReadsOnlyItsFramesAndTheirPredecessors(t *testing.T)
 }
 
 func lazyPutOf(store, key string, rev uint64, valueBytes int) emitted {
-	return emitted{Event: lazyPut, put: stored{entry: pack(store, &Entry{Key: key, Value: make([]byte, valueBytes), Rev: rev})}}
+	e := &Entry{Key: key, Value: make([]byte, valueBytes), Rev: rev}
+	return emitted{Event: lazyPut, put: stored{entry: pack(store, e)}}
 }
 
 func TestRing_AFilteredPageReadsOnlyItsFrames(t *testing.T) {

@@ -65,8 +65,8 @@ type eventPosition struct {
 	at  int
 }
 
-// positionsOf returns the positions of all events that a filter selects. Some may have been dropped, or belong to another
-// filter with the same hash.
+// positionsOf returns the positions of all events that a filter selects. Some may have been dropped, or belong to
+// another filter with the same hash.
 func (r *Ring) positionsOf(filter HistoryFilter) []eventPosition {
 	x, kind := r.currentIndex(), filter.kind()
 	x.mu.Lock()

@@ -135,7 +135,8 @@ func TestSetWebhook_AfterALostResponseARivalsChangeStands(t *testing.T) {
 				return settingsFor("mine"), nil
 			})
 			hook, _ := currentWebhook(t.Context(), rival, "h")
-			if rivalErr != nil || hook.Rooms != want || (err == nil) != (want == "mine") || err != nil && !client.MayHaveApplied(err) {
+			if rivalErr != nil || hook.Rooms != want || (err == nil) != (want == "mine") ||
+				err != nil && !client.MayHaveApplied(err) {
 				t.Errorf("got %v and %v, and the rooms are %q", err, rivalErr, hook.Rooms)
 			}
 		})

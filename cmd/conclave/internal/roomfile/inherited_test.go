@@ -40,7 +40,8 @@ func must[T any](v T, err error) T {
 func TestFill_AnEntryDoesNotEndWithARivalsTTLOrPeer(t *testing.T) {
 	file := fileWith(3, true)
 	requests := map[string]Request{
-		"import": {File: file}, "overwrite": {File: file, Prune: true}, "restore": {File: file, Backup: &Settings{}, Replace: true},
+		"import": {File: file}, "overwrite": {File: file, Prune: true},
+		"restore": {File: file, Backup: &Settings{}, Replace: true},
 	}
 	for _, kind := range []string{"TTL", "binding"} {
 		for name, req := range requests {
@@ -87,7 +88,8 @@ func raceAShortLivedEntry(t *testing.T, cluster *stack.Stack, req Request, kind 
 	entry, absent := app.Get(ctx, req.Room, "k1")
 	if req.Prune && errors.Is(err, client.ErrConflict) && absent != nil && !rivalIsLast {
 		t.Log(req.Room, "has failed")
-	} else if err != nil || rivalIsLast != errors.Is(absent, client.ErrNotFound) || absent == nil && string(entry.Value) != "1" {
+	} else if err != nil || rivalIsLast != errors.Is(absent, client.ErrNotFound) ||
+		absent == nil && string(entry.Value) != "1" {
 		t.Errorf("%s: got %v; the rival was last: %v; the entry is %+v, %v", req.Room, err, rivalIsLast, entry, absent)
 	}
 	if err := app.EndRoom(ctx, req.Room); err != nil {
@@ -168,7 +170,8 @@ func TestFill_ManyStoresStillTakeOneTransaction(t *testing.T) {
 			file.Set(fmt.Sprint("s", i), "k", json.RawMessage("1"), 0)
 		}
 		must(Fill(t.Context(), h, Request{Room: "r", File: file}))
-		first, last := must(h.Get(t.Context(), "r", "k", client.InStore("s0"))), must(h.Get(t.Context(), "r", "k", client.InStore("s99")))
+		first := must(h.Get(t.Context(), "r", "k", client.InStore("s0")))
+		last := must(h.Get(t.Context(), "r", "k", client.InStore("s99")))
 		if first.Rev != last.Rev {
 			t.Errorf("the revisions are %d and %d", first.Rev, last.Rev)
 		}
