@@ -53,7 +53,7 @@ class Writer:
         return write.result
 
     async def submit(self, write: Write, timeout: float) -> Object:
-        timer = asyncio.get_running_loop().call_later(timeout, self._expire, write, timeout)
+        timer = asyncio.get_running_loop().call_later(timeout, self._expire, write, timeout, now())
         self._awaited.add(write)
         try:
             return await self.enqueue(write)
@@ -61,9 +61,9 @@ class Writer:
             timer.cancel()
             self._awaited.discard(write)
 
-    def _expire(self, write: Write, timeout: float) -> None:
-        if write.sent and not write.overdue and self._core.ready and now() - self._conflict_at < timeout:
-            write.overdue = lambda: self._expire(write, timeout)
+    def _expire(self, write: Write, timeout: float, begun: float) -> None:
+        if write.sent and not write.overdue and self._core.ready and self._conflict_at >= begun:
+            write.overdue = lambda: self._expire(write, timeout, begun)
             timer = asyncio.get_running_loop().call_later(OVERTIME, write.overdue)
             write.result.add_done_callback(lambda _: timer.cancel())
             return
