@@ -87,13 +87,11 @@ func (f Files) comparePolicy(ctx context.Context, h *client.HTTP) ([]Change, err
 }
 
 func (w Webhook) compare(ctx context.Context, h *client.HTTP) ([]Change, error) {
-	change := Change{What: "the webhook " + w.Name, Path: w.Path, Webhook: w.Name}
-	current, err := h.Webhook(ctx, w.Name)
-	if change.New = isAbsent(err); change.New {
-		current = &wire.Webhook{}
-	} else if err != nil {
+	current, err := currentWebhook(ctx, h, w.Name)
+	if err != nil {
 		return nil, err
 	}
+	change := Change{What: "the webhook " + w.Name, Path: w.Path, Webhook: w.Name, New: current.Rev == 0}
 	w.Settings.Rooms = cmp.Or(w.Settings.Rooms, current.Rooms, "*") // a forgotten line must not send all rooms
 	before, after := normal(current.WebhookSettings), normal(w.Settings)
 	if reflect.DeepEqual(before, after) {

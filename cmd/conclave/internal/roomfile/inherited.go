@@ -61,11 +61,12 @@ func (f *filler) clearInherited(ctx context.Context, s *step) error {
 		}
 		for _, c := range merged {
 			e, exists := current[c.Key]
-			if e.Rev == s.rev && (e.ExpiresAt != "" || e.BoundTo != "") {
+			ends := e.ExpiresAt != "" || e.BoundTo != ""
+			if e.Rev == s.rev && ends {
 				err = f.rewrite(ctx, c, s.rev)
 			}
 			switch {
-			case !exists || errors.Is(err, client.ErrConflict):
+			case !exists || e.Rev > s.rev && ends || errors.Is(err, client.ErrConflict):
 				changed[entryName{store, c.Key}], err = true, nil
 			case errors.Is(err, client.ErrLocked):
 				f.unconfirmed[entryName{store, c.Key}], err = true, nil
@@ -89,28 +90,49 @@ func (s *step) merged() map[string][]*change {
 	return stores
 }
 
-// findExpired takes keys that have changed after a revision. It notes them as unconfirmed, unless the room's events
-// show that the first change was an app's write or delete.
+// findExpired takes keys that have changed after a merge. It notes them as unconfirmed, unless the room's events show
+// that the first change was an app's delete, or a write that did not keep an inherited TTL or binding.
 func (f *filler) findExpired(ctx context.Context, rev uint64, changed map[entryName]bool) {
+	ending := map[entryName]bool{} // an app's write has left these with a TTL or binding
+	later := f.firstEvents(ctx, rev, changed)
+	for name, e := range later {
+		if e.Reason == "expired" || e.Reason == "unbound" {
+			f.unconfirmed[name] = true
+		} else if e.ExpiresAt != "" || e.BoundTo != "" {
+			ending[name] = true
+		}
+	}
+	for name, merged := range f.firstEvents(ctx, rev-1, ending) { // an operation such as add keeps what the merge had
+		e := later[name]
+		if e.ExpiresAt != "" && e.ExpiresAt == merged.ExpiresAt || e.BoundTo != "" && e.BoundTo == merged.BoundTo {
+			f.unconfirmed[name] = true
+		}
+	}
+}
+
+// firstEvents returns the first put or delete of each key after a revision. Each key must have one. It notes a key as
+// unconfirmed if that event cannot be read.
+func (f *filler) firstEvents(ctx context.Context, rev uint64, keys map[entryName]bool) map[entryName]wire.Event {
 	ctx, cancel := context.WithTimeout(ctx, eventsLimit)
 	defer cancel()
 	events := f.h.WatchAfter(f.Room, fmt.Sprintf("%s.%d", f.Session.Session, rev),
 		client.Filter{Types: []string{client.EventPut, client.EventDelete}})
 	defer events.Close()
-	for len(changed) > 0 {
+	first, missing := map[entryName]wire.Event{}, maps.Clone(keys)
+	for len(missing) > 0 {
 		u, err := events.Next(ctx)
 		if err != nil || u.Snapshot != nil {
-			maps.Copy(f.unconfirmed, changed)
-			return
+			maps.Copy(f.unconfirmed, missing)
+			break
 		}
 		for _, e := range u.Events {
-			name := entryName{e.Store, e.Key}
-			if changed[name] && (e.Reason == "expired" || e.Reason == "unbound") {
-				f.unconfirmed[name] = true
+			if name := (entryName{e.Store, e.Key}); missing[name] {
+				first[name] = e
+				delete(missing, name)
 			}
-			delete(changed, name)
 		}
 	}
+	return first
 }
 
 // rewrite puts a merged entry again, if its key is still at the merge's revision.

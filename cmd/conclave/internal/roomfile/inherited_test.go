@@ -100,8 +100,9 @@ func raceAShortLivedEntry(t *testing.T, cluster *stack.Stack, req Request, kind 
 
 func TestFill_FailsIfAnEntryMayEndWithARivalsTTL(t *testing.T) {
 	for name, hinder := range map[string]func(context.Context, *client.HTTP){
-		"the key is locked": func(ctx context.Context, app *client.HTTP) { must(app.Acquire(ctx, "r", "k1")) },
-		"it has expired":    func(context.Context, *client.HTTP) { time.Sleep(2 * time.Minute) },
+		"the key is locked":  func(ctx context.Context, app *client.HTTP) { must(app.Acquire(ctx, "r", "k1")) },
+		"an add has kept it": func(ctx context.Context, app *client.HTTP) { must(app.Add(ctx, "r", "k1", 1)) },
+		"it has expired":     func(context.Context, *client.HTTP) { time.Sleep(2 * time.Minute) },
 		"the node has forgotten the events": func(ctx context.Context, app *client.HTTP) {
 			time.Sleep(2 * time.Minute)
 			overflowEvents(ctx, app)
