@@ -608,7 +608,7 @@ var Connection = class {
     }), this.Ae = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
-      agent: "js/0.9.0",
+      agent: "js/0.10.0",
       client,
       ...options.hello(),
       ...this.hello,
