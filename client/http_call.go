@@ -88,8 +88,8 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 		return c.err
 	}
 	if c.ownKey {
-		keys := h.sequences.take()
-		defer h.sequences.give(keys)
+		keys, giveBack := h.sequences.take(c.path)
+		defer giveBack()
 		keys.number(c.header)
 	}
 	c.giveUp = time.Now().Add(h.patience)

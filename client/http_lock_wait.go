@@ -43,11 +43,12 @@ func (h *HTTP) newLockWait(room, key string, o lockOptions) *lockWait {
 func (w *lockWait) run(ctx context.Context) (*Grant, error) {
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp() // on the request of the previous round
-	if w.o.wait > 0 {
-		w.keys = w.h.sequences.take()
-		defer w.h.sequences.give(w.keys)
-	}
 	w.newCall()
+	if w.o.wait > 0 {
+		keys, giveBack := w.h.sequences.take(w.call.path)
+		defer giveBack()
+		w.keys = keys
+	}
 	timeouts := 0
 	for left := w.o.wait; ; left = max(time.Until(w.until), time.Millisecond) { // 0 would turn a timeout into ErrLocked
 		server := w.h.current.Load()

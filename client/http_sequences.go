@@ -4,14 +4,17 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
 
-// sequence numbers the idempotency keys of one call after another. So the newest number is also the lowest unanswered
-// one, the floor, and the servers keep a single response for each sequence.
+// sequence numbers idempotency keys. In each room it serves one call after another. So a room's newest number is also
+// its lowest unanswered one, the floor, and the room keeps a single response for each sequence.
 type sequence struct {
+	mu     sync.Mutex // writes to different rooms draw numbers at the same time
 	name   string
 	next   uint64
 	usedAt time.Time
@@ -21,8 +24,10 @@ type sequence struct {
 // serverless platforms, must not share names with its clones.
 const longestPause = time.Minute
 
-// number gives a request the next key. The servers will refuse late copies of all earlier ones.
+// number gives a request the next key. Its room will refuse late copies of all earlier ones.
 func (s *sequence) number(h http.Header) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.name == "" || requestAge(s.usedAt) > longestPause {
 		s.name, s.next = rand.Text(), 0
 	}
@@ -32,25 +37,50 @@ func (s *sequence) number(h http.Header) {
 	s.next++
 }
 
-// sequences lends a sequence to each running write. With a single one, a long wait for a lock would hold the floor down.
+// sequences lends each write the first sequence that no running write to its room uses. A room keeps a floor for each
+// name that it has seen, so it should see only as many as it has concurrent writes. With a single sequence, a long wait
+// for a lock would hold the floor down.
 type sequences struct {
-	mu   sync.Mutex
-	free []*sequence
+	mu    sync.Mutex
+	all   []*sequence
+	rooms map[string]*lentSequences // only the rooms with running writes
 }
 
-func (p *sequences) take() *sequence {
+// lentSequences records which sequences the running writes to one room use.
+type lentSequences struct {
+	lent  []bool // by index in sequences.all
+	count int    // how many of them are true
+}
+
+// take lends a sequence to a write to a path in a room, until giveBack is called.
+func (p *sequences) take(path string) (s *sequence, giveBack func()) {
+	name, _, _ := strings.Cut(strings.TrimPrefix(path, "/v1/rooms/"), "/")
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.free) == 0 {
-		return new(sequence)
+	if p.rooms == nil {
+		p.rooms = map[string]*lentSequences{}
 	}
-	s := p.free[len(p.free)-1]
-	p.free = p.free[:len(p.free)-1]
-	return s
-}
-
-func (p *sequences) give(s *sequence) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.free = append(p.free, s)
+	room := p.rooms[name]
+	if room == nil {
+		room = new(lentSequences)
+		p.rooms[name] = room
+	}
+	if room.count == len(room.lent) {
+		room.lent = append(room.lent, false)
+	}
+	i := slices.Index(room.lent, false)
+	room.lent[i] = true
+	room.count++
+	if i == len(p.all) {
+		p.all = append(p.all, new(sequence))
+	}
+	return p.all[i], func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		room.lent[i] = false
+		room.count--
+		if room.count == 0 {
+			delete(p.rooms, name)
+		}
+	}
 }
