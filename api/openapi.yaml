@@ -589,6 +589,7 @@ paths:
                 set: {$ref: "#/components/schemas/Values"}
                 delete: {type: array, maxItems: 20000, items: {$ref: "#/components/schemas/Key"}}
                 fences: {$ref: "#/components/schemas/Fences"}
+                as_put: {$ref: "#/components/schemas/AsPut"}
               anyOf: [{required: [set]}, {required: [delete]}]
               additionalProperties: false
       responses:
@@ -2087,7 +2088,8 @@ components:
             Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
             `conflict_skips` (`stop_on_conflict` costs no extra log entry), `stop_unless_bound`, `sums_only`,
             `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch; also `tests` in a condition),
-            `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
+            `prefix_conditions`, `large_stores` (more than 10,000 keys in one write), `merge_as_put`.
+            Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
             (LiveKit's `DeleteRoom` and shutdown), `webhook_conditions`. Backends: `raise`, `lock_instances`, `request_floors`.
         cluster: {type: string, description: "The id of the node's cluster, once it is in one."}
@@ -2515,6 +2517,11 @@ components:
         sums_only: {$ref: "#/components/schemas/SumsOnly"}
       required: [then]
       additionalProperties: false
+    AsPut:
+      description: >-
+        A merge clears the TTL and the binding of each key that it sets, as a `put` does. Otherwise it keeps them. It
+        needs the feature `merge_as_put`.
+      type: boolean
     SumsOnly:
       description: The results of `update`, `append`, `remove` and `patch` have no `value`. It needs the feature `sums_only`.
       type: boolean
@@ -2634,6 +2641,7 @@ components:
             set: {$ref: "#/components/schemas/Values"}
             delete: {type: array, maxItems: 20000, items: {$ref: "#/components/schemas/Key"}}
             fences: {$ref: "#/components/schemas/Fences"}
+            as_put: {$ref: "#/components/schemas/AsPut"}
           required: [do]
           anyOf: [{required: [set]}, {required: [delete]}]
           additionalProperties: false

@@ -124,6 +124,21 @@ func testStores_ReplaceAndMerge(t *testing.T) {
 	content(``)
 }
 
+func TestStores_AMergeAsPutClearsTheTTL(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, Config{})
+		const store = "/v1/rooms/r/stores/votes"
+		s.do("PUT", store+"/keys/a?open_ms=60000&ttl_ms=60000", `1`).want(201)
+		for _, asPut := range []bool{false, true} {
+			s.do("PATCH", store, fmt.Sprintf(`{"set":{"a":2},"as_put":%v}`, asPut)).want(200)
+			if e := s.store.View().Session("r").Entry("votes", "a"); (e.Expires == 0) != asPut {
+				t.Errorf("as_put %v: the entry is %+v", asPut, e)
+			}
+		}
+		s.do("POST", "/v1/rooms/r/txn", `{"then":[{"do":"replace","data":{},"as_put":true}]}`).refused("bad_request")
+	})
+}
+
 // scanInto writes entries down as key=value.
 func scanInto(text *string) func(*fsm.Entry) bool {
 	return func(e *fsm.Entry) bool {

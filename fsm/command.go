@@ -384,6 +384,8 @@ type Operation struct {
 	Message *Message   `cbor:"16,keyasint,omitempty"`
 
 	Options *ComputeOptions `cbor:"17,keyasint,omitempty"` // for OpUpdate to OpAdd
+
+	AsPut bool `cbor:"18,keyasint,omitempty"` // for OpMerge: the keys of Set lose their TTL and their bound peer
 }
 
 // KeyValue is a key and its new value.

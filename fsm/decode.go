@@ -292,6 +292,8 @@ func (d *decoder) operation(op *Operation) {
 			d.rest(&op.Message)
 		case 17:
 			d.rest(&op.Options)
+		case 18:
+			op.AsPut = d.bool()
 		default:
 			d.bad = true
 		}

@@ -29,7 +29,7 @@ func (c *change) opEdit(op *Operation, r *OpResult) *Refusal {
 		reason = "replaced"
 	}
 	before := c.touched
-	no = c.edit(op.Store, edits, op.Fences, reason)
+	no = c.edit(op, edits, reason)
 	c.touched = max(c.touched, before+len(edits)*entryCost) // refused edits were unpacked and checked too
 	return no
 }
@@ -62,6 +62,14 @@ func (c *change) merges(op *Operation) []edit {
 	}
 	sortEdits(edits)
 	return edits
+}
+
+func asPutIn(cmd *Command) string {
+	asPut := func(op Operation) bool { return op.AsPut }
+	if t := cmd.Txn; t != nil && (slices.ContainsFunc(t.Then, asPut) || slices.ContainsFunc(t.Else, asPut)) {
+		return "as_put"
+	}
+	return ""
 }
 
 // replaces returns the edits of an OpReplace. To compare values counts as work. An equal value is written again if the
@@ -124,7 +132,8 @@ func fenceOf(fences []KeyFence, key string) (at int, ok bool) {
 
 // edit makes all edits. It first checks the rights, then the limits, then the locks. If it refuses, it has changed
 // nothing.
-func (c *change) edit(store string, edits []edit, fences []KeyFence, reason string) *Refusal {
+func (c *change) edit(op *Operation, edits []edit, reason string) *Refusal {
+	store, fences := op.Store, op.Fences
 	if no := c.mayEditAll(store, edits); no != nil {
 		return no
 	}
@@ -156,7 +165,9 @@ func (c *change) edit(store string, edits []edit, fences []KeyFence, reason stri
 			continue
 		}
 		next := c.newEntry(e.key, e.value, e.old)
-		next.keepEnds(e.old)
+		if !op.AsPut {
+			next.keepEnds(e.old)
+		}
 		c.store(store, next, e.old)
 	}
 	return nil

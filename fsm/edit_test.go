@@ -184,3 +184,20 @@ func draw(t *rapid.T, v reflect.Value) {
 		v.SetUint(1<<(v.Type().Bits()-1) + 1)
 	}
 }
+
+func TestMerge_AsPutClearsTTLAndBindingButKeepsTheVersion(t *testing.T) {
+	for _, asPut := range []bool{false, true} {
+		w := newWorld(t)
+		ada := w.joined("r")
+		w.must(single("r", ada, Operation{Kind: OpPut, Key: "k", Value: []byte("1"), TTL: 5000, Bind: ada.Peer}))
+		merge := single("r", ada, Operation{Kind: OpMerge, Set: []KeyValue{{"k", []byte("2")}}, AsPut: asPut})
+		w.must(merge)
+		e := w.s.Publish().Session("r").Entry(DefaultStore, "k")
+		if (e.Expires == 0) != asPut || (e.Bound == "") != asPut || e.Version != 2 {
+			t.Errorf("as put %v: the entry is %+v", asPut, e)
+		}
+		if no := newWorldAt(t, NinthRules).s.Publish().TooNew(&merge); (no != nil) != asPut {
+			t.Errorf("as put %v: under rules 9, the refusal is %v", asPut, no)
+		}
+	}
+}

@@ -102,6 +102,7 @@ func (e *writeEncoder) operation(op *Operation) {
 	if op.Options != nil {
 		e.rest(17, op.Options)
 	}
+	e.bool(18, op.AsPut)
 }
 
 // begin begins a map of fewer than 24 members. Pass its result to end.

@@ -50,6 +50,7 @@ var features = []feature{
 	{"policy_grace", policiesSetGrace, policyGraceIn},
 	{"nested_values", nestedValues, nestedValueIn},
 	{"webhook_conditions", webhooksHaveConditions, webhookConditionIn},
+	{"merge_as_put", mergesCanActAsPuts, asPutIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

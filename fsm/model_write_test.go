@@ -170,7 +170,7 @@ func (m *model) several(op *Operation, who string, rev uint64, acquired map[stri
 		if value == nil {
 			delete(m.entries, key)
 		} else {
-			m.set(op, key, *value, true, rev)
+			m.set(op, key, *value, !op.AsPut, rev)
 		}
 	}
 	return "", len(by) > 0
@@ -296,6 +296,7 @@ func (c *checked) operation(t *rapid.T, who string) Operation {
 
 func (c *checked) drawSeveral(t *rapid.T, op Operation) Operation {
 	op.Key, op.Fence = "", 0
+	op.AsPut = op.Kind == OpMerge && rapid.Bool().Draw(t, "as put")
 	for _, key := range modelKeys {
 		if f := c.fence(t, key); f != 0 && rapid.IntRange(0, 1).Draw(t, "name it") == 0 {
 			op.Fences = append(op.Fences, KeyFence{key, f})

@@ -123,6 +123,8 @@ const (
 	peersCanBeBackends = 9 // see Peer.IsBackend
 
 	webhooksHaveConditions = 9 // see WebhookChange.IfRev
+
+	mergesCanActAsPuts = 10 // see Operation.AsPut
 )
 
 // has reports whether a rule is in force.

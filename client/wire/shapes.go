@@ -228,6 +228,8 @@ type Op struct {
 	Set    json.RawMessage   `json:"set,omitempty"` // merge: an object
 	Delete []string          `json:"delete,omitempty"`
 	Fences map[string]uint64 `json:"fences,omitempty"` // by key
+	// AsPut makes a merge clear the TTL and the binding of the keys that it sets. It needs the feature "merge_as_put".
+	AsPut bool `json:"as_put,omitempty"`
 
 	// For send, with Data.
 	Topic string      `json:"topic,omitempty"`

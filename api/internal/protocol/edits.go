@@ -123,6 +123,7 @@ func (o *Object) StoreEdit(do string, op *fsm.Operation) {
 		return
 	}
 	op.Kind, op.Set, op.Delete = fsm.OpMerge, o.entries("set"), o.keys("delete")
+	op.AsPut = o.Flag("as_put")
 	if !o.Has("set") && !o.Has("delete") {
 		o.Refuse("set", "is missing; send set, delete or both")
 	}

@@ -8,6 +8,7 @@ package roomfile
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"conclave/client"
@@ -36,7 +37,7 @@ type filler struct {
 	h    *client.HTTP
 	size roomSize // of the room, once it is filled
 
-	unconfirmed map[entryName]bool // written entries that may have inherited an app's TTL: see inherited.go
+	hasAsPut bool // the cluster's merges can clear a TTL and a binding
 }
 
 // Fill writes the entries of a request into its room. Without an error, and unless the room was Kept, each entry was
@@ -49,13 +50,10 @@ type filler struct {
 //   - If a lock, a signal, an outage or the end of the session stops an import, it is Partial. A repeat finishes it.
 //   - A restore is never undone. Once it may have changed the room it is Partial, and the RescueFile has the entries of
 //     the session that it has ended. If keys stay locked, it writes all others first.
-//   - If an entry may expire with a TTL that an app gave its key just before the write, all others are written first.
-//     The room is then Partial, and the error is a conflict that names the key.
 //
 // A room that has become persistent stays so.
 func Fill(ctx context.Context, h *client.HTTP, req Request) (Outcome, error) {
 	f := &filler{Outcome: Outcome{Request: req}, h: h, size: newRoomSize(req.File.Stores)}
-	f.unconfirmed = map[entryName]bool{}
 	err := f.fill(ctx)
 	if err != nil && f.Backup == nil {
 		f.advise(ctx, err)
@@ -115,6 +113,13 @@ func (f *filler) openAndWrite(ctx context.Context) (err error) {
 
 // write gives the live session those entries that did not come with it.
 func (f *filler) write(ctx context.Context, rest *File) (err error) {
+	if rest.Len() > 0 {
+		info, err := f.h.Info(ctx)
+		if err != nil {
+			return err
+		}
+		f.hasAsPut = slices.Contains(info.Features, "merge_as_put")
+	}
 	var present entries
 	if !f.Opened { // whatever else a new session has is newer than the file
 		present, err = f.allEntries(ctx)
@@ -123,14 +128,12 @@ func (f *filler) write(ctx context.Context, rest *File) (err error) {
 		}
 	}
 	if f.Backup != nil {
-		err = f.restore(ctx, rest, present)
-	} else if !f.Opened || rest.Len() > 0 {
-		err = f.importFile(ctx, present)
+		return f.restore(ctx, rest, present)
 	}
-	if err != nil {
-		return err
+	if f.Opened && rest.Len() == 0 {
+		return nil
 	}
-	return f.checkConfirmed()
+	return f.importFile(ctx, present)
 }
 
 // split returns the content that opens the room, and the other entries. An import sends all or none,
@@ -198,7 +201,7 @@ func (f *filler) allEntries(ctx context.Context) (entries, error) {
 	stores, err := f.h.Stores(ctx, f.Room)
 	all := entries{}
 	for _, s := range stores {
-		keys, err := f.entriesIn(ctx, s.Store, "", "")
+		keys, err := f.entriesIn(ctx, s.Store)
 		if err != nil {
 			return nil, err
 		}
@@ -209,17 +212,14 @@ func (f *filler) allEntries(ctx context.Context) (entries, error) {
 	return all, err
 }
 
-// entriesIn returns the entries whose keys follow after and do not follow last. An empty bound is none.
-func (f *filler) entriesIn(ctx context.Context, store, after, last string) (map[string]client.Entry, error) {
+func (f *filler) entriesIn(ctx context.Context, store string) (map[string]client.Entry, error) {
 	keys, session := map[string]client.Entry{}, client.InSession(f.Session.Session)
-	for e, err := range f.h.AllEntries(ctx, f.Room, client.InStore(store), client.After(after), session) {
+	for e, err := range f.h.AllEntries(ctx, f.Room, client.InStore(store), session) {
 		switch {
 		case errors.Is(err, client.ErrNotFound): // an app has deleted the store's last key
 			clear(keys)
 		case err != nil:
 			return nil, err
-		case last != "" && e.Key > last:
-			return keys, nil
 		default:
 			keys[e.Key] = e
 		}

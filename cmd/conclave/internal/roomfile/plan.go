@@ -35,8 +35,6 @@ type step struct {
 	changes []change
 	sent    time.Time
 	rev     uint64 // once it has run
-
-	recreated bool // it has deleted its new keys before it set them: see sendMerges
 }
 
 // change is an operation on one key. Without Do, it is part of a merge, and deletes the key if it has no Value.
@@ -47,10 +45,6 @@ type change struct {
 	boundTo        string
 	ifRev          *uint64
 	grows          bool
-
-	isNew       bool   // the key was absent when the plan was made
-	after       string // the file's previous key in this store, or ""
-	rewrittenAt uint64 // the revision at which clearInherited has written the entry again, or 0
 }
 
 type entryName struct{ store, key string }
@@ -75,60 +69,65 @@ func (f *filler) newPlan(file *File, present entries) (p *plan, after map[string
 			}
 		}
 	}
-	previous := map[string]string{}
 	for store, key := range file.keys() {
 		old, value := present[store][key], compactJSON(file.Stores[store][key])
 		setIn(after, store, key, value)
 		c := change{Store: store, Key: key, Value: value, ttlMs: file.TTLMs[store][key], grows: len(value) > len(old.Value)}
-		c.isNew, c.after = old.Rev == 0, previous[store]
-		previous[store] = key
-		needsPut := c.ttlMs != 0 || old.ExpiresAt != "" || old.BoundTo != "" // a merge would keep the old TTL and binding
-		if needsPut || isDeep(value) || f.Backup != nil && !c.isNew {        // a restore need not be one transaction
+		ends := c.ttlMs != 0 || old.ExpiresAt != "" || old.BoundTo != ""
+		if c.ttlMs != 0 || isDeep(value) || ends && !f.hasAsPut {
 			c.Do = "put"
 		}
 		if c.grows {
 			growing = append(growing, c)
 			p.growing.Keys++
 			p.growing.Bytes += len(key) + len(value)
-		} else if needsPut || !bytes.Equal(compactJSON(old.Value), value) {
+		} else if ends || !bytes.Equal(compactJSON(old.Value), value) {
 			shrinking = append(shrinking, c)
 		}
 	}
 	all := slices.Concat(pruned, shrinking, growing)
-	p.writes = f.divide(all)
+	if !f.hasAsPut {
+		all = f.forOlderRules(all)
+	}
+	p.writes = divide(all)
 	if len(p.writes) > 1 && len(pruned) > 0 {
-		p.prunes, p.writes = f.divide(pruned), f.divide(all[len(pruned):])
+		p.prunes, p.writes = divide(pruned), divide(all[len(pruned):])
 	}
 	return p, after
 }
 
-// divide puts changes into steps, in their order. Each step has space for deleting its new keys (see sendMerges), unless
-// an import fits into a single transaction without that.
-func (f *filler) divide(changes []change) []*step {
-	if steps := pack(changes, false); len(steps) <= 1 && f.Backup == nil {
-		return steps
+// forOlderRules turns the writes into puts, because a plain merge would keep a TTL or a binding that an app gives a key
+// after the plan was made. An import keeps its merges if only they let it be a single transaction.
+func (f *filler) forOlderRules(changes []change) []change {
+	puts := slices.Clone(changes)
+	for i := range puts {
+		if puts[i].Value != nil {
+			puts[i].Do = "put"
+		}
 	}
-	return pack(changes, true)
+	f.PlainMerge = f.Backup == nil && len(divide(changes)) == 1 && len(divide(puts)) > 1
+	if f.PlainMerge {
+		return changes
+	}
+	return puts
 }
 
-func pack(changes []change, withDeletes bool) (steps []*step) {
+// divide puts changes into steps, in their order.
+func divide(changes []change) (steps []*step) {
 	size, ops, merges := 0, 0, map[mergeName]bool{}
 	for _, c := range changes {
-		name, more, moreOps := mergeName{c.Store, c.grows}, mergedEntryBytes+len(c.Key)+len(c.Value), 1
-		switch {
-		case isDeep(c.Value):
+		name, more := mergeName{c.Store, c.grows}, mergedEntryBytes+len(c.Key)+len(c.Value)
+		if isDeep(c.Value) {
 			more = requestBytes // it is sent alone
-		case withDeletes && c.Do == "" && c.grows:
-			more, moreOps = more+mergedEntryBytes+len(c.Key), 2
 		}
-		if steps == nil || size+more > requestBytes || ops+moreOps > fsm.MaxOperations {
+		if steps == nil || size+more > requestBytes || ops == fsm.MaxOperations {
 			steps, size, ops = append(steps, new(step)), 0, 0
 			clear(merges)
 		}
 		last := steps[len(steps)-1]
 		last.changes, size = append(last.changes, c), size+more
 		if c.Do != "" || !merges[name] {
-			ops += moreOps
+			ops++
 		}
 		merges[name] = merges[name] || c.Do == ""
 	}
@@ -157,9 +156,6 @@ func (f *filler) run(ctx context.Context, p *plan) error {
 		switch {
 		case err == nil:
 			p.ran = append(p.ran, queue[i])
-			if err := f.clearInherited(ctx, queue[i]); err != nil {
-				return err
-			}
 		case errors.Is(err, client.ErrLimitExceeded) && i < len(p.writes) && len(p.prunes) > 0:
 			queue = append(queue, queue[i])
 		default:
@@ -173,7 +169,7 @@ func (f *filler) send(ctx context.Context, s *step) error {
 	s.sent = time.Now()
 	c, session := s.changes[0], client.InSession(f.Session.Session)
 	if !isDeep(c.Value) {
-		done, err := f.sendMerges(ctx, s)
+		done, err := f.h.Txn(ctx, f.Room, s.txn(f.hasAsPut), session)
 		if err == nil {
 			s.rev = done.Rev
 		}
@@ -197,7 +193,7 @@ func (f *filler) send(ctx context.Context, s *step) error {
 }
 
 // txn puts each merge at the place of its first change.
-func (s *step) txn() (t client.Txn) {
+func (s *step) txn(asPut bool) (t client.Txn) {
 	places, sets, deletes := map[mergeName]int{}, map[mergeName]map[string]any{}, map[mergeName][]string{}
 	for _, c := range s.changes {
 		name := mergeName{c.Store, c.grows}
@@ -217,7 +213,7 @@ func (s *step) txn() (t client.Txn) {
 	}
 	for name, at := range places {
 		t.Then[at] = client.MergeOp(sets[name], deletes[name]...)
-		t.Then[at].Store = name.store
+		t.Then[at].Store, t.Then[at].AsPut = name.store, asPut
 	}
 	return t
 }

@@ -93,5 +93,5 @@ func (f *filler) lockedLast(ctx context.Context, changes []change, cause error) 
 			free = append(free, c)
 		}
 	}
-	return &plan{writes: append(f.divide(free), locked...)}, err
+	return &plan{writes: append(divide(free), locked...)}, err
 }

@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/cluster"
 	"conclave/cluster/sim"
+	"conclave/fsm"
 	"conclave/internal/memnet"
 	"conclave/internal/stack"
 )
@@ -62,7 +64,11 @@ func TestFill_BesideAnApp(t *testing.T) {
 	results := map[string]int{}
 	for seed := first; seed < first+count; seed++ {
 		memnet.Run(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
-			cluster := stack.Start(t, stack.Options{Sim: sim.Options{Seed: uint64(seed)}, Latency: time.Millisecond})
+			opts := sim.Options{Seed: uint64(seed)}
+			if seed%2 == 0 {
+				opts.Configure = func(cfg *cluster.Config) { cfg.Rules = fsm.NinthRules }
+			}
+			cluster := stack.Start(t, stack.Options{Sim: opts, Latency: time.Millisecond})
 			app, guests := connect(t, cluster.Config()), cluster.Dial()
 			for n := range 20 {
 				x := &trial{t: t, rng: rand.New(rand.NewPCG(uint64(seed), uint64(n))), cluster: cluster, app: app, guests: guests}

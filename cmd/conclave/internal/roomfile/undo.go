@@ -1,7 +1,6 @@
 package roomfile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -54,7 +53,7 @@ func (f *filler) undo(ctx context.Context, ran []*step, before entries) error {
 		for _, c := range slices.Backward(s.changes) {
 			now, exists := current[c.Store][c.Key]
 			prunedOrExpired := !exists && (c.Value == nil || c.ttlMs != 0 && time.Since(s.sent) >= millis(c.ttlMs))
-			if now.Rev != cmp.Or(c.rewrittenAt, s.rev) && !prunedOrExpired {
+			if now.Rev != s.rev && !prunedOrExpired {
 				continue
 			}
 			undo := change{Do: "delete", Store: c.Store, Key: c.Key, ifRev: new(now.Rev)}
@@ -64,7 +63,7 @@ func (f *filler) undo(ctx context.Context, ran []*step, before entries) error {
 			back = append(back, undo)
 		}
 	}
-	return f.run(ctx, &plan{writes: f.divide(back)})
+	return f.run(ctx, &plan{writes: divide(back)})
 }
 
 // rescue saves entries that a failed command has removed from a room, in a file that only its owner can read.
