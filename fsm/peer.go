@@ -140,7 +140,7 @@ func (c *change) detach(old *Peer, extraGrace int64) {
 	p := *old
 	p.Attached, p.Gen, p.Node, p.Incarnation, p.TTL = false, c.rev, "", 0, 0
 	asHolder := c.holdersGrace(&p)
-	if c.ses.Grace+asHolder == 0 || c.ses.barred(p.User) {
+	if c.ses.Grace+asHolder == 0 || c.isBanned(&p) {
 		c.leave(&p, "grace")
 		return
 	}
@@ -210,7 +210,7 @@ func (c *change) leaveCommand(cmd *Command) *Refusal {
 			reason = "left"
 		}
 	}
-	if !itself && cmd.Bar && p.User != "" {
+	if !itself && cmd.Bar && c.isBannable(p) {
 		if no := c.bar(p.User); no != nil {
 			return no
 		}
@@ -223,7 +223,7 @@ func (c *change) leaveCommand(cmd *Command) *Refusal {
 // leave removes a peer from the session, with the entries bound to it, its locks and its waits. If it was the
 // last peer, the session may end.
 func (c *change) leave(p *Peer, reason string) {
-	if reason == "grace" && c.ses.barred(p.User) {
+	if reason == "grace" && c.isBanned(p) {
 		reason = "removed"
 	}
 	last := c.ses.peers.len() == 1

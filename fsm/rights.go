@@ -134,7 +134,7 @@ func (s *State) admits(ses *Session, r *Rights, t *Token) *Refusal {
 	switch {
 	case s.revoked(r.Who.User, t):
 		return revokedToken()
-	case ses != nil && ses.barred(r.Who.User) && !builtIn(r.Who.Role):
+	case ses != nil && ses.barred(r.Who.User) && banConcerns(r.Who.Role):
 		until, why := "before its session ends", Details{Reason: "barred"}
 		if ses.BarredByCall(r.Who.User) {
 			until, why.Action = "before joining the call again", "call"

@@ -125,6 +125,7 @@ const (
 	webhooksHaveConditions = 9 // see WebhookChange.IfRev
 
 	mergesCanActAsPuts = 10 // see Operation.AsPut
+	bansSpareBackends  = 10 // see change.isBannable
 )
 
 // has reports whether a rule is in force.

@@ -37,6 +37,18 @@ func (s *Session) barred(user string) bool {
 	return u.Barred
 }
 
+// banConcerns reports whether bans apply to somebody who has this role from a token. They spare backends, because all
+// instances of a service share one user.
+func banConcerns(role string) bool { return !builtIn(role) }
+
+// isBannable reports whether a ban of its user concerns a peer. Without a token, a peer can name its own role.
+func (c *change) isBannable(p *Peer) bool {
+	return p.User != "" && (p.Token == nil || banConcerns(p.Role) || !c.has(bansSpareBackends))
+}
+
+// isBanned reports whether a peer has to leave because of a ban.
+func (c *change) isBanned(p *Peer) bool { return c.ses.barred(p.User) && c.isBannable(p) }
+
 // Barred calls f for each user that cannot come back, sorted, until f returns false.
 func (s *Session) Barred(f func(user string) bool) {
 	s.users.scan("", "", func(user string, u userRecord) bool { return !u.Barred || f(user) })
@@ -108,7 +120,9 @@ func (c *change) barAs(user string, u userRecord) *Refusal {
 		return no
 	}
 	for _, p := range c.peersOf(user) {
-		c.leaveSoon(p)
+		if c.isBannable(p) {
+			c.leaveSoon(p)
+		}
 	}
 	if c.ses.leasesUntil != 0 {
 		c.breakBarredLeases()
