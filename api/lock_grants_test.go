@@ -334,3 +334,22 @@ func TestG4_aRestoredWaitGetsOnlyItsOwnGrant(t *testing.T) {
 		}
 	})
 }
+
+func TestSocket_triesALockWhileItHasTheMostWaits(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newSocketServer(t, Config{})
+		holder, waiter := s.join("r", ""), s.join("r", "")
+		for key := range 32 {
+			holder.must(nil, "acquire", fmt.Sprintf(`"key":"k%d"`, key))
+			for range 32 {
+				time.Sleep(100 * time.Millisecond) // within the rate limit
+				if f := waiter.do("acquire", fmt.Sprintf(`"key":"k%d","wait_ms":600000`, key)); f.Waiting == nil {
+					t.Fatalf("got %s", f.raw)
+				}
+			}
+		}
+		waiter.fails(wire.LimitExceeded, "acquire", `"key":"k0","wait_ms":600000`)
+		waiter.fails(wire.Locked, "acquire", `"key":"k0"`)
+		waiter.must(nil, "acquire", `"key":"free"`)
+	})
+}

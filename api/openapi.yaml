@@ -989,7 +989,7 @@ paths:
       summary: Leave, or remove a peer
       description: >-
         The user in a removed peer's token is banned (`barred`) until the session ends, or for 24 hours in a persistent
-        room.
+        room. Removing a peer with the role `server` or `operator` bans nobody.
       parameters:
         - name: bar
           in: query
@@ -3416,6 +3416,11 @@ components:
         id: {$ref: "#/components/schemas/RequestID"}
         do: {const: unwatch}
         watch: {$ref: "#/components/schemas/RequestID"}
+        filter:
+          type: integer
+          minimum: 0
+          maximum: 63
+          description: Removes only the filter at this index of that request's list. Nodes before 0.10.0 refuse it.
       required: [id, do, watch]
       additionalProperties: false
     AcquireRequest:

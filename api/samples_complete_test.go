@@ -54,7 +54,8 @@ type (
 		By     string `json:"by,omitempty"`
 	}
 	unwatched struct {
-		Watch uint64 `json:"watch"`
+		Watch  uint64 `json:"watch"`
+		Filter int    `json:"filter,omitempty"`
 	}
 	cancelled struct {
 		Request uint64 `json:"request"`

@@ -55,6 +55,7 @@ func TypeOf(t fsm.EventType) typeSet {
 // topic match, as far as its type has them.
 type Filter struct {
 	Watch    uint64 // id of the hello or watch that set it
+	Index    int    // its position in the list of that request
 	Types    typeSet
 	Store    string   // "" lets every store through
 	Keys     []string // patterns; nil lets every key through
@@ -71,6 +72,11 @@ type Filters []Filter
 // still be reading.
 func (fs Filters) Without(watch uint64) Filters {
 	return slices.DeleteFunc(slices.Clone(fs), func(f Filter) bool { return f.Watch == watch })
+}
+
+// WithoutOne is Without for the filter at one position of that request's list.
+func (fs Filters) WithoutOne(watch uint64, index int) Filters {
+	return slices.DeleteFunc(slices.Clone(fs), func(f Filter) bool { return f.Watch == watch && f.Index == index })
 }
 
 // OfMessages returns the filters that let messages through, restricted to messages.
@@ -114,8 +120,9 @@ func (o *Object) Filters(watch uint64) Filters {
 	}
 	items := o.objects("watch", MaxFilters)
 	fs := make(Filters, 0, len(items))
-	for _, item := range items {
+	for i, item := range items {
 		fs = append(fs, item.filter(watch))
+		fs[i].Index = i
 		item.Done()
 	}
 	return fs.AskForKept(o.Flag("kept"), o.Number)

@@ -28,22 +28,26 @@ func (k *Socket) acquire(r *request) {
 	}
 	// Announce the wait before the submit: the grant may be published together with the result.
 	w := k.handler.svc.Grants.Announce(k.room, a.Store, a.Key)
-	if full := k.waits.add(r.ID, w); full != nil {
-		w.Forget()
-		k.handler.svc.Settle(c, r.ticket, nil)
-		k.refuse(r, full)
-		return
+	forget := w.Forget
+	if a.Wait > 0 { // a request that only tries the lock does not count as a wait
+		if full := k.waits.add(r.ID, w); full != nil {
+			w.Forget()
+			k.handler.svc.Settle(c, r.ticket, nil)
+			k.refuse(r, full)
+			return
+		}
+		forget = func() { k.waits.forget(r.ID) }
 	}
 	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
 		k.handler.svc.Settle(c, r.ticket, res)
 		switch err := protocol.Outcome(res, err); {
 		case err != nil:
-			k.waits.forget(r.ID)
+			forget()
 			k.refuseCommand(r, err)
 		case res.Waiting > 0:
 			k.answerWaiting(r, a, w, res)
 		default:
-			k.waits.forget(r.ID)
+			forget()
 			k.answerGranted(r, a, res.Fence, res.Repeated)
 		}
 	})

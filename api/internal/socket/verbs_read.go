@@ -271,17 +271,23 @@ func (k *Socket) unwatch(r *request) {
 	if id == nil {
 		r.O.Refuse("watch", "is missing")
 	}
+	index, one := r.O.Number("filter", 0, protocol.MaxFilters-1)
 	k.read(r, read{quick: func() {
-		k.pushAnswer(r, func() error { return k.removeFilters(r, *id) })
+		k.pushAnswer(r, func() error { return k.removeFilters(r, *id, int(index), one) })
 	}})
 }
 
-// removeFilters answers an unwatch. It runs on the writer's goroutine.
-func (k *Socket) removeFilters(r *request, watch uint64) error {
-	if k.writer.stream.RemoveTally(watch) {
+// removeFilters answers an unwatch. With one, only the filter at index ends. It runs on the writer's goroutine.
+func (k *Socket) removeFilters(r *request, watch uint64, index int, one bool) error {
+	var left protocol.Filters
+	switch {
+	case one:
+		left = k.writer.stream.Filters.WithoutOne(watch, index)
+	case k.writer.stream.RemoveTally(watch):
 		return k.writer.sendOK(r, emptyBody)
+	default:
+		left = k.writer.stream.Filters.Without(watch)
 	}
-	left := k.writer.stream.Filters.Without(watch)
 	if len(left) == len(k.writer.stream.Filters) {
 		none := wire.Errorf(wire.NotFound, "watch: request %d has no filters to remove", watch)
 		return k.writer.sendError(r, none.With("watch", watch))
