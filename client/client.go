@@ -115,7 +115,8 @@ type JoinOptions struct {
 	// Stream reduces what the servers send, for large rooms and large values.
 	Stream StreamOptions
 	// NextSession joins the next session of the room when the present one has ended, or starts it.
-	// Status.NewSession reports it. Without NextSession the Room ends with its session.
+	// Status.NewSession reports it. Without NextSession the Room ends with its session. With it, a Room that has joined
+	// before also keeps trying while a node does not know the token's key, or the limit "peers" is reached.
 	NextSession bool
 	// OnStatus is called when the connection's state changes, one call after another. It may use the
 	// Room, but must not close or leave it: that would wait for OnStatus itself.

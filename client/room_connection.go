@@ -25,7 +25,9 @@ func (r *Room) connect() {
 		if lasted, err = r.serve(&to, n); lasted > backoffCap {
 			n = 0
 		}
-		if isFinal(err) && !r.goesOn(err) {
+		if r.mayRejoinLater(err) {
+			r.log.Warn("the servers refuse to let this client join again; it keeps trying", "err", err)
+		} else if isFinal(err) && !r.goesOn(err) {
 			r.cancel(err)
 		}
 		if r.ctx.Err() != nil {
@@ -70,6 +72,21 @@ func (r *Room) goesOn(err error) bool {
 	r.session = ""
 	r.loseLocks(err)
 	return true
+}
+
+// The refusals of a hello that can end without anything changing in the client: a node may not have loaded the key yet,
+// and other peers may leave.
+var (
+	errUnknownKey   error = &wire.Error{Code: wire.Unauthenticated, Details: map[string]any{"reason": "unknown_key"}}
+	errTooManyPeers error = &wire.Error{Code: wire.LimitExceeded, Details: map[string]any{"limit": "peers"}}
+)
+
+// mayRejoinLater reports whether a peer that has joined before, and that wants to outlast its session, should say hello
+// again after a refusal.
+func (r *Room) mayRejoinLater(err error) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.next && r.peer != "" && (errors.Is(err, errUnknownKey) || errors.Is(err, errTooManyPeers))
 }
 
 // retryAfter returns how long a server asked the client to wait. The backoff is added to it, so that not all clients
@@ -148,6 +165,7 @@ func (r *Room) attach(c *conn, w *wire.Welcome) {
 	defer r.mu.Unlock()
 	r.conn, r.unavailableUpTo = c, 0
 	r.resend(w.PeerResumed)
+	r.unwatchHelloFilters() // of watches that were closed while the hello was under way
 	select {
 	case <-r.first:
 	default:
@@ -245,7 +263,10 @@ func (r *Room) end(cause error) {
 	r.setStatus(Status{State: Ended, Err: cause})
 	select {
 	case <-r.first:
-	default:
+		if !errors.Is(cause, ErrClosed) {
+			r.log.Warn("the room has ended, and this client will not join it again", "err", cause)
+		}
+	default: // Join returns the cause
 		close(r.first)
 	}
 }

@@ -19,6 +19,9 @@ type roomStream struct {
 	pages   pages // received so far of a snapshot
 	reset   bool  // the next snapshot is for every watch that the server knows
 
+	// inHello has the watch of each filter of the last hello, or nil once that filter has been removed.
+	inHello []*Watch
+
 	unreadable unreadableFrames
 
 	options       StreamOptions // that the node honours
@@ -32,13 +35,14 @@ type roomStream struct {
 // one.
 func (s *roomStream) filters() []wire.Filter {
 	var filters []wire.Filter
+	s.inHello = nil
 	for _, w := range s.watches {
 		if w.state != live && w.state != loading {
 			continue
 		}
 		for _, f := range w.filters {
 			f.Snapshot = w.state == loading
-			filters = append(filters, f)
+			filters, s.inHello = append(filters, f), append(s.inHello, w)
 		}
 	}
 	return filters

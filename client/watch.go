@@ -196,18 +196,43 @@ func (w *Watch) ask(ctx context.Context) error {
 	return err
 }
 
-// unwatch tells the server, if there is a connection, that the watch is not wanted any more. The
-// filters of a hello can only end together, so that happens with the last watch that needs them.
-// Until then, their events are ignored. The caller holds mu.
+// unwatch tells the server, if there is a connection, that the watch is not wanted any more. The caller holds mu.
 func (w *Watch) unwatch() {
 	state := w.state
 	w.state = dropped
-	if state == dropped || w.byHello && slices.ContainsFunc(w.r.stream.watches, func(other *Watch) bool {
-		return other.byHello && other.state != dropped
-	}) {
+	switch {
+	case state == dropped:
+	case w.byHello:
+		w.r.unwatchHelloFilters()
+	default:
+		w.r.unwatchRequest(w.id)
+	}
+}
+
+// unwatchHelloFilters removes those filters of the connection's hello that no watch needs any more. A node before 0.10.0
+// refuses to remove single ones, so there they all end with the last. The caller holds mu.
+func (r *Room) unwatchHelloFilters() {
+	if r.conn == nil {
+		return // attach does it, if a hello is under way
+	}
+	var unused []int
+	inHello := r.stream.inHello
+	for i, w := range inHello {
+		if w != nil && (w.state == dropped || !w.byHello) {
+			unused, inHello[i] = append(unused, i), nil
+		}
+	}
+	if len(unused) > 0 && !slices.ContainsFunc(inHello, func(w *Watch) bool { return w != nil }) {
+		r.unwatchRequest(r.hello)
 		return
 	}
-	w.r.unwatchRequest(w.id)
+	for _, i := range unused {
+		r.post("unwatch", struct {
+			Do     string `json:"do"`
+			Watch  uint64 `json:"watch"`
+			Filter int    `json:"filter"`
+		}{"unwatch", r.hello, i})
+	}
 }
 
 // reload marks a watch that the server knows: it starts anew. The caller holds mu, as for all

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -57,6 +58,47 @@ func TestRecipes_AJoinedServiceCarriesOnAfterAnOutageAndInANewSession(t *testing
 		must(err)
 		if !room.Lasting {
 			t.Error("the next session is temporary")
+		}
+	})
+}
+
+func TestJoin_WatchesThatAreClosedAfterAReconnectFreeTheirFilters(t *testing.T) {
+	withNode(t, func(t *testing.T, port *memnet.Listener, cfg client.Config) {
+		c, err := client.Dial(t.Context(), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		orders, err := c.Join(t.Context(), "orders", client.JoinOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		watchAll := func(keys int) (watches []*client.Watch) {
+			for key := range keys {
+				w, err := orders.Watch(t.Context(), client.Keys(fmt.Sprint(key)))
+				if err == nil {
+					_, err = w.Next(t.Context()) // the snapshot
+				}
+				if err != nil {
+					t.Fatalf("watch %d of %d: %v", key, keys, err)
+				}
+				watches = append(watches, w)
+			}
+			return watches
+		}
+		watches := watchAll(64)
+		port.Reset()
+		time.Sleep(5 * time.Second)
+		for _, w := range watches[:63] {
+			w.Close()
+		}
+		watchAll(63)
+
+		if _, err := orders.Put(t.Context(), "63", true); err != nil {
+			t.Fatal(err)
+		}
+		if u, err := watches[63].Next(t.Context()); err != nil || len(u.Events) != 1 {
+			t.Errorf("the remaining watch got %+v, %v, want its event", u, err)
 		}
 	})
 }

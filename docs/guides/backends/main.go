@@ -37,6 +37,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	go func() { // a Room that has ended never comes back, so let the supervisor restart the service
+		<-orders.Done()
+		if ctx.Err() == nil {
+			log.Fatal(orders.Err())
+		}
+	}()
 	name := fmt.Sprint("process ", os.Getpid())
 	var roles sync.WaitGroup
 	defer roles.Wait()

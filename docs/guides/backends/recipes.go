@@ -32,12 +32,12 @@ func join(ctx context.Context, h *client.HTTP, c *client.Client, room string) (*
 	return c.Join(ctx, room, client.JoinOptions{Lasting: true, NextSession: true})
 }
 
-// ship processes an order under its lock.
+// ship processes an order under its lock. The TTL frees the lock soon if this machine loses power.
 func ship(ctx context.Context, orders *client.Room, id string) error {
 	return orders.WithLock(ctx, id, func(ctx context.Context, lock *client.Lock) error {
 		_, err := lock.Put(ctx, "shipped", client.TTL(time.Hour))
 		return err
-	})
+	}, client.TTL(15*time.Second))
 }
 
 // lead waits until this process is the leader, and then runs work, whose context ends if the lock is lost.
