@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -12,7 +13,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"conclave/access/token"
 	"conclave/cmd/conclave/cli"
 	"conclave/internal/tier"
 )
@@ -164,5 +167,36 @@ func TestDev_takes_the_webhook_file_of_production(t *testing.T) {
 	eventually(t, "the result arrives", func() bool { return strings.Contains(bodies.String(), "class-1") })
 	if got := bodies.String(); strings.Contains(got, "session.started") || strings.Contains(got, `"other"`) {
 		t.Errorf("the receiver got more than the file asks for: %s", got)
+	}
+}
+
+// A test harness may read the one line that it needs, and close the pipe. dev prints each refusal after that.
+func TestDev_runs_on_when_the_reader_of_its_ready_line_is_gone(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	cmd := exec.CommandContext(t.Context(), binary,
+		"dev", "--nodes", "1", "--http-port", "0", "--peer-port", "0", "--auth", "--ready-json")
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it removes its data
+	stdout, _ := cmd.StdoutPipe()                                         // this fails only after Start
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	var d readyDev
+	if err := errors.Join(json.NewDecoder(stdout).Decode(&d), stdout.Close()); err != nil {
+		t.Fatal(err)
+	}
+	bob := token.Claims{User: "bob", Role: "guest", Rooms: []string{"demo"}, Lifetime: time.Hour}
+	guest, err := token.Sign(filepath.Join(d.Data, "keys.yaml"), "dev", "", bob, token.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	end := []string{"room", "end", "demo", "--server", d.Servers[0], "--token", guest}
+	if run(t.Context(), end, nil, &out, &out); !strings.Contains(out.String(), "forbidden") {
+		t.Errorf("a guest ends the room: %s", &out)
+	}
+	// dev prints all that its node has logged before it ends.
+	if err := errors.Join(cmd.Cancel(), cmd.Wait()); err != nil {
+		t.Errorf("dev has ended with %v", err)
 	}
 }

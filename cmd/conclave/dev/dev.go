@@ -70,8 +70,10 @@ ports within a second, and prints its address as a line of JSON.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := context.WithCancel(cmd.Context())
 			defer stop()
+			if o.untilStdinEnds || o.readyJSON {
+				signal.Ignore(syscall.SIGPIPE) // the parent may be gone, or have read only the line that it needs
+			}
 			if o.untilStdinEnds {
-				signal.Ignore(syscall.SIGPIPE) // the parent that read the output may be gone
 				go func() {
 					_, _ = io.Copy(io.Discard, cmd.InOrStdin())
 					stop()
