@@ -11,16 +11,21 @@ import (
 // linearizable: it sees every write that was acknowledged before it began, through any node. GetAs
 // also decodes the value.
 func (r *Room) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, error) {
+	e, _, err := r.getWithRev(ctx, key, opts)
+	return e, err
+}
+
+func (r *Room) getWithRev(ctx context.Context, key string, opts []ReadOption) (*Entry, uint64, error) {
 	q := newRead("get", key, opts)
 	var ok wire.Got
 	if err := r.read(ctx, q, &ok); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	r.saw(ok.Rev)
 	if ok.Entry == nil {
-		return nil, notFound(q.Store, key)
+		return nil, ok.Rev, notFound(q.Store, key)
 	}
-	return ok.Entry, nil
+	return ok.Entry, ok.Rev, nil
 }
 
 func notFound(store, key string) error {

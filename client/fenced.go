@@ -67,7 +67,7 @@ func (f *Fenced) Transact(ctx context.Context, work func(tx *Tx) error) (rev uin
 	if f.lock == nil {
 		return 0, errNoLock()
 	}
-	return transact(ctx, f.room, f.Txn, work)
+	return transact(ctx, f.room, f.Txn, true, work)
 }
 
 // Txn runs a transaction, which can have all other kinds of writes. Else can only read, because that branch also runs

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -74,6 +75,7 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 	}
 	defer resp.Body.Close()
 	c.session, c.status = resp.Header.Get("Conclave-Session"), resp.StatusCode
+	c.rev, _ = strconv.ParseUint(resp.Header.Get("Conclave-Rev"), 10, 64) // 0 if it is missing
 	if resp.StatusCode >= 300 {
 		c.refusal = answerError(resp)
 		return c.refusal

@@ -35,6 +35,7 @@ type call struct {
 	refusal   error     // the last response that was not a success
 	session   string    // that the last response has named
 	status    int       // of the last response
+	rev       uint64    // of the last response; 0 if it was a refusal
 
 	giveUp     time.Time // no attempt begins after it
 	failures   int       // attempts in a row that have failed

@@ -18,7 +18,7 @@ func (h *HTTP) Transact(
 	if r.request.idempotencyKey != "" {
 		return 0, wire.Errorf(wire.BadRequest, "Transact takes no IdempotencyKey; let it write a key that marks it as done")
 	}
-	return transact(ctx, r, r.Txn, f)
+	return transact(ctx, r, r.Txn, false, f)
 }
 
 // Fenced returns a handle whose writes depend on a lock that was taken over HTTP. They go to the lock's room.
@@ -52,18 +52,19 @@ func (r *httpRoom) options() requestOptions {
 	return r.request
 }
 
-func (r *httpRoom) Get(ctx context.Context, key string, opts ...ReadOption) (e *Entry, err error) {
+func (r *httpRoom) getWithRev(ctx context.Context, key string, opts []ReadOption) (e *Entry, rev uint64, err error) {
 	q := newRead("get", key, opts)
 	store := q.takeStore()
-	if err = r.read(ctx, roomPath(r.name, "stores", store, "keys", key), q, &e); err == nil && e == nil {
+	rev, err = r.read(ctx, roomPath(r.name, "stores", store, "keys", key), q, &e)
+	if err == nil && e == nil {
 		err = notFound(store, key)
 	}
-	return e, err
+	return e, rev, err
 }
 
 func (r *httpRoom) List(ctx context.Context, opts ...ListOption) (*Entries, error) {
 	q, page := newQuery("list", opts), new(Entries)
-	err := r.read(ctx, roomPath(r.name, "stores", q.takeStore()), q, page)
+	_, err := r.read(ctx, roomPath(r.name, "stores", q.takeStore()), q, page)
 	if errors.Is(err, ErrNotFound) { // a store without entries does not exist
 		err = nil
 	}
@@ -71,22 +72,22 @@ func (r *httpRoom) List(ctx context.Context, opts ...ListOption) (*Entries, erro
 }
 
 // read leaves out as it is if the room has no session, and a write would open one.
-func (r *httpRoom) read(ctx context.Context, path string, q *query, out any) error {
+func (r *httpRoom) read(ctx context.Context, path string, q *query, out any) (rev uint64, err error) {
 	if q.request.session != "" {
-		return wire.Errorf(wire.BadRequest, "pass InSession to Transact, not to its reads")
+		return 0, wire.Errorf(wire.BadRequest, "pass InSession to Transact, not to its reads")
 	}
 	q.request = r.options()
 	c := readCall(path, q)
-	err := r.h.do(ctx, c, out)
+	err = r.h.do(ctx, c, out)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.request.session == "" {
 		r.request.session = c.session
 	}
 	if errors.Is(err, ErrNoSession) && (r.request.lasting || r.request.open != 0) {
-		return nil
+		return 0, nil
 	}
-	return err
+	return c.rev, err
 }
 
 func (r *httpRoom) Txn(ctx context.Context, t Txn) (*TxnResult, error) {

@@ -26,6 +26,9 @@ type Tx struct {
 	err     error // the first write that could not be made
 	stale   bool  // a key was read with Stale
 	over    bool  // the function has returned
+
+	knownRev uint64   // the revision of known, until this run has used it
+	readRevs []uint64 // for each response that this run has read from, its revision, or 0 if that is unknown
 }
 
 // Transact changes several keys, or one, depending on what they are. It runs the function, which
@@ -39,17 +42,18 @@ type Tx struct {
 // If conflicts last until the deadline, it waits up to 2 s for the response to its last attempt, so that
 // the outcome is known. Then the error also matches ErrConflict.
 //
-// Transact returns the revision of the transaction. If the function returns an error, nothing is
-// written, and Transact returns that error. If a condition that a write has of its own (IfAbsent,
+// Transact returns the revision of the transaction, or that of its reads if it writes nothing. If the function returns
+// an error, nothing is written, and Transact returns that error. If a condition that a write has of its own (IfAbsent,
 // say) fails, nothing is written, and the error is ErrConflict. At most 128 keys or lists can be read,
 // and at most 128 writes made. A transaction that reads a list gives up with ErrConflict after 20 attempts.
 func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64, err error) {
-	return transact(ctx, room, room.Txn, f)
+	return transact(ctx, room, room.Txn, false, f)
 }
 
 // roomAccess is what transactions and fenced handles need of a room: a *Room or an *httpRoom.
 type roomAccess interface {
-	Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, error)
+	// getWithRev is Get, and also returns the room's revision at the read, or 0 if the response does not have it.
+	getWithRev(ctx context.Context, key string, opts []ReadOption) (*Entry, uint64, error)
 	List(ctx context.Context, opts ...ListOption) (*Entries, error)
 	Txn(ctx context.Context, t Txn) (*TxnResult, error)
 	Validate(ctx context.Context, key string, fence uint64, in ...StoreOption) (bool, error)
@@ -58,8 +62,12 @@ type roomAccess interface {
 // txnFunc is Room.Txn or Fenced.Txn.
 type txnFunc func(context.Context, Txn) (*TxnResult, error)
 
-func transact(ctx context.Context, room roomAccess, txn txnFunc, f func(tx *Tx) error) (rev uint64, err error) {
+// transact is Transact for any room. If fenced is set, txn adds the fence of a lock.
+func transact(
+	ctx context.Context, room roomAccess, txn txnFunc, fenced bool, f func(tx *Tx) error,
+) (rev uint64, err error) {
 	var known map[lockName]*Entry
+	var knownRev uint64
 	contended := false
 	defer func() {
 		if contended {
@@ -68,21 +76,31 @@ func transact(ctx context.Context, room roomAccess, txn txnFunc, f func(tx *Tx) 
 	}()
 	for conflicts := 1; ; conflicts++ {
 		begun := time.Now()
-		tx := &Tx{room: room, known: known, read: map[lockName]*Entry{}, written: map[lockName]*Entry{}}
+		tx := &Tx{room: room, known: known, knownRev: knownRev}
+		tx.read, tx.written = map[lockName]*Entry{}, map[lockName]*Entry{}
 		given := f(tx)
 		tx.over = true
 		if given == nil {
 			given = tx.err
 		}
-		if given != nil {
-			if len(tx.read) < 2 && len(tx.lists) == 0 && !tx.stale {
-				return 0, given
+		// Keys that were read one after the other may never have had these values at the same time, and a stale read
+		// may be outdated. One linearizable read needs no confirmation, which on a busy key would fail each time.
+		isConsistent := len(tx.readRevs) < 2 && !tx.stale
+		switch {
+		case given != nil && isConsistent:
+			return 0, given
+		case given != nil:
+			tx.ops = nil // the error may be wrong, so check it without writing
+		case isConsistent && len(tx.ops) == 0 && len(tx.readRevs) == 1 && tx.readRevs[0] != 0:
+			if fenced {
+				if _, err := txn(ctx, Txn{}); err != nil {
+					return 0, err
+				}
 			}
-			// Keys that were read one after the other may never have had these values at the same
-			// time, and a stale read may be outdated. If so, the error may be wrong: check it without writing.
-			tx.ops = nil
+			return tx.readRevs[0], nil
 		}
 		rev, known, err = tx.commit(ctx, txn)
+		knownRev = rev
 		switch {
 		case given != nil && (err != nil || known == nil):
 			return 0, given
@@ -116,7 +134,7 @@ func conflictPause(n int, took time.Duration) time.Duration {
 }
 
 // commit applies the writes if everything that was read is as it was; then now is nil. Otherwise
-// now has the keys that were read as they are now, all at one revision.
+// now has the keys that were read as they are now, all at the revision rev.
 func (tx *Tx) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[lockName]*Entry, err error) {
 	t := Txn{Then: tx.ops}
 	for _, k := range tx.order {
@@ -152,7 +170,7 @@ func (tx *Tx) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[lock
 		}
 		now[k] = e
 	}
-	return 0, now, nil
+	return result.Rev, now, nil
 }
 
 // Get reads an entry, as Room.Get does. If the transaction has written the key before, it returns
@@ -170,10 +188,13 @@ func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, 
 	if !done {
 		if e, done = tx.known[k]; !done {
 			tx.stale = tx.stale || q.Consistency == "stale"
-			var err error
-			if e, err = tx.room.Get(ctx, key, opts...); err != nil && !errors.Is(err, ErrNotFound) {
+			found, rev, err := tx.room.getWithRev(ctx, key, opts)
+			if err != nil && !errors.Is(err, ErrNotFound) {
 				return nil, err
 			}
+			e, tx.readRevs = found, append(tx.readRevs, rev)
+		} else if tx.knownRev != 0 {
+			tx.readRevs, tx.knownRev = append(tx.readRevs, tx.knownRev), 0
 		}
 		tx.read[k] = e
 		tx.order = append(tx.order, k)

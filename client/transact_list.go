@@ -74,6 +74,7 @@ func (tx *Tx) list(ctx context.Context, at lockName) (*listing, error) {
 			return nil, err
 		}
 		l.rev = cmp.Or(l.rev, page.Rev)
+		tx.readRevs = append(tx.readRevs, page.Rev)
 		for i := range page.Entries {
 			l.entries[page.Entries[i].Key] = &page.Entries[i]
 		}

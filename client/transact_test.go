@@ -84,3 +84,60 @@ func TestTransact_reads_what_a_repeated_answer_does_not_have(t *testing.T) {
 		k.leave(r)
 	})
 }
+
+// A stale read may be outdated, so neither an error nor a result may rest on it alone.
+func TestTransact_confirms_a_stale_read(t *testing.T) {
+	for _, outcome := range []error{errors.New("no credit"), nil} {
+		inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+			r, k := s.join(c, JoinOptions{})
+			transaction := async(func() (uint64, error) {
+				return Transact(t.Context(), r, func(tx *Tx) error {
+					if _, err := tx.Get(t.Context(), "credit", Stale()); errors.Is(err, ErrNotFound) {
+						return outcome
+					}
+					return tx.Delete("credit")
+				})
+			})
+			k.ok(k.next("get"), `{"entry":null,"rev":1}`)
+			k.ok(k.next("txn"), `{"applied":false,"rev":2,"results":[{"entry":{"key":"credit","value":1,"rev":2}}]}`)
+			k.ok(k.next("txn"), `{"applied":true,"rev":3,"results":[{"existed":true}]}`)
+			if rev, err := transaction.wait(); err != nil || rev != 3 {
+				t.Errorf("applied at %d, %v", rev, err)
+			}
+			k.leave(r)
+		})
+	}
+}
+
+// On a busy key, each confirmation would be a conflict.
+func TestTransact_that_writes_nothing_ends_after_one_linearizable_read(t *testing.T) {
+	const bid = `{"key":"bid","value":7,"version":1,"rev":2}`
+	for _, outcome := range []error{errors.New("too low"), nil} {
+		inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+			r, k := s.join(c, JoinOptions{})
+			check := func(read func(tx *Tx), respond func()) {
+				t.Helper()
+				transaction := async(func() (uint64, error) {
+					return Transact(t.Context(), r, func(tx *Tx) error { read(tx); return outcome })
+				})
+				respond()
+				if rev, err := transaction.wait(); !errors.Is(err, outcome) || err == nil && rev != 5 {
+					t.Errorf("ended at %d with %v", rev, err)
+				}
+			}
+			check(func(tx *Tx) { _, _ = tx.Get(t.Context(), "bid") }, func() {
+				k.ok(k.next("get"), `{"entry":`+bid+`,"rev":5}`)
+			})
+			check(func(tx *Tx) { _, _ = tx.Entries(t.Context(), "b") }, func() {
+				k.ok(k.next("list"), `{"entries":[`+bid+`],"rev":5}`)
+			})
+			// Two reads need a confirmation. If that fails, its response is one read of both keys.
+			check(func(tx *Tx) { _, _ = tx.Get(t.Context(), "bid"); _, _ = tx.Get(t.Context(), "open") }, func() {
+				k.ok(k.next("get"), `{"entry":null,"rev":1}`)
+				k.ok(k.next("get"), `{"entry":null,"rev":1}`)
+				k.ok(k.next("txn"), `{"applied":false,"rev":5,"results":[{"entry":`+bid+`},{"entry":null}]}`)
+			})
+			k.leave(r)
+		})
+	}
+}
