@@ -21,6 +21,17 @@ func TestHints_KeepSecrets(t *testing.T) {
 	}
 }
 
+// The rule covers many stores, and the guest may write the condition's key in one of them, as it would a PIN.
+func TestHints_HaveNoConditionForAWildcardStore(t *testing.T) {
+	p := guestRules(t, `read: {store: "*", key: pin}, create: [
+		{store: "room-*", key: door, while: {pin: 1234}}, {store: room-1, key: pin}]`)
+	got, _ := json.Marshal(p.Hints(author)["create"])
+	const want = `[{"store":"room-*","name":"door"},{"store":"room-1","name":"pin"}]`
+	if string(got) != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
 func TestClosestRule_SaysWhyItDoesNotMatch(t *testing.T) {
 	p := guestRules(t, `create: [vote/$user, out/$usr, {key: buzzer, while: {out/$usr: null}}, {store: s, key: k}]`)
 	for key, want := range map[string]string{
