@@ -1,8 +1,10 @@
 """`change` and `transact`, in all three clients."""
 
 import asyncio
+import contextlib
 import functools
 import inspect
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -249,3 +251,24 @@ async def test_a_base_exception_fails_only_its_own_write(room, kind):
     outcomes = await asyncio.gather(*calls, return_exceptions=True)
     assert [type(outcome) for outcome in outcomes[1:3]] == [kind, kind]
     assert room.to_dict() == {"before": 1, "after": 1}
+
+
+@pytest.mark.parametrize("fails", [True, False])
+async def test_a_call_that_writes_nothing_ends_although_its_key_changes_during_each_run(call, backend, fails):
+    backend.set("bid", 0)
+    seen = []
+
+    def bid(value):
+        seen.append(value)
+        if len(seen) < 10:
+            with ThreadPoolExecutor() as rival:
+                rival.submit(backend.add, "bid").result()
+        if fails:
+            raise ValueError("too low")
+
+    async def over_http(tx):
+        bid(await tx.get("bid"))
+
+    with pytest.raises(ValueError, match="too low") if fails else contextlib.nullcontext():
+        await call("transact", over_http if call.kind == "http" else lambda tx: bid(tx.get("bid")))
+    assert len(seen) == (2 if call.kind == "room" else 1)

@@ -214,3 +214,24 @@ def test_a_fork_sees_the_renewals_and_the_end_of_its_parents_lock(backend, monke
         assert not is_lost_in_fork(end_of_first_lease)
     assert is_lost_in_fork(end_of_first_lease)
     child.join()
+
+
+async def test_a_restarted_app_takes_back_its_own_claim(node, backend):
+    async with (
+        node.join(backend.name, ref="ada") as before,
+        node.join(backend.name, ref="ada") as after,
+        node.join(backend.name, ref="bob") as other,
+        node.join(backend.name) as nameless,
+        node.join(backend.name) as stranger,
+    ):
+        assert await before.claim("seat").take(ttl=600)
+        assert await nameless.claim("stool").take()
+        await before.set("booked", True)
+        deadline = before.entry("seat").expires_at
+        assert not await after.claim("seat").take()
+        assert not await other.claim("seat").take(take_over=True)
+        assert not await stranger.claim("stool").take(take_over=True)
+        assert not await after.claim("booked").take(take_over=True)
+        assert await after.claim("seat").take(take_over=True)
+        assert abs((after.entry("seat").expires_at - deadline).total_seconds()) < 60
+        await before.claim("seat").wait_lost()

@@ -28,6 +28,7 @@ class Write:
     rebuilds: bool = False  # it depends on the local copy, so a conflict is a reason to try again
     guards: tuple[Lock, ...] = ()  # it is applied only while these locks are held
     leads: bool = False  # it must be the first of its batch
+    caught_up: bool = False  # a conflict has brought the local copy up to date since the call
     sent: bool = False  # the servers may have applied it
     overdue: Callable[[], None] | None = None  # ends it, if its timeout has passed during this attempt
     refusal: ConclaveError | None = None  # of the last attempt
@@ -51,7 +52,9 @@ class Batch:
             return False
         try:
             draft = self._run(write)
-            body = write.request or _body(write, draft)
+            # A first write has seen the outcomes of all earlier ones, so on a current copy its reads are final (W13).
+            is_final = write.caught_up and not self.writes and not draft.operations
+            body = write.request or _body(write, draft.operations, [] if is_final else draft.conditions)
         except Exception:
             if self.writes:  # the function has seen writes that may still be refused, so it runs again after them
                 return False
@@ -104,9 +107,9 @@ class Batch:
         return [from_wire(outcome["error"]) if "error" in outcome else outcome["ok"] for outcome in ok["outcomes"]]
 
 
-def _body(write: Write, draft: Draft) -> str | None:
-    conditions = [*fence_conditions({lock.place: lock.fence for lock in write.guards}), *draft.conditions]
-    operations = ",".join(op.text for op in draft.operations)
-    if not conditions and len(draft.operations) < 2:
+def _body(write: Write, writes: list[Operation], reads: list[Object]) -> str | None:
+    conditions = [*fence_conditions({lock.place: lock.fence for lock in write.guards}), *reads]
+    operations = ",".join(op.text for op in writes)
+    if not conditions and len(writes) < 2:
         return operations or None
     return check_size(f'{{"do":"txn","if":[{",".join(map(dumps, conditions))}],"then":[{operations}]}}')

@@ -42,11 +42,22 @@ class Claim:
     def _is_bound(self) -> bool:
         return self.holder is not None and self.holder == self._core.peer
 
-    async def take(self, value: object = True, *, ttl: float | None = None) -> bool:
+    def _is_of_same_user(self, entry: Object) -> bool:
+        peers, author = self._core.replica.peers, entry["by"]
+        own = peers.get(self._core.peer or "", {})
+        # Without the list of peers, only the author tells who the holder is.
+        holder = peers.get(self.holder or "") or (author if author.get("peer") == self.holder else {})
+        field = "user" if own.get("user") else "ref"
+        return bool(self.holder and own.get(field)) and own[field] == holder.get(field)
+
+    async def take(self, value: object = True, *, ttl: float | None = None, take_over: bool = False) -> bool:
         """Take the claim if it is free, store `value` under its key, and return `mine`. A lost race is not an error.
 
         With `ttl`, the claim ends after this many seconds. Taking it again keeps its deadline, or starts a new hold if
         the old one is just ending.
+
+        With `take_over`, the call also takes the claim from another peer of the same user, such as this app before a
+        restart, and keeps its deadline. Without tokens, `ref` identifies the user.
         """
         core = self._core
         core.home.check("a claim")
@@ -55,7 +66,7 @@ class Claim:
 
         def build(draft: Draft) -> Sent | None:
             entry = core.replica.entries.get(self._place)
-            if entry and not self._is_bound():
+            if entry and not self._is_bound() and not (take_over and self._is_of_same_user(entry)):
                 return None
             kept = deadlines.shortened(self._place, ttl_ms)
             draft.write(conditional(put | present(ttl_ms=kept), entry["rev"] if entry else 0))

@@ -90,22 +90,23 @@ class Remote:
 
     async def entries(self, prefix: str, timeout: float | None = None) -> tuple[list[Object], int]:
         """Return the entries under a prefix, and the revision of their first page."""
+        return _joined(await self.entry_pages(prefix, timeout), "entries")
+
+    async def entry_pages(self, prefix: str, timeout: float | None) -> list[Object]:
         try:
-            return await self._list(self._path, "entries", present(prefix=prefix or None), timeout)
+            return await self._pages(self._path, "entries", present(prefix=prefix or None), timeout)
         except ConclaveError as error:
             if self._is_absent(error):
-                return [], 0
+                return [{"entries": []}]
             raise
 
-    async def _list(self, path: str, field: str, query: Object, timeout: float | None) -> tuple[list[Object], int]:
-        page = await self._request("GET", path, query=query, timeout=timeout, returns=field)
-        items, rev = page[field], page.get("rev", 0)  # a list of peers has none
-        while page.get("next"):
-            page = await self._request(
-                "GET", path, query={**query, "after": page["next"]}, timeout=timeout, returns=field
+    async def _pages(self, path: str, field: str, query: Object, timeout: float | None) -> list[Object]:
+        pages = [await self._request("GET", path, query=query, timeout=timeout, returns=field)]
+        while after := pages[-1].get("next"):
+            pages.append(
+                await self._request("GET", path, query={**query, "after": after}, timeout=timeout, returns=field)
             )
-            items += page[field]
-        return items, rev
+        return pages
 
     async def tally_items(self, prefix: str) -> Tally:
         entries, rev = await self.entries(prefix)
@@ -179,7 +180,7 @@ class Remote:
                 result = await run(draft, reads)
             except Exception as error:
                 # The reads are separate requests, so the function may have failed on a state that never existed.
-                if len(draft.conditions) > 1 and not isinstance(error, ConclaveError):
+                if reads.requests > 1 and not isinstance(error, ConclaveError):
                     try:
                         await remote._commit([], draft.conditions, left())
                     except ConclaveError as refusal:
@@ -188,8 +189,10 @@ class Remote:
                 raise
             finally:
                 draft.over = True
-            if draft.operations or draft.conditions:
+            if draft.operations or reads.requests > 1:
                 await remote._commit(draft.operations, draft.conditions, left())
+            elif reads.requests and remote.guards:  # one linearizable read needs no confirmation, but the fence does
+                await remote._commit([], [], left())
             return result
 
         return await self._until_no_conflict(attempt, timeout, "what the transaction reads")
@@ -241,7 +244,7 @@ class Remote:
         return await was_held(self._request("DELETE", path, query={"break": "true"}))
 
     async def peers(self) -> list[Peer]:
-        peers, _ = await self._list(f"{self.room_path}/peers", "peers", {}, None)
+        peers, _ = _joined(await self._pages(f"{self.room_path}/peers", "peers", {}, None), "peers")
         return [to_peer(p) for p in sorted(peers, key=lambda p: p["joined_rev"])]
 
     async def send(self, topic: str, data: object, to: Mapping[str, Sequence[str]] | None) -> None:
@@ -270,6 +273,7 @@ class Reads:
     """What one run of a transaction's function has read. An async function loads before it reads."""
 
     def __init__(self, remote: Remote, left: Callable[[], float]) -> None:
+        self.requests = 0  # each of them has read at another moment
         self._remote = remote
         self._left = left
         self._keys: dict[Place, Object | None] = {}
@@ -279,11 +283,16 @@ class Reads:
         (store, name), remote = place, self._remote.in_store(place[0])
         # The first result stays, also among concurrent reads: the conditions must be those of what the function saw.
         if is_prefix and place not in self._lists:
-            entries, _ = self._lists.setdefault(place, await remote.entries(name, self._left()))
+            pages = await remote.entry_pages(name, self._left())
+            self.requests += len(pages)
+            entries, _ = self._lists.setdefault(place, _joined(pages, "entries"))
             for entry in entries:
                 self._keys.setdefault((store, entry["key"]), entry)
         elif not is_prefix and place not in self._keys:
-            found = None if self._is_listed(place) else await remote.entry(name, self._left())
+            found = None
+            if not self._is_listed(place):
+                found = await remote.entry(name, self._left())
+                self.requests += 1
             self._keys.setdefault(place, None if self._is_listed(place) else found)
 
     def _is_listed(self, place: Place) -> bool:
@@ -296,6 +305,11 @@ class Reads:
     def entries(self, store: str, prefix: str) -> tuple[list[Object], int]:
         finish(self.load((store, prefix), is_prefix=True))
         return self._lists[store, prefix]
+
+
+def _joined(pages: list[Object], field: str) -> tuple[list[Object], int]:
+    """Return the items of all pages, and the revision of the first one. A list of peers has none."""
+    return [item for page in pages for item in page[field]], pages[0].get("rev", 0)
 
 
 async def _confirm(locks: list[HttpLock], timeout: float) -> None:

@@ -232,7 +232,7 @@ class Store:
 
         The function reads the local copy, and must not be async. It runs again if something that it has read has
         changed, so it must have no side effects. If that goes on until the timeout, `conflict` is raised.
-        An exception of the function is raised once the servers have confirmed what it has read, or cannot do so.
+        An exception of the function is raised once the local copy is known to be current, or that cannot be checked.
         """
         fences, results = self._scope.fences(), list[T]()
 

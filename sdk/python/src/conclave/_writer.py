@@ -6,7 +6,6 @@ One request is in flight at a time, so no write overtakes another. What has queu
 from __future__ import annotations
 
 import asyncio
-import math
 from collections import OrderedDict
 from typing import TYPE_CHECKING
 
@@ -35,7 +34,7 @@ class Writer:
         self._queue: OrderedDict[Write, None] = OrderedDict()
         self._awaited: set[Write] = set()
         self._in_flight = False
-        self._conflict_at = -math.inf
+        self._conflicts = 0
         self.task = asyncio.create_task(self._run(), name="conclave writer")
 
     @property
@@ -53,7 +52,7 @@ class Writer:
         return write.result
 
     async def submit(self, write: Write, timeout: float) -> Object:
-        timer = asyncio.get_running_loop().call_later(timeout, self._expire, write, timeout, now())
+        timer = asyncio.get_running_loop().call_later(timeout, self._expire, write, timeout, self._conflicts)
         self._awaited.add(write)
         try:
             return await self.enqueue(write)
@@ -61,9 +60,9 @@ class Writer:
             timer.cancel()
             self._awaited.discard(write)
 
-    def _expire(self, write: Write, timeout: float, begun: float) -> None:
-        if write.sent and not write.overdue and self._core.ready and self._conflict_at >= begun:
-            write.overdue = lambda: self._expire(write, timeout, begun)
+    def _expire(self, write: Write, timeout: float, earlier_conflicts: int) -> None:
+        if write.sent and not write.overdue and self._core.ready and self._conflicts > earlier_conflicts:
+            write.overdue = lambda: self._expire(write, timeout, earlier_conflicts)
             timer = asyncio.get_running_loop().call_later(OVERTIME, write.overdue)
             write.result.add_done_callback(lambda _: timer.cancel())
             return
@@ -94,9 +93,9 @@ class Writer:
 
     async def _attempt(self) -> ConclaveError | None:
         """Try the first writes once. Return the refusal if it is a reason to pause before the next attempt."""
-        batch = Batch(self._core)
+        batch, waiting, earlier_conflicts = Batch(self._core), list(self._queue), self._conflicts
         try:
-            for write in list(self._queue):
+            for write in waiting:
                 if write.result.done():
                     del self._queue[write]
                 elif not batch.add(write):
@@ -111,19 +110,24 @@ class Writer:
         try:
             ok, repeated = await self._send(body, batch.writes) if (body := batch.request()) else ({}, False)
         except ConclaveError as error:
-            return self._refused(batch.writes, error)
-        for write, outcome in zip(batch.writes, batch.outcomes(ok), strict=False):
-            self._conclude(write, outcome, repeated)
-        for write in batch.writes:
-            write.sent = False
-        return None if batch.writes[0].result.done() else batch.writes[0].refusal
+            refusal = self._refused(batch.writes, error)
+        else:
+            for write, outcome in zip(batch.writes, batch.outcomes(ok), strict=False):
+                self._conclude(write, outcome, repeated)
+            for write in batch.writes:
+                write.sent = False
+            refusal = None if batch.writes[0].result.done() else batch.writes[0].refusal
+        if self._conflicts > earlier_conflicts:  # the events up to a conflict arrive before it
+            for write in waiting:
+                write.caught_up = True
+        return refusal
 
     def _conclude(self, write: Write, outcome: Object | ConclaveError, repeated: bool = False) -> None:
         """Give a write its outcome, or leave it in the queue if its function has to run again."""
         if isinstance(outcome, ConclaveError):
             stale = is_stale(outcome) and not is_hidden_conflict(outcome)
             if write.rebuilds and stale:
-                self._conflict_at = now()
+                self._conflicts += 1
             if outcome.retry == "safe" or (write.rebuilds and stale):
                 write.sent, write.refusal = False, outcome
             else:
@@ -131,7 +135,7 @@ class Writer:
         elif outcome.get("applied", True):
             self._settle(write, {**(outcome.get("results") or [outcome])[0], "repeated": repeated})
         elif write.rebuilds:
-            self._conflict_at = now()
+            self._conflicts += 1
             write.refusal = ConclaveError("conflict", "others kept changing what the function has read")
         else:
             self._settle(write, lock_lost(write.guards[-1].place[1], "the servers have refused its fence"))
