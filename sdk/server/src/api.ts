@@ -14,6 +14,14 @@ export interface Holdings {
   guards: Clause[]
 }
 
+/** A list that was read in pages, each at another moment. */
+export interface List<T> {
+  items: T[]
+  /** The revision of the first page. */
+  rev: number
+  pages: number
+}
+
 /** Which session of a room a handle uses. */
 export interface RoomOptions {
   /** Only this session, such as a webhook's `data.session`. Once it has ended, calls reject with `session_ended`. */
@@ -69,18 +77,20 @@ export class RoomApi {
     }
   }
 
-  /** Returns the items of all pages of a list, and the revision of the first page. */
-  async list<T>(path: string, field: string, query?: Call['query']): Promise<{ items: T[]; rev: number }> {
+  /** Returns the items of all pages of a list. */
+  async list<T>(path: string, field: string, query?: Call['query']): Promise<List<T>> {
     const items: T[] = []
+    let pages = 0
     let rev: number | undefined
     let after: string | undefined
     do {
       const page = await this.read<Record<string, any>>(path, field, { ...query, limit: 1000, after })
       items.push(...(page?.[field] ?? []))
+      pages++
       rev ??= page?.rev
       after = page?.next
     } while (after)
-    return { items, rev: rev ?? 0 }
+    return { items, rev: rev ?? 0, pages }
   }
 
   async entry(store: string, key: string): Promise<Entry | undefined> {
@@ -106,7 +116,7 @@ export class RoomApi {
 
   /** Like `commit`, but returns the results of the operations if they were applied. */
   async apply(operations: Clause[], conditions: Clause[] = []): Promise<Clause[] | undefined> {
-    const guards = operations.length ? (this.held?.guards ?? []) : []
+    const guards = this.held?.guards ?? []
     const results = await this.txn(operations, [...guards, ...conditions])
     if (results) return results
     if (guards.length && !(conditions.length && (await this.txn([], guards))))

@@ -7,7 +7,7 @@ import {
   type TopicOf,
   type TxOperations,
 } from '@conclave/client'
-import type { Clause, RoomApi } from './api.js'
+import type { Clause, List, RoomApi } from './api.js'
 import { badRequest, checkOptions, copy, hasCode } from './input.js'
 import { exactCopy } from './numbers.js'
 import { backoff, sleep } from './time.js'
@@ -72,12 +72,10 @@ function refuseComputed(op?: Clause) {
   if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`)
 }
 
-type List = { items: Entry[]; rev: number }
-
 /** One run of a transaction's function: what it has read, and what it wants to write. */
 export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Record<string, any>> {
   private readonly keys = new Map<string, Promise<Entry | undefined>>()
-  private readonly lists = new Map<string, Promise<List>>()
+  private readonly lists = new Map<string, Promise<List<Entry>>>()
   private readonly operations: Clause[] = []
   private over = false
 
@@ -153,26 +151,30 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
     this.operations.push(operation)
   }
 
-  /** Reports whether everything that was read is unchanged. If so, and with `write`, the writes are applied. */
+  /** Reports whether all reads were true at one moment. If so, and with `write`, the writes are applied. */
   async commit(write: boolean): Promise<boolean> {
     this.over = true
     const { store } = this
     const conditions: Clause[] = []
     let sawEntries = false
+    let requests = this.keys.size
     for (const [key, read] of this.keys) {
       const entry = await read
       sawEntries ||= !!entry
       conditions.push(entry ? { store, key, rev: entry.rev } : { store, key, absent: true })
     }
     for (const [prefix, read] of this.lists) {
-      const { items, rev } = await read
+      const { items, rev, pages } = await read
+      requests += pages
       sawEntries ||= items.length > 0
       conditions.push({ store, prefix, count: items.length, max_rev: rev })
     }
     const operations = write ? this.operations : []
-    if (!operations.length && !conditions.length) return true
+    // One linearizable read needs no confirmation, which on a busy key would fail each time. A fence still needs one.
+    const isFinal = !operations.length && requests < 2
+    if (isFinal && !(write && this.api.held?.guards.length)) return true
     try {
-      return await this.api.commit(operations, conditions)
+      return await this.api.commit(operations, isFinal ? [] : conditions)
     } catch (error) {
       if (operations.length || !hasCode(error, 'no_session')) throw error
       return !sawEntries // a room without a session is empty

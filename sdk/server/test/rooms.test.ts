@@ -493,3 +493,30 @@ test('a wrong prefix or a decoded slash is an error, and no absent key', async (
   const decoded = createBackend({ servers: conclave.servers, key: conclave.key, fetch: decoding }).room(name)
   await expect(decoded.get('k')).rejects.toMatchObject({ code: 'bad_request', message: expect.stringMatching(/%2F/) })
 })
+
+test('a call that writes nothing runs once after one read, however busy its key is', async () => {
+  const room = await open({ bid: 0 })
+  let runs = 0
+  const read = (how: 'get' | 'entries', error?: Error) =>
+    room.transact(async tx => {
+      await tx[how]('bid')
+      if (++runs < 10) await room.add('bid', 1)
+      if (error) throw error
+    })
+  for (const how of ['get', 'entries'] as const) {
+    await read(how)
+    await expect(read(how, new Error('too low'))).rejects.toThrow('too low')
+  }
+  expect(runs).toBe(4)
+})
+
+test('a fenced call that writes nothing sends its fence', async () => {
+  const room = await open({ bid: 0 })
+  let outcome: unknown
+  const held = room.fenced('auction', async ({ store }) => {
+    await room.breakLock('auction')
+    outcome = await store.transact(tx => tx.get('bid')).catch(e => e.code)
+  })
+  await held.catch(() => {})
+  expect(outcome).toBe('stale_fence')
+})

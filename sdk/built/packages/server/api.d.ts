@@ -10,6 +10,13 @@ export interface Holdings {
     /** The conditions of every write: that the locks of `fenced` are still held. */
     guards: Clause[];
 }
+/** A list that was read in pages, each at another moment. */
+export interface List<T> {
+    items: T[];
+    /** The revision of the first page. */
+    rev: number;
+    pages: number;
+}
 /** Which session of a room a handle uses. */
 export interface RoomOptions {
     /** Only this session, such as a webhook's `data.session`. Once it has ended, calls reject with `session_ended`. */
@@ -33,17 +40,11 @@ export declare class RoomApi {
     call<T>(call: Call): Promise<T>;
     /** Returns `undefined` if the resource, or the room's session, does not exist. */
     read<T>(path: string, returns: string, query?: Call['query']): Promise<T | undefined>;
-    /** Returns the items of all pages of a list, and the revision of the first page. */
-    list<T>(path: string, field: string, query?: Call['query']): Promise<{
-        items: T[];
-        rev: number;
-    }>;
+    /** Returns the items of all pages of a list. */
+    list<T>(path: string, field: string, query?: Call['query']): Promise<List<T>>;
     entry(store: string, key: string): Promise<Entry | undefined>;
     /** Lists entries in the order of their creation, as the client does. */
-    entries(store: string, prefix: string): Promise<{
-        items: Entry<unknown>[];
-        rev: number;
-    }>;
+    entries(store: string, prefix: string): Promise<List<Entry<unknown>>>;
     /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
     commit(operations: Clause[], conditions?: Clause[]): Promise<boolean>;
     /** Like `commit`, but returns the results of the operations if they were applied. */

@@ -89,18 +89,20 @@ var RoomApi = class _RoomApi {
       throw error;
     }
   }
-  /** Returns the items of all pages of a list, and the revision of the first page. */
+  /** Returns the items of all pages of a list. */
   async list(path, field, query) {
     const items = [];
+    let pages = 0;
     let rev;
     let after;
     do {
       const page = await this.read(path, field, { ...query, limit: 1e3, after });
       items.push(...page?.[field] ?? []);
+      pages++;
       rev ?? (rev = page?.rev);
       after = page?.next;
     } while (after);
-    return { items, rev: rev ?? 0 };
+    return { items, rev: rev ?? 0, pages };
   }
   async entry(store, key) {
     const entry = await this.read(`/stores/${segment("store", store)}/keys/${segment("key", key)}`, "value");
@@ -122,7 +124,7 @@ var RoomApi = class _RoomApi {
   }
   /** Like `commit`, but returns the results of the operations if they were applied. */
   async apply(operations, conditions = []) {
-    const guards = operations.length ? this.held?.guards ?? [] : [];
+    const guards = this.held?.guards ?? [];
     const results = await this.txn(operations, [...guards, ...conditions]);
     if (results) return results;
     if (guards.length && !(conditions.length && await this.txn([], guards)))
@@ -715,26 +717,29 @@ var Attempt = class {
     if (this.over) throw badRequest("the transaction is over; await everything inside the transaction's function");
     this.operations.push(operation);
   }
-  /** Reports whether everything that was read is unchanged. If so, and with `write`, the writes are applied. */
+  /** Reports whether all reads were true at one moment. If so, and with `write`, the writes are applied. */
   async commit(write) {
     this.over = true;
     const { store } = this;
     const conditions = [];
     let sawEntries = false;
+    let requests = this.keys.size;
     for (const [key, read] of this.keys) {
       const entry = await read;
       sawEntries || (sawEntries = !!entry);
       conditions.push(entry ? { store, key, rev: entry.rev } : { store, key, absent: true });
     }
     for (const [prefix, read] of this.lists) {
-      const { items, rev } = await read;
+      const { items, rev, pages } = await read;
+      requests += pages;
       sawEntries || (sawEntries = items.length > 0);
       conditions.push({ store, prefix, count: items.length, max_rev: rev });
     }
     const operations = write ? this.operations : [];
-    if (!operations.length && !conditions.length) return true;
+    const isFinal = !operations.length && requests < 2;
+    if (isFinal && !(write && this.api.held?.guards.length)) return true;
     try {
-      return await this.api.commit(operations, conditions);
+      return await this.api.commit(operations, isFinal ? [] : conditions);
     } catch (error) {
       if (operations.length || !hasCode(error, "no_session")) throw error;
       return !sawEntries;
