@@ -72,7 +72,7 @@ const (
 	ControlDelayEnd  ControlKind = 11 // timer: Store, Key; the delay of a lock is over
 	ControlHash      ControlKind = 12 // all replicas hash their states: Part, Parts; Rev is HashVersion
 	ControlTellQueue ControlKind = 13 // timer: Store, Key; watchers are told of the queue of a lock
-	ControlTidy      ControlKind = 14 // timer: a lasting session drops what is too old
+	ControlTidy      ControlKind = 14 // timer: a session drops what is too old
 
 	ControlTellChanged ControlKind = 15 // timer: webhooks get the state of a session that has changed
 )

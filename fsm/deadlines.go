@@ -24,7 +24,7 @@ func (s *Session) deadlines(f func(Deadline)) {
 	if s.tidyAt != 0 {
 		f(tidyDeadline(s))
 	}
-	if len(s.untold.Webhooks) > 0 {
+	if s.untold.pending() {
 		f(changedDeadline(s))
 	}
 	s.Peers(func(p *Peer) bool {
@@ -178,7 +178,7 @@ func (s *Session) pending(timer *Control) (Deadline, bool) {
 	case ControlTidy:
 		return tidyDeadline(s), s.tidyAt != 0
 	case ControlTellChanged:
-		return changedDeadline(s), len(s.untold.Webhooks) > 0
+		return changedDeadline(s), s.untold.pending()
 	case ControlIdleEnd:
 		return idleDeadline(s), !s.joined && s.Idle > 0
 	}

@@ -28,6 +28,7 @@ func (v *View) Fit(room string, by *Caller, f Fill) *Refusal {
 		}
 	}
 	own, _ := ses.callers.get(by.Address)
+	asLasting, ownAsLasting := c.heldAsLasting()
 	// last is the end of the series, which is checked as any write is. All before it is taken as done.
 	var last Totals
 	if f.Growing.Bytes > 0 || f.After.Bytes > ses.bytes {
@@ -35,7 +36,9 @@ func (v *View) Fit(room string, by *Caller, f Fill) *Refusal {
 	}
 	if f.Reopens {
 		c.assume(-1, ses.held, own, c.under)
+		c.assumeLasting(-1, asLasting, ownAsLasting)
 		ses, own, last.Rooms = Session{Lasting: f.Lasting}, Totals{}, 1
+		asLasting, ownAsLasting = Totals{}, Totals{}
 		c.under = ses.underPolicy()
 	}
 
@@ -43,13 +46,15 @@ func (v *View) Fit(room string, by *Caller, f Fill) *Refusal {
 	more := f.After.charged() - Extent{ses.keys, ses.bytes}.charged()
 	callers := max(more, f.Growing.charged()-own.Bytes)
 	if f.Lasting && !ses.Lasting {
-		all, theirs := Totals{Rooms: 1, Bytes: ses.held.Bytes + more}, Totals{Rooms: 1, Bytes: own.Bytes + callers}
+		all := Totals{Rooms: 1, Bytes: asLasting.Bytes + more}
+		theirs := Totals{Rooms: 1, Bytes: ownAsLasting.Bytes + callers}
 		if no := c.withinLasting(all, theirs, by.Token != nil); no != nil {
 			return no
 		}
 	}
 	beforeLast := func(bytes int) Totals { return Totals{Bytes: bytes - last.Bytes} }
 	c.assume(1, beforeLast(more), beforeLast(callers), beforeLast(f.After.Bytes-ses.bytes))
+	c.assumeLasting(1, beforeLast(more), beforeLast(callers))
 	return c.mayHold(last)
 }
 
@@ -67,11 +72,15 @@ func (c *change) assume(n int, all, callers, underPolicy Totals) {
 	s, address := c.s, c.caller.Address
 	s.held = s.held.plus(n, all)
 	s.callers = sumsPlus(&s.callers, n, map[string]Totals{address: callers})
-	if c.ses.Lasting {
-		s.lasting = sumsPlus(&s.lasting, n, map[string]Totals{address: callers, allLasting: all})
-	}
 	if c.policy.limited() {
 		s.under = sumsPlus(&s.under, n, map[string]Totals{c.policy.rooms: underPolicy})
+	}
+}
+
+// assumeLasting is assume for the sums of persistent rooms.
+func (c *change) assumeLasting(n int, all, callers Totals) {
+	if c.ses.Lasting {
+		c.s.lasting = sumsPlus(&c.s.lasting, n, map[string]Totals{c.caller.Address: callers, allLasting: all})
 	}
 }
 

@@ -1,6 +1,10 @@
 package fsm
 
-import "conclave/internal/ledger"
+import (
+	"slices"
+
+	"conclave/internal/ledger"
+)
 
 // idleTime is how long a ring without new frames keeps its old ones, in ms of cluster time. It is
 // the longest grace of a peer: a peer that comes back within it finds in the ring what it missed. Most rooms are
@@ -11,10 +15,14 @@ const idleTime = 10 * 60 * 1000
 // many rooms that became idle together.
 const maxIdleDropped = 1024
 
-// minFrameBytes is how many bytes of frames all rings together may always hold. If they hold more than they may, those
-// that get new frames keep the old ones only for readTime, in ms of cluster time, so that the watchers can read them.
-const readTime = 1000
+// If all rings together hold more than they may, they lose their oldest frames, an eighth of their time span at once.
+// A frame stays at least for readTime, in ms of cluster time, so that the watchers can read it.
+const (
+	agePart  = 8
+	readTime = 1000
+)
 
+// minFrameBytes is how many bytes of frames all rings together may always hold.
 var minFrameBytes = 64 << 20 // a variable so that tests can lower it
 
 // The ring of a persistent session keeps its last frames after idleTime, so that an operator can still see who did what.
@@ -29,6 +37,8 @@ const (
 type idleRings struct {
 	recent ledger.Pool[*Ring] // those that hold frames; the oldest has been idle for longest
 	tails  ledger.Pool[*Ring] // idle ones that keep their last frames
+
+	restUntil int64 // cluster time before which dropExcess does not search again, after it has found only new frames
 }
 
 // limit sets how many bytes all frames may have.
@@ -50,39 +60,61 @@ func (q *idleRings) drop(r *Ring) {
 	q.tails.Remove(&r.asTail)
 }
 
-// givesWay reports whether a ring must do without its older frames: all frames have too many bytes, and either nobody
-// holds more than the ring's holder, or it would not be enough if the largest holder had nothing.
-func (q *idleRings) givesWay(r *Ring) bool {
-	if q.recent.Used() <= q.recent.Max {
-		return false
-	}
-	_, largest := q.recent.Largest()
-	return q.recent.UsedBy(r.holder) >= largest || q.recent.Used()-largest > q.recent.Max
-}
-
-// dropIdleFrames empties the rings that have had no new frame for idleTime. While all frames have too many bytes, it
-// also empties others.
+// dropIdleFrames empties the rings that have had no new frame for idleTime.
 func (q *idleRings) dropIdleFrames(now int64) {
 	for range maxIdleDropped {
-		r := q.nextToEmpty(now)
-		if r == nil {
+		oldest := q.recent.Oldest()
+		if oldest == nil || oldest.Value.newestAt+idleTime > now {
 			return
 		}
-		if q.drop(r); r.lasting {
-			r.keepTail(tailBytes)
-			q.tails.Reserve(&r.asTail, r.holder, r.memory(), (*Ring).dropFrames)
-		} else {
-			r.dropFrames()
+		q.empty(oldest.Value)
+	}
+}
+
+// empty drops the frames of a ring, except for the tail of a persistent session.
+func (q *idleRings) empty(r *Ring) {
+	q.drop(r)
+	if !r.lasting {
+		r.dropFrames()
+		return
+	}
+	r.keepTail(tailBytes)
+	q.tails.Reserve(&r.asTail, r.holder, r.memory(), (*Ring).dropFrames)
+}
+
+// dropExcess drops old frames while all together have too many bytes. The largest holder loses first. The others lose
+// only if none is large, or if it would not be enough that the largest had nothing.
+func (q *idleRings) dropExcess(now int64) {
+	for q.recent.Used() > q.recent.Max && now >= q.restUntil {
+		if q.shorten(q.recent.OfLargest(), now) {
+			continue
+		}
+		_, largest := q.recent.Largest()
+		if q.recent.Used()-largest <= q.recent.Max || !q.shorten(slices.Collect(q.recent.All), now) {
+			q.restUntil = now + readTime/agePart
 		}
 	}
 }
 
-func (q *idleRings) nextToEmpty(now int64) *Ring {
-	ofLargest, _ := q.recent.Largest()
-	for _, e := range [...]*ledger.Entry[*Ring]{ofLargest, q.recent.Oldest()} {
-		if e != nil && (e.Value.newestAt+idleTime <= now || e.Value.newestAt+readTime <= now && q.givesWay(e.Value)) {
-			return e.Value
+// shorten drops the frames in the oldest part of the time that some rings span together. It returns false if they
+// span no more than readTime. Each call shortens the span by a fixed part, so calls are rare, and need no index.
+func (q *idleRings) shorten(rings []*Ring, now int64) bool {
+	var span int64
+	for _, r := range rings {
+		span = max(span, now-r.oldestAt())
+	}
+	if span <= readTime {
+		return false
+	}
+	before := now - max(span-span/agePart, readTime)
+	for _, r := range rings {
+		switch {
+		case r.newestAt < before:
+			q.empty(r)
+		case r.oldestAt() < before:
+			r.dropBefore(before)
+			q.recent.Resize(&r.asRecent, r.memory())
 		}
 	}
-	return nil
+	return true
 }

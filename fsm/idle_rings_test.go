@@ -147,7 +147,7 @@ func TestRegression_RingsOfBusyRoomsAreBounded(t *testing.T) {
 		most = max(most, d.m.idle.recent.Used())
 	}
 	lastSecond := readTime / every * (2*len(value) + 1000)
-	if most > minFrameBytes+2*lastSecond || most < minFrameBytes {
+	if most > minFrameBytes+2*lastSecond || most < minFrameBytes*7/8 {
 		t.Errorf("the rings held %d MiB, want about %d", most>>20, minFrameBytes>>20)
 	}
 	for i := range rooms {
@@ -219,5 +219,29 @@ func TestRegression_OneCallerDoesNotEmptyTheRingsOfOthers(t *testing.T) {
 	}
 	if used := d.m.idle.recent.Used(); used > minFrameBytes || used < minFrameBytes/2 {
 		t.Errorf("the rings hold %d bytes", used)
+	}
+}
+
+// When all rings were full, the one that got a frame kept only its last second, while others kept minutes. So a client
+// that was away for a few seconds got a reset.
+func TestRegression_FullRingsLoseTheirOldestFramesFirst(t *testing.T) {
+	for _, openers := range []int{1, 100} { // one large holder, and none
+		d := newDriven(t)
+		lowerFrameBytes(t)
+		d.m.Apply(d.at(1, Command{Kind: CommandLimits, Limits: &Totals{Bytes: minFrameBytes}}))
+		const rooms, every, away = 100, 50, 15_000
+		for i := range 2000 {
+			now, room := int64(every*i), fmt.Sprint("room-", i%rooms)
+			by := Caller{Address: fmt.Sprint("opener-", i%openers)}
+			cmd := single(room, by, putOp("k", `"`+strings.Repeat("x", 3_000)+`"`))
+			cmd.Open = &Open{Limits: standardLimits, Idle: 3_600_000}
+			d.m.Apply(d.at(now, cmd))
+			if oldest := d.m.Ring(room).oldestAt(); i > 1000 && oldest > now-away {
+				t.Fatalf("%d openers: at %d ms, %s has only the frames since %d ms", openers, now, room, oldest)
+			}
+		}
+		if used := d.m.idle.recent.Used(); used > minFrameBytes || used < minFrameBytes*3/4 {
+			t.Errorf("%d openers: the rings hold %d bytes", openers, used)
+		}
 	}
 }

@@ -91,8 +91,8 @@ func (c *change) moveToLasting(hasToken bool) *Refusal {
 	} else {
 		hasToken = c.caller.Token != nil
 	}
-	callers, _ := c.ses.callers.get(c.caller.Address)
-	if no := c.withinLasting(c.ses.held, callers, hasToken); no != nil {
+	all, callers := c.heldAsLasting()
+	if no := c.withinLasting(all, callers, hasToken); no != nil {
 		return no
 	}
 	s := c.write()
@@ -137,6 +137,44 @@ func (s *State) countLastingSession(ses *Session, n int) {
 		return true
 	})
 	addTotals(&s.lasting, s.gen, charge{allLasting, Totals{}.plus(n, ses.held)})
+	if s.has(visitorsAreNotLasting) {
+		s.countLastingVisitors(ses, -n)
+	}
+}
+
+// countLastingVisitors adds the peers and remembered clients of a session n times to the sums of lasting sessions.
+func (s *State) countLastingVisitors(ses *Session, n int) {
+	ses.visitorCharges(func(x charge) { s.countLasting(charge{x.address, Totals{}.plus(n, x.Totals)}) })
+}
+
+// visitorCharges calls f with what each peer and each remembered client counts.
+func (s *Session) visitorCharges(f func(charge)) {
+	s.Peers(func(p *Peer) bool {
+		f(p.charge())
+		return true
+	})
+	s.remembered.clients.scan("", "", func(_ string, m *client) bool {
+		f(m.charge())
+		return true
+	})
+}
+
+// heldAsLasting returns what the session counts towards the limits of persistent rooms if it is one, and the caller's
+// part of that.
+func (c *change) heldAsLasting() (all, callers Totals) {
+	all = c.ses.held
+	callers, _ = c.ses.callers.get(c.caller.Address)
+	if !c.has(visitorsAreNotLasting) {
+		return all, callers
+	}
+	c.ses.visitorCharges(func(x charge) {
+		c.touched += scanCost
+		all = all.plus(-1, x.Totals)
+		if x.address != "" && x.address == c.caller.Address {
+			callers = callers.plus(-1, x.Totals)
+		}
+	})
+	return all, callers
 }
 
 // withinLasting refuses more for lasting sessions than their share allows. callers is the part of more that counts for
@@ -169,15 +207,22 @@ func (c *change) withinLasting(more, callers Totals, hasToken bool) *Refusal {
 
 // tidyLater makes sure that a lasting session is tidied after a command.
 func (c *change) tidyLater() {
+	if c.ses != nil && c.ses.Lasting {
+		c.scheduleTidy()
+	}
+}
+
+// scheduleTidy makes sure that the session is tidied within rememberFor.
+func (c *change) scheduleTidy() {
 	at := c.s.now + rememberFor
-	if s := c.ses; s != nil && s.Lasting && (s.tidyAt == 0 || s.tidyAt > at) {
+	if s := c.ses; s.tidyAt == 0 || s.tidyAt > at {
 		c.write().tidyAt = at
 		c.deadline(tidyDeadline(c.ses))
 	}
 }
 
 // tidy drops what other sessions lose when they end: the answers to old requests, and the bars and given roles whose
-// time is over. Nobody's role changes while that user is in the room.
+// time is over. Nobody's role changes while that user is in the room. A temporary session drops only the answers.
 func (c *change) tidy() {
 	switch s := c.ses; {
 	case s.tidyAt == 0:
@@ -188,6 +233,13 @@ func (c *change) tidy() {
 	}
 	c.dropExpiredIdems()
 	c.dropUnusedClients()
+	if !c.ses.Lasting {
+		c.write().tidyAt = 0
+		if c.ses.hasUnusedClient() {
+			c.scheduleTidy()
+		}
+		return
+	}
 	c.dropLastSends(c.ses.lastSends.byName.len())
 	s := c.write()
 	for _, user := range s.usersUntil(c.s.now) {

@@ -91,7 +91,7 @@ func TestLasting_LeavesRoomForCalls(t *testing.T) {
 	refused(openLasting("fifth", Caller{}, 0), "lasting_rooms cluster")
 	w.must(single("r", Caller{}, putOp("a", large)))
 	visitor := w.joined("r")
-	refused(single("r", visitor, putOp("b", "1")), "lasting_bytes cluster")
+	refused(single("r", visitor, putOp("b", strings.Repeat("1", 100))), "lasting_bytes cluster")
 
 	call := joinCommand("call")
 	call.Caller = host

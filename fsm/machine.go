@@ -191,6 +191,7 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 		slices.Sort(p.Changed[i].Moved)
 	}
 	m.idle.dropIdleFrames(m.state.now)
+	m.idle.dropExcess(m.state.now)
 	m.view.Store(p.View)
 	m.mu.Unlock()
 	m.notify(p)
@@ -221,8 +222,8 @@ func (m *Machine) notify(p *Published) {
 	}
 }
 
-// append adds a frame to the ring of its session, and returns the ring. If all rings together have too many bytes,
-// the ring may keep only its newest frames. If the session has ended, it closes and removes the ring.
+// append adds a frame to the ring of its session, and returns the ring. If the session has ended, it closes and
+// removes the ring.
 func (m *Machine) append(f *RoomFrame) *Ring {
 	r := m.rings[f.Room]
 	if r == nil {
@@ -233,9 +234,6 @@ func (m *Machine) append(f *RoomFrame) *Ring {
 		r.end(f.Last.forReaders())
 	}
 	r.append(f.Frame, m.state.now, f.sessionBytes, f.Ended)
-	if m.idle.givesWay(r) {
-		r.dropBefore(m.state.now - readTime)
-	}
 	if f.Ended {
 		m.idle.drop(r)
 		delete(m.rings, f.Room)

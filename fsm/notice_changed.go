@@ -21,6 +21,23 @@ type untold struct {
 	Webhooks []string `cbor:"1,keyasint,omitempty"` // their names, sorted; never changed in place
 	// Next is the cluster time at which they are told. If there are none, it is the earliest time for the next notice.
 	Next int64 `cbor:"2,keyasint,omitempty"`
+
+	// Dropped names the webhooks whose full outboxes have dropped the last notice, like Webhooks. They get it again at
+	// the cluster time RepostAt, which was set Backoff ms before: see notice_repost.go.
+	Dropped  []string `cbor:"3,keyasint,omitempty"`
+	RepostAt int64    `cbor:"4,keyasint,omitempty"`
+	Backoff  int64    `cbor:"5,keyasint,omitempty"`
+}
+
+// pending reports whether a webhook is still to be told.
+func (u *untold) pending() bool { return len(u.Webhooks)+len(u.Dropped) > 0 }
+
+// due returns the cluster time at which the next webhook is told.
+func (u *untold) due() int64 {
+	if len(u.Webhooks) > 0 {
+		return u.Next
+	}
+	return max(u.Next, u.RepostAt)
 }
 
 // noteChanges notes the webhooks that want to know what this change has done to entries. If the session has ended,
@@ -35,13 +52,14 @@ func (c *change) noteChanges(ses *Session) {
 	})
 	switch {
 	case c.ended != nil:
-		c.postChanged(ses, names)
+		c.postChanged(ses, slices.Concat(names, without(ses.untold.Dropped, names)), nil)
 	case len(names) > len(ses.untold.Webhooks):
-		if len(ses.untold.Webhooks) == 0 {
+		first := len(ses.untold.Webhooks) == 0
+		ses.untold.Webhooks = names
+		if first {
 			ses.untold.Next = max(ses.untold.Next, c.s.now+changedAfter)
 			c.deadline(changedDeadline(ses))
 		}
-		ses.untold.Webhooks = names
 	}
 }
 
@@ -71,21 +89,25 @@ func (c *change) writesTo(stores []string) bool {
 // tellChanged handles ControlTellChanged. It takes a revision, which makes the number of its notices unique.
 func (c *change) tellChanged() {
 	switch s := c.ses; {
-	case len(s.untold.Webhooks) == 0:
-	case s.untold.Next > c.s.now:
+	case !s.untold.pending():
+	case s.untold.due() > c.s.now:
 		c.deadline(changedDeadline(s))
 	default:
 		s = c.write()
-		names := s.untold.Webhooks
-		s.untold, c.changed = untold{Next: c.s.now + changedEvery}, true
-		c.postChanged(s, names)
+		names, reposts := s.untold.take(c.s.now)
+		c.changed = true
+		c.postChanged(s, names, reposts)
+		if s.untold.pending() {
+			c.deadline(changedDeadline(s))
+		}
 		c.s.gen++ // the session goes on, and must copy what it shares with the notices before it changes that
 	}
 }
 
-// postChanged posts the state of a session to the named webhooks, in place of an older one that still waits.
-func (c *change) postChanged(ses *Session, names []string) {
-	for _, name := range names {
+// postChanged posts the state of a session to the named webhooks, in place of an older one that still waits. Those in
+// reposts get it only if their outboxes have room.
+func (c *change) postChanged(ses *Session, names, reposts []string) {
+	for i, name := range slices.Concat(names, reposts) {
 		hook, ok := c.s.webhooks.get(name)
 		if !ok || !hook.wantsChangesOf(c.room) || c.ended != nil && slices.Contains(hook.Settings.Events, NoticeEnded) {
 			continue
@@ -96,13 +118,17 @@ func (c *change) postChanged(ses *Session, names []string) {
 		}
 		n := c.newNotice(NoticeChanged, ses, c.holderOf(ses), c.tenantOf(ses))
 		n.attendance, n.stores = c.attend(ses, nil), ses.storesNamed(w.Settings.Stores)
-		c.post(&w, n)
+		if i < len(names) || c.makeRoom(&w, n) {
+			c.post(&w, n)
+		} else {
+			c.repostLater(name, n)
+		}
 		c.s.putWebhook(&w)
 	}
 }
 
 func changedDeadline(s *Session) Deadline {
-	return Deadline{At: s.untold.Next, Timer: Control{Kind: ControlTellChanged}}
+	return Deadline{At: s.untold.due(), Timer: Control{Kind: ControlTellChanged}}
 }
 
 // indexChanged keeps the indices of the notices of NoticeChanged, when one is added to the outbox or removed.

@@ -118,6 +118,7 @@ func (w *Webhook) countDrop(count *uint64, wall int64) {
 // ResultFate tells observers what has become of the notice of a session's end. It is no part of the state.
 type ResultFate struct {
 	Webhook, Session string
+	Room             string
 	Fate             Fate
 	Dropped          bool    // from a full outbox
 	Last             Attempt // zero if there was none
@@ -128,7 +129,7 @@ func (c *change) tellFate(w *Webhook, n *Notice, r *Report) {
 	if n.Type != NoticeEnded || n.KeptAt != 0 {
 		return
 	}
-	fate := ResultFate{Webhook: w.Name, Session: n.Session, Dropped: r == nil}
+	fate := ResultFate{Webhook: w.Name, Session: n.Session, Room: n.Room, Dropped: r == nil}
 	if r != nil {
 		if fate.Fate = r.Fate; r.Last != nil {
 			fate.Last = *r.Last

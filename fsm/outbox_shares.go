@@ -138,6 +138,9 @@ func (c *change) dropNotice(w *Webhook, n *Notice) {
 	c.tellFate(w, n, nil)
 	w.outbox.remove(c.s.gen, from, n.Number)
 	w.countDrop(count, c.wall)
+	if n.Type == NoticeChanged && n.KeptAt == 0 && c.has(droppedChangesReturn) {
+		c.repostLater(w.Name, n)
+	}
 }
 
 // holderOf returns for whom the notices of a session count: the caller that has the most bytes in it. What backends

@@ -105,6 +105,7 @@ func (c *change) attach(a *Attach, hello uint64, r *Result) *Refusal {
 	if a.Client != "" && c.has(memoryInShares) {
 		m := c.writeClient(place(old.User, a.Client), hello, c.caller.Address)
 		m.peer, m.used = p.ID, c.s.now
+		c.setDeparted(m, false)
 	}
 	c.setPeerState(&p, "attached")
 	r.Peer, r.Gen = p.ID, p.Gen
@@ -168,7 +169,10 @@ func (c *change) putPeer(p *Peer) {
 	} else if p.User != "" {
 		addCount(&s.userPeers, c.s.gen, p.User, 1)
 	}
-	c.replaceCharge(old.charge(), p.charge())
+	c.chargeVisitor(old.charge(), p.charge())
+	if ok && (old.Client != p.Client || old.User != p.User) {
+		c.releaseClient(old)
+	}
 }
 
 // admitsPeer refuses a new peer, or more data of one, that exceeds the cluster's totals.
@@ -230,11 +234,12 @@ func (c *change) leave(p *Peer, reason string) {
 	if !last || c.ses.Linger > 0 || c.ses.Lasting { // otherwise the session ends now, with all of this
 		c.unbind(p.ID)
 		c.endPeerLocks(p.ID, reason, false)
+		c.releaseClient(p)
 	}
 	s := c.write()
 	if old, ok := writable(&s.peers, c.s.gen).Delete(p.ID); ok {
 		s.peerBytes -= old.bytes()
-		c.replaceCharge(old.charge(), charge{})
+		c.chargeVisitor(old.charge(), charge{})
 		if old.User != "" {
 			addCount(&s.userPeers, c.s.gen, old.User, -1)
 		}

@@ -17,6 +17,13 @@ func (s *State) raise(to int) {
 	if from < outboxesAreFair && to >= fullOutboxesStay {
 		s.inheritOutboxes(s.outboxes.bytes)
 	}
+	if from < visitorsAreNotLasting && to >= visitorsAreNotLasting {
+		for _, ses := range itemsOf(&s.rooms) {
+			if ses.Lasting {
+				s.countLastingVisitors(ses, -1)
+			}
+		}
+	}
 	s.rules = to
 	s.updateTotals()
 	if from > SecondRules || to <= SecondRules {

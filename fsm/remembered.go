@@ -150,10 +150,12 @@ func (c *change) admit(cmd *Command) *Refusal {
 	}
 	if cmd.Client != "" {
 		m, _ := c.ses.remembered.clients.get(c.request)
-		if m == nil {
-			return c.within(Totals{Bytes: clientShare})
+		if m == nil || m.departed {
+			if no := c.within(Totals{Bytes: clientShare}); no != nil {
+				return no
+			}
 		}
-		if cmd.Kind != CommandAcquire || cmd.Acquire.Wait == 0 || m.waiting(cmd.Request) != nil {
+		if m == nil || cmd.Kind != CommandAcquire || cmd.Acquire.Wait == 0 || m.waiting(cmd.Request) != nil {
 			return nil
 		}
 		if n := m.waits.len() + 1; n > maxClientWaits {
@@ -195,6 +197,7 @@ func (c *change) remember(cmd *Command, r Result) {
 	case cmd.Caller.Kind == CallerPeer:
 		m.peer = cmd.Caller.Peer
 	}
+	c.noteClientUse(cmd, m)
 	if c.has(requestsCompared) {
 		a.asked = cmd.checksum()
 		p := c.asker

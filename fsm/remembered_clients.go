@@ -17,6 +17,7 @@ type client struct {
 	bytes     int         // of answers
 	newest    uint64      // the greatest request id so far
 	forgotten uint64      // the greatest request id whose answer was dropped: unknown ids up to it are refused
+	departed  bool        // its peer has left: see departed_clients.go
 }
 
 // wait is the answer to an acquire that waits, and the place of the lock. Immutable.
@@ -74,15 +75,18 @@ func (c *change) writeClient(key string, hello uint64, address string) *client {
 	}
 	m.address = address
 	writable(&s.remembered.clients, c.s.gen).Set(key, m)
-	c.replaceCharge(before, m.charge())
+	c.chargeVisitor(before, m.charge())
 	return m
 }
 
 // charge is what a client counts: at least the answers that it may always keep, because nobody asks for more room when
-// they come.
+// they come. A client that has departed must ask first.
 func (m *client) charge() charge {
-	if m == nil {
+	switch {
+	case m == nil:
 		return charge{}
+	case m.departed:
+		return charge{m.address, Totals{Bytes: clientHead + m.bytes}}
 	}
 	return charge{m.address, Totals{Bytes: max(clientShare, m.bytes)}}
 }
@@ -94,7 +98,7 @@ func (c *change) addAnswer(m *client, a answer, most int) {
 	m.add(c.s.gen, a)
 	m.trim(most, max(clientShare, min(rememberedBytes-mem.bytes, c.spare(m.address))))
 	mem.bytes += m.bytes - bytes
-	c.replaceCharge(before, m.charge())
+	c.chargeVisitor(before, m.charge())
 }
 
 // dropAnswer drops the answer to an acquire that runs again: see runsAgain. A request has one answer, also after the
@@ -111,7 +115,7 @@ func (c *change) dropAnswer(m *client, id uint64) {
 	m.bytes -= size
 	c.ses.remembered.bytes -= size
 	m.answers = slices.Concat(m.answers[:i], m.answers[i+1:])
-	c.replaceCharge(before, m.charge())
+	c.chargeVisitor(before, m.charge())
 }
 
 func (m *client) addWait(gen uint64, w *wait) {
@@ -171,8 +175,7 @@ func (c *change) dropUnusedClients() {
 	var list []unused
 	mem := &c.write().remembered
 	mem.clients.scan("", "", func(key string, m *client) bool {
-		_, name := splitPlace(key)
-		if p := c.ses.Peer(m.peer); m.waits.len() == 0 && (p == nil || p.Client != name) {
+		if m.waits.len() == 0 && !c.ses.usesClient(key, m) {
 			list = append(list, unused{m, key, 0})
 		}
 		return true
@@ -201,5 +204,5 @@ func (c *change) dropClient(key string, m *client) {
 	mem := &c.write().remembered
 	writable(&mem.clients, c.s.gen).Delete(key)
 	mem.bytes -= m.bytes
-	c.replaceCharge(m.charge(), charge{})
+	c.chargeVisitor(m.charge(), charge{})
 }

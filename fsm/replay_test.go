@@ -124,14 +124,20 @@ func lastingIsCounted(t *rapid.T, s *State) {
 	held, counted := map[string]Totals{}, map[string]Totals{}
 	s.Publish().Rooms("", "", func(ses *Session) bool {
 		if ses.Lasting {
+			add := func(n int, x charge) {
+				held[x.address] = held[x.address].plus(n, x.Totals)
+				held[allLasting] = held[allLasting].plus(n, x.Totals)
+			}
 			for _, x := range charges(ses) {
-				held[x.address] = held[x.address].plus(1, x.Totals)
-				held[allLasting] = held[allLasting].plus(1, x.Totals)
+				add(1, x)
+			}
+			if s.has(visitorsAreNotLasting) {
+				ses.visitorCharges(func(x charge) { add(-1, x) })
 			}
 		}
 		return true
 	})
-	delete(held, "")
+	maps.DeleteFunc(held, func(address string, sum Totals) bool { return address == "" || sum == Totals{} })
 	s.lasting.scan("", "", func(address string, sum Totals) bool {
 		counted[address] = sum
 		return true

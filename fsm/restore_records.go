@@ -176,7 +176,8 @@ func (r *recordReader) session(data []byte) error {
 	r.in.charge(s.charge())
 	r.in.setKeep(x.Keep)
 	if x.Untold != nil {
-		s.untold = untold{x.Untold.Webhooks, r.backup.later(x.Untold.Next)}
+		s.untold = *x.Untold
+		s.untold.Next, s.untold.RepostAt = r.backup.later(x.Untold.Next), r.backup.later(x.Untold.RepostAt)
 	}
 	return nil
 }
@@ -266,7 +267,7 @@ func (r *recordReader) client(data []byte) error {
 	}
 	m := &client{
 		gen: r.state.gen, peer: x.Peer, address: x.Address, used: r.backup.later(x.Used),
-		newest: x.Forgotten, forgotten: x.Forgotten,
+		newest: x.Forgotten, forgotten: x.Forgotten, departed: x.Departed,
 	}
 	for _, a := range x.Answers {
 		if a.Full != nil {
@@ -287,7 +288,7 @@ func (r *recordReader) client(data []byte) error {
 		return errOrder
 	}
 	mem.bytes += m.bytes
-	r.in.charge(m.charge())
+	r.in.chargeVisitor(charge{}, m.charge())
 	return nil
 }
 

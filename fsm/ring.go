@@ -191,6 +191,13 @@ func (r *Ring) append(f *Frame, now int64, most int, last bool) {
 	r.closed = r.closed || last
 }
 
+// oldestAt returns the cluster time of the oldest frame. The ring must have one.
+func (r *Ring) oldestAt() int64 {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.slots[0].at
+}
+
 // dropBefore drops the frames that came before a cluster time, but not the newest one.
 func (r *Ring) dropBefore(at int64) {
 	r.mu.Lock()

@@ -126,6 +126,12 @@ const (
 
 	mergesCanActAsPuts = 10 // see Operation.AsPut
 	bansSpareBackends  = 10 // see change.isBannable
+
+	departedClientsShrink = 10 // see departed_clients.go
+	visitorsAreNotLasting = 10 // see change.chargeVisitor
+
+	outboxMayTakeQuarter = 10 // see State.outboxLimit
+	droppedChangesReturn = 10 // see notice_repost.go
 )
 
 // has reports whether a rule is in force.

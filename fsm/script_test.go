@@ -350,6 +350,7 @@ func (x *scripted) show(results []Result, out *Outcome) {
 		names := map[ControlKind]string{
 			ControlLeaseEnd: "lease", ControlWaitEnd: "wait", ControlEntryEnd: "entry", ControlPeerEnd: "peer",
 			ControlLingerEnd: "linger", ControlIdleEnd: "idle", ControlDelayEnd: "delay", ControlTellQueue: "queue",
+			ControlTidy: "tidy",
 		}
 		fmt.Fprintf(&x.out, "  due at %d: %s %s%s seen=%d fence=%d\n", d.At, names[d.Timer.Kind], d.Timer.Key, d.Timer.Peer, d.Timer.Rev, d.Timer.Fence)
 	}

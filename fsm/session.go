@@ -59,9 +59,10 @@ type contents struct {
 
 	leasesUntil int64 // cluster time; not 0 if the linger is over, and the session waits for its locks: see linger.go
 
+	tidyAt int64 // cluster time of the next ControlTidy; 0: there is nothing to drop
+
 	// Only lasting sessions have these. In them, joined is false again when the last peer has left.
 	usedAt       int64  // wall time of usedRev, Unix ms, for display
-	tidyAt       int64  // cluster time of the next ControlTidy; 0: there is nothing to drop
 	userEndedRev uint64 // at which a bar or a given role last ended by itself
 }
 

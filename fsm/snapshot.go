@@ -152,6 +152,7 @@ type clientRecord struct {
 	Forgotten uint64         `cbor:"4,keyasint,omitempty"`
 	Answers   []answerRecord `cbor:"5,keyasint,omitempty"`
 	Address   string         `cbor:"6,keyasint,omitempty"`
+	Departed  bool           `cbor:"7,keyasint,omitempty"`
 }
 
 // answerRecord is an answer.
@@ -386,7 +387,9 @@ func (w *recordWriter) session(s *Session) {
 		return
 	}
 	s.remembered.clients.scan("", "", func(key string, m *client) bool {
-		r := &clientRecord{Key: key, Peer: m.peer, Used: m.used, Forgotten: m.forgotten, Address: m.address}
+		r := &clientRecord{
+			Key: key, Peer: m.peer, Used: m.used, Forgotten: m.forgotten, Address: m.address, Departed: m.departed,
+		}
 		for i := range m.answers {
 			r.Answers = append(r.Answers, m.answers[i].record())
 		}

@@ -95,7 +95,10 @@ func (p *Peer) charge() charge {
 }
 
 // charge counts what the session holds more, or less, than before.
-func (c *change) charge(x charge) {
+func (c *change) charge(x charge) { c.chargeAs(x, c.ses.Lasting) }
+
+// chargeAs is charge. lasting says whether x also counts towards the limits of persistent rooms.
+func (c *change) chargeAs(x charge, lasting bool) {
 	if x.Totals == (Totals{}) {
 		return
 	}
@@ -103,19 +106,27 @@ func (c *change) charge(x charge) {
 	s.held = s.held.plus(1, x.Totals)
 	addTotals(&s.callers, c.s.gen, x)
 	c.s.count(x)
-	if s.Lasting {
+	if lasting {
 		c.s.countLasting(x)
 	}
 }
 
 // replaceCharge counts something that took the place of something else. Either may be zero.
-func (c *change) replaceCharge(old, x charge) {
+func (c *change) replaceCharge(old, x charge) { c.replaceChargeAs(old, x, c.ses.Lasting) }
+
+// chargeVisitor is replaceCharge for a peer or a remembered client. These go away after a visit, so they do not count
+// towards the limits of persistent rooms.
+func (c *change) chargeVisitor(old, x charge) {
+	c.replaceChargeAs(old, x, c.ses.Lasting && !c.has(visitorsAreNotLasting))
+}
+
+func (c *change) replaceChargeAs(old, x charge, lasting bool) {
 	if old.address == x.address {
 		x.Totals = x.plus(-1, old.Totals)
 	} else {
-		c.charge(charge{old.address, Totals{}.plus(-1, old.Totals)})
+		c.chargeAs(charge{old.address, Totals{}.plus(-1, old.Totals)}, lasting)
 	}
-	c.charge(x)
+	c.chargeAs(x, lasting)
 }
 
 // chargeEnd counts a session that has ended: nothing in it counts any more.

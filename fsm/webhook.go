@@ -24,7 +24,7 @@ const (
 	maxDeletedWebhooks = 1000 // names that are remembered
 
 	defaultOutboxBytes = 64 << 20
-	outboxShare        = 16 // by default a webhook keeps at most a sixteenth of the cluster's bytes
+	outboxShare        = 16 // before outboxMayTakeQuarter, the default was at most a sixteenth of the cluster's bytes
 )
 
 // WebhookAction is what a WebhookChange does.
@@ -158,7 +158,7 @@ func (v *View) OutboxLimit(w *Webhook) int { return v.s.outboxLimit(w) }
 
 func (s *State) outboxLimit(w *Webhook) int {
 	byDefault := defaultOutboxBytes
-	if s.most.Bytes > 0 {
+	if s.most.Bytes > 0 && !s.has(outboxMayTakeQuarter) {
 		byDefault = max(MinOutboxBytes, min(byDefault, s.most.Bytes/outboxShare))
 	}
 	return min(cmp.Or(w.Settings.MaxBytes, byDefault), s.allOutboxesLimit())

@@ -196,7 +196,7 @@ func TestWebhook_TheDefaultLimitFollowsASmallCluster(t *testing.T) {
 	w := newWorld(t)
 	w.setWebhook("h", WebhookSettings{})
 	w.must(Command{Kind: CommandLimits, Limits: &Totals{Bytes: 16 << 20}})
-	if v := w.s.Publish(); v.OutboxLimit(v.Webhook("h")) != 1<<20 {
+	if v := w.s.Publish(); v.OutboxLimit(v.Webhook("h")) != 4<<20 {
 		t.Errorf("the limit is %d", v.OutboxLimit(v.Webhook("h")))
 	}
 }

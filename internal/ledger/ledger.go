@@ -91,7 +91,7 @@ func (p *Pool[T]) Set(e *Entry[T], who string, bytes int) {
 		e.holder = p.holderNamed(who)
 		e.inPool, e.inOwns = p.entries.PushBack(e), e.holder.owns.PushBack(e)
 	}
-	p.resize(e, bytes)
+	p.Resize(e, bytes)
 }
 
 // Remove takes an entry out, if it is held.
@@ -100,7 +100,7 @@ func (p *Pool[T]) Remove(e *Entry[T]) {
 	if h == nil {
 		return
 	}
-	p.resize(e, 0)
+	p.Resize(e, 0)
 	p.entries.Remove(e.inPool)
 	if h.owns.Remove(e.inOwns); h.owns.Len() == 0 {
 		heap.Remove(&p.largest, h.index)
@@ -116,6 +116,16 @@ func (p *Pool[T]) Largest() (oldest *Entry[T], held int) {
 		return nil, 0
 	}
 	return p.largest[0].owns.Front().Value.(*Entry[T]), p.largest[0].bytes
+}
+
+// OfLargest returns the values of the holder who gives way first, if there is one: see Largest.
+func (p *Pool[T]) OfLargest() (values []T) {
+	if oldest, _ := p.Largest(); oldest != nil {
+		for e := oldest.inOwns; e != nil; e = e.Next() {
+			values = append(values, e.Value.(*Entry[T]).Value)
+		}
+	}
+	return values
 }
 
 // Oldest returns the entry that was set longest ago, nil if the pool is empty.
@@ -146,7 +156,8 @@ func (p *Pool[T]) All(yield func(T) bool) {
 	}
 }
 
-func (p *Pool[T]) resize(e *Entry[T], bytes int) {
+// Resize changes the size of an entry that is held, and not its age.
+func (p *Pool[T]) Resize(e *Entry[T], bytes int) {
 	p.used += bytes - e.bytes
 	e.holder.bytes += bytes - e.bytes
 	e.bytes = bytes
