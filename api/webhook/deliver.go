@@ -46,7 +46,9 @@ func Deliver(ctx context.Context, cfg Config) {
 func (cfg *Config) lead(ctx context.Context) {
 	changed := newSignal()
 	seen := cfg.Node.View()
+	lost := newLostStates()
 	defer cfg.Node.Observe(func(p *fsm.Published) {
+		lost.note(p.Results)
 		if !p.View.SameWebhooks(seen) {
 			changed.send()
 		}
@@ -54,6 +56,7 @@ func (cfg *Config) lead(ctx context.Context) {
 	})()
 	var running sync.WaitGroup
 	defer running.Wait()
+	running.Go(func() { lost.run(ctx, cfg.Log) })
 	couriers := map[string]*courier{}
 	for {
 		for name, c := range couriers {
