@@ -122,14 +122,24 @@ func (s *Server) Close(ctx context.Context) error {
 // other nodes at once.
 func (s *Server) Drain(over time.Duration) {
 	s.draining.Store(true)
-	half := time.Now().Add(over / 2)
-	time.Sleep(time.Until(half))
+	time.Sleep(over / 2)
+	s.SendSocketsAway(over / 2)
+}
+
+// Sockets returns the number of open sockets and event streams.
+func (s *Server) Sockets() int { return len(s.hub.Watchers()) }
+
+// SendSocketsAway is the second half of Drain: it makes the node not ready, refuses new sockets, and spreads the closes
+// of the open ones over the given time.
+func (s *Server) SendSocketsAway(over time.Duration) {
+	s.draining.Store(true)
+	start := time.Now()
 	all := s.hub.RefuseNew() // otherwise those that are sent away could come back
 	for i, w := range all {
 		w.Drain()
-		time.Sleep(time.Until(half.Add(over / 2 * time.Duration(i) / time.Duration(len(all)))))
+		time.Sleep(time.Until(start.Add(over * time.Duration(i) / time.Duration(len(all)))))
 	}
-	time.Sleep(time.Until(half.Add(over / 2)))
+	time.Sleep(time.Until(start.Add(over)))
 }
 
 // Listener returns a listener for the clients of this server. It closes the connections for which there is no place,

@@ -189,14 +189,15 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	}
 
 	// Clients get at most half of the time, so that the rest is left to hand leadership over.
-	forClients := o.stopTimeout / 2
+	within, forClients := o.stopTimeout, o.stopTimeout/2
 	select {
 	case <-ctx.Done():
 		o.awaitTurn(node, logger)
 		logger.Info("stopping after a signal", "drain_delay", o.drainDelay)
 		systemd("STOPPING=1")
 		node.WillStop()
-		o.leaveService(front, node, logger)
+		within -= o.leaveService(front, node, logger)
+		forClients = within / 2
 	case <-node.Removed():
 		// This node cannot answer its clients any more. Send them to other nodes soon.
 		forClients = min(forClients, removedGrace)
@@ -209,7 +210,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		err = fmt.Errorf("serve HTTP: %w", err)
 	}
 	o.stderr.Release()
-	return errors.Join(err, stop(o.stopTimeout, forClients, front, server, node))
+	return errors.Join(err, stop(within, forClients, front, server, node))
 }
 
 func (o *serveOptions) newHTTPServer(front *api.Server, handler http.Handler, logger *slog.Logger) *http.Server {
@@ -237,12 +238,18 @@ func excludedError(o *serveOptions, why error) error {
 }
 
 // leaveService lets a load balancer notice that this node leaves, before it closes anything. The node still serves, and
-// hands leadership over at once, so that writes do not wait for that at the end.
-func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logger *slog.Logger) {
-	if o.drainDelay == 0 {
-		return
+// hands leadership over at once, so that writes do not wait for that at the end. Without --drain-delay, it only spreads
+// the closes of many sockets, and returns how much of --stop-timeout it has used for that.
+func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logger *slog.Logger) (used time.Duration) {
+	over, drain := o.drainDelay, front.Drain
+	if over == 0 {
+		used = spreadFor(front.Sockets(), o.stopTimeout)
+		over, drain = used, front.SendSocketsAway
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), o.drainDelay)
+	if over == 0 {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), over)
 	defer cancel()
 	defer InBackground(func(context.Context) {
 		if node.OwnStatus().Leader != node.ID() {
@@ -252,7 +259,18 @@ func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logge
 			logger.Info("leadership stays here until the end", "reason", err) // there may be no other voter
 		}
 	})()
-	front.Drain(o.drainDelay)
+	drain(over)
+	return used
+}
+
+// spreadFor returns the time over which a node without --drain-delay closes its sockets. In a rolling restart, the last
+// node has nearly all of them, and the others would get them in one burst.
+func spreadFor(sockets int, stopTimeout time.Duration) time.Duration {
+	const fewSockets, perSocket, longest = 1000, 2 * time.Millisecond, 5 * time.Second
+	if sockets <= fewSockets {
+		return 0
+	}
+	return min(time.Duration(sockets)*perSocket, longest, stopTimeout/3)
 }
 
 // removedGrace is how long a removed node waits for its clients to disconnect.
