@@ -57,12 +57,12 @@ func (p *programs) upgraded() bool {
 }
 
 // Upgrades keeps making a request that the last release's rules and the newest ones apply differently: only the newest
-// let a backend that has joined a room exceed its keys_per_store. Once the last nodes are being upgraded, it also tries
+// let the client of a peer that has left give up its reservation. Once the last nodes are being upgraded, it also tries
 // to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	for i := 0; !stopped(stop); i++ {
-		if i%16 == 0 { // the request is large
-			k.outgrowAsPeer(fmt.Sprint("annex", i))
+		if i%4 == 0 {
+			k.visit(fmt.Sprint("annex", i))
 		}
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -73,23 +73,19 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 	}
 }
 
-// outgrowAsPeer joins a new room with the role server, writes one key too many for a guest, and ends the room.
-func (k *Client) outgrowAsPeer(room string) {
-	merge, value := fsm.Operation{Kind: fsm.OpMerge}, k.value()
+// visit joins a room that lingers, and leaves it again.
+func (k *Client) visit(room string) {
+	open := single(room, fsm.Operation{}).Open
+	open.Linger = 60_000
 	k.request++
-	for i := range Limits.KeysPerStore + 1 {
-		merge.Set = append(merge.Set, fsm.KeyValue{Key: fmt.Sprintf("%04d", i), Value: value})
-	}
-	write := single(room, merge)
-	write.Open.Lasting = true
 	_, joined := k.perform(&fsm.Command{
-		Kind: fsm.CommandJoin, Room: room, Caller: fsm.Caller{User: k.Name, Token: &fsm.Token{Role: "server"}},
-		Open: write.Open, Join: &fsm.Join{Key: room, TTL: 60_000},
+		Kind: fsm.CommandJoin, Room: room, Caller: fsm.Caller{User: k.Name}, Client: k.Name, Request: k.request,
+		Open: open, Join: &fsm.Join{Key: room, TTL: 60_000},
 	})
 	if joined != nil && joined.Refusal == nil {
-		write.Open, write.Caller = nil, fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, User: k.Name}
-		write.Client, write.Request = k.Name, k.request
-		k.perform(write)
+		k.perform(&fsm.Command{
+			Kind: fsm.CommandLeave, Room: room, Target: joined.Peer,
+			Caller: fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, User: k.Name},
+		})
 	}
-	k.perform(&fsm.Command{Kind: fsm.CommandEnd, Room: room})
 }
