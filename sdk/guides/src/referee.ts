@@ -69,8 +69,8 @@ async function observeQuizzes(backend: Backend, connection: Connection, signal: 
         observed.delete(name)
         await room.leave()
       }
-      for (const name of live) {
-        if (observed.has(name)) continue
+      // Opening thousands of sockets at once would delay the renewal of the lock.
+      for (const name of [...live].filter(name => !observed.has(name)).slice(0, 100)) {
         const token = () => backend.signToken({ user: 'referee', role: 'server', room: name })
         const room = openRoom<Quiz>(name, { ...connection, token, observe: true })
         observed.set(name, room)

@@ -1,7 +1,8 @@
 // The referee, in processes of its own, under the policy that its page shows.
 import { type ChildProcess, spawn } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { devNull, tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { joinRoom, type Room } from '@conclave/client'
 import { type Backend, createBackend, type ServerRoom } from '@conclave/server'
 import { startConclave, type TestConclave } from '@conclave/testing'
@@ -23,10 +24,18 @@ beforeAll(async () => {
 })
 afterAll(() => conclave?.stop())
 
-async function startReferee(servers = conclave.servers): Promise<ChildProcess> {
+/** `sockets` names a file that gets the time of each socket that the referee opens. */
+async function startReferee(servers = conclave.servers, sockets = devNull): Promise<ChildProcess> {
   const contents = `import { createBackend } from '@conclave/server'
-    import WebSocket from 'ws'
+    import { appendFileSync } from 'node:fs'
+    import Socket from 'ws'
     import { referee } from '../src/referee'
+    class WebSocket extends Socket {
+      constructor(...args) {
+        super(...args)
+        appendFileSync(${JSON.stringify(sockets)}, Date.now() + '\\n')
+      }
+    }
     const options = ${JSON.stringify({ servers, key: conclave.key })}
     referee(createBackend(options), { servers: options.servers, WebSocket })`
   const stdin = { contents, resolveDir: import.meta.dirname }
@@ -120,4 +129,16 @@ test('a guest can neither cheat nor stop the referee', async () => {
   await answer(ada, [0])
   await eventually(() => [eve.get('verdict/eve/0'), ada.get('verdict/ada/0')]).toEqual(['wrong', 'right'])
   expect(await quiz.entries('score/')).toMatchObject([{ key: 'score/ada', value: 1 }])
+})
+
+test('it opens at most 100 sockets in a round, and reaches every quiz', async () => {
+  const names = Array.from({ length: 230 }, (_, i) => `quiz-many-${i}`)
+  const state = { 'question/0': '0 + 0?', 'solution/0': '0', 'answer/ada/0': '0' }
+  await Promise.all(names.map(name => backend.room<Quiz>(name).open({ state })))
+  const sockets = join(mkdtempSync(join(tmpdir(), 'referee-')), 'sockets')
+  onTestFinished(() => rmSync(dirname(sockets), { recursive: true }))
+  await startReferee(conclave.servers, sockets)
+  for (const name of names) await eventually(() => backend.room<Quiz>(name).get('score/ada')).toBe(1)
+  const openedAt = readFileSync(sockets, 'utf8').trim().split('\n').map(Number)
+  expect(openedAt[220]! - openedAt[0]!).toBeGreaterThan(1_000)
 })
