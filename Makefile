@@ -140,6 +140,9 @@ bench: ## every benchmark of the packages
 bench-defaults: ## a backend beside etcd and NATS, with default flags, into docs/benchmarks.md
 	cd bench && go run . -workloads defaults -raw results/defaults.json -page ../docs/benchmarks.md $(BENCHFLAGS)
 
+bench-calls: ## 3,000 small calls on three nodes with 2 GiB, for docs/sizing.md
+	CALLS=3000 go test -count=1 -timeout 0 -v -run TestCalls_fit ./cmd/conclave
+
 bench-peers: ## side by side with etcd and NATS, into docs/benchmarks.md
 	cd bench && go run . -page ../docs/benchmarks.md -plot ../docs/benchmarks.svg $(BENCHFLAGS)
 	cd bench && go run . -workloads http -raw results/http.json -page ../docs/benchmarks.md $(BENCHFLAGS)

@@ -27,16 +27,20 @@ func isCredential(cmd *cobra.Command, flag string) bool {
 
 // appToken returns a source of server tokens, signed with the app's key. It is for a caller who has no other
 // credential, and returns nil if there is no key, or if the servers must not get such a token.
-func (c *Connection) appToken() client.TokenSource {
+func (c *Connection) appToken() client.TokenSource { return client.ServerToken(c.AppKey()) }
+
+// AppKey returns the app's key from the environment. It is zero if there is none, or if the servers must not get tokens
+// that are signed with it.
+func (c *Connection) AppKey() client.SigningKey {
 	key := client.SigningKey{
 		ID: usertext.Unquote(os.Getenv(keyVariable)), Secret: usertext.Unquote(os.Getenv(secretVariable)),
 	}
 	// A token would replace the password in a URL, because both use the header Authorization.
 	hasPassword := slices.ContainsFunc(c.Servers, func(server string) bool { return strings.Contains(server, "@") })
 	if key.ID == "" || key.Secret == "" || hasPassword || c.directoryNamesServers() {
-		return nil
+		return client.SigningKey{}
 	}
-	return client.ServerToken(key)
+	return key
 }
 
 // directoryNamesServers reports whether the servers come from the OperatorFile of the current directory, which the

@@ -71,7 +71,7 @@ fast cluster measure this limit. Use more connections, or your own profile (serv
 --profiles).`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return cli.Usagef("want one of put, get, cas, txn, lock, mixed, watch, join, ephemeral, crowd")
+			return cli.Usagef("want one of put, get, cas, txn, lock, mixed, watch, join, ephemeral, crowd, calls")
 		},
 	}
 	b.Connection.Flags(cmd)
@@ -84,7 +84,7 @@ fast cluster measure this limit. Use more connections, or your own profile (serv
 	f.BoolVar(&b.progress, "progress", false, "print the progress every second; on a terminal always")
 	cmd.AddCommand(
 		newBenchPut(&b), newBenchGet(&b), newBenchCAS(&b), newBenchTxn(&b), newBenchLock(&b), newBenchMixed(&b),
-		newBenchWatch(&b), newBenchJoin(&b), newBenchEphemeral(&b), newBenchCrowd(&b),
+		newBenchWatch(&b), newBenchJoin(&b), newBenchEphemeral(&b), newBenchCrowd(&b), newBenchCalls(&b),
 	)
 	for _, sub := range cmd.Commands() {
 		b.Completes(sub)

@@ -1,0 +1,183 @@
+package load
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"conclave/access/token"
+	"conclave/client"
+)
+
+const peoplePerCall = 4
+
+// call is one call of `bench calls`.
+type call struct {
+	*calls
+	number int
+	people [peoplePerCall]participant
+}
+
+// participant is a person in a call.
+type participant struct {
+	client   *client.Client
+	room     *client.Room
+	watch    *client.Watch
+	versions map[string]uint64 // of the entries that its watch has shown; nil before the snapshot
+}
+
+// timed runs one step of the call within --patience, and records its time in a row of the report.
+func (c *call) timed(ctx context.Context, row string, step func(context.Context) error) error {
+	ctx, cancel := c.attempt(ctx)
+	defer cancel()
+	began := time.Now()
+	if err := step(ctx); err != nil {
+		return fmt.Errorf("%s in the room %s: %w", row, c.roomOf(c.number), err)
+	}
+	c.tally.note(c.rows[row], c.number, true, began)
+	return nil
+}
+
+// update is a write of the backend.
+func (c *call) update(ctx context.Context, key string, value any) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return c.timed(ctx, "update", func(ctx context.Context) error {
+		_, err := c.backend.Put(ctx, c.roomOf(c.number), key, value)
+		return err
+	})
+}
+
+// begin opens the room, and returns when each person has had a turn.
+func (c *call) begin(ctx context.Context) error {
+	err := c.timed(ctx, "open", func(ctx context.Context) error {
+		_, err := c.backend.OpenRoom(ctx, c.roomOf(c.number), client.Profile(c.profile))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := c.update(context.WithoutCancel(ctx), "agenda", c.value("")); err != nil {
+		return err
+	}
+	return InParallel(peoplePerCall, func(i int) error {
+		p := &c.people[i]
+		if err := c.timed(ctx, "join", func(ctx context.Context) error { return c.join(ctx, i) }); err != nil {
+			return err
+		}
+		err := c.timed(ctx, "write", func(ctx context.Context) error {
+			_, err := p.room.Put(ctx, fmt.Sprint("ready/", i), true)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		return c.timed(ctx, "lock", p.takeTurn)
+	})
+}
+
+// join connects a person with its own token, from its own address, and starts its watch.
+func (c *call) join(ctx context.Context, i int) (err error) {
+	p, person, cfg, room := &c.people[i], c.number*peoplePerCall+i, c.config, c.roomOf(c.number)
+	first := person % len(cfg.Servers)
+	cfg.Servers = slices.Concat(cfg.Servers[first:], cfg.Servers[:first])
+	if len(c.from) > 0 {
+		cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: c.from[person%len(c.from)]}}).DialContext
+	}
+	if key := c.AppKey(); key.ID != "" {
+		claims := token.Claims{User: UserOf(person), Role: c.role, Rooms: []string{room}, Lifetime: maxBenchTime}
+		signed, err := token.SignWithSecret(key.ID, key.Secret, claims, token.Options{})
+		if err != nil {
+			return err
+		}
+		cfg.Token = client.StaticToken(signed)
+	}
+	if p.client, err = client.Dial(ctx, cfg); err != nil {
+		return err
+	}
+	if p.room, err = p.client.Join(ctx, room, client.JoinOptions{}); err != nil {
+		return err
+	}
+	p.watch, err = p.room.Watch(ctx, client.Filter{})
+	return err
+}
+
+// takeTurn counts a turn under a lock.
+func (p *participant) takeTurn(ctx context.Context) error {
+	floor, err := p.room.Lock(ctx, "turns")
+	if err != nil {
+		return err
+	}
+	if _, err := p.room.Add(ctx, "turns", 1, client.Under(floor)); err != nil {
+		return err
+	}
+	return floor.Unlock(ctx)
+}
+
+// finish lets the backend announce the end. Each person leaves when it has seen that. The nil call is finished.
+func (c *call) finish(ctx context.Context) error {
+	if c == nil || c.people[0].room == nil {
+		return nil
+	}
+	if err := c.update(context.WithoutCancel(ctx), "over", true); err != nil {
+		return err
+	}
+	err := InParallel(peoplePerCall, func(i int) error {
+		if err := c.timed(ctx, "see", c.people[i].seeEnd); err != nil {
+			return err
+		}
+		return c.timed(ctx, "leave", c.people[i].room.Leave)
+	})
+	if err == nil {
+		c.disconnect()
+	}
+	return err
+}
+
+// seeEnd reads a person's watch up to the end of the call, and fails if it has skipped or repeated a change.
+func (p *participant) seeEnd(ctx context.Context) error {
+	for p.versions["over"] == 0 {
+		u, err := p.watch.Next(ctx)
+		switch {
+		case err != nil:
+			return err
+		case u.Reset != "":
+			return fmt.Errorf("events are missing: the watch was reset (%s)", u.Reset)
+		case u.Snapshot != nil:
+			p.versions = map[string]uint64{}
+			for _, e := range u.Snapshot.Stores["default"] {
+				p.versions[e.Key] = e.Version
+			}
+		}
+		for i := range u.Events {
+			e := &u.Events[i]
+			if e.Type != "put" {
+				continue
+			}
+			if before := p.versions[e.Key]; e.Version != before+1 {
+				return fmt.Errorf("an event is missing or repeated: %s has version %d after %d", e.Key, e.Version, before)
+			}
+			p.versions[e.Key] = e.Version
+		}
+	}
+	if turns := p.versions["turns"]; turns != peoplePerCall {
+		return fmt.Errorf("a person has seen %d turns, want %d", turns, peoplePerCall)
+	}
+	return nil
+}
+
+// disconnect closes the people's clients. The nil call has none.
+func (c *call) disconnect() {
+	if c == nil {
+		return
+	}
+	for i, p := range c.people {
+		if p.client != nil {
+			p.client.Close()
+		}
+		c.people[i] = participant{}
+	}
+}
