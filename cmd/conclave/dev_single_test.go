@@ -181,6 +181,7 @@ func TestDev_runs_on_when_the_reader_of_its_ready_line_is_gone(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = cmd.Wait() }) // after a failure, the end of the test's context stops it
 	var d readyDev
 	if err := errors.Join(json.NewDecoder(stdout).Decode(&d), stdout.Close()); err != nil {
 		t.Fatal(err)
