@@ -73,7 +73,7 @@ export type Verb = keyof TxOperations<object>
 
 /** Returns an operation in the form of the protocol, without its key. The servers refuse a misspelt option. */
 export function operation(verb: Verb, operand: unknown, options: object = {}): Obj {
-  const { deadline, optimistic, maxLength, ...rest } = options as Obj
+  const { deadline, defaultDeadline, optimistic, maxLength, ...rest } = options as Obj
   const field = verb === 'add' ? 'by' : verb === 'update' ? 'value' : 'values'
   if (verb === 'add' ? typeof operand !== 'number' : verb !== 'update' && !Array.isArray(operand))
     throw badRequest(`${verb} needs ${verb === 'add' ? 'a number' : 'an array of items'}`)

@@ -2,7 +2,7 @@ import type { Claim } from './claim.js'
 import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
 import { Emitter } from './emitter.js'
-import { badRequest, ConclaveError, roomLeft } from './errors.js'
+import { badRequest, ConclaveError, roomLeft, sessionEnded } from './errors.js'
 import type { Item } from './items.js'
 import { freeze, type Obj, reuse } from './json.js'
 import { Lease } from './lease.js'
@@ -41,6 +41,8 @@ export class Core extends Emitter implements Base, Handler {
   readonly lease: Lease
   replica = new Replica()
   self?: string
+  /** The peer that this client was before an outage. The missed events would show it as somebody else. */
+  private former?: string
   /** The fences of the locks that are held, by place. */
   readonly heldFences = new Map<string, number>()
   /** The claims that the app uses or this peer holds, by place. */
@@ -89,6 +91,8 @@ export class Core extends Emitter implements Base, Handler {
     options: ConnectionOptions,
     readonly watch: Watch,
     readonly defaultAt: (at: Place) => unknown,
+    /** The deadline of the app's writes that have none of their own. */
+    readonly defaultDeadline?: number,
   ) {
     super()
     this.writer = new Writer(this, {
@@ -241,7 +245,8 @@ export class Core extends Emitter implements Base, Handler {
   // What the connection tells
 
   rev() {
-    return this.complete ? this.receivedRev : undefined
+    // If another page has taken over this client's peer, that peer stays, and only a snapshot shows it again.
+    return this.complete && (!this.self || this.connection.resume?.peer) ? this.receivedRev : undefined
   }
 
   welcome(ok: Welcome, anew: boolean) {
@@ -257,8 +262,11 @@ export class Core extends Emitter implements Base, Handler {
       this.report(this.tooOld('lasting, grace and linger'))
     if (anew && before) {
       this.statusDetail.newPeer = true
+      this.renameSelf(before)
       this.emit('locks lost')
     }
+    // These were made on the screen of the old session, perhaps long after this client had learned of its end.
+    if (before && this.statusDetail.newSession) this.writer.drop(sessionEnded, true)
     if (!ok.stream_resumed) {
       this.complete = false
       this.inbox.push({ reset: 'reconnected' })
@@ -266,6 +274,17 @@ export class Core extends Emitter implements Base, Handler {
     this.holdAll = this.writer.underWay
     this.lease.connected(this.connection.helloSentAt, ok.grace_ms)
     this.setRights(ok.rights)
+  }
+
+  /** Until the servers' list of peers arrives, this client's old peer stands for its new one. */
+  private renameSelf(before: string) {
+    const { peers } = this.replica
+    const old = peers.get(before)
+    if (!old || !this.self) return
+    this.former = before
+    peers.delete(before)
+    peers.set(this.self, { ...old, peer: this.self, state: 'attached' })
+    this.emit('peers')
   }
 
   private setRights(rights?: Schemas['Rights']) {
@@ -350,7 +369,10 @@ export class Core extends Emitter implements Base, Handler {
       if (frame.more) return false
       this.snapshot = undefined
       for (const at of [...this.replica.entries.keys(), ...next.entries.keys()]) this.touch(at)
+      const own = this.replica.peers.get(this.self!)
+      if (own && !next.peers.has(own.peer)) next.peers.set(own.peer, own)
       this.replica = next
+      this.former = undefined
       next.noteCuts(this.keptLast)
       this.peersVersion++
       this.emit('replaced', frame.rev)
@@ -373,7 +395,10 @@ export class Core extends Emitter implements Base, Handler {
         below ||= !!this.writer.overlay(at)
       }
       if (e.type === 'peer') this.peersVersion++
-      this.replica.apply(e)
+      // A client whose own peer has left is about to come back as a new one, or to be closed.
+      const isOwn =
+        e.type === 'peer' && (e.peer.peer === this.former || (e.state === 'left' && e.peer.peer === this.self))
+      if (!isOwn) this.replica.apply(e)
       return before
     })
     for (const [i, e] of events.entries()) {

@@ -21,13 +21,24 @@ export interface Patch {
 export class Assigned {
   value: unknown
   private earlier: unknown
+  private saved: unknown
 
   constructor(
     private own: unknown,
     private readonly name: string,
   ) {
     this.value = copy(own, name)
-    this.earlier = copy(own, name)
+    this.saved = this.earlier = copy(own, name)
+  }
+
+  save() {
+    this.saved = copy(this.value)
+  }
+
+  /** Goes back to the value at the last `save`, or else to the first one. */
+  restore() {
+    this.value = copy(this.saved)
+    this.own = this.earlier = 0
   }
 
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
@@ -58,7 +69,8 @@ export class Draft {
   /** The proxy of the running function, and the draft on which it works. */
   private lent?: { proxy: Obj; draft: Draft }
   /** What was assigned; `undefined` if the member was deleted. */
-  private readonly written = new Map<string, Assigned | undefined>()
+  private written = new Map<string, Assigned | undefined>()
+  private savedWrites?: Draft['written']
   private readonly read = new Set<string>()
   /** The members that the function has found absent. */
   private readonly missing = new Set<string>()
@@ -139,9 +151,24 @@ export class Draft {
     return all
   }
 
+  private get parts(): (Draft | Assigned | undefined)[] {
+    return [...this.drafts.values(), ...this.arrays.values(), ...this.written.values()]
+  }
+
+  save() {
+    this.savedWrites = new Map(this.written)
+    for (const part of this.parts) part?.save()
+  }
+
+  /** Takes back the writes since the last `save`, or else all of them. The record of what was read stays. */
+  restore() {
+    this.written = new Map(this.savedWrites)
+    for (const part of this.parts) part?.restore()
+  }
+
   /** The function is over: see `Assigned`. The proxy that it may still hold becomes the app's own copy. */
   settle() {
-    for (const part of [this.drafts, this.arrays, this.written]) part.forEach(v => v?.settle())
+    for (const part of this.parts) part?.settle()
     if (this.lent) this.lent.draft = new Draft(this.value())
     this.lent = undefined
   }

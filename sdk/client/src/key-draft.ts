@@ -1,11 +1,11 @@
 import { checkRemoval, initialFor, predict } from './atomic.js'
+import type { CallOptions } from './call.js'
 import { Assigned, checkRead, Draft, type Patch } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
-import { byteLength, copy, equal, isObject, type Obj } from './json.js'
+import { byteLength, copy, equal, isObject, isRounded, type Obj } from './json.js'
 import type { Entry } from './replica.js'
-import { type Place, refuseLate, Transaction } from './transaction.js'
+import { type Place, refuseLate, type Transaction } from './transaction.js'
 import { warnOfShortTtl } from './ttl.js'
-import type { CallOptions } from './writer.js'
 
 /** How an entry is written. */
 export interface SetOptions {
@@ -25,6 +25,8 @@ export const keyExists = (key: string) =>
  * Beyond that, revisions keep a transaction that reads much within the limits of size and work.
  */
 const testLength = 40
+/** How long the conditions may become through the values of `while`. */
+const maxComparedLength = 1 << 18
 
 /** A key within a transaction: what the functions have read of it, and what they have written. */
 export class KeyDraft {
@@ -39,6 +41,8 @@ export class KeyDraft {
   peeked = false
   /** A function depends on the entry being there, whatever its value. */
   private foundTaken = false
+  /** A function depends on the peer to which the entry is bound, which can change while the value stays. */
+  private hasReadBinding = false
   private draft?: Draft
   /** What was written, or read of a value that is not an object. */
   private value?: Assigned
@@ -61,7 +65,32 @@ export class KeyDraft {
     readonly place: Place,
     public entry: Entry | undefined,
     private readonly fallback: unknown,
+    private readonly tx: Transaction,
   ) {}
+
+  /** Returns a function that takes back all writes from now on. It keeps the record of what was read. */
+  checkpoint(): () => void {
+    const { entry, draft, value, written, writtenBefore, options, fence } = this
+    const { predicted, computations, expectsRefusal } = this
+    draft?.save()
+    value?.save()
+    return () => {
+      this.entry = entry
+      this.draft ??= draft
+      this.value = value
+      this.written = written
+      this.writtenBefore = writtenBefore
+      this.options = options
+      this.predicted = predicted
+      this.computations = computations
+      this.expectsRefusal = expectsRefusal
+      this.fence = fence
+      this.atomics = []
+      value?.restore()
+      this.draft?.restore()
+      this.draft?.settle()
+    }
+  }
 
   /** The value before the transaction. */
   private get old() {
@@ -97,7 +126,7 @@ export class KeyDraft {
   }
 
   get(): unknown {
-    Transaction.hasRead = true
+    this.tx.hasRead = true
     this.adoptPrediction()
     if (this.written === 'deleted' && this.writtenBefore === 'deleted' && this.fallback !== undefined) {
       // This function starts from the default, as it would after the response to the delete.
@@ -186,7 +215,7 @@ export class KeyDraft {
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
   isBoundTo(peer: string | undefined, self = peer): boolean {
     this.adoptPrediction()
-    this.read = true
+    this.read = this.hasReadBinding = true
     const bound = this.written === 'set' ? this.options.bind : this.entry?.bound_to
     return !!peer && this.exists && peer === (bound === true ? self : bound)
   }
@@ -215,17 +244,28 @@ export class KeyDraft {
     return value && copy(value)
   }
 
+  /**
+   * Reports whether the condition on an entry is its value, and not its revision. For `while`, writing the same value
+   * again is no change. But the servers compare all digits, and would not recognize a number that was rounded here.
+   */
+  private comparesValue(ifs: Obj[]): boolean {
+    const entry = this.entry!
+    if (!entry.rev) return true // the write that makes it is still under way
+    if (!this.isInWhile || this.hasReadBinding || isRounded(entry, 'value')) return false
+    return JSON.stringify([ifs, entry.value]).length < maxComparedLength
+  }
+
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  encode(ifs: Obj[], then: Obj[], peeks: Obj[], absentLeft: number, readsOnly?: boolean) {
+  encode(ifs: Obj[], then: Obj[], peeks: Obj[], absentLeft: number) {
     const { entry, draft, options, fence, written, changedInPlace } = this
     const value = this.value?.value
-    const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
+    const unchanged = !entry ? { absent: true } : this.comparesValue(ifs) ? { value: entry.value } : { rev: entry.rev }
     // Only a patch can have tests. Any other write depends on the whole entry, if a function has seen it.
     const dependsOnRevision = this.read || this.peeked || !!(written && draft)
     const patch: Patch = { tests: [], edits: [], dependsOnRevision, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)
     if (this.isInWhile) ifs.push({ ...this.place, ...unchanged })
-    if (readsOnly || (!written && !changedInPlace)) {
+    if (!written && !changedInPlace) {
       if (this.isInWhile) return
       const { tests } = patch
       const fits = tests.length && JSON.stringify([ifs, tests]).length < testLength * absentLeft
@@ -245,7 +285,7 @@ export class KeyDraft {
       then.push({ do: 'patch', ops: [{ op: 'replace', path: '', value }], ...rest })
     } else {
       // The servers refuse what they do not know, like a misspelt option.
-      const { ttl, absent, deadline, optimistic, ...others } = options
+      const { ttl, absent, deadline, defaultDeadline, optimistic, ...others } = options
       warnOfShortTtl(ttl)
       then.push({ do: 'put', value, ttl_ms: ttl, ...others, ...rest })
     }

@@ -1,10 +1,10 @@
+import type { CallOptions } from './call.js'
 import type { WebSocketClass } from './connection.js'
 import { badRequest } from './errors.js'
 import { byteLength } from './json.js'
 import type { LockOf, PeerDataOf, PrefixOf, TopicOf } from './room-type.js'
 import type { Token } from './token.js'
 import type { WatchOptions } from './watch.js'
-import type { CallOptions } from './writer.js'
 
 /** The keys of a state whose types do not allow `undefined`. */
 type RequiredKeys<S> = {
@@ -57,6 +57,12 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
   keep?: { [T in Topic | `${string}*`]?: number | { messages: number; bytes?: number } }
   /** Limits what this client receives. Default: everything that it is allowed to see. */
   watch?: WatchOptions<Key, Topic>
+  /**
+   * How long each of the app's writes may take unless it has its own `deadline`, in milliseconds. With `Infinity`,
+   * writes wait through an outage of any length. Default: 10,000. If this option is set, a write still fails with
+   * `conflict` after 10 s of contention, and with `limit_exceeded` if 10,000 are waiting. It does not apply to claims.
+   */
+  deadline?: number
   /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
   timeout?: number
   /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
@@ -77,7 +83,7 @@ export interface SendOptions<Role extends string = string> extends CallOptions {
 export function warnOfUnknown(options: object) {
   const known =
     'servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, ' +
-    'WebSocket'
+    'deadline, WebSocket'
   for (const option of Object.keys(options)) {
     if (!known.split(', ').includes(option))
       console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`)

@@ -11,8 +11,11 @@ export type Action =
   | ('send' | 'receive' | 'delete_message')
   | ('join' | 'observe' | 'peers' | 'open' | 'end' | 'remove_peer' | 'set_role')
 
-/** Reports whether the servers may allow an action. Whatever the local copy cannot know counts as allowed. */
-export function can(core: Core, store: string, action: Action, name?: string): boolean {
+/**
+ * Reports whether the servers may allow an action. Whatever the local copy cannot know counts as allowed. With
+ * `isPrefix`, any one key that begins with `name` is enough.
+ */
+export function can(core: Core, store: string, action: Action, name?: string, isPrefix?: boolean): boolean {
   const { rights, watch } = core
   if (!rights) return true
   if (!/^(read|create|change|write|delete|claim|lock|break|tally)$/.test(action)) store = 'default'
@@ -22,7 +25,7 @@ export function can(core: Core, store: string, action: Action, name?: string): b
     !!rights.allow[what]?.some(
       rule =>
         matches([rule.store ?? 'default'], store) &&
-        (name === undefined || matches([rule.name ?? '*'], name)) &&
+        (name === undefined || matches([rule.name ?? '*'], name) || (isPrefix && rule.name!.startsWith(name))) &&
         (ignoresWhile || Object.entries(rule.while ?? {}).every(holds)),
     )
   const mayWrite = () =>
@@ -42,11 +45,12 @@ export function can(core: Core, store: string, action: Action, name?: string): b
 /** A page that reads a hidden key for each person in the room must not flood the console. */
 const maxWarnings = 20
 
-/** Warns once that a key reads as absent only because the policy hides it. */
-export function warnIfHidden(core: Core, store: string, key: string): void {
+/** Warns once that a key reads as absent, or a prefix as empty, only because the policy hides it. */
+export function warnIfHidden(core: Core, store: string, key: string, isPrefix?: boolean): void {
   const { warned } = core
-  const place = placeId({ store, key })
-  if (warned.size >= maxWarnings || warned.has(place) || can(core, store, 'read', key)) return
+  const place = placeId({ store, key: isPrefix ? `${key}*` : key })
+  if (warned.size >= maxWarnings || warned.has(place) || can(core, store, 'read', key, isPrefix)) return
   warned.add(place)
-  console.warn(`conclave: the policy hides the key ${JSON.stringify(key)} from the role ${core.rights!.role}`)
+  const what = `${isPrefix ? 'prefix' : 'key'} ${JSON.stringify(key)}`
+  console.warn(`conclave: the policy hides the ${what} from the role ${core.rights!.role}`)
 }

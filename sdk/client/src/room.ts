@@ -1,4 +1,5 @@
 import { ask, askAsWrite } from './ask.js'
+import { type CallOptions, checkDeadline } from './call.js'
 import { now } from './clock.js'
 import type { Status, WebSocketClass } from './connection.js'
 import { Core, type Sender, type StatusDetail } from './core.js'
@@ -17,7 +18,6 @@ import { recall } from './saved.js'
 import { Store } from './store.js'
 import { Watch } from './watch.js'
 import { refuseWhile, type WhileOption } from './while.js'
-import type { CallOptions } from './writer.js'
 
 /** A room, with its default store. */
 export class Room<S extends object = Record<string, any>> extends Store<S> {
@@ -45,6 +45,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     const WebSocket = options.WebSocket ?? (globalThis.WebSocket as unknown as WebSocketClass | undefined)
     if (!WebSocket) throw badRequest('WebSocket: there is none here; pass the class of the package ws')
     checkName(name)
+    checkDeadline(options.deadline)
     warnOfUnknown(options)
     const { ref, data, observe, profile, lasting, grace, linger, keep } = options
     const lifetime = copy({ lasting: lasting || undefined, grace_ms: grace, linger_ms: linger, keep }, 'options')
@@ -67,6 +68,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
       },
       watch,
       at => (at.store === 'default' ? (defaults as Obj)[at.key] : undefined),
+      options.deadline,
     )
     super(core, new Locks(core), 'default', defaults)
     this.own = self
@@ -97,6 +99,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   /** True while one of the app's writes has no outcome: it has neither been applied nor failed. */
   get saving(): boolean {
     return this.core.writer.unsaved > 0
+  }
+
+  /** @internal Lets `saving` count a draft of `@conclave/react`. Pass 1 when it begins, and -1 when it ends. */
+  countDraft(change: number): void {
+    this.core.writer.countUnsaved(change)
   }
 
   /** Calls the listener when `saving` changes. Returns a function that ends this. */

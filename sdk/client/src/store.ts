@@ -14,6 +14,7 @@ import {
   type UpdateFor,
   type Verb,
 } from './atomic.js'
+import type { CallOptions, Traits } from './call.js'
 import { Claim } from './claim.js'
 import { now } from './clock.js'
 import type { Core } from './core.js'
@@ -28,7 +29,6 @@ import { type Tally, type TallyOptions, watchTally } from './tally.js'
 import { type Place, placeId, placeOf, type Transaction } from './transaction.js'
 import { type Tx, txArguments } from './tx.js'
 import { precondition, type WhileOption } from './while.js'
-import type { CallOptions, Traits } from './writer.js'
 
 /** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
 export const DELETE: unique symbol = Symbol.for('conclave.delete')
@@ -145,6 +145,7 @@ export class Store<S extends object> {
       const i = before.get(item.key)
       return i && i.value === item.value && equal(i, item) ? i : item
     })
+    if (!items.length) warnIfHidden(this.core, this.storeName, prefix, true)
     const same = old && items.length === old.length && items.every((item, i) => item === old[i])
     const list = same ? old : lists.set(start, items)
     freshLists.add(list)
@@ -339,7 +340,8 @@ export class Store<S extends object> {
 
   /** Puts a write of the app into the queue, under this handle's locks and the option `while`. */
   protected enqueue<T>(run: (tx: Transaction) => T, options?: CallOptions & { while?: unknown }, traits?: Traits) {
-    return this.core.writer.call(run, options, {
+    const how = { ...options, defaultDeadline: options?.defaultDeadline ?? this.core.defaultDeadline }
+    return this.core.writer.call(run, how, {
       ...traits,
       guards: this.guards,
       precondition: precondition(options?.while, key => this.at(key), this.core),

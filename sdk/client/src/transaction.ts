@@ -1,5 +1,5 @@
 import { badRequest } from './errors.js'
-import { freeze, getOrMake, type Obj } from './json.js'
+import { equal, freeze, getOrMake, type Obj } from './json.js'
 import { KeyDraft } from './key-draft.js'
 import type { Entry } from './replica.js'
 
@@ -43,7 +43,7 @@ export class Transaction {
   /** A function of the app runs. It may run again, so it must not write in any other way. */
   static running = false
   /** The last function has read something, so its outcome may depend on the state. */
-  static hasRead = false
+  hasRead = false
   readonly keys = new Map<string, KeyDraft>()
   /** The keys that were used by the last function. */
   readonly touched = new Set<string>()
@@ -51,9 +51,13 @@ export class Transaction {
   /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
   private readonly listed = new Map<string, Obj>()
   /** The prefixes that the functions have deleted, each with its operation. */
-  private readonly cleared = new Map<string, Obj>()
+  private cleared = new Map<string, Obj>()
   /** The values that the touched keys had before the last function. */
   private readonly earlier = new Map<string, unknown>()
+  /** They take back the writes of the last function, one for each touched key. */
+  private undos: (() => void)[] = []
+  /** How many of `laterOps` there were before the last function. */
+  private earlierOps = 0
   /** The greatest key that this transaction creates, by store. */
   private readonly created = new Map<string, string>()
   /**
@@ -64,17 +68,15 @@ export class Transaction {
   /** How many keys were read through the room, for which `encode` had no condition left. */
   unchecked = 0
 
-  constructor(
-    private readonly base: Base,
-    /** The conditions for what functions have read before they threw. Their writes are not in this transaction. */
-    private readonly failedReads: Obj[] = [],
-  ) {}
+  constructor(private readonly base: Base) {}
 
   key(at: Place, fence?: number): KeyDraft {
     const id = placeId(at)
-    if (!this.touched.has(id)) this.earlier.set(id, this.valueBefore(at))
+    const isNew = !this.touched.has(id)
+    if (isNew) this.earlier.set(id, this.valueBefore(at))
     this.touched.add(id)
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.base.entryAt(at), this.base.defaultAt(at)))
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.base.entryAt(at), this.base.defaultAt(at), this))
+    if (isNew) this.undos.push(k.checkpoint())
     k.fence = fence ?? k.fence
     return k
   }
@@ -95,13 +97,13 @@ export class Transaction {
   peek(at: Place): unknown {
     const key = this.key(at)
     key.adoptPrediction()
-    key.peeked = Transaction.hasRead = true
+    key.peeked = this.hasRead = true
     return freeze(this.valueBefore(at))
   }
 
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
   dependOnPrefix(at: Place) {
-    Transaction.hasRead = true
+    this.hasRead = true
     for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.adoptPrediction()
     const entries = this.base.entriesUnder(at)
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0)
@@ -118,18 +120,28 @@ export class Transaction {
     this.cleared.set(start, { do: 'delete', store, prefix, fences: fences[0] && Object.fromEntries(fences) })
   }
 
-  /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
+  /**
+   * Runs a function of the app. What it still holds afterwards changes nothing any more. If it throws, its writes are
+   * taken back, but what it has read stays a condition.
+   */
   run<T>(call: (tx: Transaction) => T): T {
     this.touched.clear()
     this.earlier.clear()
-    Transaction.hasRead = false
+    this.undos = []
+    this.hasRead = false
+    const cleared = new Map(this.cleared)
+    const length = (this.earlierOps = this.laterOps.length)
     Transaction.running = true
     try {
-      const { length } = this.laterOps
       const result = call(this)
       for (const id of this.touched) this.keys.get(id)!.settle(this.laterOps.length > length)
       this.noteCreated()
       return result
+    } catch (e) {
+      for (const undo of this.undos) undo()
+      this.laterOps.length = length
+      this.cleared = cleared
+      throw e
     } finally {
       Transaction.running = false
     }
@@ -151,6 +163,12 @@ export class Transaction {
   /** A function needs the outcome of an earlier one, so they cannot be sent together. */
   get hasGuessed() {
     return [...this.keys.values()].some(k => k.isGuess)
+  }
+
+  /** The last function has left all values as they were, and has added no operation. */
+  get hasOnlyRead() {
+    const isUnchanged = (id: string) => equal(this.earlier.get(id), this.keys.get(id)!.result())
+    return this.laterOps.length === this.earlierOps && [...this.touched].every(isUnchanged)
   }
 
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
@@ -184,9 +202,8 @@ export class Transaction {
     return (this.sumsOnly ? 4 << 20 : 1 << 20) / [...this.keys.values()].reduce((sum, k) => sum + k.work, 0)
   }
 
-  /** With `readsOnly`, `if` also has the conditions that writes would carry, and `then` must not be sent. */
-  encode(readsOnly?: boolean): { if?: Obj[]; then: Obj[] } {
-    const ifs = [...(readsOnly ? [] : this.failedReads), ...this.listed.values()]
+  encode(): { if?: Obj[]; then: Obj[] } {
+    const ifs = [...this.listed.values()]
     const then = [...this.cleared.values()]
     const peeks: Obj[] = []
     for (const [id, k] of this.keys) {
@@ -194,7 +211,7 @@ export class Transaction {
       // The condition on a prefix replaces those on its keys.
       const [ownIfs, ownPeeks] = isUnder(this.listed) ? [[], []] : [ifs, peeks]
       const ops: Obj[] = []
-      k.encode(ownIfs, ops, ownPeeks, this.base.nodeFeatures?.includes('absent_fields') ? maxAbsentTests : 0, readsOnly)
+      k.encode(ownIfs, ops, ownPeeks, this.base.nodeFeatures?.includes('absent_fields') ? maxAbsentTests : 0)
       for (const op of ops) {
         if (isUnder(this.cleared)) {
           // The operation's own condition would be checked after the prefix is deleted.

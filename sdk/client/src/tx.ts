@@ -5,7 +5,7 @@ import type { Item, Items } from './items.js'
 import { checkOptions, copy, freeze, has, type Obj } from './json.js'
 import type { SetOptions } from './key-draft.js'
 import type { KeyOf, PrefixOf } from './room-type.js'
-import { placeId, placeOf, refuseLate, Transaction } from './transaction.js'
+import { placeId, placeOf, refuseLate, type Transaction } from './transaction.js'
 
 /** What the function of `transact` can do besides changing its draft. */
 export interface Tx<S> {
@@ -83,7 +83,7 @@ export function txArguments(
       ownKeys: () => [...new Set([...Object.keys(defaults), ...entries('').map(item => item.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k)
-        draft.peeked = Transaction.hasRead = true
+        draft.peeked = tx.hasRead = true
         const field = { get: () => draft.get(), enumerable: true, configurable: true }
         return draft.exists || has(defaults, k) ? field : undefined
       },

@@ -67,6 +67,41 @@ describe('a function that throws', () => {
     await Promise.all([expect(refused).rejects.toMatchObject({ code: 'limit_exceeded' }), room.transact(spend)])
   })
 
+  test('leaves nothing of its writes to the calls around it', async () => {
+    const [room] = await enter()
+    const before = { doc: { title: 'a', tags: ['x'], meta: { n: 1 } }, list: [1], 'old/1': 1, n: 1 }
+    await room.transact(state => void Object.assign(state, before))
+    const edit = (mark: string) =>
+      room.transact(state => {
+        state.doc.tags.push(mark)
+        state.doc.meta[mark] = true
+        state.list.push(mark)
+      })
+    const wreck = () =>
+      room.transact((state, tx) => {
+        state.doc.tags.push('bad')
+        state.doc.meta.n = state.doc.title = 'bad'
+        delete state.doc.meta.first
+        state.list.push('bad')
+        tx.set('fresh', 'bad', { ttl: 60_000 })
+        tx.add('n', 100)
+        tx.deletePrefix('old/')
+        spend(state)
+      })
+    const calls = [wreck(), edit('first'), wreck(), edit('second'), room.add('n', 1), room.set('fresh', 1)]
+    const after = {
+      doc: { title: 'a', tags: ['x', 'first', 'second'], meta: { n: 1, first: true, second: true } },
+      list: [1, 'first', 'second'],
+      'old/1': 1,
+      n: 2,
+      fresh: 1,
+    }
+    expect(room.getState()).toEqual(after)
+    expect((await Promise.allSettled(calls)).filter(c => c.status === 'rejected')).toHaveLength(2)
+    expect(room.getState()).toEqual(after)
+    expect(room.allEntries().some(entry => entry.expires_at)).toBe(false)
+  })
+
   test('fails with its own error without a connection, and at once if no other state could help', async () => {
     const [room, proxy] = await enter()
     await disconnect(room, proxy)
@@ -110,6 +145,34 @@ describe('while', () => {
     expect(await Promise.all(everyCall(room, 3))).toContain(2)
     expect(room.getState()).toEqual({ round: 3, x: 1, y: 1, a: 1, b: 1, c: 1, d: 2, e: [1], f: { x: 1 } })
     expect(heard).toHaveBeenCalledOnce()
+  })
+
+  test.each([[3], [null], [{ step: [1.5, 'é'] }]])('holds while a host rewrites the same value %j', async round => {
+    const [[room, proxy], [host]] = [await enter(), await enter()]
+    await room.set('round', round)
+    proxy.beforeWrite = () => host.set('round', round)
+    await room.set('vote', 1, { while: { round } })
+    await room.set('round', 4, { while: { round } })
+    expect(transactions(proxy)).toHaveLength(3)
+  })
+
+  test('fails after one confirmation on a key that keeps changing, and the next write is applied', async () => {
+    const [[room, proxy], [host]] = [await enter(), await enter()]
+    proxy.beforeWrite = () => host.add('round', 1)
+    const calls = [room.set('vote', 1, { while: { round: 0 } }), room.set('next', 1)]
+    expect(await Promise.allSettled(calls)).toMatchObject([{ reason: mismatch }, { status: 'fulfilled' }])
+    expect(transactions(proxy)).toHaveLength(2)
+  })
+
+  test('holds for a number that JavaScript has rounded', async () => {
+    const text = '0.12345678901234567890123'
+    const [room] = await enter()
+    const { name, servers } = people.address()
+    const headers = { Authorization: `Bearer ${sign('backend', 'server')}` }
+    const url = `${servers[0]}/v1/rooms/${name}/stores/default/keys/k`
+    expect((await fetch(url, { method: 'PUT', headers, body: text })).ok).toBe(true)
+    await until(() => room.get('k'))
+    await room.set('vote', 1, { while: { k: Number(text) } })
   })
 
   test('compares JSON after earlier writes and with defaults, in the store of the write', async () => {

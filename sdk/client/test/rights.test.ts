@@ -64,6 +64,9 @@ test('a hidden key warns once, and dev explains each refusal once', async () => 
   onTestFinished(() => warn.mockRestore())
   expect(['answer', 'answer', 'open'].map(key => ada.get(key))).toEqual([undefined, undefined, undefined])
   expect(warn.mock.calls).toEqual([['conclave: the policy hides the key "answer" from the role guest']])
+  warn.mockClear()
+  for (const prefix of ['answer/', 'answer/', 'op', '']) ada.entries(prefix)
+  expect(warn.mock.calls).toEqual([['conclave: the policy hides the prefix "answer/" from the role guest']])
 
   await Promise.allSettled([ada.read('answer'), ada.read('answer'), ada.set('buzzer', 1)])
   await expect(ada.set('q', { by: 'bob' })).rejects.toMatchObject({ details: { field: 'by', constraint: 'one_of' } })

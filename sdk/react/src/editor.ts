@@ -15,6 +15,11 @@ export interface EditorState {
   rejected?: string
 }
 
+/** The room's internal method that makes a draft count for `saving`. */
+interface DraftCounter {
+  countDraft(change: number): void
+}
+
 /** How a text field shows a shared value. */
 export const asText = (value: unknown) =>
   value && typeof value === 'object' ? JSON.stringify(value) : String(value ?? '')
@@ -74,7 +79,11 @@ export class Editor {
   dismiss = () => this.set({ rejected: undefined })
 
   private set(change: Partial<EditorState>) {
+    const hadDraft = this.state.draft !== undefined
     this.state = { ...this.state, ...change }
+    const hasDraft = this.state.draft !== undefined
+    // A draft that waits for the lock is no write yet, but closing the page would lose it.
+    if (hasDraft !== hadDraft) (this.room as Room<any> & DraftCounter).countDraft(hasDraft ? 1 : -1)
     for (const listener of this.listeners) listener()
   }
 

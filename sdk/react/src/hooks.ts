@@ -37,6 +37,8 @@ export interface StoreOption {
 export interface SetterOptions<S> extends WhileOption<S> {
   /** With `false`, the page shows a new value only when the servers have applied it. */
   optimistic?: boolean
+  /** Like the provider's `deadline`, which it replaces for this setter. It may be `Infinity`. */
+  deadline?: number
 }
 
 /** The provider and the hooks that {@link createRoomHooks} returns. The hooks work only inside of that provider. */
@@ -141,7 +143,10 @@ export interface RoomHooks<S extends object> {
   /** Returns the state of the connection. During server rendering it is always `connecting`. */
   useStatus: () => Status
 
-  /** Returns true while one of the app's writes has no outcome: it has neither been applied nor failed. */
+  /**
+   * Returns true while one of the app's writes has no outcome: it has neither been applied nor failed. Text in a field
+   * of `useEditLock` counts until it is saved or rejected.
+   */
   useSaving: () => boolean
 
   /** Returns the reason why there is no connection, or `undefined`. */

@@ -21,7 +21,7 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
       () => room.get(key),
       key,
     )
-    const how = { while: options?.while, optimistic: options?.optimistic }
+    const how = { while: options?.while, optimistic: options?.optimistic, defaultDeadline: options?.deadline }
     // A setter keeps the values of its own render, which are what the user saw, even if it is called much later.
     const seen = JSON.stringify(how, (_, field) => field ?? null)
     // biome-ignore lint/correctness/useExhaustiveDependencies: `seen` stands for `how`, which is new in each render
@@ -32,7 +32,7 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
           ? room.change(key, next as Changer<S[K]>, how)
           : room.set(key, next as S[K], how)
       },
-      [room, key, seen],
+      [room, key, seen, how.defaultDeadline],
     )
     return [value, set]
   }

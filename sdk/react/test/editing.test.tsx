@@ -8,7 +8,7 @@ import { Network } from '../../test/flaky.js'
 import { createRoomHooks, DELETE } from '../src/index.js'
 import { until } from './support.js'
 
-const { RoomProvider, useEditLock, useLock, useRoom, useSelect, useValue } = createRoomHooks()
+const { RoomProvider, useEditLock, useLock, useRoom, useSaving, useSelect, useValue } = createRoomHooks()
 
 let cluster: Cluster
 beforeAll(async () => {
@@ -182,4 +182,50 @@ test('an edited text keeps its deadline', async () => {
   type('new')
   await until(() => bob.get('note') === 'new')
   expect(bob.entries('note')).toMatchObject([{ expires_at }])
+})
+
+test('a draft counts as unsaved, also without its field, until it is saved or rejected', async () => {
+  const Saving = () => <p>{useSaving() ? 'saving' : 'saved'}</p>
+  const page = (withField: boolean) => [<Saving key="saving" />, withField && <Note key="note" />]
+  const { bob, network, disconnect, show } = await start('draft-is-unsaved', page(true))
+  for (const isOverwritten of [false, true]) {
+    show(page(true))
+    await disconnect()
+    type(`draft ${isOverwritten}`)
+    await until(() => screen.queryByText('saving'))
+    show(page(false))
+    if (isOverwritten) await bob.set('note', 'from Bob')
+    expect(room.saving).toBe(true)
+    network.down = false
+    await until(() => screen.queryByText('saved'))
+    expect(await bob.read('note')).toBe(isOverwritten ? 'from Bob' : 'draft false')
+  }
+})
+
+test("the setter of useValue has its own deadline, or else the provider's", async () => {
+  const network = new Network()
+  const setters: ((value: number) => Promise<void>)[] = []
+  function Values() {
+    setters[0] = useValue('hasty')[1]
+    setters[1] = useValue('patient', { deadline: Infinity })[1]
+    return null
+  }
+  render(
+    <RoomProvider room="deadlines" servers={cluster.servers} WebSocket={network.WebSocket} deadline={20}>
+      <Joined><Values /></Joined>
+    </RoomProvider>,
+  )
+  await until(() => screen.queryByRole('main'))
+  network.down = true
+  network.cut()
+  await until(() => room.status === 'reconnecting')
+  const outcomes: unknown[] = []
+  act(() => {
+    for (const set of setters) set(1).then(() => outcomes.push('saved'), e => outcomes.push(e.code))
+  })
+  await until(() => outcomes.length > 0)
+  network.down = false
+  await until(() => outcomes.length > 1)
+  expect(outcomes).toEqual(['unavailable', 'saved'])
+  expect(room.getState()).toEqual({ patient: 1 })
 })

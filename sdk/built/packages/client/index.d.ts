@@ -300,6 +300,12 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
     };
     /** Limits what this client receives. Default: everything that it is allowed to see. */
     watch?: WatchOptions<Key, Topic>;
+    /**
+     * How long each of the app's writes may take unless it has its own `deadline`, in milliseconds. With `Infinity`,
+     * writes wait through an outage of any length. Default: 10,000. If this option is set, a write still fails with
+     * `conflict` after 10 s of contention, and with `limit_exceeded` if 10,000 are waiting. It does not apply to claims.
+     */
+    deadline?: number;
     /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
     timeout?: number;
     /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
@@ -366,7 +372,10 @@ export interface SendOptions<Role extends string = string> extends CallOptions {
     ephemeral?: boolean;
 }
 export interface CallOptions {
-    /** How long the write may take, in milliseconds. Default: 10,000. After conflicts, it can take 2 s more. */
+    /**
+     * How long the write may take, in milliseconds. After conflicts, it can take 2 s more. Default: the room's
+     * `deadline`, or else 10,000.
+     */
     deadline?: number;
     /** `false`: the local copy shows the write only when the servers have applied it. */
     optimistic?: boolean;

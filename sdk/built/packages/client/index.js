@@ -166,7 +166,7 @@ async function ask(core, body) {
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
     return await core.s.request(body, {
-      je: {
+      Re: {
         signal: stop.signal,
         error
       }
@@ -177,16 +177,22 @@ async function ask(core, body) {
 }
 
 async function askInOrder(core, body) {
-  return checkOptions(body), await core.r.call(() => {}, {}, {
-    It: !0
+  return checkOptions(body), await core.o.call(() => {}, {}, {
+    ot: !0
   }), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
-  checkOptions(body), await core.r.call(() => {}, {}, {
-    zs: () => (response = ask(core, body)).catch(() => {})
+  checkOptions(body), await core.o.call(() => {}, {}, {
+    nn: () => (response = ask(core, body)).catch(() => {})
   }), await response;
+}
+
+var isBlind = call => !(!call.rn && !call.le || call.Qt);
+
+function checkDeadline(deadline) {
+  if (void 0 !== deadline && !("number" == typeof deadline && deadline >= 0)) throw badRequest("deadline: must be a number of milliseconds");
 }
 
 var slept = 0;
@@ -205,48 +211,48 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.Ge = watched, this.Lt = 0, this.Wt = 0, this.K = 1 / 0, this.oe = 1 / 0, this.Te = -1 / 0, 
-    this.Bs = 0, this.Js = -1 / 0;
+    this.ht = watched, this.Xt = 0, this.Yt = 0, this.V = 1 / 0, this.de = 1 / 0, this._e = -1 / 0, 
+    this.on = 0, this.an = -1 / 0;
   }
-  get Nt() {
-    return now() - this.Wt < 1.25 * this.Lt;
+  get es() {
+    return now() - this.Yt < 1.25 * this.Xt;
   }
-  get Us() {
-    return now() < this.Js + 6e4 ? this.Bs : 0;
+  get hn() {
+    return now() < this.an + 6e4 ? this.on : 0;
   }
-  get Dt() {
-    return Math.min(3e3, Math.max(400, 4 * this.Ge.I()) * 2 ** this.Us);
+  get ts() {
+    return Math.min(3e3, Math.max(400, 4 * this.ht.B()) * 2 ** this.hn);
   }
-  Vt(pingEvery) {
-    this.Lt = pingEvery, this.Te = 1 / 0, this.Hs();
+  ss(pingEvery) {
+    this.Xt = pingEvery, this._e = 1 / 0, this.cn();
   }
-  zt() {
-    this.Gs(), this.Te = -1 / 0, clearTimeout(this.m);
+  ns() {
+    this.ln(), this._e = -1 / 0, clearTimeout(this.m);
   }
-  Gs() {
-    this.Wt = now(), this.K = this.oe = 1 / 0, this.Ft?.(), this.Ft = void 0;
+  ln() {
+    this.Yt = now(), this.V = this.de = 1 / 0, this.Zt?.(), this.Zt = void 0;
   }
-  Hs() {
-    this.Qe(now() + this.Dt);
+  cn() {
+    this.ct(now() + this.ts);
   }
-  Ce(timeout2) {
-    const leavesAt = now() + this.Ge.Bt();
-    this.K === 1 / 0 && (this.oe = leavesAt + this.Dt, this.Ge.ai()), this.K = Math.min(this.K, leavesAt + timeout2), 
-    this.Qe(Math.min(this.oe, this.K));
+  Me(timeout2) {
+    const leavesAt = now() + this.ht.rs();
+    this.V === 1 / 0 && (this.de = leavesAt + this.ts, this.ht.kr()), this.V = Math.min(this.V, leavesAt + timeout2), 
+    this.ct(Math.min(this.de, this.V));
   }
-  hi() {
-    this.Bs = this.Us + 1, this.Js = now();
+  Or() {
+    this.on = this.hn + 1, this.an = now();
   }
-  Qe(time) {
-    time >= this.Te || (clearTimeout(this.m), this.Te = time, this.m = setTimeout(() => this.x(), Math.ceil(time - now())));
+  ct(time) {
+    time >= this._e || (clearTimeout(this.m), this._e = time, this.m = setTimeout(() => this.P(), Math.ceil(time - now())));
   }
-  x() {
-    const {Wt: heardAt, Ge: watched} = this;
+  P() {
+    const {Yt: heardAt, ht: watched} = this;
     const time = now();
-    if (this.Te = 1 / 0, time >= this.K) return watched.ci();
-    if (time >= this.oe && (this.oe = 1 / 0, this.Ft = watched.li()), this.K < 1 / 0) return this.Qe(Math.min(this.oe, this.K));
-    const pingAt = Math.min(Math.max(heardAt, watched.Jt()) + this.Dt, heardAt + this.Lt + 1e3);
-    time >= pingAt ? this.Ce(5e3) : this.Qe(pingAt);
+    if (this._e = 1 / 0, time >= this.V) return watched.xr();
+    if (time >= this.de && (this.de = 1 / 0, this.Zt = watched.Sr()), this.V < 1 / 0) return this.ct(Math.min(this.de, this.V));
+    const pingAt = Math.min(Math.max(heardAt, watched.is()) + this.ts, heardAt + this.Xt + 1e3);
+    time >= pingAt ? this.Me(5e3) : this.ct(pingAt);
   }
 };
 
@@ -330,7 +336,7 @@ async function probe(url, servers, signal) {
     const code = e?.cause?.code;
     const answers = url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code);
     return {
-      Ut: answers,
+      os: answers,
       error: unreachable(servers, await isDenied())
     };
   }
@@ -341,109 +347,109 @@ async function probe(url, servers, signal) {
     ...problem,
     message: problem.detail
   })), {
-    Ut: answer.status < 500,
+    os: answer.status < 500,
     error
   };
 }
 
 var Requests = class {
   constructor(line) {
-    this.T = line, this.Ht = 0, this.Xe = 8, this.w = /* @__PURE__ */ new Set;
+    this.$ = line, this.as = 0, this.lt = 8, this.k = /* @__PURE__ */ new Set;
   }
-  Gt() {
-    return ++this.Ht;
+  hs() {
+    return ++this.as;
   }
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
       const r = {
         ...options,
-        L: body,
-        k: 0,
+        z: body,
+        O: 0,
         resolve,
         reject
       };
-      const {je: stop} = options;
-      this.w.add(r), this.T.Ze() && this.Ee(r), stop?.signal.addEventListener("abort", () => {
-        this.w.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
+      const {Re: stop} = options;
+      this.k.add(r), this.$.ut() && this.Ae(r), stop?.signal.addEventListener("abort", () => {
+        this.k.delete(r) && (reject(stop.error), r.c && "acquire" === body.do && this.add({
           do: "cancel",
-          request: r.a.id
+          request: r.c.id
         }, {
-          Qs: !0
+          dn: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  di() {
-    for (const r of this.w) r.a && "acquire" === r.L.do && this.et({
+  Pr() {
+    for (const r of this.k) r.c && "acquire" === r.z.do && this.ft({
       do: "cancel",
-      request: r.a.id
+      request: r.c.id
     });
   }
-  et(body) {
-    this.T.Ze() && this.C(stringify({
-      id: this.Gt(),
+  ft(body) {
+    this.$.ut() && this.q(stringify({
+      id: this.hs(),
       ...body
-    }), e => this.T.y(e));
+    }), e => this.$.y(e));
   }
-  fi() {
-    this.Ye = void 0, this.Xe = 8;
-    const order = r => r.a?.id ?? this.Ht + 1;
-    for (const r of [ ...this.w ].sort((a, b) => order(a) - order(b))) this.Ee(r);
+  jr() {
+    this.dt = void 0, this.lt = 8;
+    const order = r => r.c?.id ?? this.as + 1;
+    for (const r of [ ...this.k ].sort((a, b) => order(a) - order(b))) this.Ae(r);
   }
-  Ee(r) {
-    if (r.a) r.a.repeats++; else {
-      const id = this.Gt();
-      r.a = {
+  Ae(r) {
+    if (r.c) r.c.repeats++; else {
+      const id = this.hs();
+      r.c = {
         id,
         text: stringify({
           id,
-          ...r.L
+          ...r.z
         }),
         repeats: 0
-      }, r.ui?.(id);
+      }, r.Tr?.(id);
     }
-    r.k = now(), this.C(r.a.text, e => this.w.delete(r) && r.reject(e));
+    r.O = now(), this.q(r.c.text, e => this.k.delete(r) && r.reject(e));
   }
-  C(text, refuse) {
-    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.T.send(text);
+  q(text, refuse) {
+    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.$.send(text);
   }
-  pi(frame) {
-    const r = [ ...this.w ].find(r2 => r2.a?.id === frame.id);
-    if (r) if (frame.waiting) r.k = 1 / 0, r.waiting?.(); else if (frame.error) {
+  Cr(frame) {
+    const r = [ ...this.k ].find(r2 => r2.c?.id === frame.id);
+    if (r) if (frame.waiting) r.O = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this._e(r, e), "unavailable" !== e.code || r.once || !this.T.Ze()) return;
-      this.Ye ?? (this.Ye = this.Ht), frame.id > this.Ye && this.T.Xs(e, 0);
-    } else r.once || (this.Ye = void 0), "txn" === r.L.do && (this.Xe = Math.min(512, Math.max(8, r.a.text.length / (now() - r.k + 1)))), 
-    this.w.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.y(fromWire(frame.error));
+      if (this.$e(r, e), "unavailable" !== e.code || r.once || !this.$.ut()) return;
+      this.dt ?? (this.dt = this.as), frame.id > this.dt && this.$.un(e, 0);
+    } else r.once || (this.dt = void 0), "txn" === r.z.do && (this.lt = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
+    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.$.y(fromWire(frame.error));
   }
-  _e(r, e) {
-    const {repeats} = r.a;
+  $e(r, e) {
+    const {repeats} = r.c;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.T.Xs(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if ("safe" === e.retry && !r.once && "txn" !== r.L.do) {
-      r.a = void 0, r.k = 1 / 0;
-      const again = () => this.T.Ze() && this.w.has(r) && !r.a && this.Ee(r);
-      return this.T.Re(again, (50 + wait) * (1 + Math.random()));
+    if (undecided && !r.once) return this.$.un(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if ("safe" === e.retry && !r.once && "txn" !== r.z.do) {
+      r.c = void 0, r.O = 1 / 0;
+      const again = () => this.$.ut() && this.k.has(r) && !r.c && this.Ae(r);
+      return this.$.qe(again, (50 + wait) * (1 + Math.random()));
     }
-    this.w.delete(r);
+    this.k.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
-    repeats && "txn" === r.L.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
+    repeats && "txn" === r.z.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  Jt() {
-    return [ ...this.w ].reduce((oldest, r) => Math.min(oldest, r.k), 1 / 0);
+  is() {
+    return [ ...this.k ].reduce((oldest, r) => Math.min(oldest, r.O), 1 / 0);
   }
-  Qt() {
-    return 2e3 * this.Xe;
+  Ke() {
+    return 2e3 * this.lt;
   }
-  Bt() {
-    const length = [ ...this.w ].reduce((sum, r) => sum + (r.a && r.k < 1 / 0 ? r.a.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.Xe / 2)));
+  rs() {
+    const length = [ ...this.k ].reduce((sum, r) => sum + (r.c && r.O < 1 / 0 ? r.c.text.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.lt / 2)));
   }
   g(which, e) {
-    for (const r of this.w) which(r) && this.w.delete(r) && r.reject(e);
+    for (const r of this.k) which(r) && this.k.delete(r) && r.reject(e);
   }
 };
 
@@ -453,32 +459,32 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.tt = source, this.Me = !0, this.Xt = !1, this.Ys = !1;
+    this.pt = source, this.Le = !0, this.cs = !1, this.fn = !1;
   }
   async get(resumes) {
-    const {tt: source} = this;
+    const {pt: source} = this;
     let token = source;
     if ("function" == typeof source) {
-      if (resumes && !this.Me) return;
+      if (resumes && !this.Le) return;
       try {
-        token = await (this.G = Promise.race(this.G ? [ this.G, source() ] : [ source() ]));
+        token = await (this.ne = Promise.race(this.ne ? [ this.ne, source() ] : [ source() ]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.G = void 0;
+        this.ne = void 0;
       }
-      if (this.Ys || (this.Ys = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.fn || (this.fn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return token?.trim();
   }
-  mi() {
-    this.Me = this.Xt = !1;
+  Er() {
+    this.Le = this.cs = !1;
   }
-  _e(e) {
-    return "function" != typeof this.tt ? e : this.Me && this.Ys && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  $e(e) {
+    return "function" != typeof this.pt ? e : this.Le && this.fn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.Xt ? e : (this.Xt = this.Me, void (this.Me = !0));
+    }) : this.cs ? e : (this.cs = this.Le, void (this.Le = !0));
   }
 };
 
@@ -496,116 +502,116 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.F = handler, this.status = "connecting", this.client = randomId(), 
-    this.Ae = 0, this.ae = Date.now() - now(), this.I = 1 / 0, this.ce = 0, this.Yt = 0, 
-    this.nt = 0, this.Zs = !0, this.en = now(), this.Zt = /* @__PURE__ */ new Set, this.rt = !1, 
-    this.xi = () => {
-      "connected" === this.status && this.le(1006, "the browser is offline");
+    this.options = options, this.U = handler, this.status = "connecting", this.client = randomId(), 
+    this.Ie = 0, this.ue = Date.now() - now(), this.B = 1 / 0, this.j = 0, this.ls = 0, 
+    this.yt = 0, this.pn = !0, this.mn = now(), this.ds = /* @__PURE__ */ new Set, this.vt = !1, 
+    this.Lr = () => {
+      "connected" === this.status && this.pe(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.W.Ce(2e3) : ("reconnecting" === status ? this.Q || this.st : "connecting" !== status || !this.Si) || this.ss();
-    }, this.$e = new Tokens(options.token), this.b = new Requests({
-      Ze: () => "connected" === this.status,
+      "connected" === status ? this.J.Me(2e3) : ("reconnecting" === status ? this.re || this.mt : "connecting" !== status || !this.Wr) || this.ps();
+    }, this.We = new Tokens(options.token), this.b = new Requests({
+      ut: () => "connected" === this.status,
       send: text => this.send(text),
-      Xs: (e, pause) => this.rt || this.retry(e, pause),
-      Re: (f, ms) => this.Re(f, ms),
+      un: (e, pause) => this.vt || this.retry(e, pause),
+      qe: (f, ms) => this.qe(f, ms),
       y: e => handler.y(e)
-    }), this.W = new Liveness({
-      I: () => this.I,
-      Jt: () => this.b.Jt(),
-      Bt: () => this.b.Bt(),
-      ai: () => this.sn(0),
-      li: () => this.race(this.he + 1, socket => this.yi(socket)),
-      ci: () => this.le()
-    }), this.he = Math.floor(Math.random() * options.servers.length), this.tn = setInterval(() => this.x(), 1e3), 
+    }), this.J = new Liveness({
+      B: () => this.B,
+      is: () => this.b.is(),
+      rs: () => this.b.rs(),
+      kr: () => this.gn(0),
+      Sr: () => this.race(this.fe + 1, socket => this.Rr(socket)),
+      xr: () => this.pe()
+    }), this.fe = Math.floor(Math.random() * options.servers.length), this.yn = setInterval(() => this.P(), 1e3), 
     queueMicrotask(() => {
-      this.ot();
+      this.bt();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.X ?? roomLeft) : this.b.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.ie ?? roomLeft) : this.b.add(body, options);
   }
-  et(body) {
-    this.b.et(body);
+  ft(body) {
+    this.b.ft(body);
   }
-  get Nt() {
-    return "connected" === this.status && this.W.Nt;
+  get es() {
+    return "connected" === this.status && this.J.es;
   }
   send(text) {
-    const {Q: socket} = this;
-    this.W.Hs();
+    const {re: socket} = this;
+    this.J.cn();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.Q === socket && this.le());
+      queueMicrotask(() => this.re === socket && this.pe());
     }
   }
-  nn(server) {
-    const {gi: room, servers} = this.options;
+  vn(server) {
+    const {_r: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async ot(opened) {
+  async bt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
-    opened ? this.rn(opened) : this.he++;
-    const url = this.nn(this.he);
-    this.h = new AbortController;
-    const {signal} = this.h;
+    opened ? this.bn(opened) : this.fe++;
+    const url = this.vn(this.fe);
+    this.r = new AbortController;
+    const {signal} = this.r;
     let found = {
-      Ut: !0,
+      os: !0,
       error: unreachable(servers)
     };
-    if (this.nt >= 3) {
+    if (this.yt >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, servers, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.nt;
-    if (!found.Ut && this.Zs && 7 !== tries && tries % 16) return this.retry(found.error);
+    const tries = ++this.yt;
+    if (!found.os && this.pn && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.nt--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const failed2 = e => (this.yt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.$e.get(!!this.resume?.key);
+      token = await this.We.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.on?.(token)), options.on = void 0, opened) return this.an(token);
+    if (this.resume ?? (this.resume = options.wn?.(token)), options.wn = void 0, opened) return this.kn(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.he, socket => {
-      this.rn(socket), this.an(token);
+    const endRace = this.race(this.fe, socket => {
+      this.bn(socket), this.kn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.st = endRace);
+    signal.aborted || (this.mt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.nn(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.he = first + index, won(socket);
-    }, failed2, globalThis.location && this.ce % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
+    return race(servers.length, index => new WebSocket(this.vn(first + index).replace(/^http/, "ws")), (socket, index) => {
+      this.fe = first + index, won(socket);
+    }, failed2, globalThis.location && this.j % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  yi(socket) {
-    if (this.rt) return socket.close(4e3);
-    this.W.hi(), this.g(), this.ot(socket), this.hn(unavailable("the server has stopped responding"));
+  Rr(socket) {
+    if (this.vt) return socket.close(4e3);
+    this.J.Or(), this.g(), this.bt(socket), this.On(unavailable("the server has stopped responding"));
   }
-  an(token) {
+  kn(token) {
     const {options, client, resume} = this;
-    this.after(this.ce ? 1e4 : 5e3, () => this.le()), this.nt = 0;
-    const rev = this.Yt < 2 ? this.F.rev() : void 0;
+    this.after(this.j ? 1e4 : 5e3, () => this.pe()), this.yt = 0;
+    const rev = this.ls < 2 ? this.U.rev() : void 0;
     this.hello ?? (this.hello = {
-      id: this.b.Gt(),
+      id: this.b.hs(),
       ...resume && {
         resume: {
           ...resume,
           rev
         }
       }
-    }), this.Ae = now(), this.send(JSON.stringify({
+    }), this.Ie = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
       agent: "js/0.10.0",
@@ -615,36 +621,36 @@ var Connection = class {
       token
     }));
   }
-  rn(socket) {
-    this.Q = socket;
-    const isCurrent = () => this.Q === socket;
+  bn(socket) {
+    this.re = socket;
+    const isCurrent = () => this.re === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.F.es(), this.W.Gs();
+        this.U.us(), this.J.ln();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.F.vi(frame) : frame.id === this.hello?.id ? this.bi(frame) : this.b.pi(frame), 
-          frame.rev && (this.Yt = 0);
+          void 0 === frame.id ? this.U.Mr(frame) : frame.id === this.hello?.id ? this.Ar(frame) : this.b.Cr(frame), 
+          frame.rev && (this.ls = 0);
         } catch (e2) {
-          this.ts(e2);
+          this.fs(e2);
         }
       }
-    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.ts(e.error), 
-    socket.onclose = e => isCurrent() && (1009 === e.code ? this.ts(e.reason) : this.le(e.code, e.reason));
+    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.fs(e.error), 
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.fs(e.reason) : this.pe(e.code, e.reason));
   }
-  ts(cause) {
+  fs(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
-    "connected" === this.status && ++this.Yt > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
+    "connected" === this.status && ++this.ls > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
-    clearTimeout(this.it), this.it = setTimeout(f, ms);
+    clearTimeout(this.gt), this.gt = setTimeout(f, ms);
   }
-  bi(frame) {
-    if (clearTimeout(this.it), frame.error) return this.wi(fromWire(frame.error));
-    this.hello = void 0, this.$e.mi();
+  Ar(frame) {
+    if (clearTimeout(this.gt), frame.error) return this.$r(fromWire(frame.error));
+    this.hello = void 0, this.We.Er();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.b.g(r => r.Qs, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.b.g(r => r.dn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -652,85 +658,85 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.W.Vt(ok.ping_ms ?? 2e4), this.ce = 0, this.X = void 0, this.status = "connected", 
-    this.b.fi(), this.cn(ok.now, this.Ae, 5), this.F.ki(ok, anew), this.F.status("connected");
+    } : void 0, this.J.ss(ok.ping_ms ?? 2e4), this.j = 0, this.ie = void 0, this.status = "connected", 
+    this.b.jr(), this.xn(ok.now, this.Ie, 5), this.U.qr(ok, anew), this.U.status("connected");
   }
-  cn(time, sentAt, more) {
+  xn(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.ae || most < this.ae || took < this.I) && (this.I = took, this.ae = most - took / 2), 
-    more && this.I > 250 && this.sn(more - 1);
+    (most - took > this.ue || most < this.ue || took < this.B) && (this.B = took, this.ue = most - took / 2), 
+    more && this.B > 250 && this.gn(more - 1);
   }
-  sn(more) {
+  gn(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.cn(ok.now, sentAt, more), () => {});
+    }).then(ok => this.xn(ok.now, sentAt, more), () => {});
   }
-  wi(e) {
+  $r(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.b.g(() => !0, sessionEnded), this.F.Oi(sessionEnded), this.ss();
-    const error = "unauthenticated" === e.code ? this.$e._e(e) : e;
-    if (!error) return this.ss();
-    const mayBeBack = "call" === e.details.action && !resume && this.ce < 7;
+    this.b.g(() => !0, sessionEnded), this.U.Kr(sessionEnded), this.ps();
+    const error = "unauthenticated" === e.code ? this.We.$e(e) : e;
+    if (!error) return this.ps();
+    const mayBeBack = "call" === e.details.action && !resume && this.j < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
-  le(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.rt) return 4105 === code && this.resume ? (this.resume = {
+  pe(code = 1006, reason = "") {
+    if ("closed" !== this.status && !this.vt) return 4105 === code && this.resume ? (this.resume = {
       session: this.resume.session
     }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
     if (this.g(), "closed" === this.status) return;
-    const pause = this.ce++ ? Math.min(3300, 50 * 2 ** this.ce) * (.5 + Math.random()) : 50 * Math.random();
+    const pause = this.j++ ? Math.min(3300, 50 * 2 ** this.j) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      this.ot();
-    }), this.hn(e);
+      this.bt();
+    }), this.On(e);
   }
-  hn(e) {
-    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.X?.message;
-    this.X = e, "connected" === this.status && (this.status = "reconnecting"), this.b.g(r => r.once, unavailable(e.message)), 
-    isNew && this.F.status(this.status, e);
+  On(e) {
+    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.ie?.message;
+    this.ie = e, "connected" === this.status && (this.status = "reconnecting"), this.b.g(r => r.once, unavailable(e.message)), 
+    isNew && this.U.status(this.status, e);
   }
   g(code = 4e3) {
-    const {Q: socket} = this;
-    this.Q = void 0, this.W.zt(), this.st?.(), this.st = void 0, this.h?.abort(), clearTimeout(this.it), 
+    const {re: socket} = this;
+    this.re = void 0, this.J.ns(), this.mt?.(), this.mt = void 0, this.r?.abort(), clearTimeout(this.gt), 
     socket?.close(code);
   }
-  ss() {
-    this.g(), this.ot();
+  ps() {
+    this.g(), this.bt();
   }
-  get Si() {
-    return !!this.h?.signal.aborted;
+  get Wr() {
+    return !!this.r?.signal.aborted;
   }
-  x() {
+  P() {
     const time = now();
-    const slept2 = time > this.en + 3e3;
-    this.en = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.mn + 3e3;
+    this.mn = time, slept2 && "connected" === this.status && this.wake();
   }
-  Re(f, ms) {
+  qe(f, ms) {
     const timer = setTimeout(() => {
-      this.Zt.delete(timer), f();
+      this.ds.delete(timer), f();
     }, ms);
-    this.Zt.add(timer);
+    this.ds.add(timer);
   }
   async leave() {
-    if (this.rt = !0, "connected" === this.status) {
+    if (this.vt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.Re(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.qe(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.tn), this.Zt.forEach(clearTimeout), 
-    this.g(1e3), this.X = error, this.b.g(() => !0, error ?? roomLeft), this.F.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.yn), this.ds.forEach(clearTimeout), 
+    this.g(1e3), this.ie = error, this.b.g(() => !0, error ?? roomLeft), this.U.status("closed", error));
   }
 };
 
@@ -746,16 +752,16 @@ var randomId = () => [ Date.now(), Math.random(), Math.random() ].join("-");
 
 var Emitter = class {
   constructor() {
-    this.de = /* @__PURE__ */ new Map;
+    this.me = /* @__PURE__ */ new Map;
   }
-  n(topic, f) {
-    const set = getOrMake(this.de, topic, () => /* @__PURE__ */ new Set);
+  i(topic, f) {
+    const set = getOrMake(this.me, topic, () => /* @__PURE__ */ new Set);
     return set.add(f), () => {
-      set.delete(f), set.size || this.de.get(topic) !== set || this.de.delete(topic);
+      set.delete(f), set.size || this.me.get(topic) !== set || this.me.delete(topic);
     };
   }
-  o(topic, ...args) {
-    for (const f of [ ...this.de.get(topic) ?? [] ]) callListener(f, args);
+  a(topic, ...args) {
+    for (const f of [ ...this.me.get(topic) ?? [] ]) callListener(f, args);
   }
 };
 
@@ -771,70 +777,70 @@ function callListener(f, args) {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.S = changed, this.Ti = isDetached, this.fe = !1, this.grace = 15e3, 
-    this.until = 0, this.ht = -1 / 0, this.qe = -1 / 0, this.Y = 1 / 0, this.N = /* @__PURE__ */ new Map, 
-    this.E = !1;
+    this.s = connection, this.T = changed, this.Fr = isDetached, this.ye = !1, this.grace = 15e3, 
+    this.until = 0, this.wt = -1 / 0, this.De = -1 / 0, this.oe = 1 / 0, this.H = /* @__PURE__ */ new Map, 
+    this.R = !1;
   }
-  get ct() {
+  get kt() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get Ke() {
-    return this.fe || now() >= this.until && !this.Pi;
+  get Fe() {
+    return this.ye || now() >= this.until && !this.Ir;
   }
-  get Pi() {
-    return this.qe <= this.ht && this.s.Nt;
+  get Ir() {
+    return this.De <= this.wt && this.s.es;
   }
-  ji(sentAt) {
-    return now() - sentAt < this.ct / 2;
+  Dr(sentAt) {
+    return now() - sentAt < this.kt / 2;
   }
-  get ns() {
-    return this.ct / 3;
+  get ms() {
+    return this.kt / 3;
   }
-  lt(name, probe2) {
-    this.N.size || (this.qe = Math.max(this.qe, this.ht)), this.N.set(name, probe2), 
-    this.x();
+  Ot(name, probe2) {
+    this.H.size || (this.De = Math.max(this.De, this.wt)), this.H.set(name, probe2), 
+    this.P();
   }
   g(name) {
-    this.N.delete(name) && this.x();
+    this.H.delete(name) && this.P();
   }
-  dt(sentAt) {
-    this.E || sentAt <= this.ht || this.Ti() || (this.ht = sentAt, this.until = Math.max(this.until, sentAt + this.ct), 
-    this.is(this.fe && now() >= this.until), this.x());
+  xt(sentAt) {
+    this.R || sentAt <= this.wt || this.Fr() || (this.wt = sentAt, this.until = Math.max(this.until, sentAt + this.kt), 
+    this.ys(this.ye && now() >= this.until), this.P());
   }
-  Vt(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.fe && this.N.size || this.dt(helloSentAt), this.ln(), this.x();
+  ss(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.ye && this.H.size || this.xt(helloSentAt), this.Sn(), this.P();
   }
-  zt() {
-    this.until = Math.min(this.until, now() + this.grace), this.x();
+  ns() {
+    this.until = Math.min(this.until, now() + this.grace), this.P();
   }
   end(forGood = !1) {
-    this.E || (this.E = forGood), this.until = 0, this.is(!0), this.x();
+    this.R || (this.R = forGood), this.until = 0, this.ys(!0), this.P();
   }
-  es() {
-    now() >= this.Y && this.x();
+  us() {
+    now() >= this.oe && this.P();
   }
-  x() {
-    if (clearTimeout(this.m), this.Y = 1 / 0, this.E || !this.N.size) return;
+  P() {
+    if (clearTimeout(this.m), this.oe = 1 / 0, this.R || !this.H.size) return;
     const time = now();
-    this.Ke ? this.is(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.ct));
-    const askAt = () => this.qe + this.ns;
-    time >= askAt() && this.ln(), this.Y = Math.min(this.fe ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
-    for (const probe2 of [ ...this.N.values() ]) {
-      const left = probe2.Ie?.() ?? 1 / 0;
-      left > 0 ? this.Y = Math.min(this.Y, time + left) : (probe2.Ie = void 0, this.S());
+    this.Fe ? this.ys(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.kt));
+    const askAt = () => this.De + this.ms;
+    time >= askAt() && this.Sn(), this.oe = Math.min(this.ye ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
+    for (const probe2 of [ ...this.H.values() ]) {
+      const left = probe2.Ne?.() ?? 1 / 0;
+      left > 0 ? this.oe = Math.min(this.oe, time + left) : (probe2.Ne = void 0, this.T());
     }
-    clearTimeout(this.m), this.Y < 1 / 0 && !this.E && (this.m = setTimeout(() => this.x(), this.Y - time));
+    clearTimeout(this.m), this.oe < 1 / 0 && !this.R && (this.m = setTimeout(() => this.P(), this.oe - time));
   }
-  ln() {
-    if ("connected" !== this.s.status || !this.N.size) return;
-    const sentAt = this.qe = now();
-    for (const probe2 of this.N.values()) this.Ce(probe2.L, {
+  Sn() {
+    if ("connected" !== this.s.status || !this.H.size) return;
+    const sentAt = this.De = now();
+    for (const probe2 of this.H.values()) this.Me(probe2.z, {
       once: !0
     }).then(valid => {
-      valid || probe2.Ci?.(), this.dt(sentAt);
+      valid || probe2.Nr?.(), this.xt(sentAt);
     }, () => {});
   }
-  async Ce(body, options, unreadable) {
+  async Me(body, options, unreadable) {
     try {
       const ok = await this.s.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -852,8 +858,8 @@ var Lease = class {
       return !1;
     }
   }
-  is(lapsed) {
-    lapsed !== this.fe && (this.fe = lapsed, this.S());
+  ys(lapsed) {
+    lapsed !== this.ye && (this.ye = lapsed, this.T());
   }
 };
 
@@ -886,8 +892,8 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.D = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, 
-    this.dn = (a, b) => {
+    this.locks = /* @__PURE__ */ new Map, this.G = /* @__PURE__ */ new Map, this.ae = /* @__PURE__ */ new Map, 
+    this.Pn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -899,51 +905,51 @@ var Replica = class {
       store: store2
     }));
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.D, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.G, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) this.locks.set(`${l.store}\0${l.key}`, {
       holders: l.holders,
       waiting: l.queue.length,
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  Ei(last2) {
-    for (const [topic, list] of this.D) list.length === last2 && this.Z.set(topic, {
+  Vr(last2) {
+    for (const [topic, list] of this.G) list.length === last2 && this.ae.set(topic, {
       before: list[0].id
     });
   }
-  rs(e) {
+  gs(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this._i(at, e);
+      return this.Br(at, e);
 
      case "message":
-      return void (e.id && this.D.set(e.topic, [ ...this.ft(e.topic), keptMessage(e) ]));
+      return void (e.id && this.G.set(e.topic, [ ...this.St(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.Z.get(e.topic)?.os?.add(e.id), void this.D.set(e.topic, this.ft(e.topic).filter(m => m.id !== e.id));
+      return this.ae.get(e.topic)?.vs?.add(e.id), void this.G.set(e.topic, this.St(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.Ri(at, e);
+      return this.zr(at, e);
 
      case "session":
-      return this.D.clear(), this.Z.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.G.clear(), this.ae.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  _i(at, e) {
+  Br(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
-  ft(topic) {
-    return this.D.get(topic) ?? none;
+  St(topic) {
+    return this.G.get(topic) ?? none;
   }
-  Ri(at, e) {
+  zr(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -960,13 +966,19 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this._ = own, this.name = name, this.value = copy(own, name), this.A = copy(own, name);
+    this.M = own, this.name = name, this.value = copy(own, name), this.bs = this._ = copy(own, name);
   }
-  q() {
-    const own = copy(this._, this.name);
-    const changed = !equal(own, this.A);
-    if (changed && !equal(this.value, this.A)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this._ = this.A = 0;
+  Pt() {
+    this.bs = copy(this.value);
+  }
+  jt() {
+    this.value = copy(this.bs), this.M = this._ = 0;
+  }
+  K() {
+    const own = copy(this.M, this.name);
+    const changed = !equal(own, this._);
+    if (changed && !equal(this.value, this._)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this.M = this._ = 0;
   }
 };
 
@@ -978,12 +990,12 @@ function checkRead(holder, member) {
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.c = base, this.cs = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.as = /* @__PURE__ */ new Set, this.pe = /* @__PURE__ */ new Map, this.hs = /* @__PURE__ */ new Map, 
-    this.fn = !1;
+    this.h = base, this.Os = beforeWrite, this.n = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.ws = /* @__PURE__ */ new Set, this.ve = /* @__PURE__ */ new Map, this.ks = /* @__PURE__ */ new Map, 
+    this.Tn = !1;
   }
   get proxy() {
-    if (this.ue) return this.ue.proxy;
+    if (this.ge) return this.ge.proxy;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.draft.get(k),
       set: (_, k, v) => lent.draft.set(k, v),
@@ -1005,70 +1017,81 @@ var Draft = class _Draft {
       proxy,
       draft: this
     };
-    return this.ue = lent, proxy;
+    return this.ge = lent, proxy;
   }
   get(k, onlyOwn) {
-    if (this.i.has(k)) return this.i.get(k)?.value;
-    if (!has(this.c, k)) return this.as.add(k), onlyOwn ? void 0 : Object.prototype[k];
-    const v = this.c[k];
-    return isObject(v) ? getOrMake(this.pe, k, () => new _Draft(v, this.cs)).proxy : (checkRead(this.c, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.hs, k, () => new Assigned(v, k)).value : v);
+    if (this.n.has(k)) return this.n.get(k)?.value;
+    if (!has(this.h, k)) return this.ws.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    const v = this.h[k];
+    return isObject(v) ? getOrMake(this.ve, k, () => new _Draft(v, this.Os)).proxy : (checkRead(this.h, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.ks, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.cs?.(), this.i.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.Os?.(), this.n.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.cs?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
-    this.as.add(k))), !0;
+    return "symbol" == typeof k || (this.Os?.(), has(this.h, k) ? this.n.set(k, void 0) : (this.n.delete(k), 
+    this.ws.add(k))), !0;
   }
   keys() {
-    this.fn = !0;
-    const all = /* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]);
-    return [ ...all ].filter(k => !this.i.has(k) || this.i.get(k));
+    this.Tn = !0;
+    const all = /* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.n.keys() ]);
+    return [ ...all ].filter(k => !this.n.has(k) || this.n.get(k));
   }
-  ls() {
-    const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.hs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
+  xs() {
+    const all = new Map([ ...this.n ].map(([k, v]) => [ k, v?.value ]));
+    for (const [k, {value}] of this.ks) all.has(k) || equal(value, this.h[k]) || all.set(k, value);
     return all;
   }
-  q() {
-    for (const part of [ this.pe, this.hs, this.i ]) part.forEach(v => v?.q());
-    this.ue && (this.ue.draft = new _Draft(this.value())), this.ue = void 0;
+  get Ss() {
+    return [ ...this.ve.values(), ...this.ks.values(), ...this.n.values() ];
   }
-  get S() {
-    return this.ls().size > 0 || [ ...this.pe ].some(([k, d]) => !this.i.has(k) && d.S);
+  Pt() {
+    this.jn = new Map(this.n);
+    for (const part of this.Ss) part?.Pt();
+  }
+  jt() {
+    this.n = new Map(this.jn);
+    for (const part of this.Ss) part?.jt();
+  }
+  K() {
+    for (const part of this.Ss) part?.K();
+    this.ge && (this.ge.draft = new _Draft(this.value())), this.ge = void 0;
+  }
+  get T() {
+    return this.xs().size > 0 || [ ...this.ve ].some(([k, d]) => !this.n.has(k) && d.T);
   }
   value() {
-    if (!this.S) return this.c;
+    if (!this.T) return this.h;
     const result = {
-      ...this.c
+      ...this.h
     };
-    for (const [k, d] of this.pe) put(result, k, d.value());
-    for (const [k, v] of this.ls()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, d] of this.ve) put(result, k, d.value());
+    for (const [k, v] of this.xs()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  un(patch, path, tested = !1, isReplaced = !1) {
+  Cn(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
-      tested || (isInexact(value) ? patch.Le = !0 : patch.tests.push({
+      tested || (isInexact(value) ? patch.Ve = !0 : patch.tests.push({
         op: "test",
         path: path2,
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.ls() ];
-    const used = [ ...this.read, ...this.pe.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this.as ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.fn || missing.length > patch.pn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Le = !0, 
+    const changes = isReplaced ? [] : [ ...this.xs() ];
+    const used = [ ...this.read, ...this.ve.keys(), ...changes.map(([k]) => k) ];
+    const missing = [ ...this.ws ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Tn || missing.length > patch.En || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ve = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.pn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.En--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
-    for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.pe) d.un(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
-    for (const [k, value] of changes) patch.mn.push({
+    for (const k of this.read) test(pointer(path, k), unround(this.h, k));
+    for (const [k, d] of this.ve) d.Cn(patch, pointer(path, k), tested, isReplaced || this.n.has(k));
+    for (const [k, value] of changes) patch.Rn.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1079,7 +1102,7 @@ var Draft = class _Draft {
 var pointer = (path, k) => `${path}/${k.replace(/~/g, "~0").replace(/\//g, "~1")}`;
 
 function operation(verb, operand, options = {}) {
-  const {deadline, optimistic, maxLength, ...rest} = options;
+  const {deadline, defaultDeadline, optimistic, maxLength, ...rest} = options;
   const field = "add" === verb ? "by" : "update" === verb ? "value" : "values";
   if ("add" === verb ? "number" != typeof operand : "update" !== verb && !Array.isArray(operand)) throw badRequest(`${verb} needs ${"add" === verb ? "a number" : "an array of items"}`);
   if (!Array.isArray(rest.path ?? [])) throw badRequest("path must be an array of field names");
@@ -1142,154 +1165,168 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 });
 
 var KeyDraft = class {
-  constructor(place, entry, fallback) {
-    this.d = place, this.entry = entry, this.gt = fallback, this.options = {}, this.read = !1, 
-    this.ds = !1, this.We = !1, this.ut = !1, this.me = [], this.fs = 0, this.pt = !1, 
-    this.yt = !1;
+  constructor(place, entry, fallback, tx) {
+    this.l = place, this.entry = entry, this.Rt = fallback, this.Y = tx, this.options = {}, 
+    this.read = !1, this.Tt = !1, this.Be = !1, this.Ct = !1, this._n = !1, this.he = [], 
+    this.ze = 0, this.be = !1, this.Et = !1;
   }
-  get us() {
-    return this.entry ? this.entry.value : this.gt;
+  Jr() {
+    const {entry, draft, value, n: written, we: writtenBefore, options, fence} = this;
+    const {Q: predicted, ze: computations, be: expectsRefusal} = this;
+    return draft?.Pt(), value?.Pt(), () => {
+      this.entry = entry, this.draft ?? (this.draft = draft), this.value = value, this.n = written, 
+      this.we = writtenBefore, this.options = options, this.Q = predicted, this.ze = computations, 
+      this.be = expectsRefusal, this.fence = fence, this.he = [], value?.jt(), this.draft?.jt(), 
+      this.draft?.K();
+    };
   }
-  gn(own) {
+  get Ps() {
+    return this.entry ? this.entry.value : this.Rt;
+  }
+  An(own) {
     const op = {
-      initial: initialFor(own, this.gt),
+      initial: initialFor(own, this.Rt),
       ...own,
-      ...this.d,
+      ...this.l,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.us), 1 === this.me.push(op) && (this.yn = this.ps()), 
-    this.fs++, op;
+    return "remove" === own.do && checkRemoval(own, this.Ps), 1 === this.he.push(op) && (this.Mn = this.js()), 
+    this.ze++, op;
   }
-  get Mi() {
-    return this.fs && this.fs * byteLength(JSON.stringify([ this.R() ]));
+  get Ur() {
+    return this.ze && this.ze * byteLength(JSON.stringify([ this.x() ]));
   }
-  ms() {
-    if (this.me.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
+  Ts() {
+    if (this.he.length) throw badRequest(`${this.l.key} cannot be used after an atomic operation on it`);
   }
-  V() {
-    if (this.ms(), !this.ye) return;
-    const {value} = this.ye;
-    this.ye = void 0, this.yt = !0, void 0 !== value && this.assign(value);
+  X() {
+    if (this.Ts(), !this.Q) return;
+    const {value} = this.Q;
+    this.Q = void 0, this.Et = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    Transaction.ee = !0, this.V(), "deleted" === this.i && "deleted" === this.mt && void 0 !== this.gt && (this.i = this.mt = this.entry = this.draft = void 0, 
-    this.yt = !0);
-    const {entry, us: old} = this;
-    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.gt), !this.i) {
+    this.Y.ke = !0, this.X(), "deleted" === this.n && "deleted" === this.we && void 0 !== this.Rt && (this.n = this.we = this.entry = this.draft = void 0, 
+    this.Et = !0);
+    const {entry, Ps: old} = this;
+    if (this.read || (this.read = "deleted" === this.n && void 0 !== this.Rt), !this.n) {
       const beforeWrite = () => {
-        refuseLate(), this.ms();
+        refuseLate(), this.Ts();
       };
       if (entry && isObject(old)) return (this.draft ?? (this.draft = new Draft(old, beforeWrite))).proxy;
-      this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.d.key)));
+      this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.l.key)));
     }
     return this.value?.value;
   }
-  $i() {
-    return this.V(), this.entry && !this.i && (this.ut = !0), this.exists;
+  Hr() {
+    return this.X(), this.entry && !this.n && (this.Ct = !0), this.exists;
   }
   set(value, options) {
-    if (this.V(), options.absent) {
-      if (this.exists) throw keyExists(this.d.key);
+    if (this.X(), options.absent) {
+      if (this.exists) throw keyExists(this.l.key);
       this.read = !0;
     }
-    this.i = "set", this.value = new Assigned(value, this.d.key), this.options = options;
+    this.n = "set", this.value = new Assigned(value, this.l.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
-    this.V(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
-    this.value = new Assigned(value, this.d.key);
+    this.X(), this.read || (this.read = dependOnAll), "set" !== this.n && (this.n = this.entry && "deleted" !== this.n ? "changed" : "set"), 
+    this.value = new Assigned(value, this.l.key);
   }
   delete(dependOnAll = !1) {
-    this.V(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
+    this.X(), this.read || (this.read = dependOnAll), this.n = "deleted", this.value = void 0, 
     this.options = {};
   }
-  q(hasOperations) {
-    this.yt || (this.yt = hasOperations && !this.entry && "set" === this.mt), this.mt = this.i, 
-    this.me.length && !equal(this.yn, this.ps()) && this.ms(), this.draft?.q(), this.value?.q(), 
-    this.me.length && (this.ye = {
-      value: this.R()
-    }), this.me = [];
+  K(hasOperations) {
+    this.Et || (this.Et = hasOperations && !this.entry && "set" === this.we), this.we = this.n, 
+    this.he.length && !equal(this.Mn, this.js()) && this.Ts(), this.draft?.K(), this.value?.K(), 
+    this.he.length && (this.Q = {
+      value: this.x()
+    }), this.he = [];
   }
   get exists() {
-    return void 0 !== this.R();
+    return void 0 !== this.x();
   }
   expiry(time) {
     const {ttl} = this.options;
-    return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
+    return "set" !== this.n ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get Ai() {
-    if ("set" === this.i) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
+  get Gr() {
+    if ("set" === this.n) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
-  ys(peer, self = peer) {
-    this.V(), this.read = !0;
-    const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
+  Cs(peer, self = peer) {
+    this.X(), this.read = this._n = !0;
+    const bound = "set" === this.n ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get vn() {
-    return !this.i && (this.draft ? this.draft.S : !!this.value && !equal(this.value.value, this.us));
+  get $n() {
+    return !this.n && (this.draft ? this.draft.T : !!this.value && !equal(this.value.value, this.Ps));
   }
-  R() {
-    let value = this.ye ? this.ye.value : this.ps();
-    for (const op of this.me) {
+  x() {
+    let value = this.Q ? this.Q.value : this.js();
+    for (const op of this.he) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.pt || (this.pt = "remove" !== op.do);
+      void 0 !== next ? value = next : this.be || (this.be = "remove" !== op.do);
     }
     return value;
   }
-  ps() {
-    if (this.draft && !this.i) return this.draft.value();
-    const value = this.i || this.vn ? this.value?.value : this.entry?.value;
+  js() {
+    if (this.draft && !this.n) return this.draft.value();
+    const value = this.n || this.$n ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  vt(ifs, then, peeks, absentLeft, readsOnly) {
-    const {entry, draft, options, fence, i: written, vn: changedInPlace} = this;
+  Qr(ifs) {
+    const entry = this.entry;
+    return !entry.rev || !(!this.Tt || this._n || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+  }
+  Je(ifs, then, peeks, absentLeft) {
+    const {entry, draft, options, fence, n: written, $n: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? entry.rev ? {
-      rev: entry.rev
-    } : {
+    const unchanged = entry ? this.Qr(ifs) ? {
       value: entry.value
+    } : {
+      rev: entry.rev
     } : {
       absent: !0
     };
-    const dependsOnRevision = this.read || this.We || !(!written || !draft);
+    const dependsOnRevision = this.read || this.Be || !(!written || !draft);
     const patch = {
       tests: [],
-      mn: [],
-      Le: dependsOnRevision,
-      pn: absentLeft
+      Rn: [],
+      Ve: dependsOnRevision,
+      En: absentLeft
     };
-    if (draft?.un(patch, "", patch.Le), this.ds && ifs.push({
-      ...this.d,
+    if (draft?.Cn(patch, "", patch.Ve), this.Tt && ifs.push({
+      ...this.l,
       ...unchanged
-    }), readsOnly || !written && !changedInPlace) {
-      if (this.ds) return;
+    }), !written && !changedInPlace) {
+      if (this.Tt) return;
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
-      return void (fits && !patch.Le ? ifs.push({
-        ...this.d,
+      return void (fits && !patch.Ve ? ifs.push({
+        ...this.l,
         tests
       }) : this.read || draft ? ifs.push({
-        ...this.d,
+        ...this.l,
         ...unchanged
-      }) : this.ut && !this.We ? ifs.push({
-        ...this.d,
+      }) : this.Ct && !this.Be ? ifs.push({
+        ...this.l,
         exists: !0
-      }) : this.We && (this.ut ? ifs : peeks).push({
-        ...this.d,
+      }) : this.Be && (this.Ct ? ifs : peeks).push({
+        ...this.l,
         ...unchanged
       }));
     }
-    this.ut && ifs.push({
-      ...this.d,
+    this.Ct && ifs.push({
+      ...this.l,
       exists: !0
     });
     const rest = {
-      ...this.d,
-      if: patch.Le ? unchanged : void 0,
+      ...this.l,
+      if: patch.Ve ? unchanged : void 0,
       fence
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.mn ],
+      ops: [ ...patch.tests, ...patch.Rn ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1303,7 +1340,7 @@ var KeyDraft = class {
       } ],
       ...rest
     }); else {
-      const {ttl, absent, deadline, optimistic, ...others} = options;
+      const {ttl, absent, deadline, defaultDeadline, optimistic, ...others} = options;
       warnOfShortTtl(ttl), then.push({
         do: "put",
         value,
@@ -1326,40 +1363,41 @@ function placeOf(store2, key) {
 }
 
 function refuseLate() {
-  if (!Transaction.O) throw badRequest("the transaction is over; use it only inside its function");
+  if (!Transaction.S) throw badRequest("the transaction is over; use it only inside its function");
 }
 
 var _Transaction = class _Transaction {
-  constructor(base, failedReads = []) {
-    this.c = base, this.Fi = failedReads, this.keys = /* @__PURE__ */ new Map, this.z = /* @__PURE__ */ new Set, 
-    this.te = [], this.bt = /* @__PURE__ */ new Map, this.wt = /* @__PURE__ */ new Map, 
-    this.A = /* @__PURE__ */ new Map, this.qi = /* @__PURE__ */ new Map, this.bn = !1, 
-    this.gs = 0;
+  constructor(base) {
+    this.h = base, this.ke = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
+    this.D = [], this._t = /* @__PURE__ */ new Map, this.Oe = /* @__PURE__ */ new Map, 
+    this._ = /* @__PURE__ */ new Map, this.Es = [], this.qn = 0, this.Xr = /* @__PURE__ */ new Map, 
+    this.Kn = !1, this.Rs = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    this.z.has(id) || this.A.set(id, this.kt(at)), this.z.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.M(at), this.c.Ot(at)));
-    return k.fence = fence ?? k.fence, k;
+    const isNew = !this.I.has(id);
+    isNew && this._.set(id, this.Mt(at)), this.I.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.L(at), this.h.At(at), this));
+    return isNew && this.Es.push(k.Jr()), k.fence = fence ?? k.fence, k;
   }
-  kt(at) {
+  Mt(at) {
     const id = placeId(at);
-    return this.z.has(id) ? this.A.get(id) : this.wn(at);
+    return this.I.has(id) ? this._.get(id) : this.Ln(at);
   }
-  wn(at) {
+  Ln(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.R() : this.c.M(at)?.value;
+    return key ? key.x() : this.h.L(at)?.value;
   }
-  vs(at) {
+  _s(at) {
     const key = this.key(at);
-    return key.V(), key.We = _Transaction.ee = !0, freeze(this.kt(at));
+    return key.X(), key.Be = this.ke = !0, freeze(this.Mt(at));
   }
-  Ki(at) {
-    _Transaction.ee = !0;
-    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.V();
-    const entries = this.c.xt(at);
+  Yr(at) {
+    this.ke = !0;
+    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.X();
+    const entries = this.h.$t(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.bt.set(placeId(at), {
+    this._t.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1369,56 +1407,64 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.c.xt(at)) this.key({
+    for (const {key} of this.h.$t(at)) this.key({
       store: store2,
       key
     });
-    for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.d).delete();
+    for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.l).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.wt.set(start, {
+    this.Oe.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  B(call) {
-    this.z.clear(), this.A.clear(), _Transaction.ee = !1, _Transaction.O = !0;
+  qt(call) {
+    this.I.clear(), this._.clear(), this.Es = [], this.ke = !1;
+    const cleared = new Map(this.Oe);
+    const length = this.qn = this.D.length;
+    _Transaction.S = !0;
     try {
-      const {length} = this.te;
       const result = call(this);
-      for (const id of this.z) this.keys.get(id).q(this.te.length > length);
-      return this.Ii(), result;
+      for (const id of this.I) this.keys.get(id).K(this.D.length > length);
+      return this.Zr(), result;
+    } catch (e) {
+      for (const undo of this.Es) undo();
+      throw this.D.length = length, this.Oe = cleared, e;
     } finally {
-      _Transaction.O = !1;
+      _Transaction.S = !1;
     }
   }
-  Ii() {
-    const {qi: created} = this;
-    const made = [ ...this.z ].filter(id => void 0 === this.A.get(id)).map(id => this.keys.get(id));
+  Zr() {
+    const {Xr: created} = this;
+    const made = [ ...this.I ].filter(id => void 0 === this._.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.bn || (this.bn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
-    for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
+    this.Kn || (this.Kn = keys.some(k => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
+    for (const {l: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.te.push(op);
+    this.D.push(op);
   }
-  get kn() {
-    return [ ...this.keys.values() ].some(k => k.yt);
+  get ei() {
+    return [ ...this.keys.values() ].some(k => k.Et);
   }
-  Li() {
-    const {c: base, keys} = this;
+  get ti() {
+    return this.D.length === this.qn && [ ...this.I ].every(id => equal(this._.get(id), this.keys.get(id).x()));
+  }
+  si() {
+    const {h: base, keys} = this;
     return {
-      Ot: at => base.Ot(at),
-      J: base.J,
-      xt: at => base.xt(at).map(e => ({
+      At: at => base.At(at),
+      Z: base.Z,
+      $t: at => base.$t(at).map(e => ({
         ...e,
         rev: 0
       })),
-      M: at => {
+      L: at => {
         const key = keys.get(placeId(at));
-        if (!key) return base.M(at);
-        const value = key.R();
+        if (!key) return base.L(at);
+        const value = key.x();
         return void 0 === value ? void 0 : {
           value
         };
@@ -1426,57 +1472,57 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.te.length + this.bt.size + this.wt.size;
+    return this.keys.size + this.D.length + this._t.size + this.Oe.size;
   }
-  get On() {
-    return this.c.J?.includes("sums_only");
+  get Wn() {
+    return this.h.Z?.includes("sums_only");
   }
-  get Wi() {
-    return (this.On ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Mi, 0);
+  get ni() {
+    return (this.Wn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Ur, 0);
   }
-  vt(readsOnly) {
-    const ifs = [ ...readsOnly ? [] : this.Fi, ...this.bt.values() ];
-    const then = [ ...this.wt.values() ];
+  Je() {
+    const ifs = [ ...this._t.values() ];
+    const then = [ ...this.Oe.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.bt) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this._t) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.vt(ownIfs, ops, ownPeeks, this.c.J?.includes("absent_fields") ? 100 : 0, readsOnly);
-      for (const op of ops) isUnder(this.wt) && (op.if && ownIfs.push({
-        ...k.d,
+      k.Je(ownIfs, ops, ownPeeks, this.h.Z?.includes("absent_fields") ? 100 : 0);
+      for (const op of ops) isUnder(this.Oe) && (op.if && ownIfs.push({
+        ...k.l,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.gs = peeks.length, then.push(...this.te), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Rs = peeks.length, then.push(...this.D), 
     {
       ...ifs.length && {
         if: ifs
       },
       then,
-      ...this.On && {
+      ...this.Wn && {
         sums_only: !0
       }
     };
   }
 };
 
-_Transaction.O = !1, _Transaction.ee = !1;
+_Transaction.S = !1;
 
 var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.xn = 0;
+    this.refs = /* @__PURE__ */ new Map, this.In = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.xn) {
+    if (refs.size > this.In) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.xn = 2 * refs.size;
+      this.In = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -1486,464 +1532,568 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.Sn = !1;
+    super(...arguments), this.Dn = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.Sn = !0, super.then(ok, failed2);
+    return this.Dn = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.Sn || report(e));
+      setTimeout(() => answer.Dn || report(e));
     }), answer;
   }
 };
 
-var Writer = class {
-  constructor(base, link) {
-    this.c = base, this.j = link, this.l = [], this.Fe = [], this.Ne = !1, this.se = !1, 
-    this.ge = 0, this.De = 0, this.St = 0, this.Pn = [], this.bs = 0, this.f = new Transaction(base);
+function pack(waiting, packing) {
+  const first = waiting[0];
+  const staysApart = call => call.nn || call.ri;
+  const end = waiting.findIndex((c, i) => i > 0 && (c.C !== first.C || staysApart(c) || staysApart(first)));
+  let calls = end < 0 ? waiting : waiting.slice(0, end);
+  for (;;) {
+    const flight = runAll(calls, packing);
+    const {Y: tx} = flight;
+    const body = tx.Je();
+    calls = flight.w;
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Rs + (first?.C?.length ?? 0);
+    const length = 2 * body.then.length > calls.length && packing.Ke || 1048576;
+    const fits = Math.min(length / JSON.stringify(body).length, tx.ni);
+    if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
+    calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
-  get jn() {
-    return this.se;
+}
+
+function runAll(calls, packing) {
+  const flight = {
+    w: [],
+    Y: new Transaction(packing.h),
+    results: [],
+    Kt: []
+  };
+  for (const call of calls) {
+    const {length} = flight.w;
+    const mayBeFinal = packing.ii && call.Ue > 0 && (!length || flight.Lt);
+    if (flight.Y.size >= 100 || flight.Lt && !mayBeFinal) break;
+    const tx = flight.Lt ? new Transaction(packing.h) : flight.Y;
+    const before2 = tx.D.length;
+    const run = call.F ? {} : packing.r(tx, call);
+    const isFinal = mayBeFinal && !tx.Je().then.length;
+    if (flight.Lt && !isFinal) break;
+    const mustSplit = tx.ei || tx.Kn && packing.oi();
+    const mustWait = !isFinal && call.Ue > (packing.ai ? 0 : 1) && tx.ti;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.hi(), runAll(flight.w, packing);
+    if (packing.He(tx, call, run), flight.w.push(call), flight.results.push(run.x), 
+    flight.Kt.push(call.F ? [] : [ ...tx.I, ...tx.D.slice(before2) ]), isFinal && (flight.Lt = !0, 
+    flight.Y = new Transaction(packing.h)), mustSplit) break;
   }
-  get G() {
-    return this.se || this.l.length > 0;
-  }
-  get a() {
-    return this.Fe.flatMap(f => f.Ve);
-  }
-  ws(place) {
-    return this.f.keys.get(place);
-  }
-  call(run, {deadline = 1e4, optimistic = !0} = {}, traits) {
-    return Answer.of((resolve, reject) => {
-      const refused = Transaction.O ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.E;
-      if (refused) return reject(refused);
-      const call = {
-        ...traits,
-        B: run,
-        Tn: 0,
-        optimistic,
-        ne: !1,
-        until: performance.now() + deadline,
-        resolve,
-        reject
-      };
-      deadline < 2 ** 31 && (call.m = setTimeout(() => this.ks(), deadline)), this.G || (this.St = 0), 
-      this.l.push(call), this.Cn(call, 1), optimistic && this.Os(call), call.ne || this.we();
-    }, e => this.j.y(e));
-  }
-  Cn(call, change) {
-    call.It || (this.bs += change), this.j.Ni?.();
-  }
-  B(tx, call) {
-    Transaction.ee = !1;
-    for (const {ke: loss} of call.$ ?? []) if (loss) throw loss;
-    this.O = tx;
-    try {
-      return call.xs && tx.B(call.xs), tx.B(call.B);
-    } finally {
-      this.O = void 0;
-    }
-  }
-  Os(call) {
-    try {
-      this.B(this.f, call);
-    } catch (e) {
-      return this.En(call, e), this.Oe();
-    }
-    this.j.S(this.f.z);
-  }
-  En(call, e) {
-    call.Pt = [ e ], call.optimistic = !1, (!Transaction.ee || e instanceof ConclaveError && "bad_request" === e.code) && this.P([ call ], e);
-  }
-  Oe() {
-    const before2 = this.f;
-    this.f = this._n([ ...this.a, ...this.l ].filter(c => c.optimistic)).ie, this.j.S(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.f.keys.keys() ]));
-  }
-  _n(calls, enough = 1 / 0, base = this.c) {
-    const failed2 = /* @__PURE__ */ new Set;
-    const failedReads = /* @__PURE__ */ new Map;
-    for (;;) {
-      const tx = new Transaction(base, [ ...failedReads.values() ]);
-      const results = [];
-      const uses = [];
-      try {
-        const splits = enough < 1 / 0 && this.St < 10;
-        const mustSplit = () => splits && tx.bn || enough < 1 / 0 && tx.kn;
-        for (;results.length < calls.length && tx.size < enough && !mustSplit(); ) {
-          const before2 = tx.te.length;
-          const call = calls[results.length];
-          results.push(failed2.has(call) || this.B(tx, call)), uses.push(failed2.has(call) ? [] : [ ...tx.z, ...tx.te.slice(before2) ]), 
-          failed2.has(call) || (call.Pt = void 0);
-        }
-        if (calls.length = results.length, !mustSplit() || calls.length < 2) return {
-          ie: tx,
-          results,
-          Rn: uses
-        };
-        this.St++, calls.pop();
-      } catch (e) {
-        if (enough < 1 / 0 && tx.kn) {
-          calls.length = results.length;
-          continue;
-        }
-        const bad = calls[results.length];
-        if (this.a.includes(bad) || this.En(bad, e), enough < 1 / 0 && !bad.ne) {
-          failed2.add(bad);
-          for (const read of tx.vt(!0).if ?? []) failedReads.set(JSON.stringify(read), read);
-        } else calls.splice(results.length, 1);
-      }
-    }
-  }
-  we() {
-    if (this.j.Ss() && this.l.length) return this.Ne ? queueMicrotask(() => this.Ps(this.Ne)) : void (this.se || this.be || (this.se = !0, 
-    queueMicrotask(() => {
-      const isWary = call => call?.Di || this.ve && this.pt(call);
-      for (;this.Fe.length < 32 && isWary(this.l[0]); ) this.js(!0);
-      this.Fe.length || this.js();
-    })));
-  }
-  pt(call) {
-    const tx = new Transaction(this.c);
-    try {
-      call && this.B(tx, call);
-    } catch {
-      return !1;
-    }
-    return [ ...tx.keys.values() ].some(k => k.pt);
-  }
-  Ps(on) {
-    for (this.Ne = on; on && this.j.Ss() && this.l.length; ) this.js();
-    this.jt(), this.we();
-  }
-  async js(expectsRefusal) {
-    const {Fe: flights} = this;
-    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.ie.Li();
-    let calls = this.l.slice(0, expectsRefusal || this.ge > flights.length ? 1 : this.ve);
-    const guards = calls[0]?.$;
-    const otherAt = calls.findIndex(c => c.$ !== guards);
-    otherAt > 0 && (calls.length = otherAt);
-    const requestAt = calls.findIndex(c => c.zs);
-    let body;
-    let flight;
-    for (requestAt >= 0 && (calls.length = requestAt || 1); ;) {
-      flight = {
-        Ve: calls,
-        ...this._n(calls, 100, base)
-      }, body = flight.ie.vt();
-      const size = Math.max(flight.ie.size, body.if?.length ?? 0) + flight.ie.gs + (guards?.length ?? 0);
-      const isDivisible = !this.Ne && 2 * body.then.length > calls.length;
-      const length = isDivisible && this.j.Qt?.() || 1048576;
-      const fits = Math.min(length / JSON.stringify(body).length, flight.ie.Wi);
-      if (calls.length < 2 || size <= 128 && fits >= 1) break;
-      calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
-    }
-    this.se = !0, flight.Mn = body.then, flights.push(flight);
-    const sent = new Set(calls);
-    this.l = this.l.filter(c => !sent.has(c));
-    try {
-      if (0 === requestAt) await calls[0].zs(); else if (body.then.length || body.if) {
-        const hasRead = body.if;
-        guards && (body.if = [ ...guards.map(({at, fence}) => ({
-          ...at,
-          fence
-        })), ...hasRead ?? [] ]);
-        const writesTooMuch = body.then.length > 128;
-        if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-        const answer = await this.j.send({
-          do: "txn",
-          ...body
-        });
-        if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
-        for (const [i, c] of calls.entries()) {
-          const result = c.re && answer.results[body.then.indexOf(flight.Rn[i][1])];
-          result && !isRounded(result, "value", unsafe) && (flight.results[i] = result.value);
-        }
-        flight.ie.gs && this.j.y(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
-      }
-    } catch (e) {
-      flight.error = e;
-    }
-    flight.Ts = !0, flights.every(f => f.Ts) && this.Vi();
-  }
-  Vi() {
-    const flights = this.Fe.splice(0);
-    flights.some(f => !f.error) && (this.ve = void 0);
-    for (const {Ve: calls, results} of flights.filter(f => !f.error)) {
-      this.De = 0, this.ge = Math.max(0, this.ge - 1);
-      for (const [i, c] of calls.entries()) this.q(c, () => c.resolve(results[i]));
-    }
-    let overtaken = !1;
-    for (const flight of flights.reverse()) {
-      const {Ve: calls, error} = flight;
-      if (error && overtaken) {
-        const {code, message, details} = error;
-        isAtomicRefusal(flight, error) ? this.P(condemned(flight, error), error) : this.P(calls, isOutdated(error) ? new ConclaveError(code, message, "safe", details) : error), 
-        this.P(calls, notApplied());
-      } else error && this._e(flight, error);
-      overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
-    }
-    this.se = !1, this.j.Ts(), this.l.some(c => c.Cs) && this.ks(), this.we(), this.jt();
-  }
-  _e(flight, e) {
-    const {Ve: calls} = flight;
-    const open = calls.filter(c => !c.ne);
-    const isFinal = isAtomicRefusal(flight, e);
-    const isStale = isOutdated(e) && !isFinal;
-    if (isStale || "safe" === e.retry || "wrong_type" === e.code && !isFinal && this.De < 3) {
-      if (this.l.unshift(...open), this.De++, isStale) {
-        for (const c of open) c.$n || c.re || c.Tn++;
-        for (const c of this.l) c.Cs = !0;
-        const atomics = open.findIndex(c => !c.re);
-        atomics > 0 && (this.ve = atomics);
-      }
-      const wait = "safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.De > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.De) : 0;
-      if (!(wait + more)) return;
-      clearTimeout(this.be), this.be = setTimeout(() => {
-        this.be = void 0, this.we();
-      }, wait + more);
-    } else if (calls.length > 1 && "never" === e.retry && "session_ended" !== e.code && "unknown_outcome" !== e.code) {
-      this.l.unshift(...open);
-      for (const c of this.l) c.Cs = !0;
-      const bad = condemned(flight, e);
-      const passed = isFinal && calls.indexOf(bad[0]);
-      if (bad.length ? this.ve = passed || Math.min(calls.length - bad.length, 32) || void 0 : /^(result|work)_bytes$/.test(e.details.limit) ? this.ve = calls.length >> 1 : this.ge = open.length, 
-      "step" === e.details.reason) for (const c of open) c.Di = c.re;
-      this.St = 10, this.P(bad, e);
-    } else this.ge = Math.max(0, this.ge - 1), this.P(open, e);
-  }
-  q(call, how) {
-    call.ne || (call.ne = !0, clearTimeout(call.m), this.Cn(call, -1), call.Pt ? call.reject(call.Pt[0]) : how());
-  }
-  P(calls, e) {
-    for (const c of calls) c.xs && "forbidden" === e?.code && (c.Pt = void 0), this.q(c, () => c.reject(e));
-    this.l = this.l.filter(c => !c.ne), this.jt();
-  }
-  ks() {
-    const due = c => performance.now() + 5 >= c.until;
-    const isHealthy = this.j.Ss();
-    this.P(this.a.filter(due).filter(c => {
-      const left = c.until + 2e3 - performance.now();
-      return !(!c.ne && c.Cs && isHealthy && !(left <= 5) && (clearTimeout(c.m), c.m = setTimeout(() => this.ks(), left), 
-      1));
-    }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
-    const waiting = this.l.filter(due);
-    waiting.length && (this.P(waiting.filter(c => c.Tn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
-    this.P(waiting, notApplied()), this.Oe());
-  }
-  g(e) {
-    this.P(this.l, e), this.Oe();
-  }
-  end(e) {
-    this.E = e, clearTimeout(this.be), this.be = void 0, this.P(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.P(this.l, e), this.Oe();
-  }
-  zi() {
-    return new Promise(done => {
-      this.Pn.push(done), this.jt();
-    });
-  }
-  jt() {
-    !this.Ne && this.se || this.l.length || this.Pn.splice(0).forEach(done => done());
-  }
-};
+  return flight;
+}
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
+var contentionError = () => new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe");
+
+function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
+  const open = flight.w.filter(c => !c.F);
+  const isFinal = isAtomicRefusal(flight, e);
+  const isConflict = isOutdated(e) && !isFinal;
+  const failAll = error => ({
+    j: [ [ open, error ] ],
+    Ge: [],
+    E: pace
+  });
+  if (isOvertaken) {
+    if (!isFinal) return failAll(isConflict ? new ConclaveError(e.code, e.message, "safe", e.details) : e);
+    const bad = condemned(flight, e);
+    const failures = [ [ bad, e ], [ without(open, bad), notApplied() ] ];
+    return {
+      j: failures,
+      Ge: [],
+      E: pace
+    };
+  }
+  if (isConflict) return afterConflict(flight, open, pace, contention);
+  if ("safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.W < 3) return {
+    j: [],
+    Ge: open,
+    cause: "retry",
+    E: {
+      ...pace,
+      W: pace.W + 1
+    }
+  };
+  const isOfAll = "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code;
+  return isOfAll || flight.w.length < 2 ? failAll(e) : afterRefusalOfOne(flight, open, e, pace);
+}
+
+function afterConflict({w: calls, Kt: uses}, open, pace, contention) {
+  const spent = open.filter(c => c.Ue > 1 && c.Fn <= contention);
+  const reads = uses.filter((_, i) => !isBlind(calls[i]));
+  const bad = reads.every(used => equal(used, reads[0])) ? spent : [];
+  const repeated = without(open, bad);
+  const blind = repeated.findIndex(c => !isBlind(c));
+  return {
+    j: bad.length ? [ [ bad, contentionError() ] ] : [],
+    Ge: repeated,
+    cause: "conflict",
+    Nn: without(spent, bad),
+    E: {
+      W: bad.length ? 0 : pace.W + 1,
+      Qe: blind > 0 ? blind : pace.Qe
+    }
+  };
+}
+
+function afterRefusalOfOne(flight, open, e, {W: retries, Qe: company}) {
+  const {w: calls} = flight;
+  const bad = condemned(flight, e);
+  const isTooLarge = /^(result|work)_bytes$/.test(e.details.limit);
+  const passed = isAtomicRefusal(flight, e) && calls.indexOf(bad[0]);
+  bad.length ? company = passed || Math.min(calls.length - bad.length, 32) || void 0 : isTooLarge && (company = calls.length >> 1);
+  const repeated = without(open, bad);
+  return {
+    j: bad.length ? [ [ bad, e ] ] : [],
+    Ge: repeated,
+    cause: "neighbour",
+    Nn: bad.length || isTooLarge ? [] : repeated,
+    ci: repeated.filter(c => c.le && "step" === e.details.reason),
+    E: {
+      W: retries,
+      Qe: company
+    }
+  };
+}
+
+function without(calls, others) {
+  const gone2 = new Set(others);
+  return calls.filter(c => !gone2.has(c));
+}
+
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({Mn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({Vn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {Ve: calls, Rn: uses, Mn: operations} = flight;
+  const {w: calls, Kt: uses, Vn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].re && calls[end]?.re && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].le && calls[end]?.le && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists|step)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.re ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.$n);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.le ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.rn);
 }
 
+var Writer = class {
+  constructor(base, link) {
+    this.h = base, this.A = link, this.d = [], this.xe = [], this.Xe = !1, this.ce = !1, 
+    this.E = {
+      W: 0
+    }, this.Ms = 0, this.Wt = 0, this.Bn = [], this.It = 0, this.u = new Transaction(base);
+  }
+  get zn() {
+    return this.ce;
+  }
+  get ne() {
+    return this.ce || this.d.length > 0;
+  }
+  get c() {
+    return this.xe.flatMap(f => f.w);
+  }
+  As(place) {
+    return this.u.keys.get(place);
+  }
+  call(run, options = {}, traits) {
+    const {defaultDeadline, deadline = defaultDeadline ?? 1e4, optimistic = !0} = options;
+    const hasDefault = void 0 !== defaultDeadline && void 0 === options.deadline;
+    return Answer.of((resolve, reject) => {
+      if (Transaction.S) throw badRequest("the function that changes the state must not be async, or write elsewhere");
+      if (this.R) throw this.R;
+      if (checkDeadline(defaultDeadline), hasDefault && this.It >= 1e4) {
+        const details = {
+          limit: "waiting_writes",
+          max: 1e4
+        };
+        throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", details);
+      }
+      const call = {
+        ...traits,
+        qt: run,
+        Ue: 0,
+        Fn: hasDefault ? this.Ms + 1e4 : void 0,
+        optimistic,
+        F: !1,
+        until: performance.now() + deadline,
+        resolve,
+        reject
+      };
+      deadline < 2 ** 31 && (call.m = setTimeout(() => this.$s(), deadline)), this.ne || (this.Wt = 0, 
+      this.Ye = void 0), this.d.push(call), call.ot || this.qs(1), optimistic && this.Ks(call), 
+      call.F || this.Pe();
+    }, e => this.A.y(e));
+  }
+  qs(change) {
+    this.It += change, this.A.li?.();
+  }
+  r(tx, call) {
+    this.S = tx;
+    try {
+      return tx.qt(() => {
+        for (const {je: loss} of call.C ?? []) if (loss) throw loss;
+        call.Qt?.(tx);
+      }), {
+        x: tx.qt(call.qt)
+      };
+    } catch (e) {
+      return {
+        ee: [ e ]
+      };
+    } finally {
+      this.S = void 0;
+    }
+  }
+  He(tx, call, {ee: thrown}) {
+    if (call.ee = thrown, !thrown) return;
+    const [e] = thrown;
+    call.optimistic = !1, (!tx.ke || e instanceof ConclaveError && "bad_request" === e.code) && this.N([ call ], e);
+  }
+  Ks(call) {
+    this.He(this.u, call, this.r(this.u, call)), call.ee || this.A.T(this.u.I);
+  }
+  Ze() {
+    const before2 = this.u;
+    const tx = new Transaction(this.h);
+    for (const call of this.c) call.optimistic && this.r(tx, call);
+    for (const call of this.d) call.optimistic && this.He(tx, call, this.r(tx, call));
+    this.u = tx, this.A.T(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+  }
+  Pe() {
+    const isReady = this.A.Ls();
+    if (isReady || (this.Ye = void 0), isReady && this.d.length) return this.Xe ? queueMicrotask(() => this.Ws(this.Xe)) : void (this.ce || this.Se || (this.ce = !0, 
+    queueMicrotask(() => {
+      const isWary = call => call?.di || this.E.Qe && this.be(call);
+      for (;this.xe.length < 32 && isWary(this.d[0]); ) this.Is(!0);
+      this.xe.length || this.Is();
+    })));
+  }
+  be(call) {
+    const tx = new Transaction(this.h);
+    return !(!call || this.r(tx, call).ee) && [ ...tx.keys.values() ].some(k => k.be);
+  }
+  Ws(on) {
+    for (this.Xe = on; on && this.A.Ls() && this.d.length; ) this.Is();
+    this.Dt(), this.Pe();
+  }
+  async Is(expectsRefusal) {
+    const {xe: flights, E: pace} = this;
+    const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.Qe), {
+      h: !expectsRefusal && flights[flights.length - 1]?.Y.si() || this.h,
+      ii: !flights.length,
+      ai: pace.W > 0,
+      Ke: this.Xe ? void 0 : this.A.Ke?.(),
+      r: (tx, call) => this.r(tx, call),
+      He: (tx, call, run) => this.He(tx, call, run),
+      oi: () => this.Wt < 10,
+      hi: () => {
+        this.Wt++;
+      }
+    });
+    this.ce = !0, this.Ye ?? (this.Ye = performance.now()), flights.push(flight), this.d = without(this.d, flight.w);
+    try {
+      const response = flight.w[0]?.nn?.() ?? this.send(flight);
+      response && await response;
+    } catch (e) {
+      flight.error = e;
+    }
+    flight.Ds = !0, flights.every(f => f.Ds) && this.ui();
+  }
+  send(flight) {
+    const {w: calls, Y: tx, Kt: uses, results} = flight;
+    const body = tx.Je();
+    const guards = calls[0]?.C;
+    const hasRead = body.if;
+    if (flight.Vn = body.then, calls.every(c => c.F) || !(body.then.length || hasRead || guards)) return;
+    guards && (body.if = [ ...guards.map(({at, fence}) => ({
+      ...at,
+      fence
+    })), ...hasRead ?? [] ]);
+    const writesTooMuch = body.then.length > 128;
+    if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
+    return this.A.send({
+      do: "txn",
+      ...body
+    }).then(answer => {
+      if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
+      for (const [i, c] of calls.entries()) {
+        const result = c.le && answer.results[body.then.indexOf(uses[i][1])];
+        result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
+      }
+      tx.Rs && !calls[0].ee && this.A.y(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+    });
+  }
+  ui() {
+    const flights = this.xe.splice(0);
+    const time = performance.now();
+    const isContended = flights.some(f => f.error && isOutdated(f.error));
+    isContended && (this.Ms += time - (this.Ye ?? time)), this.Ye = isContended ? time : void 0;
+    for (const {w: calls, results} of flights.filter(f => !f.error)) {
+      this.E = {
+        W: 0
+      };
+      for (const [i, c] of calls.entries()) this.K(c, () => c.resolve(results[i]));
+    }
+    let overtaken = !1;
+    for (const flight of flights.reverse()) {
+      const {error} = flight;
+      error && this.$e(flight, error, overtaken), overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
+    }
+    this.ce = !1, this.A.Ds(), this.d.some(c => c.Jn) && this.$s(), this.Pe(), this.Dt();
+  }
+  $e(flight, e, isOvertaken) {
+    const verdict = judge(flight, e, this.E, this.Ms, isOvertaken);
+    const {Ge: repeated, cause} = verdict;
+    this.E = verdict.E, this.d = [ ...repeated, ...this.d ];
+    for (const [calls, error] of verdict.j) this.N(calls, error);
+    flight.Un && this.N(repeated, flight.Un);
+    for (const c of verdict.Nn ?? []) c.ri = !0;
+    for (const c of verdict.ci ?? []) c.di = !0;
+    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.Ue++;
+    if (cause && "retry" !== cause) for (const c of this.d) c.Jn = !0;
+    "neighbour" === cause ? this.Wt = 10 : cause && this.fi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+  }
+  fi(wait) {
+    const {W: retries} = this.E;
+    !wait && retries <= 3 || (clearTimeout(this.Se), this.Se = setTimeout(() => {
+      this.Se = void 0, this.Pe();
+    }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
+  }
+  K(call, how) {
+    call.F || (call.F = !0, clearTimeout(call.m), call.ot || this.qs(-1), call.ee ? call.reject(call.ee[0]) : how());
+  }
+  N(calls, e) {
+    for (const c of calls) c.Qt && "forbidden" === e?.code && (c.ee = void 0), this.K(c, () => c.reject(e));
+    this.d = this.d.filter(c => !c.F), this.Dt();
+  }
+  $s() {
+    const due = c => performance.now() + 5 >= c.until;
+    const isHealthy = this.A.Ls();
+    this.N(this.c.filter(due).filter(c => {
+      const left = c.until + 2e3 - performance.now();
+      return !(!c.F && c.Jn && isHealthy && !(left <= 5) && (clearTimeout(c.m), c.m = setTimeout(() => this.$s(), left), 
+      1));
+    }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
+    const waiting = this.d.filter(due);
+    waiting.length && (this.N(waiting.filter(c => c.Ue > (isHealthy ? 0 : 3)), contentionError()), 
+    this.N(waiting, notApplied()), this.Ze());
+  }
+  g(e, onlyWithDefault) {
+    for (const flight of this.xe) flight.Un = e;
+    this.N(this.d.filter(c => !onlyWithDefault || c.Fn), e), this.Ze();
+  }
+  end(e) {
+    this.R = e, clearTimeout(this.Se), this.Se = void 0, this.N(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.N(this.d, e), this.Ze();
+  }
+  pi() {
+    return new Promise(done => {
+      this.Bn.push(done), this.Dt();
+    });
+  }
+  Dt() {
+    !this.Xe && this.ce || this.d.length || this.Bn.splice(0).forEach(done => done());
+  }
+};
+
 var Core = class extends Emitter {
-  constructor(options, watch, defaultAt) {
-    super(), this.watch = watch, this.Ot = defaultAt, this.t = new Replica, this.U = /* @__PURE__ */ new Map, 
-    this.Es = new WeakCache, this._s = /* @__PURE__ */ new Map, this.An = new WeakCache, 
-    this.qn = /* @__PURE__ */ new WeakSet, this.Kn = /* @__PURE__ */ new Set, this.Tt = /* @__PURE__ */ new Set, 
-    this.Ct = !1, this.node = "", this.J = [], this.Bi = /* @__PURE__ */ new Set, this.Et = 0, 
-    this.f = /* @__PURE__ */ new Map, this.ze = /* @__PURE__ */ new Map, this.Ln = 0, 
-    this.Be = [], this._t = !1, this.H = !1, this.Rt = {}, this.r = new Writer(this, {
-      Qt: () => this.s.b.Qt(),
+  constructor(options, watch, defaultAt, defaultDeadline) {
+    super(), this.watch = watch, this.At = defaultAt, this.defaultDeadline = defaultDeadline, 
+    this.t = new Replica, this.te = /* @__PURE__ */ new Map, this.Ns = new WeakCache, 
+    this.Vs = /* @__PURE__ */ new Map, this.Hn = new WeakCache, this.Gn = /* @__PURE__ */ new WeakSet, 
+    this.Qn = /* @__PURE__ */ new Set, this.Ft = /* @__PURE__ */ new Set, this.Nt = !1, 
+    this.node = "", this.Z = [], this.mi = /* @__PURE__ */ new Set, this.Vt = 0, this.u = /* @__PURE__ */ new Map, 
+    this.et = /* @__PURE__ */ new Map, this.Yn = 0, this.tt = [], this.Bt = !1, this.se = !1, 
+    this.st = {}, this.o = new Writer(this, {
+      Ke: () => this.s.b.Ke(),
       send: async body => {
         try {
           const sentAt = now();
           const ok = await this.s.request(body);
-          return this.u.dt(sentAt), ok;
+          return this.p.xt(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
-          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Mt(e, "bounds");
-          throw lists ? this.Mt(e, "prefix_conditions") : e;
+          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.zt(e, "bounds");
+          throw lists ? this.zt(e, "prefix_conditions") : e;
         } finally {
-          this.H || await new Promise(done => {
-            const stop = this.n("complete", () => done(stop()));
+          this.se || await new Promise(done => {
+            const stop = this.i("complete", () => done(stop()));
           });
         }
       },
-      Ss: () => "connected" === this.s?.status && this.H,
+      Ls: () => "connected" === this.s?.status && this.se,
       y: e => this.y(e),
-      Ni: () => queueMicrotask(() => {
-        this.Ct !== this.r.bs > 0 && (this.Ct = !this.Ct, this.o("saving", this.Ct));
+      li: () => queueMicrotask(() => {
+        this.Nt !== this.o.It > 0 && (this.Nt = !this.Nt, this.a("saving", this.Nt));
       }),
-      S: places => this.update(() => {
-        for (const p of places) this.Os(p);
+      T: places => this.update(() => {
+        for (const p of places) this.Ks(p);
       }),
-      Ts: () => this.update(() => {
-        this._t = !1, this.Wn(), this.r.Oe();
+      Ds: () => this.update(() => {
+        this.Bt = !1, this.Zn(), this.o.Ze();
       })
-    }), this.s = new Connection(options, this), this.u = new Lease(this.s, () => this.o("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
+    }), this.s = new Connection(options, this), this.p = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
-  M(at) {
+  L(at) {
     return this.t.entries.get(placeId(at));
   }
-  xt({store: store2, key}) {
+  $t({store: store2, key}) {
     return [ ...this.t.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
-    return this.f.has(place) ? this.f.get(place) : this.t.entries.get(place)?.value;
+    return this.u.has(place) ? this.u.get(place) : this.t.entries.get(place)?.value;
   }
-  Fn(peer) {
+  er(peer) {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  Os(place) {
-    this.Ms(place);
-    const written = this.r.ws(place);
-    written ? this.f.set(place, written.R()) : this.f.delete(place);
+  Ks(place) {
+    this.zs(place);
+    const written = this.o.As(place);
+    written ? this.u.set(place, written.x()) : this.u.delete(place);
   }
-  Ms(place) {
-    this.ze.has(place) || this.ze.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.Nn(place);
+  zs(place) {
+    this.et.has(place) || this.et.set(place, [ this.value(place), this.t.entries.get(place) ]), 
+    this.tr(place);
   }
-  Nn(place) {
+  tr(place) {
     const store2 = storeOf(place);
-    this._s.set(store2, (this._s.get(store2) ?? 0) + 1);
-    for (const length of this.Kn) this.qn.delete(this.An.get(place.slice(0, length)));
+    this.Vs.set(store2, (this.Vs.get(store2) ?? 0) + 1);
+    for (const length of this.Qn) this.Gn.delete(this.Hn.get(place.slice(0, length)));
   }
   update(change) {
-    this.Ln++;
+    this.Yn++;
     try {
       change();
     } finally {
-      --this.Ln || this.Ji();
+      --this.Yn || this.yi();
     }
   }
-  Ji() {
+  yi() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.ze) {
+    for (const [place, [old, entry]] of this.et) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
-      value !== fresh && (this.f.has(place) ? this.f.set(place, value) : this.t.entries.get(place).value = value), 
+      value !== fresh && (this.u.has(place) ? this.u.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.Nn(place);
+      this.tr(place);
     }
-    const touched = [ ...this.ze.keys() ];
-    this.ze.clear();
+    const touched = [ ...this.et.keys() ];
+    this.et.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.Es.get(p)?.follow();
-    for (const p of changed) this.o(`key ${p}`);
-    for (const p of touched) this.o(`entry ${p}`);
-    for (const s of stores) this.o(`store ${s}`);
-    for (const s of rewritten) stores.has(s) || this.o(`metadata ${s}`);
+    for (const p of touched) this.Ns.get(p)?.follow();
+    for (const p of changed) this.a(`key ${p}`);
+    for (const p of touched) this.a(`entry ${p}`);
+    for (const s of stores) this.a(`store ${s}`);
+    for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
   }
-  Dn(what) {
+  sr(what) {
     if ("connected" !== this.s.status) return Promise.resolve();
     let stop;
-    const disconnected = new Promise(done => stop = this.n("status", done));
+    const disconnected = new Promise(done => stop = this.i("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
-  Mt(e, feature) {
-    return "bad_request" !== e.code || this.J.includes(feature) ? e : this.$t(feature);
+  zt(e, feature) {
+    return "bad_request" !== e.code || this.Z.includes(feature) ? e : this.Jt(feature);
   }
-  $t(feature) {
+  Jt(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   y(e) {
-    this.de.has("error") ? this.o("error", e) : console.error(e);
+    this.me.has("error") ? this.a("error", e) : console.error(e);
   }
   rev() {
-    return this.H ? this.Rs : void 0;
+    return !this.se || this.self && !this.s.resume?.peer ? void 0 : this.Bs;
   }
-  ki(ok, anew) {
+  qr(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.J = ok.features ?? [], this.In = ok.ignored?.includes("kept_last") ? void 0 : this.watch.xe.messages, 
-    this.Et++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.y(this.$t("kept_messages")), 
-    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.y(this.$t("lasting, grace and linger")), 
-    anew && before2 && (this.Rt.newPeer = !0, this.o("locks lost")), ok.stream_resumed || (this.H = !1, 
-    this.Be.push({
+    this.self = ok.peer, this.node = ok.node, this.Z = ok.features ?? [], this.Xn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.Te.messages, 
+    this.Vt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.y(this.Jt("kept_messages")), 
+    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.y(this.Jt("lasting, grace and linger")), 
+    anew && before2 && (this.st.newPeer = !0, this.gi(before2), this.a("locks lost")), 
+    before2 && this.st.newSession && this.o.g(sessionEnded, !0), ok.stream_resumed || (this.se = !1, 
+    this.tt.push({
       reset: "reconnected"
-    })), this._t = this.r.jn, this.u.Vt(this.s.Ae, ok.grace_ms), this.Vn(ok.rights);
+    })), this.Bt = this.o.zn, this.p.ss(this.s.Ie, ok.grace_ms), this.nr(ok.rights);
   }
-  Vn(rights) {
-    this.rights = rights, this.o("rights");
+  gi(before2) {
+    const {peers} = this.t;
+    const old = peers.get(before2);
+    old && this.self && (this.Fs = before2, peers.delete(before2), peers.set(this.self, {
+      ...old,
+      peer: this.self,
+      state: "attached"
+    }), this.a("peers"));
   }
-  es() {
-    this.u.es();
+  nr(rights) {
+    this.rights = rights, this.a("rights");
   }
-  Oi(e) {
-    this.Rt.newSession = !0, this.u.end(), this.r.g(e), this.H = !1, this.Be = [], this._t = !1;
+  us() {
+    this.p.us();
+  }
+  Kr(e) {
+    this.st.newSession = !0, this.p.end(), this.o.g(e), this.se = !1, this.tt = [], 
+    this.Bt = !1;
   }
   status(status, error) {
-    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.u.zt() : this.u.end("closed" === status), 
-    "closed" === status && this.r.end(error ?? roomLeft);
-    const detail = this.Rt;
-    "connecting" !== status && (this.Rt = {}), this.o("status", status, {
+    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.p.ns() : this.p.end("closed" === status), 
+    "closed" === status && this.o.end(error ?? roomLeft);
+    const detail = this.st;
+    "connecting" !== status && (this.st = {}), this.a("status", status, {
       ...detail,
       ...error && {
         error
       }
-    }), this.r.we();
+    }), this.o.Pe();
+  }
+  Mr(frame) {
+    if (frame.rights) return this.nr(frame.rights);
+    if (frame.tally) return this.a("tally", frame);
+    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.y(new ConclaveError("forbidden", "peerCount needs the right peers")), 
+    this.peerCount = frame.peer_count, this.a("peers");
+    for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
+    this.tt.push(frame), frame.reset && (this.se = !1), "number" != typeof frame.rev || frame.more || (this.Bs = frame.rev, 
+    frame.snapshot && (this.se = !0)), this.update(() => this.Zn()), frame.snapshot && this.se && (this.a("complete"), 
+    this.o.Pe());
   }
   vi(frame) {
-    if (frame.rights) return this.Vn(frame.rights);
-    if (frame.tally) return this.o("tally", frame);
-    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.y(new ConclaveError("forbidden", "peerCount needs the right peers")), 
-    this.peerCount = frame.peer_count, this.o("peers");
-    for (const e of frame.events ?? []) "lock" === e.type && this.o("lock received", e);
-    this.Be.push(frame), frame.reset && (this.H = !1), "number" != typeof frame.rev || frame.more || (this.Rs = frame.rev, 
-    frame.snapshot && (this.H = !0)), this.update(() => this.Wn()), frame.snapshot && this.H && (this.o("complete"), 
-    this.r.we());
+    return !!this.o.zn && (this.Bt || this.watch.rr || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  Ui(frame) {
-    return !!this.r.jn && (this._t || this.watch.zn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
-  }
-  Wn() {
+  Zn() {
     let frame;
     let below = !1;
-    for (;(frame = this.Be[0]) && !this.Ui(frame); ) this.Be.shift(), below = this.rs(frame) || below;
-    below && this.r.Oe();
+    for (;(frame = this.tt[0]) && !this.vi(frame); ) this.tt.shift(), below = this.gs(frame) || below;
+    below && this.o.Ze();
   }
-  rs(frame) {
+  gs(frame) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.Ms(at);
-        return this.t = next, next.Ei(this.In), this.Et++, this.o("replaced", frame.rev), 
-        this.o("peers"), this.o("locks"), this.o("snapshot"), !0;
+        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.zs(at);
+        const own = this.t.peers.get(this.self);
+        return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.t = next, 
+        this.Fs = void 0, next.Vr(this.Xn), this.Vt++, this.a("replaced", frame.rev), this.a("peers"), 
+        this.a("locks"), this.a("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
     }
@@ -1953,14 +2103,16 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.Ms(at), below || (below = !!this.r.ws(at));
+        before2 = this.t.entries.get(at), this.zs(at), below || (below = !!this.o.As(at));
       }
-      return "peer" === e.type && this.Et++, this.t.rs(e), before2;
+      "peer" === e.type && this.Vt++;
+      const isOwn = "peer" === e.type && (e.peer.peer === this.Fs || "left" === e.state && e.peer.peer === this.self);
+      return isOwn || this.t.gs(e), before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.o(`kept ${e.topic}`), "session" === e.type && this.o("session"), 
-    "peer" === e.type && this.o("peers", e.state), "lock" === e.type && this.o("locks", e), 
-    "message_deleted" !== e.type && this.o("event", e, entriesBefore[i]);
+    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && this.a("session"), 
+    "peer" === e.type && this.a("peers", e.state), "lock" === e.type && this.a("locks", e), 
+    "message_deleted" !== e.type && this.a("event", e, entriesBefore[i]);
     return below;
   }
   message(m) {
@@ -1972,12 +2124,12 @@ var Core = class extends Emitter {
         data: peer.data
       }
     };
-    const early = this.Tt;
-    if (early && !m.id && !this.de.has(`message ${m.topic}`)) {
+    const early = this.Ft;
+    if (early && !m.id && !this.me.has(`message ${m.topic}`)) {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
     }
-    this.o(`message ${m.topic}`, m.data, from);
+    this.a(`message ${m.topic}`, m.data, from);
   }
 };
 
@@ -1993,41 +2145,41 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.Se = /* @__PURE__ */ new Map, this.Pe = /* @__PURE__ */ new Map, 
-    this.Bn = 0, this.$s = 0, core.n("locks lost", () => this.Jn(notInRoom)), core.n("freeze", () => {
-      this.Se.size && (this.$s++, core.s.b.di(), core.s.le());
-    }), core.n("lease", () => {
+    this.e = core, this.Ce = /* @__PURE__ */ new Map, this.Ee = /* @__PURE__ */ new Map, 
+    this.ir = 0, this.Js = 0, core.i("locks lost", () => this.or(notInRoom)), core.i("freeze", () => {
+      this.Ce.size && (this.Js++, core.s.b.Pr(), core.s.pe());
+    }), core.i("lease", () => {
       const {status} = core.s;
-      core.u.Ke && this.Jn("closed" === status || core.r.E ? notInRoom : unconfirmed);
-    }), core.n("lock received", e => {
-      const held = this.Pe.get(placeId(e));
+      core.p.Fe && this.or("closed" === status || core.o.R ? notInRoom : unconfirmed);
+    }), core.i("lock received", e => {
+      const held = this.Ee.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
-    }), core.n("replaced", rev => {
-      this.Bn = rev;
-      for (const [place, held] of this.Pe) this.Un(place, held) && held.lose(gone);
-      for (const place of core.t.locks.keys()) this.As(place);
-    }), core.n("locks", e => e && this.As(placeId(e)));
+    }), core.i("replaced", rev => {
+      this.ir = rev;
+      for (const [place, held] of this.Ee) this.ar(place, held) && held.lose(gone);
+      for (const place of core.t.locks.keys()) this.Us(place);
+    }), core.i("locks", e => e && this.Us(placeId(e)));
   }
-  Hn(place, fence) {
+  hr(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  Un(place, grant) {
-    return grant.Hi && grant.fence <= this.Bn && !this.Hn(place, grant.fence);
+  ar(place, grant) {
+    return grant.bi && grant.fence <= this.ir && !this.hr(place, grant.fence);
   }
-  Jn(why) {
-    for (const h of this.Pe.values()) h.lose(why);
+  or(why) {
+    for (const h of this.Ee.values()) h.lose(why);
   }
-  As(place) {
+  Us(place) {
     const {t: replica, self} = this.e;
-    const stray = !this.Se.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Gn(place, this.release(place, stray.fence));
+    const stray = !this.Ce.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
+    stray && this.cr(place, this.release(place, stray.fence));
   }
-  async Gn(place, turn) {
-    this.Se.set(place, turn), await turn, this.Se.get(place) === turn && this.Se.delete(place);
+  async cr(place, turn) {
+    this.Ce.set(place, turn), await turn, this.Ce.get(place) === turn && this.Ce.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
-    return this.e.r.call(tx => tx.add({
+    return this.e.o.call(tx => tx.add({
       do: "release",
       store: store2,
       key,
@@ -2035,72 +2187,72 @@ var Locks = class {
     }), {
       deadline: 1 / 0
     }, {
-      It: !0
+      ot: !0
     }).catch(e => {
       "not_holder" === e.code && wasLost?.();
     });
   }
-  async Qn(at, work, {wait = 1 / 0, signal}, lends) {
+  async lr(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Se.get(place);
+    const before2 = this.Ce.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Gn(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.cr(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise(done => stop.signal.addEventListener("abort", () => done()));
-    const {s: connection, r: writer} = this.e;
+    const {s: connection, o: writer} = this.e;
     let grant;
     let endedFence = 0;
-    const stopListening = this.e.n("lock received", e => {
+    const stopListening = this.e.i("lock received", e => {
       endsGrant(e) && placeId(e) === place && (endedFence = Math.max(endedFence, e.fence));
     });
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Re(() => queued && this.Gi(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.qe(() => queued && this.wi(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
-      if (clearTimeout(timer), writer.G && !signal?.aborted) {
+      if (clearTimeout(timer), writer.ne && !signal?.aborted) {
         const written = writer.call(() => {}, {
           deadline: wait + 1e3
         }, {
-          It: !0
+          ot: !0
         });
         await Promise.race([ written.catch(() => {}), aborted ]);
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.Un(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.ar(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
-        const {$s: freezes} = this;
+        const {Js: freezes} = this;
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.$s || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.Js || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.As(place)), e;
+      throw release(), turnOver.then(() => this.Us(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.lt(at, grant, stop, work, release, lends);
+    return this.Ot(at, grant, stop, work, release, lends);
   }
-  Gi(at) {
-    this.Pe.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+  wi(at) {
+    this.Ee.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
-    const {s: connection, u: lease} = this.e;
+    const {s: connection, p: lease} = this.e;
     const options = {
-      Qs: !0,
-      je: {
+      dn: !0,
+      Re: {
         signal,
         error: timeout
       }
@@ -2109,7 +2261,7 @@ var Locks = class {
     let visible = !0;
     let probes;
     let aliveAt = sentAt;
-    const {Ae: helloSentAt} = connection;
+    const {Ie: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -2120,7 +2272,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.ns));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.ms));
     let fence;
     try {
       fence = (await connection.request({
@@ -2135,23 +2287,23 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.Ae || now() - sentAt > lease.ns);
-    let unsure = isOldWait || !this.Hn(placeId(at), fence);
-    for (;unsure || !lease.ji(sentAt); ) {
+    const isOldWait = !!probes && (helloSentAt !== connection.Ie || now() - sentAt > lease.ms);
+    let unsure = isOldWait || !this.hr(placeId(at), fence);
+    for (;unsure || !lease.Dr(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.Ce({
+      if (sentAt = now(), !await lease.Me({
         do: "validate",
         ...at,
         fence
       }, options, () => visible = !1)) return;
       unsure = !1;
     }
-    return lease.dt(sentAt), {
+    return lease.xt(sentAt), {
       fence,
-      Hi: visible
+      bi: visible
     };
   }
-  async lt(at, grant, stop, work, endTurn, lends) {
+  async Ot(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2160,51 +2312,51 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.Pe.delete(place), core.u.g(place), released ?? (released = this.release(place, fence, () => guard.ke ?? (guard.ke = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Ee.delete(place), core.p.g(place), released ?? (released = this.release(place, fence, () => guard.je ?? (guard.je = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.ke = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.je = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
-    this.Pe.set(place, {
+    this.Ee.set(place, {
       ...grant,
       lose
-    }), lends && core.U.set(place, fence), core.u.lt(place, {
-      L: {
+    }), lends && core.te.set(place, fence), core.p.Ot(place, {
+      z: {
         do: "validate",
         ...at,
         fence
       },
-      Ci: () => lose(gone)
-    }), core.u.Ke && lose(unconfirmed);
+      Nr: () => lose(gone)
+    }), core.p.Fe && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), !lends && core.u.Ke && lose(unconfirmed);
+      }, guard), !lends && core.p.Fe && lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.ke || e;
+      throw !lends && guard.je || e;
     } finally {
-      guard.Qi = !0, core.U.delete(place), await core.Dn(release().then(endTurn));
+      guard.ki = !0, core.te.delete(place), await core.sr(release().then(endTurn));
     }
-    if (!lends && guard.ke) throw guard.ke;
+    if (!lends && guard.je) throw guard.je;
     return result;
   }
 };
 
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
-async function loadOlder(core, topic, limit = core.watch.xe.messages) {
-  const older = core.t.Z.get(topic);
-  older && await (older.Xn ?? (older.Xn = loadPage(core, topic, older, limit)));
+async function loadOlder(core, topic, limit = core.watch.Te.messages) {
+  const older = core.t.ae.get(topic);
+  older && await (older.dr ?? (older.dr = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.os = /* @__PURE__ */ new Set;
+  const deleted = older.vs = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -2212,18 +2364,18 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.Xn = older.os = void 0, e;
+    throw older.dr = older.vs = void 0, e;
   });
-  older.Xn = older.os = void 0;
+  older.dr = older.vs = void 0;
   const {t: replica} = core;
-  if (replica.Z.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.ae.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.D.set(topic, [ ...page, ...replica.ft(topic) ]), next ? older.before = next : replica.Z.delete(topic), 
-  core.o(`kept ${topic}`);
+  replica.G.set(topic, [ ...page, ...replica.St(topic) ]), next ? older.before = next : replica.ae.delete(topic), 
+  core.a(`kept ${topic}`);
 }
 
 function warnOfUnknown(options) {
-  const known = "servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, WebSocket";
+  const known = "servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, deadline, WebSocket";
   for (const option of Object.keys(options)) known.split(", ").includes(option) || console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`);
 }
 
@@ -2282,7 +2434,7 @@ function recall(room, self) {
 }
 
 function watchPage(room, core, self) {
-  const {s: connection, r: writer} = core;
+  const {s: connection, o: writer} = core;
   if (void 0 === globalThis.document || !globalThis.addEventListener) return () => {};
   const joinedAs = {
     ...self
@@ -2295,28 +2447,28 @@ function watchPage(room, core, self) {
       self,
       joinedAs,
       user
-    }, !writer.E);
+    }, !writer.R);
   };
   const stop = new AbortController;
   const {signal} = stop;
   return addEventListener("pagehide", () => {
-    writer.Ps(!0), save();
+    writer.Ws(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.Ps(!1), takeStored(room), connection.wake();
+    writer.Ws(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.xi, {
+  }), addEventListener("offline", connection.Lr, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
-  }), document.addEventListener("freeze", () => core.o("freeze"), {
+  }), document.addEventListener("freeze", () => core.a("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.Zs = !1);
+    "connect-src" === e.effectiveDirective && (connection.pn = !1);
   }, {
     signal
   }), () => {
@@ -2326,63 +2478,63 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.k = -1 / 0, this.Je = [], 
-    this.At = !1, core.n("message ~presence", (data, {peer}) => {
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.nt = [], 
+    this.Ut = !1, core.i("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this.S());
-    }), core.n("peers", () => {
+      this.T());
+    }), core.i("peers", () => {
       for (const peer of this.values.keys()) core.t.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
-      const shown = this.f();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.S();
-    }), core.n("status", status => "connected" === status ? this.send("all") : "closed" === status && this.je()), 
-    core.n("snapshot", () => this.retry()), core.n("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.J.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
+      const shown = this.u();
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.T();
+    }), core.i("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Re()), 
+    core.i("snapshot", () => this.retry()), core.i("event", e => {
+      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.Z.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
   get others() {
-    return this.list ?? (this.list = this.f());
+    return this.list ?? (this.list = this.u());
   }
-  f() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.Fn(this.e.t.peers.get(peer))));
+  u() {
+    return new Map([ ...this.values ].filter(([peer]) => this.e.er(this.e.t.peers.get(peer))));
   }
-  S() {
-    this.list = void 0, this.e.o("presence");
+  T() {
+    this.list = void 0, this.e.a("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    equal(own, this._) || (this._ = own, this.send("all"));
+    equal(own, this.M) || (this.M = own, this.send("all"));
   }
   retry() {
-    this.At && this.send("all");
+    this.Ut && this.send("all");
   }
-  send(to, pause = this.k + 50 - now()) {
-    void 0 !== this._ && "connected" === this.e.s.status && (this.Je = "all" === to || "all" === this.Je ? "all" : [ ...this.Je, ...to ], 
-    this.m ?? (this.m = setTimeout(() => this.Ee(), Math.max(0, pause))));
+  send(to, pause = this.O + 50 - now()) {
+    void 0 !== this.M && "connected" === this.e.s.status && (this.nt = "all" === to || "all" === this.nt ? "all" : [ ...this.nt, ...to ], 
+    this.m ?? (this.m = setTimeout(() => this.Ae(), Math.max(0, pause))));
   }
-  Ee() {
-    const {Je: audience, e: core} = this;
-    this.je(), this.k = now();
+  Ae() {
+    const {nt: audience, e: core} = this;
+    this.Re(), this.O = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
     };
     const body = {
       do: "send",
       topic: "~presence",
-      data: this._,
+      data: this.M,
       to,
       ephemeral: !0
     };
     core.s.request(body, {
       once: !0
-    }).then(() => this.At = !1, e => {
+    }).then(() => this.Ut = !1, e => {
       if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.s.status && ("forbidden" === e.code && this.At || core.y(e), 
-      this.At || (this.At = "forbidden" === e.code));
+      "connected" === core.s.status && ("forbidden" === e.code && this.Ut || core.y(e), 
+      this.Ut || (this.Ut = "forbidden" === e.code));
     });
   }
-  je() {
-    clearTimeout(this.m), this.m = void 0, this.Je = [];
+  Re() {
+    clearTimeout(this.m), this.m = void 0, this.nt = [];
   }
 };
 
@@ -2393,8 +2545,8 @@ function precondition(values, placeOf2, base) {
   return tx => {
     for (const [at, value] of wanted) {
       const {key} = at;
-      const found = tx.vs(at);
-      if (tx.key(at).ds = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Ot(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+      const found = tx._s(at);
+      if (tx.key(at).Tt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.At(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
       });
@@ -2415,39 +2567,39 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.h = attempt, this.qs = free, this.Yn = !1, this.follow = () => {
+    this.e = core, this.at = at, this.r = attempt, this.Hs = free, this.ur = !1, this.follow = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.M(at)?.bound_to === core.self ? core.u.lt(name, {
-        L: {
+      core.self && core.L(at)?.bound_to === core.self ? core.p.Ot(name, {
+        z: {
           do: "locks",
           ...at
         },
-        Ie: () => this.Ie,
-        tr: this
-      }) : core.u.g(name);
+        Ne: () => this.Ne,
+        ji: this
+      }) : core.p.g(name);
     }, this.getState = () => {
-      const holder = this.Zn(this.e.M(this.at));
+      const holder = this.fr(this.e.L(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.u.Ke || this.Ie <= 0) ? free : {
+      const now2 = mine && (this.e.p.Fe || this.Ne <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.qs) || (this.qs = now2), this.qs;
-    }, this.take = (value, options) => this.h(async () => {
+      return equal(now2, this.Hs) || (this.Hs = now2), this.Hs;
+    }, this.take = (value, options) => this.r(async () => {
       const isEvent = "function" == typeof value?.preventDefault;
       const own = void 0 === value || isEvent ? void 0 : copy(value, this.at.key);
       refuseWhile(options);
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
-      const taken = await this.C((key, sending) => {
+      const taken = await this.q((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.ys(self.peer);
-        const holder = this.Zn(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.Is) && sending(this.bind(key, key.exists ? key.R() : self.user ?? !0, ttl)), 
+        const mine = key.Cs(self.peer);
+        const holder = this.fr(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.Qs) && sending(this.bind(key, key.exists ? key.x() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2463,53 +2615,53 @@ var Claim = class {
         };
       });
       return taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.h(() => this.C((key, sending) => {
-      key.ys(this.e.self) && (key.delete(), sending(0));
+    }), this.release = () => this.r(() => this.q((key, sending) => {
+      key.Cs(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Zi(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Si(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
-      const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.n(topic, tell));
+      const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.i(topic, tell));
       return queueMicrotask(tell), () => {
         for (const stop of stops.splice(0)) stop();
       };
     }, queueMicrotask(this.follow);
   }
-  get Ie() {
-    const {a: sent} = this;
-    const unanswered = sent ? sent.k + .999 * (sent.endsAt - sent.k) - now() : 1 / 0;
-    return Math.min(this.Ks, unanswered);
+  get Ne() {
+    const {c: sent} = this;
+    const unanswered = sent ? sent.O + .999 * (sent.endsAt - sent.O) - now() : 1 / 0;
+    return Math.min(this.Gs, unanswered);
   }
-  get Ks() {
-    const expiry = this.e.M(this.at)?.expires_at;
+  get Gs() {
+    const expiry = this.e.L(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {ae: ahead, I: roundTrip} = this.e.s;
-    const counted = this.Ue?.expiry === expiry ? this.Ue.until : 1 / 0;
+    const {ue: ahead, B: roundTrip} = this.e.s;
+    const counted = this.rt?.expiry === expiry ? this.rt.until : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
-    const {e: core, a: sent} = this;
-    const {at, by, rev, expires_at: expiry} = core.M(this.at) ?? {};
-    sent && sent.Xi !== rev && (this.a = void 0, expiry && expiry !== this.Ue?.expiry && by?.peer === core.self && (this.Ue = {
+    const {e: core, c: sent} = this;
+    const {at, by, rev, expires_at: expiry} = core.L(this.at) ?? {};
+    sent && sent.Oi !== rev && (this.c = void 0, expiry && expiry !== this.rt?.expiry && by?.peer === core.self && (this.rt = {
       expiry,
-      until: sent.k + .999 * (Date.parse(expiry) - Date.parse(at)),
+      until: sent.O + .999 * (Date.parse(expiry) - Date.parse(at)),
       endsAt: sent.endsAt
     }));
   }
-  get Is() {
-    return this.Ks < this.e.s.I + 250;
+  get Qs() {
+    return this.Gs < this.e.s.B + 250;
   }
-  get Yi() {
-    const {Ue: counted} = this;
-    const isCurrent = counted && counted.expiry === this.e.M(this.at)?.expires_at;
-    return isCurrent ? counted.endsAt - now() : this.Ks;
+  get xi() {
+    const {rt: counted} = this;
+    const isCurrent = counted && counted.expiry === this.e.L(this.at)?.expires_at;
+    return isCurrent ? counted.endsAt - now() : this.Gs;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.Ai ?? (key.exists && !this.Is ? this.Yi : 1 / 0);
+    const kept = key.Gr ?? (key.exists && !this.Qs ? this.xi : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2524,34 +2676,34 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Zi() {
-    if (this.Yn || !this.self) return;
-    this.Yn = !0;
+  Si() {
+    if (this.ur || !this.self) return;
+    this.ur = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.ys(holder.peer, this.e.self) && !this.Is && this.bind(key, key.R()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.q(key => key.Cs(holder.peer, this.e.self) && !this.Qs && this.bind(key, key.x()));
   }
-  C(run) {
+  q(run) {
     const {e: core, at} = this;
-    const fence = core.U.get(placeId(at));
+    const fence = core.te.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
-      key.entry === core.M(at) && (this.a = sent = {
-        Xi: key.entry?.rev,
-        k: now(),
+      key.entry === core.L(at) && (this.c = sent = {
+        Oi: key.entry?.rev,
+        O: now(),
         endsAt: now() + ttl
       }, queueMicrotask(this.follow));
     });
-    return this.h(() => core.r.call(tx => attempt(tx.key(at, fence)), {
+    return this.r(() => core.o.call(tx => attempt(tx.key(at, fence)), {
       optimistic: !1
     }).catch(e => {
-      throw this.a === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.a = void 0, 
-      this.follow(), core.o("lease")), e;
+      throw this.c === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.c = void 0, 
+      this.follow(), core.a("lease")), e;
     }));
   }
   get self() {
     return this.e.t.peers.get(this.e.self ?? "");
   }
-  Zn(entry) {
+  fr(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2565,8 +2717,8 @@ var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.sta
 
 var Watch = class {
   constructor(options = {}) {
-    this.xe = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.xe;
+    this.Te = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.Te;
     const lists = [ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ];
     const valid = lists.every(Array.isArray) && "count" === (peers ?? "count") && "own" === (locks ?? "own");
     if (!valid || Object.keys(unknown).length) {
@@ -2592,7 +2744,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.Ls = patterns, this.zn = !!interval2, this.hello = {
+    }), this.Xs = patterns, this.rr = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -2604,25 +2756,25 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.Ls || !!matches(this.Ls[at.store], at.key);
+    return !this.Xs || !!matches(this.Xs[at.store], at.key);
   }
-  Ws(at) {
+  Ys(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  qt(topic) {
-    if (!matches(this.xe.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  Ht(topic) {
+    if (!matches(this.Te.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  ei() {
-    if (this.xe.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  pr() {
+    if (this.Te.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  er() {
-    this.ei(), this.qt("~presence");
+  Pi() {
+    this.pr(), this.Ht("~presence");
   }
 };
 
-function can(core, store2, action, name) {
+function can(core, store2, action, name, isPrefix) {
   const {rights, watch} = core;
   if (!rights) return !0;
   /^(read|create|change|write|delete|claim|lock|break|tally)$/.test(action) || (store2 = "default");
@@ -2634,7 +2786,7 @@ function can(core, store2, action, name) {
     store: store2,
     key
   }) || (valueAt(key) ?? null) === value;
-  const may = (what, ignoresWhile = !1) => !!rights.allow[what]?.some(rule => matches([ rule.store ?? "default" ], store2) && (void 0 === name || matches([ rule.name ?? "*" ], name)) && (ignoresWhile || Object.entries(rule.while ?? {}).every(holds)));
+  const may = (what, ignoresWhile = !1) => !!rights.allow[what]?.some(rule => matches([ rule.store ?? "default" ], store2) && (void 0 === name || matches([ rule.name ?? "*" ], name) || isPrefix && rule.name.startsWith(name)) && (ignoresWhile || Object.entries(rule.while ?? {}).every(holds)));
   return may(action) || "write" === action && (() => name && may("read") && watch.has({
     store: store2,
     key: name
@@ -2644,14 +2796,16 @@ function can(core, store2, action, name) {
   })) || "tally" === action && may("read");
 }
 
-function warnIfHidden(core, store2, key) {
-  const {Bi: warned2} = core;
+function warnIfHidden(core, store2, key, isPrefix) {
+  const {mi: warned2} = core;
   const place = placeId({
     store: store2,
-    key
+    key: isPrefix ? `${key}*` : key
   });
-  warned2.size >= 20 || warned2.has(place) || can(core, store2, "read", key) || (warned2.add(place), 
-  console.warn(`conclave: the policy hides the key ${JSON.stringify(key)} from the role ${core.rights.role}`));
+  if (warned2.size >= 20 || warned2.has(place) || can(core, store2, "read", key, isPrefix)) return;
+  warned2.add(place);
+  const what = `${isPrefix ? "prefix" : "key"} ${JSON.stringify(key)}`;
+  console.warn(`conclave: the policy hides the ${what} from the role ${core.rights.role}`);
 }
 
 function watchTally(core, scope, listener) {
@@ -2666,19 +2820,19 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      ui: given => id = given
+      Tr: given => id = given
     };
     connection.request({
       ...scope,
       do: "tally"
     }, options).catch(e => {
-      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.y("item" === scope.by ? core.Mt(e, "app_rules") : e), 
+      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.y("item" === scope.by ? core.zt(e, "app_rules") : e), 
       isShown && stops.length && show()) : timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
     });
   };
-  const stops = [ core.n("status", (_, {newSession}) => {
+  const stops = [ core.i("status", (_, {newSession}) => {
     id = void 0, start(), newSession && show();
-  }), core.n("snapshot", start), core.n("tally", frame => {
+  }), core.i("snapshot", start), core.i("tally", frame => {
     const {counts, ...rest} = frame.tally;
     frame.for === id && show(counts ? freeze({
       ...rest,
@@ -2713,7 +2867,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.Ws(draft.d), draft;
+    return core.watch.Ys(draft.l), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -2722,8 +2876,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.Ki(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).gn(operation(verb, operand, options)));
+  const entries = prefix => (tx.Yr(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).An(operation(verb, operand, options)));
   const state = new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -2735,7 +2889,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.We = Transaction.ee = !0;
+      draft.Be = tx.ke = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -2765,27 +2919,27 @@ var DELETE = Symbol.for("conclave.delete");
 
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
-    this.e = core, this.locks = locks, this.p = storeName, this.defaults = defaults, 
-    this.$ = guards;
+    this.e = core, this.locks = locks, this.f = storeName, this.defaults = defaults, 
+    this.C = guards;
   }
   at(key) {
-    return this.e.watch.Ws(placeOf(this.p, key));
+    return this.e.watch.Ys(placeOf(this.f, key));
   }
   get(key) {
-    const {O: running} = this.e.r;
-    const value = running ? running.vs(this.at(key)) : this.e.value(placeId(this.at(key)));
-    return void 0 === value && warnIfHidden(this.e, this.p, key), void 0 === value ? this.defaults?.[key] : value;
+    const {S: running} = this.e.o;
+    const value = running ? running._s(this.at(key)) : this.e.value(placeId(this.at(key)));
+    return void 0 === value && warnIfHidden(this.e, this.f, key), void 0 === value ? this.defaults?.[key] : value;
   }
   can(action, name) {
-    return can(this.e, this.p, action, name);
+    return can(this.e, this.f, action, name);
   }
   onRights(listener) {
-    const stops = [ .../* @__PURE__ */ new Set([ "rights", "store default", `store ${this.p}` ]) ].map(e => this.e.n(e, listener));
+    const stops = [ .../* @__PURE__ */ new Set([ "rights", "store default", `store ${this.f}` ]) ].map(e => this.e.i(e, listener));
     return () => stops.forEach(stop => stop());
   }
   read(key) {
-    return this.h(async () => {
-      const at = placeOf(this.p, key);
+    return this.r(async () => {
+      const at = placeOf(this.f, key);
       const found = await askInOrder(this.e, {
         do: "get",
         ...at
@@ -2796,15 +2950,15 @@ var Store = class _Store {
     });
   }
   getState() {
-    const {O: running} = this.e.r;
-    const version = this.e._s.get(this.p) ?? 0;
+    const {S: running} = this.e.o;
+    const version = this.e.Vs.get(this.f) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.si(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.yr(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -2820,36 +2974,37 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.r.O) return this.list(prefix).map(item2 => this.si(item2, "value", item2.key));
-    const {An: lists, qn: freshLists, Kn: prefixLengths} = this.e;
+    if (this.e.o.S) return this.list(prefix).map(item2 => this.yr(item2, "value", item2.key));
+    const {Hn: lists, Gn: freshLists, Qn: prefixLengths} = this.e;
     const start = placeId({
-      store: this.p,
+      store: this.f,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.ti = !0, freshLists.has(old)) return old;
+    if (this.mr = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
+    items.length || warnIfHidden(this.e, this.f, prefix, !0);
     const same = old && items.length === old.length && items.every((item2, i) => item2 === old[i]);
     const list = same ? old : lists.set(start, items);
     return freshLists.add(list), prefixLengths.add(start.length), list;
   }
   list(prefix, withOwnWrites = !1) {
-    const {e: core, p: store2} = this;
-    core.watch.Ws({
+    const {e: core, f: store2} = this;
+    core.watch.Ys({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, dn: byAge} = core.t;
-    const {O: running} = core.r;
+    const {entries, Pn: byAge} = core.t;
+    const {S: running} = core.o;
     const start = placeId({
       store: store2,
       key: prefix
     });
-    const places = [ ...entries.keys(), ...running?.keys.keys() ?? [], ...core.f.keys() ];
+    const places = [ ...entries.keys(), ...running?.keys.keys() ?? [], ...core.u.keys() ];
     return [ ...new Set(places.filter(place => place.startsWith(start))) ].sort(byAge).map(place => {
       const key = place.slice(store2.length + 1);
       const entry = entries.get(place);
@@ -2859,12 +3014,12 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.r.ws(place);
-      const expires_at = draft ? draft.expiry(now() + core.s.ae) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.wn({
+      const draft = running ? running.keys.get(place) : core.o.As(place);
+      const expires_at = draft ? draft.expiry(now() + core.s.ue) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.Ln({
         store: store2,
         key
-      }) : running?.kt({
+      }) : running?.Mt({
         store: store2,
         key
       });
@@ -2879,150 +3034,154 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  si(holder, field, key) {
-    const {r: writer} = this.e;
-    const tx = writer.O;
+  yr(holder, field, key) {
+    const {o: writer} = this.e;
+    const tx = writer.S;
     const at = {
-      store: this.p,
+      store: this.f,
       key
     };
-    const value = tx.kt(at);
+    const value = tx.Mt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.O === tx && tx.vs(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.S === tx && tx._s(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.ni(`key ${place}`, () => listener(this.get(key)));
+    return this.gr(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.ni(`store ${this.p}`, listener), this.e.n(`metadata ${this.p}`, () => this.ti && listener()) ];
+    const stops = [ this.gr(`store ${this.f}`, listener), this.e.i(`metadata ${this.f}`, () => this.mr && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
     return watchTally(this.e, {
-      store: this.p,
+      store: this.f,
       prefix,
       by: options?.by
     }, listener);
   }
-  ni(topic, listener) {
+  gr(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
     };
-    const stop = this.e.n(topic, call);
+    const stop = this.e.i(topic, call);
     return queueMicrotask(() => first && call()), () => {
       first = !1, stop();
     };
   }
   set(key, value, options = {}) {
-    return this.h(async () => {
+    return this.r(async () => {
       const own = copy(value, key);
       checkOptions(options), options.absent && this.at(key);
       const how = {
         ...options,
         while: void 0
       };
-      const taken = await this.C(key, tx => options.absent && tx.$i() || tx.set(own, how), options, !options.absent);
+      const taken = await this.q(key, tx => options.absent && tx.Hr() || tx.set(own, how), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.C(key, tx => tx.delete(), options, !0);
+    return this.q(key, tx => tx.delete(), options, !0);
   }
   change(key, change, options) {
-    return this.C(key, tx => {
+    return this.q(key, tx => {
       this.at(key);
-      const before2 = tx.R();
+      const before2 = tx.x();
       const old = tx.get();
       const returned = refusePromise(change(old));
       if (returned === DELETE) return tx.delete(!0);
       if (void 0 !== returned && (returned !== old || exactNumber(tx.entry, "value"))) {
-        if (!equal(before2, tx.R())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
+        if (!equal(before2, tx.x())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (null != old && null !== returned && kind(old) !== kind(returned)) throw badRequest(`the function has returned a value of type ${kind(returned)} for ${key}, which is of type ${kind(old)}; use set`);
         tx.assign(returned, !0);
       }
     }, options);
   }
   add(key, by, options) {
-    return this.Kt("add", key, by, options);
+    return this.Gt("add", key, by, options);
   }
   append(key, items, options) {
-    return this.Kt("append", key, items, options);
+    return this.Gt("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.Kt("remove", key, items, options);
+    return this.Gt("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.Kt("update", key, fields, options);
+    return this.Gt("update", key, fields, options);
   }
-  Kt(verb, key, operand, options) {
-    return this.h(async () => {
-      const at = placeOf(this.p, key);
+  Gt(verb, key, operand, options) {
+    return this.r(async () => {
+      const at = placeOf(this.f, key);
       const op = operation(verb, operand, {
         ...options,
         while: void 0
       });
-      const fence = this.U().get(placeId(at));
-      const value = await this.He(tx => tx.add(tx.key(at, fence).gn(op)), options, {
-        re: !0
+      const fence = this.te().get(placeId(at));
+      const value = await this.it(tx => tx.add(tx.key(at, fence).An(op)), options, {
+        le: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  C(key, run, options, isBlind) {
-    return this.h(() => {
-      const at = placeOf(this.p, key);
+  q(key, run, options, isBlind2) {
+    return this.r(() => {
+      const at = placeOf(this.f, key);
       const place = placeId(at);
-      const fence = this.U().get(place);
-      return this.He(tx => run(tx.key(at, fence)), options, {
-        $n: isBlind ? place : void 0
+      const fence = this.te().get(place);
+      return this.it(tx => run(tx.key(at, fence)), options, {
+        rn: isBlind2 ? place : void 0
       });
     });
   }
-  He(run, options, traits) {
-    return this.e.r.call(run, options, {
+  it(run, options, traits) {
+    const how = {
+      ...options,
+      defaultDeadline: options?.defaultDeadline ?? this.e.defaultDeadline
+    };
+    return this.e.o.call(run, how, {
       ...traits,
-      $: this.$,
-      xs: precondition(options?.while, key => this.at(key), this.e)
+      C: this.C,
+      Qt: precondition(options?.while, key => this.at(key), this.e)
     });
   }
-  U() {
-    const fences = new Map(this.e.U);
-    for (const {at, fence, ke: loss, Qi: hasEnded} of this.$ ?? []) {
+  te() {
+    const fences = new Map(this.e.te);
+    for (const {at, fence, je: loss, ki: hasEnded} of this.C ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
     return fences;
   }
-  h(make) {
+  r(make) {
     return Answer.of((resolve, reject) => {
       make().then(resolve, reject);
     }, e => this.e.y(e));
   }
   transact(change, options) {
-    return this.h(() => {
-      const fences = this.U();
-      return this.He(tx => {
-        const [state, more] = txArguments(this.e, tx, this.p, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
+    return this.r(() => {
+      const fences = this.te();
+      return this.it(tx => {
+        const [state, more] = txArguments(this.e, tx, this.f, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
       }, options);
     });
   }
   claim(key) {
-    if (this.$) throw badRequest("the handle of a lock has no claims; use the room");
+    if (this.C) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.Es.get(placeId(at)) ?? core.Es.set(placeId(at), new Claim(core, at, make => this.h(make)));
+    return core.Ns.get(placeId(at)) ?? core.Ns.set(placeId(at), new Claim(core, at, make => this.r(make)));
   }
   fenced(key, work, options = {}) {
-    const {e: core, locks, p: storeName, defaults} = this;
+    const {e: core, locks, f: storeName, defaults} = this;
     const run = (lock, guard) => {
-      const guards = [ ...this.$ ?? [], guard ];
+      const guards = [ ...this.C ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       return work({
         ...lock,
@@ -3030,16 +3189,16 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.h(() => locks.Qn(this.ii(key), run, options, !1));
+    return this.r(() => locks.lr(this.vr(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.h(() => this.locks.Qn(this.ii(key), lock => work(lock), options, !0));
+    return this.r(() => this.locks.lr(this.vr(key), lock => work(lock), options, !0));
   }
   breakLock(key, options) {
-    return this.h(async () => {
-      if (this.$) throw badRequest("the handle of a lock cannot break locks; use the room");
+    return this.r(async () => {
+      if (this.C) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
-        const at = placeOf(this.p, key);
+        const at = placeOf(this.f, key);
         return await askAsWrite(this.e, {
           do: "release",
           ...at,
@@ -3052,9 +3211,9 @@ var Store = class _Store {
       }
     });
   }
-  ii(key) {
+  vr(key) {
     const at = this.at(key);
-    const isHeld = this.$?.some(g => placeId(g.at) === placeId(at));
+    const isHeld = this.C?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
@@ -3073,7 +3232,7 @@ var Room = class extends Store {
     const servers = serverList(options.servers ?? globalThis.location?.origin);
     const WebSocket = options.WebSocket ?? globalThis.WebSocket;
     if (!WebSocket) throw badRequest("WebSocket: there is none here; pass the class of the package ws");
-    checkName(name), warnOfUnknown(options);
+    checkName(name), checkDeadline(options.deadline), warnOfUnknown(options);
     const {ref, data, observe, profile, lasting, grace, linger, keep} = options;
     const lifetime = copy({
       lasting: lasting || void 0,
@@ -3095,7 +3254,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      gi: name,
+      _r: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3104,51 +3263,54 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      on: token => {
+      wn: token => {
         const saved = savedFor(token);
-        return saved && !equal(saved.self, self) && core.o("self differs"), saved?.resume;
+        return saved && !equal(saved.self, self) && core.a("self differs"), saved?.resume;
       }
-    }, watch, at => "default" === at.store ? defaults[at.key] : void 0);
+    }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this._ = self, this.Vs = copy({
+    this.M = self, this.sn = copy({
       name: options.name,
       ref,
       data
-    }), this.Ns = new Presence(core), this.ready = new Promise((resolve, reject) => {
-      core.n("complete", () => resolve(this)), core.n("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Tt = void 0)), 
-    this.Ds = watchPage(name, core, self), core.n("self differs", () => this.ri({
+    }), this.en = new Presence(core), this.ready = new Promise((resolve, reject) => {
+      core.i("complete", () => resolve(this)), core.i("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
+    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Ft = void 0)), 
+    this.tn = watchPage(name, core, self), core.i("self differs", () => this.br({
       name: "",
       data: null,
-      ...this.Vs
+      ...this.sn
     }).catch(() => {}));
   }
   get status() {
     return this.e.s.status;
   }
   get error() {
-    return this.e.s.X;
+    return this.e.s.ie;
   }
   get saving() {
-    return this.e.r.bs > 0;
+    return this.e.o.It > 0;
+  }
+  countDraft(change) {
+    this.e.o.qs(change);
   }
   onSaving(listener) {
-    return this.e.n("saving", listener);
+    return this.e.i("saving", listener);
   }
   get node() {
     return this.e.node;
   }
   get rev() {
-    return this.e.Rs ?? 0;
+    return this.e.Bs ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.s.ae);
+    return Math.round(now() + this.e.s.ue);
   }
   onStatus(listener) {
-    return this.e.n("status", listener);
+    return this.e.i("status", listener);
   }
   onError(listener) {
-    return this.e.n("error", listener);
+    return this.e.i("error", listener);
   }
   wake() {
     this.e.s.wake();
@@ -3157,71 +3319,71 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.oi().peers;
+    return this.wr().peers;
   }
   get others() {
-    return this.e.watch.ei(), this.oi().others;
+    return this.e.watch.pr(), this.wr().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.t.peers.size;
   }
-  oi() {
-    const {Et: version, t: replica} = this.e;
-    if (this.Fs?.version !== version) {
+  wr() {
+    const {Vt: version, t: replica} = this.e;
+    if (this.Zs?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Fs = {
+      this.Zs = {
         version,
         peers,
-        others: peers.filter(p => this.e.Fn(p))
+        others: peers.filter(p => this.e.er(p))
       };
     }
-    return this.Fs;
+    return this.Zs;
   }
   get self() {
     return this.e.t.peers.get(this.e.self);
   }
   onPeers(listener) {
-    return this.e.n("peers", listener);
+    return this.e.i("peers", listener);
   }
   onLocks(listener) {
-    return this.e.n("locks", listener);
+    return this.e.i("locks", listener);
   }
   get session() {
     return this.e.t.session;
   }
   allEntries() {
-    const {entries, dn: byAge} = this.e.t;
+    const {entries, Pn: byAge} = this.e.t;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
-    return this.e.n("event", listener);
+    return this.e.i("event", listener);
   }
   onSnapshot(listener) {
-    return this.e.n("snapshot", listener);
+    return this.e.i("snapshot", listener);
   }
   setSelf(self) {
-    return this.h(() => this.ri(self));
+    return this.r(() => this.br(self));
   }
-  async ri(self) {
+  async br(self) {
     const own = copy(self, "self");
-    Object.assign(this.Vs, own), await ask(this.e, {
+    Object.assign(this.sn, own), await ask(this.e, {
       ...own,
       do: "set_self"
-    }), Object.assign(this._, own);
+    }), Object.assign(this.M, own);
   }
   auth(token) {
-    return this.h(async () => {
+    return this.r(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
       const {role} = await ask(this.e, {
         do: "auth",
         token: token.trim()
       });
-      const {$e: tokens2} = this.e.s;
-      return "string" == typeof tokens2.tt && (tokens2.tt = token), role;
+      const {We: tokens2} = this.e.s;
+      return "string" == typeof tokens2.pt && (tokens2.pt = token), role;
     });
   }
   end() {
-    return this.h(async () => {
+    return this.r(async () => {
       await askAsWrite(this.e, {
         do: "end"
       }).catch(e => {
@@ -3230,7 +3392,7 @@ var Room = class extends Store {
     });
   }
   removePeer(peer, options = {}) {
-    return this.h(() => askAsWrite(this.e, {
+    return this.r(() => askAsWrite(this.e, {
       bar: !0,
       ...options,
       do: "remove_peer",
@@ -3238,7 +3400,7 @@ var Room = class extends Store {
     }));
   }
   setRole(peer, role) {
-    return this.h(() => askAsWrite(this.e, {
+    return this.r(() => askAsWrite(this.e, {
       do: "set_role",
       peer,
       role
@@ -3246,7 +3408,7 @@ var Room = class extends Store {
   }
   send(topic, data, options = {}) {
     const {to, echo, ephemeral, ...rest} = options;
-    return this.h(async () => {
+    return this.r(async () => {
       checkOptions({
         topic,
         to,
@@ -3259,8 +3421,8 @@ var Room = class extends Store {
         to,
         echo
       };
-      if (!ephemeral) return this.He(tx => tx.add(op), rest);
-      refuseWhile(rest), this.e.s.et({
+      if (!ephemeral) return this.it(tx => tx.add(op), rest);
+      refuseWhile(rest), this.e.s.ft({
         ...op,
         ephemeral
       });
@@ -3268,64 +3430,64 @@ var Room = class extends Store {
   }
   onMessage(topic, listener) {
     const {e: core} = this;
-    core.watch.qt(topic);
-    const missed = [ ...core.Tt ?? [] ].filter(m => m[0] === topic);
+    core.watch.Ht(topic);
+    const missed = [ ...core.Ft ?? [] ].filter(m => m[0] === topic);
     const catchUp = () => {
-      for (;missed.length; ) core.Tt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
+      for (;missed.length; ) core.Ft?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
     };
     queueMicrotask(catchUp);
-    const stops = [ catchUp, listener ].map(f => core.n(`message ${topic}`, f));
+    const stops = [ catchUp, listener ].map(f => core.i(`message ${topic}`, f));
     return () => {
       missed.length = 0, stops.forEach(stop => stop());
     };
   }
   messages(topic) {
-    return this.e.watch.qt(topic), this.e.t.ft(topic);
+    return this.e.watch.Ht(topic), this.e.t.St(topic);
   }
   keptTopics() {
-    return [ ...this.e.t.D ].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [ ...this.e.t.G ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.t.Z.has(topic);
+    return this.e.t.ae.has(topic);
   }
   loadOlder(topic, limit) {
-    return this.h(() => loadOlder(this.e, topic, limit));
+    return this.r(() => loadOlder(this.e, topic, limit));
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.qt(topic);
-    const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.n(event, listener));
-    return this.ready.then(() => core.J.includes("kept_messages") || core.y(core.$t("kept_messages")), () => {}), 
+    core.watch.Ht(topic);
+    const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.i(event, listener));
+    return this.ready.then(() => core.Z.includes("kept_messages") || core.y(core.Jt("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
-    return this.h(async () => {
+    return this.r(async () => {
       const op = copy({
         do: "delete_message",
         topic,
         message: id
       });
-      await this.He(tx => tx.add(op), options).catch(e => {
-        throw this.e.Mt(e, "kept_messages");
+      await this.it(tx => tx.add(op), options).catch(e => {
+        throw this.e.zt(e, "kept_messages");
       });
     });
   }
   setPresence(value) {
-    this.Ns.set(value);
+    this.en.set(value);
   }
   get presence() {
-    return this.e.watch.er(), this.Ns.others;
+    return this.e.watch.Pi(), this.en.others;
   }
   onPresence(listener) {
-    return this.e.n("presence", listener);
+    return this.e.i("presence", listener);
   }
   giveUp() {
     const {s: connection} = this.e;
-    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.X ?? unreachable(connection.options.servers)), 
-    this.Ds();
+    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.ie ?? unreachable(connection.options.servers)), 
+    this.tn();
   }
   async leave() {
-    this.e.r.E = roomLeft, await this.e.Dn(this.e.r.zi()), this.e.u.end(!0), this.Ds(), 
+    this.e.o.R = roomLeft, await this.e.sr(this.e.o.pi()), this.e.p.end(!0), this.tn(), 
     await this.e.s.leave();
   }
 };

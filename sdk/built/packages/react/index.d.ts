@@ -118,7 +118,10 @@ export interface RoomHooks<S extends object> {
     useCountdown: (endsAt: number | null | undefined, step?: number) => number;
     /** Returns the state of the connection. During server rendering it is always `connecting`. */
     useStatus: () => Status;
-    /** Returns true while one of the app's writes has no outcome: it has neither been applied nor failed. */
+    /**
+     * Returns true while one of the app's writes has no outcome: it has neither been applied nor failed. Text in a field
+     * of `useEditLock` counts until it is saved or rejected.
+     */
     useSaving: () => boolean;
     /** Returns the reason why there is no connection, or `undefined`. */
     useConnectionError: () => ConclaveError | undefined;
@@ -147,6 +150,8 @@ export type RoomProviderProps<S extends object> = RoomOptions<S> & {
 export interface SetterOptions<S> extends WhileOption<S> {
     /** With `false`, the page shows a new value only when the servers have applied it. */
     optimistic?: boolean;
+    /** Like the provider's `deadline`, which it replaces for this setter. It may be `Infinity`. */
+    deadline?: number;
 }
 /**
  * Writes a value, or changes it by a function that gets a draft. Passing `undefined` deletes the key. A function that

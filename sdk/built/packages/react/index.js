@@ -92,7 +92,10 @@ var Editor = class {
     this.focus();
   }
   set(change) {
+    const hadDraft = this.state.draft !== void 0;
     this.state = { ...this.state, ...change };
+    const hasDraft = this.state.draft !== void 0;
+    if (hasDraft !== hadDraft) this.room.countDraft(hasDraft ? 1 : -1);
     for (const listener of this.listeners) listener();
   }
   reject() {
@@ -496,7 +499,7 @@ function samePlace(a, b) {
   return a.room === b.room && servers(a) === servers(b) && a.options.ref === b.options.ref && !a.options.observe === !b.options.observe && sameJSON(a.options.watch, b.options.watch);
 }
 function sameSettings(a, b) {
-  const fixed = ["defaults", "profile", "lasting", "grace", "linger", "keep"];
+  const fixed = ["defaults", "profile", "lasting", "grace", "linger", "keep", "deadline"];
   return a.options.WebSocket === b.options.WebSocket && fixed.every((name) => sameJSON(a.options[name], b.options[name]));
 }
 function sameJSON(a, b) {
@@ -901,14 +904,14 @@ function createStateHooks(useRoom) {
       () => room.get(key),
       key
     );
-    const how = { while: options?.while, optimistic: options?.optimistic };
+    const how = { while: options?.while, optimistic: options?.optimistic, defaultDeadline: options?.deadline };
     const seen = JSON.stringify(how, (_, field) => field ?? null);
     const set = useCallback6(
       (next) => {
         if (next === void 0) return room.delete(key, how);
         return typeof next === "function" ? room.change(key, next, how) : room.set(key, next, how);
       },
-      [room, key, seen]
+      [room, key, seen, how.defaultDeadline]
     );
     return [value, set];
   }

@@ -1,0 +1,100 @@
+// Outages that outlast the default deadline and the grace period, against real nodes.
+import { expect, test } from 'vitest'
+import type { FaultProxy } from '../../test/proxy.js'
+import { joinRoom, type Room } from '../src/index.js'
+import { stage, until } from './people.js'
+
+const people = stage()
+const forever = { deadline: Infinity, grace: 300, linger: 600_000 }
+
+/** Cuts a client off until the servers have removed its peer. */
+async function enterTunnel(room: Room, proxy: FaultProxy) {
+  const { peer } = room.self!
+  proxy.down = true
+  proxy.cut()
+  await until(async () => (await people.http('HEAD', `/peers/${peer}`)).status === 404)
+}
+
+test("writes wait under the room's deadline, stay on the screen, and are applied once and in order", async () => {
+  const [room, proxy] = await people.enter(forever)
+  await enterTunnel(room, proxy)
+  const cards = ['c', 'a', 'b']
+  const writes = cards.flatMap(id => [room.set(`card/${id}`, id), room.append('log', [id])])
+  await expect(room.set('hasty', 1, { deadline: 20 })).rejects.toMatchObject({ code: 'unavailable' })
+  const screens = new Set<string>()
+  room.subscribeAll(() => screens.add(JSON.stringify([room.entries('card/').map(e => e.value), room.get('log')])))
+  proxy.heal()
+  await Promise.all(writes)
+  expect([...screens]).toEqual([JSON.stringify([cards, cards])])
+  expect(await room.read('log')).toEqual(cards)
+})
+
+test("the room's deadline applies to every write of the app, but not to a claim", async () => {
+  const [room, proxy] = await people.enter({ deadline: 20 })
+  proxy.down = true
+  proxy.cut()
+  await until(() => room.status === 'reconnecting')
+  const claim = room.claim('seat').take()
+  const writes = [
+    room.set('a', 1),
+    room.delete('a'),
+    room.add('n', 1),
+    room.transact(state => void (state.a = 1)),
+    room.send('said', 1),
+    room.store('other').change('a', () => 1),
+  ]
+  for (const outcome of await Promise.allSettled(writes)) expect(outcome).toMatchObject({ reason: { retry: 'safe' } })
+  proxy.heal()
+  expect((await claim).mine).toBe(true)
+})
+
+test('a write whose outcome the servers have forgotten fails as unknown, and the next one is applied', async () => {
+  const [room, proxy] = await people.enter(forever)
+  proxy.writeFaults.push('lose response', 'forgotten')
+  const first = room.add('n', 1).catch(e => e.code)
+  await until(() => proxy.sent.some(frame => frame.do === 'txn'))
+  expect(await Promise.all([first, room.add('n', 10)])).toEqual(['unknown_outcome', 11])
+})
+
+test('no waiting write lands in a later session, even if the client has learned of the end', async () => {
+  let tokens = 0
+  let late: Promise<unknown> | undefined
+  // The function is called for each new peer: here, after the servers have refused to resume the old one.
+  const token = () => {
+    if (tokens++) late ??= room.set('late', 1).catch(e => e.code)
+    return 'unchecked'
+  }
+  const [room, proxy]: [Room, FaultProxy] = await people.enter({ deadline: Infinity, token })
+  proxy.down = true
+  proxy.cut()
+  await until(() => room.status === 'reconnecting')
+  const early = room.set('early', 1).catch(e => e.code)
+  await people.http('DELETE', '')
+  proxy.heal()
+  await until(() => room.status === 'connected')
+  expect([await early, await late]).toEqual(['session_ended', 'session_ended'])
+  await room.set('new', 1)
+  expect(room.getState()).toEqual({ new: 1 })
+})
+
+test.each([Number.NaN, -1, '5000'])('the deadline %s is refused', async deadline => {
+  const { name, servers } = people.address()
+  const options = { servers, deadline: deadline as number, WebSocket: class {} as never }
+  await expect(joinRoom(name, options)).rejects.toMatchObject({ code: 'bad_request', message: /^deadline/ })
+})
+
+test.each([false, true])('a new peer always has self, and is never among the others (snapshot: %s)', async snapshot => {
+  const [room, proxy] = await people.enter({ ...forever, name: 'Ada' })
+  await people.enter({ name: 'Bob' })
+  await until(() => room.others.length === 1)
+  const before = room.self!.peer
+  const views = new Set<string>()
+  const look = () => views.add(`${room.self?.name} with ${room.others.map(p => p.name)} of ${room.peers.length}`)
+  for (const on of [room.onStatus, room.onPeers, room.onEvent, room.onSnapshot]) on.call(room, look)
+  await enterTunnel(room, proxy)
+  proxy.heal()
+  proxy.compacted = snapshot
+  await room.set('back', true)
+  expect([...views]).toEqual(['Ada with Bob of 2'])
+  expect(room.self!.peer).not.toBe(before)
+})
