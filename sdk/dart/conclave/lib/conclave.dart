@@ -1,7 +1,7 @@
 /// Shared state, locks and messages for realtime rooms. Start with `ConclaveRoom.join`.
 library;
 
-export 'src/claim.dart' show ConclaveClaim, ConclaveTimedClaim;
+export 'src/claim.dart' show ConclaveClaim, ConclaveClaimTakeOver, ConclaveTimedClaim;
 export 'src/exception.dart' show ConclaveException, ConclaveRetry;
 export 'src/json.dart' show ExactNumber, decodeJson, encodeJson;
 export 'src/locks.dart' show ConclaveLock;

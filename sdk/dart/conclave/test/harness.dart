@@ -142,6 +142,7 @@ class Node {
   Future<ConclaveRoom> join(
     String name, {
     String? profile,
+    String? ref,
     String Function()? token,
     ConclaveWatch watch = const ConclaveWatch(),
     bool observe = false,
@@ -152,6 +153,7 @@ class Node {
       name,
       servers: [url],
       profile: profile,
+      ref: ref,
       token: token,
       watch: watch,
       observe: observe,

@@ -33,6 +33,19 @@ Future<void> testLocks(Node node) async {
     expect(await room.fetch('stock') == null, true);
   });
 
+  await test('a restarted app takes back its own claim, and only when it asks to', () async {
+    final before = await node.join('restart', ref: 'ada');
+    expect(await before.claim('seat').takeFor(const Duration(minutes: 10)), true);
+    await before.set('booked', true);
+    final deadline = before.entry('seat')!.expiresAt!;
+    final (after, other) = (await node.join('restart', ref: 'ada'), await node.join('restart', ref: 'bob'));
+    expect(await after.claim('seat').take(), false);
+    expect(await other.claim('seat').takeOver(), false);
+    expect(await after.claim('booked').takeOver(), false);
+    expect(await after.claim('seat').takeOver(), true);
+    expect(after.entry('seat')!.expiresAt!.difference(deadline).inMinutes, 0);
+  });
+
   await test('a function that awaits its own lock fails', () async {
     final room = await node.join('nested');
     Future<void> helper() async {

@@ -14,7 +14,8 @@ struct Batch {
   init(on replica: Replica) { self.replica = replica }
 
   /// Takes as many of the writes as can go together, or none if the first needs no request.
-  init(_ candidates: [Writer.Write], on replica: Replica, maxBytes: Int) throws {
+  /// With `isCaughtUp`, a conflict has brought the replica up to date since the first one was called.
+  init(_ candidates: [Writer.Write], on replica: Replica, maxBytes: Int, isCaughtUp: Bool) throws {
     self.replica = replica
     var bytes = 0
     for write in candidates {
@@ -26,7 +27,11 @@ struct Batch {
         !then.contains { Place(wire: $0) == held.turn.place && $0["fence"]?.int == held.fence }
       }
       let fences = guards.map { $0.turn.place.condition(["fence": JSONValue($0.fence)]) }
-      let body = fences.isEmpty ? own : .transaction(if: (own["if"]?.array ?? []) + fences, then: then)
+      // A first write has seen the outcomes of all earlier ones, so on a current copy its reads are final (W13).
+      let isFinal = isCaughtUp && writes.isEmpty && then.isEmpty
+      if isFinal && fences.isEmpty { break }
+      let reads: [JSONValue] = isFinal ? [] : own["if"]?.array ?? []
+      let body = fences.isEmpty ? own : .transaction(if: reads + fences, then: then)
       bytes += body.description.utf8.count
       guard writes.isEmpty || bytes <= maxBytes else { break }
       writes.append(write)

@@ -74,6 +74,9 @@ final class Writer {
   private var expiry: (at: TimeInterval, timer: Monitor.Timer)?
   private var isSending = false
   private var conflictAt = -TimeInterval.infinity
+  private var lastSentAt = -TimeInterval.infinity
+  /// When the request with the last conflict was sent. The events up to a conflict arrive before it.
+  private var currentAsOf = -TimeInterval.infinity
   private var onDrained: (() -> Void)?
   private var refusal: ConclaveError?
 
@@ -139,13 +142,14 @@ final class Writer {
       .filter { !$0.call.isFinished }
       .prefix { !$0.goesAlone && !$0.traits.guards.contains(where: \.isLost) }
     let (writes, maxBytes) = ([first] + others, core.requests.uplink.frameBytes)
+    let isCaughtUp = first.conflicts > 0 || first.begun < currentAsOf
     guard writes.contains(where: \.traits.runsAppCode) else {
-      let batch = Result { try Batch(writes, on: core.replica, maxBytes: maxBytes) }
+      let batch = Result { try Batch(writes, on: core.replica, maxBytes: maxBytes, isCaughtUp: isCaughtUp) }
       return send(batch, first: first)
     }
     isBuilding = true
     DispatchQueue.global().async { [core, replica = core.replica] in
-      let batch = Result { try Batch(writes, on: replica, maxBytes: maxBytes) }
+      let batch = Result { try Batch(writes, on: replica, maxBytes: maxBytes, isCaughtUp: isCaughtUp) }
       core.sync { core.writer.built(batch, first: first) }
     }
   }
@@ -165,6 +169,7 @@ final class Writer {
     inFlight = writes
     waiting = waiting[(end + 1)...]
     let sentAt = now()
+    lastSentAt = sentAt
     weak var sent: Requests.Request?
     let request = Requests.Request(batch.request(features: core.features), .write) { [self] result in
       switch result {
@@ -221,6 +226,7 @@ final class Writer {
       let contention = ConclaveError(.conflict, "\(error.message); \(Self.remedies)", retry: .safe)
       write.lastRefusal = contention
       conflictAt = now()
+      currentAsOf = lastSentAt
       write.conflicts += 1
       guard write.isOutOfAttempts else { return backOff(write, atLeast: 0) }
       write.call.fail(contention)

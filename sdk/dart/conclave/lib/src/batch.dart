@@ -38,6 +38,9 @@ final class Write extends LinkedListEntry<Write> {
   Timer? deadline;
   int conflicts = 0;
 
+  /// Whether a conflict has brought the local copy up to date since the call.
+  bool isCaughtUp = false;
+
   /// Whether its deadline has passed during the attempt in flight.
   bool isOverdue = false;
 
@@ -91,9 +94,11 @@ final class Batch {
   }
 
   String? _body(Write write, Draft draft) {
+    // A first write has seen the outcomes of all earlier ones, so on a current copy its reads are final (W13).
+    final isFinal = write.isCaughtUp && writes.isEmpty && draft.operations.isEmpty;
     final conditions = [
       for (final Grant(:at, :fence) in write.guards) {'store': at.store, 'key': at.key, 'fence': fence},
-      ...draft.conditions,
+      if (!isFinal) ...draft.conditions,
     ].map(encodeJson);
     final operations = draft.operations.map((operation) => operation.text);
     if (conditions.isEmpty && operations.length < 2) return operations.firstOrNull;

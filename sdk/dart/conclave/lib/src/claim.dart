@@ -40,6 +40,18 @@ interface class ConclaveClaim {
 
   bool get _isBoundToSelf => holder != null && holder == _core.connection.peer;
 
+  /// Whether another peer of this client's user has the claim. Without tokens, `ref` identifies the user.
+  bool get _isBoundToSameUser {
+    final entry = _core.replica.entry(_at);
+    final own = _core.replica.peers[_core.connection.peer];
+    if (entry == null || own == null || holder == null || _isBoundToSelf) return false;
+    final peer = _core.replica.peers[holder];
+    // Without the list of peers, only the author tells who the holder is.
+    if (peer == null && entry.by.peer != holder) return false;
+    final (user, ref) = peer == null ? (entry.by.user, entry.by.ref) : (peer.user, peer.ref);
+    return own.user != null ? own.user == user : own.ref != null && own.ref == ref;
+  }
+
   void _follow([Object? _]) {
     _count();
     _isBoundToSelf
@@ -91,18 +103,19 @@ interface class ConclaveClaim {
   /// Takes the claim if it is free, and returns [mine]. A lost race is not an error. [value] is stored under the key.
   Future<bool> take({Object? value = true, Duration? timeout}) => _take(value, null, timeout);
 
-  Future<bool> _take(Object? value, Duration? ttl, Duration? timeout) async {
+  Future<bool> _take(Object? value, Duration? ttl, Duration? timeout, {bool takeOver = false}) async {
     // The write must not change with the application's value.
     final put = decodeJson(encodeRequest({...keyWrite('put', _at, _scope.fences, ttl), 'value': value})) as Json;
     Json build() {
       final left = _untilExpiry;
       final isEnding = left != null && left - _lastMoment < _core.connection.clock.roundTrip;
-      final replaces = _isBoundToSelf && (isEnding || _core.sentClaims[_at]?.ttl == 0);
+      final renews = _isBoundToSelf && (isEnding || _core.sentClaims[_at]?.ttl == 0);
+      final replaces = renews || (takeOver && _isBoundToSameUser);
       return {
         ...put,
         'bind': true,
         'if': replaces ? {'rev': _core.replica.entry(_at)!.rev} : {'absent': true},
-        if (replaces && !isEnding && left != null) 'ttl_ms': left,
+        if (replaces && !isEnding && left != null) 'ttl_ms': min(left, put['ttl_ms'] as int? ?? left),
       };
     }
 
@@ -163,6 +176,14 @@ extension ConclaveTimedClaim on ConclaveClaim {
   /// Like [take], but the claim ends after [ttl]. A claim that this client has already stays as it is, unless it is
   /// just ending.
   Future<bool> takeFor(Duration ttl, {Object? value = true, Duration? timeout}) => _take(value, ttl, timeout);
+}
+
+/// Claims that this app has held before a restart.
+extension ConclaveClaimTakeOver on ConclaveClaim {
+  /// Like [take], but also takes the claim from another peer of the same user, such as this app before a restart.
+  /// Without tokens, `ref` identifies the user. The claim keeps its deadline, unless [ttl] ends sooner.
+  Future<bool> takeOver({Object? value = true, Duration? ttl, Duration? timeout}) =>
+      _take(value, ttl, timeout, takeOver: true);
 }
 
 ConclaveClaim newClaim(Scope scope, Place at) => ConclaveClaim._(scope, at);

@@ -113,6 +113,7 @@ final class Writer {
     }
     final request = batch.request(_connection.hasFeature);
     if (request == null) return first.finish();
+    final (earlier, conflictsBefore) = ([...flight, ..._waiting], _conflicts);
     int? pause;
     try {
       final ok = await _send(request, flight.length);
@@ -130,6 +131,12 @@ final class Writer {
       }
     }
     _flight = [];
+    if (_conflicts > conflictsBefore) {
+      // The events up to a conflict arrive before it.
+      for (final write in earlier) {
+        write.isCaughtUp = true;
+      }
+    }
     for (final write in flight.reversed.where((write) => !write.done.isCompleted)) {
       _dropped == null ? _waiting.addFirst(write) : write.finish(error: _dropped);
       if (write.isOverdue) _expire(write);

@@ -24,7 +24,10 @@ internal class Batch(val state: State, private var lengthLeft: Long) {
         val guards = write.guards
             .filter { guard -> then.none { it.affects(guard.place) && it.long("fence") == guard.fence } }
             .map { it.place.condition(fields("fence" to it.fence)) }
-        val conditions = if (isTransaction) own.objects("if") + guards else guards
+        // A first write has seen the outcomes of all earlier ones, so on a current copy its reads are final (W13).
+        val isFinal = write.isCaughtUp && writes.isEmpty() && then.isEmpty()
+        if (isFinal && guards.isEmpty()) return false
+        val conditions = if (isTransaction && !isFinal) own.objects("if") + guards else guards
         val body = if (guards.isEmpty()) own else transaction(conditions, then)
         lengthLeft -= body.toString().length
         if (writes.isNotEmpty() && (lengthLeft < 0 || isUndecided)) return false

@@ -34,6 +34,12 @@ public data class Entry(
     val boundTo: String?,
 ) {
     internal var expiry: Expiry? = null
+
+    /**
+     * When the entry expires, in milliseconds since 1970 on the clock of [ConclaveRoom.time], or `null` if it has no
+     * deadline. It takes no part in [equals] and [copy].
+     */
+    public val expiresAt: Long? get() = expiry?.time
 }
 
 /** A change of one key. [entry] is `null` if the key was deleted. */

@@ -48,6 +48,9 @@ internal class Write(
     var refusal: ConclaveException? = null
     var conflicts = 0
 
+    /** A conflict has brought the local copy up to date since the call. */
+    var isCaughtUp = false
+
     /** Its timeout has passed during the attempt in flight. */
     var isOverdue = false
 
@@ -157,6 +160,8 @@ internal class Writer(private val core: Core) {
     private suspend fun send(batch: Batch) {
         val writes = batch.writes
         val sentAt = Clock.now()
+        val earlier = queue.toList()
+        val conflictsBefore = allConflicts
         try {
             val request = core.requests.start(batch.request(welcome), Lifetime.SESSION, ids = writes.size)
             writes.forEach { it.isSent = true }
@@ -179,6 +184,8 @@ internal class Writer(private val core: Core) {
             }
             if (e.retry == Retry.SAFE) return delay(e.pauseMillis + 1 + backoff(minOf(attempts++, 4)))
         } finally {
+            // The events up to a conflict arrive before it.
+            if (allConflicts > conflictsBefore) earlier.forEach { it.isCaughtUp = true }
             writes.filter { it.isOverdue && !it.isSent }.forEach(::expire)
         }
         val conflicts = writes.find { it.done.isActive }?.conflicts ?: 0

@@ -18,10 +18,22 @@ import java.io.ByteArrayOutputStream
 import java.io.PrintStream
 import java.util.concurrent.CountDownLatch
 import kotlin.time.Duration
+import kotlin.time.Duration.Companion.minutes
 
 class ConclaveRoomTest {
     @Serializable
     data class Poll(val votes: Int, val price: Double)
+
+    @Test
+    fun `an entry shows its deadline`() = roomTest {
+        val room = join()
+        room.set("offer", 1, ttl = 10.minutes)
+        room.set("price", 1)
+        val left = checkNotNull(room.entry("offer")?.expiresAt) - room.time
+        assertTrue(left in 300_000L..900_000L, "$left ms are left")
+        assertEquals(room.entry("offer")?.expiresAt, room.fetch("offer")?.expiresAt)
+        assertNull(room.entry("price")?.expiresAt)
+    }
 
     @Test
     fun `another client reads the exact digits and characters`() = roomTest {
