@@ -11,7 +11,7 @@ function Seat({ id, seat, pay }: { id: string; seat?: Items<Sale, 'seat/'>[numbe
   const left = useCountdown(mine && seat?.expires_at ? Date.parse(seat.expires_at) : undefined)
   if (typeof seat?.value === 'object') return <p>{id} is sold</p>
   const label = !seat ? `Hold ${id}` : seat.value === self?.user ? `Continue with ${id} here` : `${id} is held`
-  if (!mine) return <button type="button" onClick={() => take().catch(alert)}>{label}</button>
+  if (!mine) return <button type="button" onClick={() => take(self?.user).catch(alert)}>{label}</button>
   return (
     <p>
       <button type="button" onClick={() => pay(id)}>Pay for {id}</button> within {Math.ceil(left / 1000)} s

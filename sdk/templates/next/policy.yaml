@@ -8,7 +8,7 @@ roles:
     join: true
     peers: true
     read: [open, round, result/*, seat/*, voted/*, vote/$user]   # not the votes of the others
-    claim: {key: seat/*, max_keys: 1, value: $user}   # one seat for each user, in all tabs together
+    claim: {key: seat/*, max_keys: 1, value: [$user, true]}   # one seat for each user, in all tabs together
     write:
       - {key: vote/$user, value: ['1', '2', '3', '5', '8', '13', '21', '?'], max_total: 200, while: {open: true}}
       - {key: voted/$user, value: true, while: {open: true}}

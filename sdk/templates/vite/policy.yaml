@@ -10,6 +10,6 @@ roles:
     # For usePresence: publish one's own cursor, in percent of the page, and see those of the others.
     send: {topic: ~presence, value: {fields: {x: {min: 0, max: 100}, y: {min: 0, max: 100}}, nullable: true}}
     receive: ~presence
-    claim: {key: seat/*, max_keys: 1, value: $user}   # take one free seat, and give it back
+    claim: {key: seat/*, max_keys: 1, value: [$user, true]}   # take one free seat, and give it back
     write:
       - {key: vote/$user, value: [Pizza, Soup, Salad]}   # only one's own vote, and only one of these

@@ -1,6 +1,7 @@
 'use client'
 import type { ConclaveError } from '@conclave/client'
-import { useEffect, useState } from 'react'
+import { useCallback, useEffect, useState } from 'react'
+import { explain } from '@/lib/explain'
 import { RoomProvider, useCan, useEntries, useOthers, useRoom, useStatus } from '@/lib/hooks'
 import { Chat } from './chat'
 import { Cursors } from './cursors'
@@ -23,20 +24,16 @@ export function JoinTable({ id, servers }: { id: string; servers: string }) {
   )
 }
 
-function explain({ details, retry, message }: ConclaveError) {
-  if (details.reason === 'while' || details.reason === 'condition') return 'Not saved: that round is over.'
-  return `${retry === 'unknown' ? 'Perhaps not saved' : 'Not saved'}: ${message}`
-}
-
 export function Table() {
   const room = useRoom()
   const status = useStatus()
   const canEnd = useCan('end')
   const people = useOthers().length + 1
   const results = useEntries('result/').map(entry => entry.value)
-  const [problem, setProblem] = useState<ConclaveError>()
+  const [problem, setProblem] = useState<string>()
+  const showError = useCallback((error: ConclaveError) => setProblem(explain(error)), [])
   // Errors of writes that nobody awaits arrive here, such as that of a vote that came too late.
-  useEffect(() => room.onError(setProblem), [room])
+  useEffect(() => room.onError(showError), [room, showError])
   const savedResults = <a href={`/table/${room.name}/results`}>Saved results</a>
 
   if (status === 'closed') {
@@ -56,14 +53,14 @@ export function Table() {
       <section>
         <Cursors>
           {[1, 2, 3, 4].map(number => <Seat key={number} number={number} />)}
-          <Round onError={setProblem} />
+          <Round onError={showError} />
           {[5, 6, 7, 8].map(number => <Seat key={number} number={number} />)}
         </Cursors>
         <Hand />
         {problem && (
           <div role="alert">
             <button type="button" className="problem" onClick={() => setProblem(undefined)}>
-              {explain(problem)} ×
+              {problem} ×
             </button>
           </div>
         )}

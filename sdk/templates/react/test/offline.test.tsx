@@ -35,4 +35,6 @@ test('somebody who is offline loses the race for a seat, but their vote is saved
 
   await ada.end()
   await screen.findByText(/connection is closed/)
+  fireEvent.click(screen.getByText('Pizza'))
+  await screen.findByText(/Not saved: the room has ended/)
 })

@@ -1,4 +1,6 @@
+import type { ConclaveError } from '@conclave/client'
 import { useState } from 'react'
+import { explain } from './explain'
 import { useCan, useClaim, useEntries, useOthers, useSelf, useStatus, useValue } from './room'
 import { Saving } from './Saving'
 
@@ -36,10 +38,9 @@ function Seat({ number, tell }: { number: number; tell: (notice: string) => void
     const { mine, holder } = await seat.take()
     if (!mine) tell(`${holder?.name ?? 'Somebody'} was faster.`)
   }
-  const explain = (e: Error & { code?: string }) =>
-    tell(e.code === 'limit_exceeded' ? 'You have a seat already.' : e.message)
+  const refused = (e: ConclaveError) => tell(e.code === 'limit_exceeded' ? 'You have a seat already.' : explain(e))
   return (
-    <button type="button" aria-pressed={seat.mine} disabled={!canSit} onClick={() => toggle().catch(explain)}>
+    <button type="button" aria-pressed={seat.mine} disabled={!canSit} onClick={() => toggle().catch(refused)}>
       Seat {number} {seat.holder ? <b>{seat.mine ? 'Yours' : (seat.holder.name ?? 'Taken')}</b> : <span>Free</span>}
     </button>
   )
@@ -53,7 +54,7 @@ function Vote({ choice, tell }: { choice: string; tell: (notice: string) => void
   const canVote = useCan(vote ? 'change' : 'create', `vote/${self?.user}`)
   function choose() {
     tell('')
-    setVote(choice).catch(e => tell(`${e.retry === 'unknown' ? 'Perhaps not saved' : 'Not saved'}: ${e.message}`))
+    setVote(choice).catch(e => tell(explain(e)))
   }
   return (
     <button type="button" aria-pressed={vote === choice} disabled={!canVote} onClick={choose}>
