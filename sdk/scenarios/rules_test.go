@@ -5,8 +5,10 @@ package scenarios
 import (
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -58,6 +60,30 @@ func TestNames_exist(t *testing.T) {
 			if !slices.ContainsFunc(drivers, func(d *driverSpec) bool { return d.Name == name }) {
 				t.Errorf("%s names the driver %s, which does not exist", s.Name, name)
 			}
+		}
+	}
+}
+
+// Clients store different values in a claim by default, so a policy that restricts the value can shut one of them out.
+func TestShippedPolicies_with_claims_all_have_scenarios(t *testing.T) {
+	scenarios, err := loadScenarios()
+	must(t, err)
+	guides, _ := filepath.Glob(root + "/docs/guides/*.md") // the patterns are valid
+	starters, _ := filepath.Glob(root + "/sdk/templates/*/policy.yaml")
+	if len(guides) == 0 || len(starters) == 0 {
+		t.Fatal("found no guides or no starters")
+	}
+	for _, path := range slices.Concat(guides, starters) {
+		text, err := os.ReadFile(path)
+		must(t, err)
+		missing := len(regexp.MustCompile(`(?m)^ +claim:`).FindAll(text, -1))
+		for _, s := range scenarios {
+			if file, _, _ := strings.Cut(s.Shipped, "#"); filepath.Join(root, file) == path {
+				missing--
+			}
+		}
+		if missing > 0 {
+			t.Errorf("%s has a policy with claims that no scenario names as its shipped_policy", path)
 		}
 	}
 }

@@ -27,6 +27,7 @@ type scenario struct {
 	Rules    []string
 	Room     object            // the body of the PUT that opens the room
 	Policy   object            // the room's own policy, in which the clients have the role host
+	Shipped  string            `json:"shipped_policy"` // in place of Policy: see shippedPolicy. The clients are guests
 	Prefix   string            `json:"room_prefix"`
 	Crowd    int               // how many clients "crowd" stands for
 	Mixed    bool              // it runs once, and the crowd is dealt out to all drivers
@@ -43,6 +44,14 @@ func (s *scenario) roundTrip() time.Duration {
 		return phoneRoundTrip
 	}
 	return 0
+}
+
+// role returns the role of the scenario's clients.
+func (s *scenario) role() string {
+	if s.Shipped != "" {
+		return "guest"
+	}
+	return "host"
 }
 
 // step is one object of a scenario's steps. Its first field says what kind of step it is.
@@ -122,6 +131,13 @@ func (s *scenario) check() error {
 func loadScenarios() ([]*scenario, error) {
 	return loadAll("cases", func(name string, s *scenario) error {
 		s.Name = name
+		if s.Shipped != "" {
+			policy, err := shippedPolicy(s.Shipped)
+			if err != nil {
+				return err
+			}
+			s.Policy = policy
+		}
 		return s.check()
 	})
 }

@@ -21,6 +21,9 @@ func (r *run) step(ctx context.Context, s *step, language string) error {
 	if slices.Contains(clientNames, s.verb) {
 		return r.call(ctx, s)
 	}
+	if s.verb == "busy" {
+		return r.keepBusy(ctx, s)
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, s.limit(), errLate)
 	defer cancel()
 	if each := clientSteps[s.verb]; each != nil {

@@ -148,7 +148,7 @@ func (r *run) tokens(user string, list json.RawMessage) json.RawMessage {
 	tokens := make([]string, len(kinds))
 	for i, kind := range kinds {
 		if lifetime := map[string]time.Duration{"valid": time.Hour, "expired": -time.Hour}[kind]; lifetime != 0 {
-			tokens[i] = r.cluster.token(user, "host", lifetime)
+			tokens[i] = r.cluster.token(user, r.scenario.role(), lifetime)
 		}
 	}
 	return encode(tokens)

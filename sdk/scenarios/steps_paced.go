@@ -44,3 +44,24 @@ func (r *run) paced(ctx context.Context, s *step, c *client) ([]time.Duration, e
 	}
 	return took, nil
 }
+
+// busyPause is the pause between the requests of a step "busy". It is far shorter than phoneRoundTrip.
+const busyPause = 25 * time.Millisecond
+
+// keepBusy makes the request of a step "server" once, and then again and again in the background until the run ends.
+func (r *run) keepBusy(ctx context.Context, s *step) error {
+	first, cancel := context.WithTimeoutCause(ctx, s.limit(), errLate)
+	defer cancel()
+	if err := r.server(first, s); err != nil {
+		return err
+	}
+	r.work.Go(func() {
+		for ctx.Err() == nil {
+			if err := r.server(ctx, s); err != nil {
+				r.trace.printf("busy: %v", err)
+			}
+			time.Sleep(busyPause)
+		}
+	})
+	return nil
+}

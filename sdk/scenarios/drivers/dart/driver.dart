@@ -138,6 +138,11 @@ class Client {
         } on FormatException {
           return {'spent': false};
         }
+      case 'check':
+        final seen = call['alone'] == true
+            ? store.tryChange<int>(key, (_) => ConclaveChange.keep)
+            : store.transact((tx) => tx.get<int>(key));
+        return {'value': encodeJson(await seen)};
       case 'count':
         final prefix = call['prefix'] as String;
         await store.transact(
@@ -161,8 +166,8 @@ class Client {
       case 'cancel':
         cancels.remove(key)?.complete();
       case 'claim':
-        final ttl = duration('ttl_ms');
-        return {'mine': await (ttl == null ? room.claim(key).take() : room.claim(key).takeFor(ttl))};
+        final stored = call['value'] == null ? true : value;
+        return {'mine': await room.claim(key).takeOver(value: stored, ttl: duration('ttl_ms'))};
       case 'unclaim':
         await room.claim(key).release();
       case 'mine':

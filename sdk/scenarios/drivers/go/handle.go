@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -80,6 +81,8 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		return room.buy(ctx, c)
 	case "spend":
 		return room.spend(ctx, c, ok)
+	case "check":
+		return h.check(ctx, room, c, ok)
 	case "ticket":
 		return room.ticket(ctx, c)
 	case "set_self":
@@ -97,7 +100,7 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 			cancel.(context.CancelFunc)()
 		}
 	case "claim":
-		_, err = room.Put(ctx, c.Key, true, client.IfAbsent(), client.Bound())
+		_, err = room.Put(ctx, c.Key, json.RawMessage(cmp.Or(c.Value, "true")), client.IfAbsent(), client.Bound())
 		if ok["mine"] = err == nil; errors.Is(err, client.ErrConflict) {
 			return nil
 		}

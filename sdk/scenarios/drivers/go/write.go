@@ -39,6 +39,21 @@ func (h *handle) setFenced(ctx context.Context, c call) (rev uint64, err error) 
 	return written.Rev, nil
 }
 
+// check reads a key in a transaction that writes nothing.
+func (h *handle) check(ctx context.Context, room *membership, c call, ok fields) (err error) {
+	read := func(tx *client.Tx) error {
+		value, _, err := client.GetAs[json.RawMessage](ctx, tx, c.Key)
+		ok["value"] = string(value)
+		return err
+	}
+	if held, isFenced := h.fenced.Load(c.Under); isFenced {
+		_, err = held.(*client.Fenced).Transact(ctx, read)
+	} else {
+		_, err = client.Transact(ctx, room.Room, read)
+	}
+	return err
+}
+
 func (m *membership) apply(ctx context.Context, c call, opts []client.WriteOption, ok fields) (rev uint64, err error) {
 	var value any = json.RawMessage(c.Value)
 	if c.Value == "NaN" {

@@ -96,6 +96,15 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 			ok["sum"] = sum.Value
 		}
 		return err
+	case "check":
+		_, err = b.http.Transact(ctx, b.room, func(tx *client.Tx) error {
+			value, _, err := client.GetAs[json.RawMessage](ctx, tx, c.Key)
+			ok["value"] = string(value)
+			return err
+		})
+		return err
+	case "spend":
+		return b.spend(ctx, c, ok)
 	case "lock":
 		return b.lock(ctx, c, ok)
 	case "unlock":
@@ -104,6 +113,22 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		return b.subscribe(ctx, c)
 	}
 	return fmt.Errorf("there is no call %q", c.Do)
+}
+
+func (b *backend) spend(ctx context.Context, c call, ok fields) error {
+	errNoCredit := errors.New("no credit")
+	_, err := b.http.Transact(ctx, b.room, func(tx *client.Tx) error {
+		credit, _, err := client.GetAs[int](ctx, tx, c.Key)
+		if err != nil || credit == 0 {
+			return cmp.Or(err, errNoCredit)
+		}
+		return tx.Put(c.Key, credit-1)
+	})
+	ok["spent"] = err == nil
+	if errors.Is(err, errNoCredit) {
+		return nil
+	}
+	return err
 }
 
 func (b *backend) lock(ctx context.Context, c call, ok fields) error {

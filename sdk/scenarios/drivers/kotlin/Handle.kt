@@ -1,13 +1,16 @@
 package driver
 
 import conclave.ConclaveRoom
+import conclave.Edit
 import conclave.HeldLock
 import conclave.LockLost
+import conclave.SharedStore
 import conclave.Status
 import conclave.Watch
 import conclave.add
 import conclave.append
 import conclave.change
+import conclave.edit
 import conclave.entries
 import conclave.fields
 import conclave.flag
@@ -110,6 +113,8 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
 
             "spend" -> return fields("spent" to spend(key, call.flag("alone")))
 
+            "check" -> return fields("value" to checked(key, call).toString())
+
             "count" -> room.transact { tx ->
                 tx.set(key, tx.entries<JsonElement>(call.text("prefix")).size)
                 tx.deletePrefix(call.text("prefix"))
@@ -150,7 +155,9 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
 
             "claim" -> {
                 val ttl = call.long("ttl_ms")?.milliseconds
-                return fields("mine" to if (ttl == null) room.claim(key).take() else room.claim(key).takeFor(ttl))
+                val value = if ("value" in call) call.value else null
+                val claim = room.claim(key)
+                return fields("mine" to if (ttl == null) claim.take(value) else claim.takeFor(ttl, value))
             }
 
             "unclaim" -> room.claim(key).release()
@@ -192,6 +199,12 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
 
     private fun listen(topic: String) = background {
         room.messages<JsonElement>(topic).collect { tell("message", "topic" to topic, "value" to it.data.toText()) }
+    }
+
+    private suspend fun checked(key: String, call: JsonObject): Int? {
+        val store: SharedStore = call.string("under")?.let { checkNotNull(held[it]?.handle) } ?: room
+        if (call.flag("alone")) return store.edit<Int>(key) { Edit.Keep }
+        return store.transact { it.get<Int>(key) }
     }
 
     private suspend fun spend(key: String, isAlone: Boolean): Boolean {

@@ -212,6 +212,11 @@ class Client:
             return {"spent": False}
         return {"spent": True}
 
+    async def check(self, c: Fields) -> Fields:
+        if c.get("alone"):
+            return {"value": dumps(await self._store(c).change(c["key"], lambda _: conclave.KEEP))}
+        return {"value": dumps(await self._store(c).transact(lambda tx: tx.get(c["key"])))}
+
     async def count(self, c: Fields) -> None:
         def count(tx: conclave.Transaction) -> None:
             tx.set(c["key"], len(tx.to_dict(c["prefix"])))
@@ -270,7 +275,8 @@ class Client:
 
     async def claim(self, c: Fields) -> Fields:
         ttl = c["ttl_ms"] / 1000 if "ttl_ms" in c else None
-        return {"mine": await self.room.claim(c["key"]).take(ttl=ttl)}
+        value = loads(c["value"]) if "value" in c else True
+        return {"mine": await self.room.claim(c["key"]).take(value, ttl=ttl, take_over=True)}
 
     async def unclaim(self, c: Fields) -> None:
         await self.room.claim(c["key"]).release()

@@ -46,6 +46,32 @@ class Client:
     async def add(self, c: Fields) -> Fields:
         return {"sum": await run(self._room.add, c["key"], json.loads(c["value"]))}
 
+    async def _transact(self, key: str, decide: Callable[[Any, Any], object]) -> object:
+        """Run a transaction that reads a key, and passes itself and the value to `decide`."""
+
+        async def function(tx: conclave.AsyncTransaction) -> object:
+            return decide(tx, await tx.get(key))
+
+        return await run(self._room.transact, function if ASYNC else lambda tx: decide(tx, tx.get(key)))
+
+    async def check(self, c: Fields) -> Fields:
+        return {"value": json.dumps(await self._transact(c["key"], lambda _, value: value))}
+
+    async def spend(self, c: Fields) -> Fields:
+        def less(credit: int | None) -> int:
+            if not credit:
+                raise ArithmeticError("no credit")
+            return credit - 1
+
+        try:
+            if c.get("alone"):
+                await run(self._room.change, c["key"], less)
+            else:
+                await self._transact(c["key"], lambda tx, credit: tx.set(c["key"], less(credit)))
+        except ArithmeticError:
+            return {"spent": False}
+        return {"spent": True}
+
     async def lock(self, c: Fields) -> Fields:
         loop = asyncio.get_running_loop()
         granted: asyncio.Future[int] = loop.create_future()

@@ -110,6 +110,9 @@ final class Client {
     case "subscribe": subscribe(call, to: key, in: room)
     case "listen": listen(on: topic, in: room)
     case "spend": return ["spent": JSONValue(try await spend(key, alone: call["alone"] == true, in: room))]
+    case "check":
+      let handle = call["under"]?.string.flatMap { scopes[$0]?.first(where: \.isHeld)?.handle }
+      return result(try await check(key, alone: call["alone"] == true, in: handle?.store ?? store))
     case "send" where call["ephemeral"] == true: try room.sendEphemeral(topic, value(of: call))
     case "send": try await room.send(topic, value(of: call))
     case "set_presence": try room.setPresence(value(of: call))
@@ -122,7 +125,8 @@ final class Client {
     case "cancel": scopes[key]?.last?.task?.cancel()
     case "claim":
       let ttl = call["ttl_ms"]?.double.map { $0 / 1000 }
-      return ["mine": JSONValue(try await room.claim(key, ttl: ttl, takeOver: true))]
+      let stored: JSONValue = call["value"]?.string == nil ? true : try value(of: call)
+      return ["mine": JSONValue(try await room.claim(key, ttl: ttl, value: stored, takeOver: true))]
     case "unclaim": try await room.releaseClaim(key)
     case "mine": return ["mine": JSONValue(room.claimState(key) == .mine)]
     case "time_writes": return ["p50_us": JSONValue(try await timeWrites(room, key, count: call["count"]?.int ?? 1))]
@@ -192,6 +196,11 @@ final class Client {
     listen(to: room.messages(topic)) {
       self.notify("message", [("topic", JSONValue(topic)), ("value", text($0.data))])
     }
+  }
+
+  private func check(_ key: String, alone: Bool, in store: any SharedStore) async throws -> JSONValue? {
+    if alone { return try await store.edit(key) { (_: JSONValue?) in .keep } }
+    return try await store.transact { try $0.value(key, as: JSONValue.self) }
   }
 
   private func spend(_ key: String, alone: Bool, in room: ConclaveRoom) async throws -> Bool {

@@ -236,6 +236,12 @@ class Client {
         { deadline: 120_000 },
       ),
     spend: c => this.spend(c),
+    check: async c => {
+      let seen: unknown
+      if (c.alone) await this.change(c, value => void (seen = value))
+      else seen = await this.store(c).transact(state => state[c.key], { deadline: 120_000 })
+      return { value: text(seen) }
+    },
     vote: c =>
       this.room.transact(
         (state, tx) => {
@@ -267,7 +273,10 @@ class Client {
     lock: c => this.lock(c),
     unlock: async c => void (await this.held.get(c.key)?.()),
     cancel: c => this.waits.get(c.key)?.abort(),
-    claim: async c => ({ mine: (await this.room.claim(c.key).take(undefined, { ttl: c.ttl_ms })).mine }),
+    claim: async c => {
+      const { mine } = await this.room.claim(c.key).take(c.value && parse(c.value), { ttl: c.ttl_ms })
+      return { mine }
+    },
     unclaim: c => this.room.claim(c.key).release(),
     mine: c => ({ mine: this.room.claim(c.key).mine }),
 

@@ -13,6 +13,7 @@ interface Call {
   tokens: string[]
   key: string
   value: string
+  alone?: boolean
   patience_ms?: number
   wait_ms?: number
   ttl_ms?: number
@@ -33,6 +34,21 @@ class Client {
     leave: async () => void this.unlock?.().catch(() => undefined),
     read: async c => ({ value: JSON.stringify(await this.room.get(c.key)) }),
     add: async c => ({ sum: await this.room.add(c.key, JSON.parse(c.value)) }),
+    check: async c => ({ value: JSON.stringify(await this.room.transact(tx => tx.get(c.key))) }),
+    spend: async ({ key, alone }) => {
+      const less = (credit?: number) => {
+        if (!credit) throw new RangeError('no credit')
+        return credit - 1
+      }
+      try {
+        if (alone) await this.room.change(key, less)
+        else await this.room.transact(async tx => tx.set(key, less(await tx.get(key))))
+        return { spent: true }
+      } catch (error) {
+        if (error instanceof RangeError) return { spent: false }
+        throw error
+      }
+    },
     lock: c =>
       new Promise((granted, failed) => {
         const work = ({ fence }: { fence: number }) =>
