@@ -56,6 +56,7 @@ func (s *shift) work() {
 	for ; next <= s.count; next = s.taken.Add(1) {
 		w := s.writers[next-1]
 		s.writers[next-1] = nil // or a writer that blocks would keep closed sockets in memory
+		growStack(0)
 		w.run()
 	}
 }

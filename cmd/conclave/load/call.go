@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"conclave/access/token"
@@ -16,13 +17,20 @@ const peoplePerCall = 4
 // call is one call of `bench calls`.
 type call struct {
 	*calls
-	number int
-	people [peoplePerCall]participant
+	number  int
+	people  [peoplePerCall]participant
+	devices *[peoplePerCall]device
+}
+
+// device is a client that one person after another uses, each with a new socket. A new client would first ask for the
+// server's version, which browsers do not.
+type device struct {
+	client *client.Client
+	token  atomic.Pointer[string]
 }
 
 // participant is a person in a call.
 type participant struct {
-	client   *client.Client
 	room     *client.Room
 	watch    *client.Watch
 	versions map[string]uint64 // of the entries that its watch has shown; nil before the snapshot
@@ -79,26 +87,30 @@ func (c *call) begin(ctx context.Context) error {
 	})
 }
 
-// join connects a person with its own token, from its own address, and starts its watch.
+// join connects a person with its own token, and starts its watch.
 func (c *call) join(ctx context.Context, i int) (err error) {
-	p, person, cfg, room := &c.people[i], c.number*peoplePerCall+i, c.config, c.roomOf(c.number)
-	first := person % len(cfg.Servers)
-	cfg.Servers = slices.Concat(cfg.Servers[first:], cfg.Servers[:first])
-	if len(c.from) > 0 {
-		cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: c.from[person%len(c.from)]}}).DialContext
-	}
+	p, d, person, room := &c.people[i], &c.devices[i], c.number*peoplePerCall+i, c.roomOf(c.number)
+	cfg := c.config
 	if key := c.AppKey(); key.ID != "" {
 		claims := token.Claims{User: UserOf(person), Role: c.role, Rooms: []string{room}, Lifetime: maxBenchTime}
 		signed, err := token.SignWithSecret(key.ID, key.Secret, claims, token.Options{})
 		if err != nil {
 			return err
 		}
-		cfg.Token = client.StaticToken(signed)
+		d.token.Store(&signed)
+		cfg.Token = func(context.Context) (string, error) { return *d.token.Load(), nil }
 	}
-	if p.client, err = client.Dial(ctx, cfg); err != nil {
-		return err
+	if d.client == nil {
+		first := person % len(cfg.Servers)
+		cfg.Servers = slices.Concat(cfg.Servers[first:], cfg.Servers[:first])
+		if len(c.from) > 0 {
+			cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: c.from[person%len(c.from)]}}).DialContext
+		}
+		if d.client, err = client.Dial(ctx, cfg); err != nil {
+			return err
+		}
 	}
-	if p.room, err = p.client.Join(ctx, room, client.JoinOptions{}); err != nil {
+	if p.room, err = d.client.Join(ctx, room, client.JoinOptions{}); err != nil {
 		return err
 	}
 	p.watch, err = p.room.Watch(ctx, client.Filter{})
@@ -119,22 +131,18 @@ func (p *participant) takeTurn(ctx context.Context) error {
 
 // finish lets the backend announce the end. Each person leaves when it has seen that. The nil call is finished.
 func (c *call) finish(ctx context.Context) error {
-	if c == nil || c.people[0].room == nil {
+	if c == nil {
 		return nil
 	}
 	if err := c.update(context.WithoutCancel(ctx), "over", true); err != nil {
 		return err
 	}
-	err := InParallel(peoplePerCall, func(i int) error {
+	return InParallel(peoplePerCall, func(i int) error {
 		if err := c.timed(ctx, "see", c.people[i].seeEnd); err != nil {
 			return err
 		}
 		return c.timed(ctx, "leave", c.people[i].room.Leave)
 	})
-	if err == nil {
-		c.disconnect()
-	}
-	return err
 }
 
 // seeEnd reads a person's watch up to the end of the call, and fails if it has skipped or repeated a change.
@@ -167,17 +175,4 @@ func (p *participant) seeEnd(ctx context.Context) error {
 		return fmt.Errorf("a person has seen %d turns, want %d", turns, peoplePerCall)
 	}
 	return nil
-}
-
-// disconnect closes the people's clients. The nil call has none.
-func (c *call) disconnect() {
-	if c == nil {
-		return
-	}
-	for i, p := range c.people {
-		if p.client != nil {
-			p.client.Close()
-		}
-		c.people[i] = participant{}
-	}
 }

@@ -37,8 +37,9 @@ type calls struct {
 
 // callSlot has one call after another.
 type callSlot struct {
-	mu   sync.Mutex
-	call *call // nil before the first
+	mu      sync.Mutex
+	call    *call // nil before the first, and after a failure
+	devices [peoplePerCall]device
 }
 
 // newBenchCalls makes `bench calls`.
@@ -191,11 +192,17 @@ func (c *calls) replace(ctx context.Context, slot int) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := s.call.finish(ctx); err != nil {
+	old := s.call
+	s.call = nil
+	if err := old.finish(ctx); err != nil {
 		return err
 	}
-	s.call = &call{calls: c, number: int(c.begun.Add(1)) - 1}
-	return s.call.begin(ctx)
+	next := &call{calls: c, number: int(c.begun.Add(1)) - 1, devices: &s.devices}
+	if err := next.begin(ctx); err != nil {
+		return err
+	}
+	s.call = next
+	return nil
 }
 
 // endAll ends the rooms of all calls. If the run has been sound so far, the people leave first.
@@ -210,8 +217,10 @@ func (c *calls) endAll(ctx context.Context, sound bool) (err error) {
 		}
 		return err
 	})
-	_ = InParallel(c.atOnce, func(i int) error {
-		c.slots[i].call.disconnect()
+	_ = InParallel(c.atOnce*peoplePerCall, func(i int) error {
+		if d := &c.slots[i/peoplePerCall].devices[i%peoplePerCall]; d.client != nil {
+			d.client.Close()
+		}
 		return nil
 	})
 	return errors.Join(err, ended)
