@@ -34,6 +34,7 @@ async function expectToWork(app: string, prefix: string) {
     import { createRoomHooks } from '${prefix}/react'
     import '${prefix}/compat/daily'
     import { ConclaveError as ServerError } from '${prefix}/server'
+    import '${prefix}/server/node'
     import '${prefix}/testing'
     import '${prefix}/testing/react'
     import { createElement } from 'react'

@@ -1,8 +1,9 @@
 import { RoomApi, type RoomOptions } from './api.js'
+import type { Fetch } from './fetch.js'
 import { badRequest, checkOptions, segment } from './input.js'
 import { type ListedRoom, listRooms } from './list-rooms.js'
 import { ServerRoom } from './room.js'
-import { type Claims, type SigningKey, secretOf, signToken } from './token.js'
+import { backendTokens, type Claims, type SigningKey, secretOf, signToken } from './token.js'
 import { Transport } from './transport.js'
 import { type Delivery, type VerifyOptions, verifyWebhook, type WebhookEvent } from './webhook.js'
 
@@ -15,8 +16,8 @@ export interface BackendOptions {
   token?: string | ((room: string) => string | Promise<string>)
   /** How long a call keeps retrying, in milliseconds. Default: 15,000. */
   timeout?: number
-  /** Replaces the global `fetch`, for example to trust a private CA. */
-  fetch?: (url: string, init: RequestInit) => Promise<Response>
+  /** Replaces the global `fetch`. On Node, `nodeFetch` from `@conclave/server/node` is much faster. */
+  fetch?: Fetch
 }
 
 /** Your backend's access to a cluster. */
@@ -38,13 +39,14 @@ export function createBackend(options: BackendOptions): Backend {
   checkOptions(options, ['servers', 'key', 'token', 'timeout', 'fetch'])
   const { servers, key, token, timeout = 15_000 } = options
   if (key) secretOf(key)
+  const ownToken = key && backendTokens(key)
   const transport = new Transport({
     servers,
     timeout,
     fetch: options.fetch ?? ((url, init) => fetch(url, init)),
     token: room => {
       if (token) return typeof token === 'function' ? token(room) : token
-      return key && signToken(key, { user: 'backend', role: 'server', room })
+      return ownToken?.(room)
     },
   })
   return {

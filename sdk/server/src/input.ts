@@ -41,3 +41,10 @@ export function checkOptions(options: object, known: string[]) {
   const unknown = Object.keys(options).find(name => !known.includes(name))
   if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(', ')}`)
 }
+
+/** Rejects the client's option `while` in a call that takes no options. Ignoring it would write without its condition. */
+export function refuseWhile(options: unknown): void {
+  if (Object(options).while !== undefined) {
+    throw badRequest('there is no option "while"; read the keys of the condition in transact')
+  }
+}

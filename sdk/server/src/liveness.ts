@@ -1,3 +1,5 @@
+import type { Fetch } from './fetch.js'
+
 /** After this many milliseconds without a response a node gets a probe, and after as many again the others do. */
 const patience = 400
 /** How long a round of probes counts, and the longest pause between two. */
@@ -18,7 +20,7 @@ export class Liveness {
 
   constructor(
     private readonly servers: string[],
-    private readonly fetch: (url: string, init: RequestInit) => Promise<Response>,
+    private readonly fetch: Fetch,
   ) {}
 
   heardFrom(node: number): void {

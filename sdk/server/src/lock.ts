@@ -1,6 +1,6 @@
 import { ConclaveError } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, checkOptions, hasCode, segment } from './input.js'
+import { badRequest, checkOptions, copy, hasCode, segment } from './input.js'
 import { isFinalRefusal, settleLocks } from './outcome.js'
 import { stopwatch } from './time.js'
 import { type Call, isSilence } from './transport.js'
@@ -10,7 +10,27 @@ export interface LockOptions {
   ttl?: number
   /** How many milliseconds to wait, or `Infinity`. With 0, a held lock rejects with `locked`. Default: 30,000. */
   wait?: number
+  /** Any number of callers can hold a shared lock at once. They exclude only those who want it in another mode. */
+  shared?: boolean
+  /** How many callers can hold the lock at once, as in a semaphore. Default: 1. */
+  permits?: number
+  /** A small JSON value that `lockHolders` shows while the lock is held, such as this process's address. */
+  data?: unknown
+  /** If the lock expires, nobody gets it for this many milliseconds, so that the holder's last work can end. */
+  delay?: number
 }
+
+/** Somebody who holds a lock. */
+export interface LockHolder {
+  /** The fencing token of this grant. */
+  fence: number
+  /** When the lock was granted, as an ISO 8601 time. */
+  since: string
+  /** What the holder has passed as `data`. */
+  data?: unknown
+}
+
+export const lockPath = (store: string, key: string) => `/locks/${segment('store', store)}/${segment('key', key)}`
 
 const sessionOver = "the room's session has ended"
 
@@ -26,14 +46,14 @@ export async function withLock<T>(
   work: Work<T>,
   options: LockOptions,
 ) {
-  checkOptions(options, ['ttl', 'wait'])
-  const { ttl = 15_000, wait = 30_000 } = options
+  checkOptions(options, ['ttl', 'wait', 'shared', 'permits', 'data', 'delay'])
+  const { ttl = 15_000, wait = 30_000, shared, permits, data, delay } = options
   const { owner = crypto.randomUUID(), fences = {}, guards = [] } = api.held ?? {}
   if (Object.hasOwn(fences[store] ?? {}, key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`)
-  const path = `/locks/${segment('store', store)}/${segment('key', key)}`
+  const terms = { mode: shared ? 'shared' : undefined, permits, data: data && copy(data), delay_ms: delay }
 
-  const grant = await acquire(api, path, owner, ttl, wait)
+  const grant = await acquire(api, lockPath(store, key), owner, ttl, wait, terms)
   const { fence } = grant
   const lease = new Lease(key, ttl, () => grant.age(), grant.renew)
   const session = { room: api.room, endedHere: false }
@@ -64,7 +84,7 @@ export async function withLock<T>(
  * Waits for a grant. If one ends before the caller has seen it, a new request waits for the rest of the time. The same
  * goes for a node that falls silent: under the old key, its late copy would take over the place, and then cancel it.
  */
-async function acquire(api: RoomApi, path: string, owner: string, ttl: number, wait: number) {
+async function acquire(api: RoomApi, path: string, owner: string, ttl: number, wait: number, terms: object) {
   const until = performance.now() + wait
   // Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant.
   let instance = api.held && crypto.randomUUID()
@@ -72,7 +92,7 @@ async function acquire(api: RoomApi, path: string, owner: string, ttl: number, w
     let grant: Grant | undefined
     try {
       const age = stopwatch()
-      const body = { owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) }
+      const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) }
       const call: Call = { method: 'POST', path, body, wait: left, returns: 'fence', settledBy: settleLocks }
       const { fence } = await api.call<{ fence: number }>(call)
       grant = new Grant(api, path, owner, ttl, fence, age)

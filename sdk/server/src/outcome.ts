@@ -1,4 +1,5 @@
 import { ConclaveError, parseJSON } from '@conclave/client'
+import type { FetchResponse } from './fetch.js'
 
 /** The servers give these refusals only after they have looked for an earlier copy of the request. */
 export const remembered = ['conflict', 'locked', 'stale_fence', 'not_holder', 'lock_timeout', 'wrong_type', 'not_found']
@@ -24,7 +25,7 @@ export function verdict(last: ConclaveError, unsure: boolean, settledBy = rememb
 }
 
 /** Returns the body of a success, which must have the field `returns`, or else the error. */
-export function interpret(server: string, response: Response, text: string, returns: string): object {
+export function interpret(server: string, response: FetchResponse, text: string, returns: string): object {
   const { status } = response
   let body: Record<string, any> | undefined
   try {

@@ -15,8 +15,8 @@ import {
   type UpdateFor,
 } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, hasCode, segment } from './input.js'
-import { type LockOptions, withLock } from './lock.js'
+import { badRequest, hasCode, refuseWhile } from './input.js'
+import { type LockHolder, type LockOptions, lockPath, withLock } from './lock.js'
 import { hasRoundedInteger, WatchedValue } from './numbers.js'
 import { atomicOperation, putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
 
@@ -62,18 +62,20 @@ export class ServerStore<S extends object = Record<string, any>> {
   }
 
   /** Deletes a key, if it exists. */
-  async delete(key: KeyOf<S>): Promise<void> {
+  delete(key: KeyOf<S>): Promise<void>
+  async delete(key: KeyOf<S>, options?: unknown): Promise<void> {
+    refuseWhile(options)
     await this.#api.commit([{ do: 'delete', store: this.#name, key }])
   }
 
   /**
    * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
-   * or for an integer that JavaScript would round.
+   * or for an integer that JavaScript would round. With `ttl`, each call restarts the entry's TTL.
    */
   async add<K extends KeyOf<S>, P extends Path = []>(
     key: K,
     by: AmountFor<FieldAt<S[K], P>>,
-    options?: AddOptions<P> & { initial?: S[K] },
+    options?: AddOptions<P> & { initial?: S[K] } & Pick<SetOptions, 'ttl'>,
   ): Promise<number> {
     const results = await this.#api.apply([atomicOperation('add', this.#name, key, by, options)])
     const result = results?.[0] ?? {}
@@ -110,7 +112,13 @@ export class ServerStore<S extends object = Record<string, any>> {
   change<K extends KeyOf<S>>(
     key: K,
     change: (value: S[K] | undefined) => S[K] | typeof DELETE,
+  ): Promise<S[K] | undefined>
+  async change<K extends KeyOf<S>>(
+    key: K,
+    change: (value: S[K] | undefined) => S[K] | typeof DELETE,
+    options?: unknown,
   ): Promise<S[K] | undefined> {
+    refuseWhile(options)
     return transact(this.#api, this.#name, async tx => {
       const entry = await tx.stored(key)
       if (entry && hasRoundedInteger(entry)) {
@@ -137,7 +145,9 @@ export class ServerStore<S extends object = Record<string, any>> {
    * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
    * If the session that it has read ends, the call rejects with `session_ended`.
    */
-  transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>): Promise<T> {
+  transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>): Promise<T>
+  async transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>, options?: unknown): Promise<T> {
+    refuseWhile(options)
     return transact(this.#api, this.#name, tx => work(tx as ServerTx<any> as ServerTx<S> & TxOperations<S>))
   }
 
@@ -155,10 +165,16 @@ export class ServerStore<S extends object = Record<string, any>> {
     return this.#hold(key, false, work, options)
   }
 
+  /** Lists who holds a lock, in the order of their grants. The list is empty if nobody does. */
+  async lockHolders(key: LockOf<S>): Promise<LockHolder[]> {
+    const lock = await this.#api.read<{ holders: LockHolder[] }>(lockPath(this.#name, key), 'holders')
+    return (lock?.holders ?? []).map(({ fence, since, data }) => ({ fence, since, data }))
+  }
+
   /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
   async breakLock(key: LockOf<S>): Promise<boolean> {
     if (this.#api.held) throw badRequest('the handle of a lock cannot break locks; use the room')
-    const path = `/locks/${segment('store', this.#name)}/${segment('key', key)}`
+    const path = lockPath(this.#name, key)
     try {
       await this.#api.call({ method: 'DELETE', path, query: { break: true } })
       return true

@@ -71,3 +71,24 @@ export async function signToken(key: SigningKey, claims: Claims): Promise<string
   const signature = await crypto.subtle.sign('HMAC', await hmacKey(utf8(secret)), utf8(signed))
   return `${signed}.${base64url(new Uint8Array(signature))}`
 }
+
+/**
+ * Returns a function that gives a backend its own token for a room. A token is reused only within the second of its `iat`,
+ * so it is the one that signing would give. A revocation therefore stops the backend no longer than it would otherwise.
+ */
+export function backendTokens(key: SigningKey): (room: string) => string | Promise<string> {
+  // It holds no promises, because on Workers one request must not wait for another one's.
+  let recent = { second: 0, tokens: new Map<string, string>() }
+  return room => {
+    const second = Math.floor(Date.now() / 1000)
+    if (second !== recent.second) recent = { second, tokens: new Map() }
+    const { tokens } = recent
+    return (
+      tokens.get(room) ??
+      signToken(key, { user: 'backend', role: 'server', room }).then(token => {
+        tokens.set(room, token)
+        return token
+      })
+    )
+  }
+}

@@ -47,7 +47,7 @@ export function putOperation(store: string, key: string, value: unknown, options
 }
 
 const atomics = {
-  add: ['by', 'path', 'min', 'max'],
+  add: ['by', 'path', 'min', 'max', 'ttl'],
   append: ['values', 'path', 'unique', 'maxLength'],
   remove: ['values', 'path'],
   update: ['value'],
@@ -62,8 +62,8 @@ export function atomicOperation(
 ): Clause {
   const [field, ...known] = atomics[verb]
   checkOptions(options, [...known, 'initial'])
-  const { maxLength, ...rest } = copy(options) as Clause
-  const operation = { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ...rest }
+  const { maxLength, ttl, ...rest } = copy(options) as Clause
+  const operation = { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ttl_ms: ttl, ...rest }
   // The servers compare all digits, so an item from the room must go back with those that it came with.
   return verb === 'remove' ? { ...operation, values: exactCopy(operand) } : operation
 }

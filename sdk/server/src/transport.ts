@@ -1,4 +1,5 @@
 import { ConclaveError } from '@conclave/client'
+import type { Fetch } from './fetch.js'
 import { badRequest, toJSON } from './input.js'
 import { withDigits } from './numbers.js'
 import { Liveness } from './liveness.js'
@@ -35,8 +36,11 @@ export interface TransportOptions {
   servers: string | string[]
   token: (room: string) => string | undefined | Promise<string | undefined>
   timeout: number
-  fetch: (url: string, init: RequestInit) => Promise<Response>
+  fetch: Fetch
 }
+
+/** The attempts of one call that have no response yet. */
+type OpenAttempts = Set<AbortController>
 
 /** A node gives up on a request after 4 s. One that takes longer than this is unreachable or frozen. */
 const responseTimeout = 6_000
@@ -79,26 +83,26 @@ export class Transport {
 
   /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
   async request<T>(room: string, roomPath: string, call: Call): Promise<T> {
-    const hangUp = new AbortController()
-    const repeat = (keys?: Sequence) => this.repeat<T>(room, roomPath, call, hangUp.signal, keys)
+    const open = new Set<AbortController>()
+    const repeat = (keys?: Sequence) => this.repeat<T>(room, roomPath, call, open, keys)
     try {
-      return await (call.method === 'GET' || call.repeatable ? repeat() : withSequence(repeat))
+      return await (call.method === 'GET' || call.repeatable ? repeat() : withSequence(room, repeat))
     } finally {
-      if (call.wait) hangUp.abort() // on the request of the previous round
+      for (const attempt of open) attempt.abort() // the request of a wait's previous round
     }
   }
 
   /** Only a write has `keys`. */
-  private async repeat<T>(room: string, roomPath: string, call: Call, over: AbortSignal, keys?: Sequence): Promise<T> {
+  private async repeat<T>(room: string, roomPath: string, call: Call, open: OpenAttempts, keys?: Sequence): Promise<T> {
     const { method, wait = 0, timeout = this.options.timeout, settledBy } = call
     const age = stopwatch()
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1_000))
     const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => (v === undefined ? [] : [[k, String(v)]]))
     const path = `${roomPath}${call.path ?? ''}${query.length ? `?${new URLSearchParams(query)}` : ''}`
-    let body = call.body && withDigits(toJSON(call.body))
-    const headers = new Headers(body ? { 'Content-Type': 'application/json' } : {})
+    let body = call.body && !wait ? withDigits(toJSON(call.body)) : undefined
+    const headers: Record<string, string> = call.body ? { 'Content-Type': 'application/json' } : {}
     if (!wait) keys?.number(headers)
-    if (call.session) headers.set('Conclave-Session', call.session)
+    if (call.session) headers['Conclave-Session'] = call.session
 
     let unsure = false // an earlier attempt may have been applied
     let queued = false // a round of the wait has passed
@@ -108,7 +112,7 @@ export class Transport {
       let result: object | undefined
       try {
         const token = await this.options.token(room)
-        if (token) headers.set('Authorization', `Bearer ${token.trim()}`)
+        if (token) headers.Authorization = bearer(token)
       } catch (error) {
         if (!unsure && !queued) throw error
         result = new ConclaveError('unauthenticated', `no token for a retry: ${error}`, 'safe')
@@ -123,7 +127,7 @@ export class Transport {
       }
       if (!result) {
         const patience = Math.max(1, Math.min(timeout + wait - age(), responseTimeout + asked))
-        const attempt = this.exchange(node, path, { method, headers: new Headers(headers), body }, patience, call, over)
+        const attempt = this.exchange(node, path, { method, headers: new Headers(headers), body }, patience, call, open)
         result = await this.follow(attempt, node, call, left > asked).catch(error => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error
         })
@@ -156,6 +160,7 @@ export class Transport {
    * stays open, and if it still gets the lock, so does the next one.
    */
   private async follow(attempt: Promise<object>, node: number, call: Call, oneRound: boolean) {
+    if (!oneRound && !call.moveOnAfter) return attempt
     let timer: ReturnType<typeof setTimeout> | undefined
     const roundOver = new Promise<undefined>(done => {
       if (oneRound) timer = setTimeout(() => done(undefined), waitRound)
@@ -175,14 +180,13 @@ export class Transport {
     init: RequestInit,
     patience: number,
     call: Call,
-    over: AbortSignal,
+    open: OpenAttempts,
   ): Promise<object> {
     const server = this.servers[node]!
     const { fetch } = this.options // Workers reject a call of fetch as a method
     const stop = new AbortController()
-    const abort = () => stop.abort()
-    const timer = setTimeout(abort, patience)
-    over.addEventListener('abort', abort)
+    const timer = setTimeout(() => stop.abort(), patience)
+    open.add(stop)
     let silent = false
     const unwatch = this.liveness.watch(node, successor => {
       if (this.current === node) this.current = successor
@@ -207,10 +211,17 @@ export class Transport {
       return new ConclaveError('unavailable', `no response from ${server}: ${reason}`, neverSent ? 'safe' : 'unknown')
     } finally {
       clearTimeout(timer)
-      over.removeEventListener('abort', abort)
+      open.delete(stop)
       unwatch()
     }
   }
+}
+
+/** Returns the value of `Authorization`. Its error does not quote the token, as that of `Headers` would. */
+function bearer(token: string): string {
+  const text = token.trim()
+  if (/[\0\r\n\u0100-\uffff]/.test(text)) throw badRequest('token: it has a character that no header can have')
+  return `Bearer ${text}`
 }
 
 /** Reports whether the runtime accepts a request. Workers with an older compatibility date refuse `cache`. */

@@ -3,7 +3,7 @@ import { startConclave, type TestConclave } from '@conclave/testing'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import WebSocket from 'ws'
 import { binary, deadServer } from '../../test/cluster.js'
-import { type Backend, createBackend, DELETE, signToken } from '../src/index.js'
+import { type Backend, createBackend, DELETE, type ServerTx, signToken } from '../src/index.js'
 import { type Fault, startProxy } from './lossy-proxy.js'
 
 let conclave: TestConclave
@@ -309,7 +309,7 @@ test.each([
       const result = await fetch(url, init)
       if (init?.method === 'POST') lastWait = JSON.parse(String(init.body)).wait_ms
       if (ended || !result.ok) return result
-      const grant = (await result.json()) as { fence: number; owner: string }
+      const grant = JSON.parse(await result.text()) as { fence: number; owner: string }
       ended = grant.fence
       const headers = { Authorization: new Headers(init?.headers).get('Authorization')! }
       await fetch(`${url}?fence=${grant.fence}&owner=${grant.owner}`, { method: 'DELETE', headers })
@@ -385,6 +385,7 @@ test('bad input names its cause, and changes nothing', async () => {
   const headers = { Authorization: `Bearer ${conclave.tokenFor('x', 'server')}` }
   const big = `${servers[0]}/v1/rooms/${encodeURIComponent(room.name)}/stores/default/keys/big`
   await fetch(big, { method: 'PUT', headers, body: '{"id":12345678901234567890}' })
+  const [peerLike, onlyWhile] = [room as any, { while: { open: true } }]
   const calls: [string, () => unknown][] = [
     ['servers', () => createBackend({ servers: undefined as never })],
     ['32 bytes', () => createBackend({ servers, key: { id: 'app', secret: undefined as never } })],
@@ -398,6 +399,10 @@ test('bad input names its cause, and changes nothing', async () => {
     ['"x" is NaN', () => room.set('k', { x: Number.NaN })],
     ['a Promise', () => room.change('k', async () => 1)],
     ['"lastnig"', () => room.open({ lastnig: true } as never)],
+    ['"while"', () => peerLike.set('k', 1, onlyWhile)],
+    ['"while"', () => peerLike.delete('big', onlyWhile)],
+    ['"while"', () => peerLike.change('k', () => 1, onlyWhile)],
+    ['"while"', () => peerLike.transact((tx: ServerTx<any>) => tx.set('k', 1), onlyWhile)],
     ['would round', () => room.change('big', value => ({ ...value, seen: true }))],
   ]
   for (const [cause, call] of calls) {

@@ -1,7 +1,10 @@
-import { afterEach, expect, test, vi } from 'vitest'
-import { createBackend } from '../src/index.js'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { type BackendOptions, createBackend } from '../src/index.js'
 
-afterEach(() => vi.unstubAllGlobals())
+afterEach(() => {
+  vi.unstubAllGlobals()
+  vi.useRealTimers()
+})
 
 /** Returns a room whose `fetch` throws these errors in turn, and then responds. */
 function roomWith(...errors: Error[]) {
@@ -37,4 +40,49 @@ test('other errors are retried, and leave the outcome unknown if the retry canno
   expect(fetch).toHaveBeenCalledTimes(2)
   const broken = roomWith(new TypeError('fetch failed'), dynamicPage())
   await expect(broken.room.set('k', 1)).rejects.toMatchObject({ code: 'unknown_outcome' })
+})
+
+/** Returns a backend whose requests all succeed, and the values that one header has had in them. */
+function recording(header: string, options: Partial<BackendOptions>) {
+  const values: string[] = []
+  const fetch = async (_: string, init: RequestInit) => {
+    values.push(new Headers(init.headers).get(header)!)
+    await new Promise(done => setTimeout(done, values.length % 3))
+    return Response.json({ applied: true, rev: 1, results: [{ version: 1 }] })
+  }
+  return { values, backend: createBackend({ servers: 'http://127.0.0.1:1', fetch, ...options }) }
+}
+
+test('a room sees only as many sequences as it has concurrent writes', async () => {
+  const { values, backend } = recording('Idempotency-Key', { token: 'token' })
+  const write = async (_: unknown, writer: number) => {
+    for (let i = 0; i < 10; i++) await backend.room(`room ${writer % 8}`).set('k', i)
+  }
+  await Promise.all(Array.from({ length: 16 }, write))
+  expect(new Set(values).size).toBe(160)
+  expect(new Set(values.map(key => key.split('.')[0])).size).toBe(2)
+})
+
+test("a backend reuses a room's own token only within its second", async () => {
+  vi.useFakeTimers({ toFake: ['Date'], now: 1_800_000_000_000 })
+  const sign = vi.spyOn(crypto.subtle, 'sign')
+  onTestFinished(() => sign.mockRestore())
+  const { values, backend } = recording('Authorization', { key: { id: 'app', secret: 's'.repeat(32) } })
+  for (const [pause, room] of [[0, 'a'], [999, 'a'], [0, 'b'], [1, 'a']] as const) {
+    vi.setSystemTime(Date.now() + pause)
+    await backend.room(room).set('k', 1)
+  }
+  const claims = values.map(value => JSON.parse(Buffer.from(value.split('.')[1]!, 'base64url').toString()))
+  expect(claims.map(({ room, iat }) => `${room} ${iat % 10}`)).toEqual(['a 0', 'a 0', 'b 0', 'a 1'])
+  expect(sign).toHaveBeenCalledTimes(3)
+
+  for (const _ of [1, 2]) await backend.signToken({ user: 'ada', room: 'a', role: 'guest' })
+  expect(sign).toHaveBeenCalledTimes(5)
+})
+
+test("the app's token function is called for each request", async () => {
+  let calls = 0
+  const { values, backend } = recording('Authorization', { token: () => `t${++calls}` })
+  for (const _ of [1, 2]) await backend.room('a').set('k', 1)
+  expect(values).toEqual(['Bearer t1', 'Bearer t2'])
 })

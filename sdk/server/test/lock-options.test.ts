@@ -1,0 +1,68 @@
+import { startConclave, type TestConclave } from '@conclave/testing'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { binary } from '../../test/cluster.js'
+import { type BackendOptions, createBackend } from '../src/index.js'
+
+describe('the options of a lock', () => {
+  let conclave: TestConclave
+  beforeAll(async () => {
+    conclave = await startConclave({ binary: binary() })
+  })
+  afterAll(() => conclave.stop())
+
+  function roomFor(name: string, options?: Partial<BackendOptions>) {
+    const { servers, key } = conclave
+    return createBackend({ servers, key, timeout: 120_000, ...options }).room(name, { lasting: true })
+  }
+
+  test('a shared lock has many holders with their data, and excludes a writer', async () => {
+    const room = roomFor('shared')
+    expect(await room.lockHolders('api')).toEqual([])
+    const second = async (outer: number, inner: number) => {
+      expect(await room.lockHolders('api')).toEqual([
+        { fence: outer, since: expect.any(String), data: { port: 1 } },
+        { fence: inner, since: expect.any(String), data: 0 },
+      ])
+      await expect(room.fenced('api', () => 1, { wait: 0 })).rejects.toMatchObject({ code: 'locked' })
+    }
+    await room.fenced(
+      'api',
+      async first => {
+        await room.fenced('api', ({ fence }) => second(first.fence, fence), { shared: true, data: 0 })
+        await first.store.set('still', 'held')
+      },
+      { shared: true, data: { port: 1 } },
+    )
+    expect(await room.lockHolders('api')).toEqual([])
+  })
+
+  test('a semaphore admits as many callers as it has permits', async () => {
+    const room = roomFor('permits')
+    const take = (work: () => unknown) => room.fenced('pool', work, { permits: 2, wait: 0 })
+    await take(() => take(() => expect(take(() => 1)).rejects.toMatchObject({ code: 'locked' })))
+  })
+
+  test('the delay keeps an expired lock from the next caller', async () => {
+    let isCut = false
+    const cutOff = roomFor('delay', {
+      timeout: 1_000,
+      fetch: (url, init) => (isCut ? Promise.reject(new Error('cut')) : fetch(url, init)),
+    })
+    const room = roomFor('delay')
+    const work = async () => {
+      isCut = true
+      await expect.poll(() => room.lockHolders('leader'), { timeout: 60_000 }).toEqual([])
+      await expect(room.fenced('leader', () => 1, { wait: 0 })).rejects.toMatchObject({ code: 'locked' })
+    }
+    await room.set('opened', true)
+    const lost = cutOff.fenced('leader', work, { ttl: 3_000, delay: 60_000 })
+    await expect(lost).rejects.toMatchObject({ code: 'not_holder' })
+  })
+
+  test('options that cannot work are refused', async () => {
+    const room = roomFor('refused')
+    for (const options of [{ shared: true, permits: 2 }, { permits: 0 }, { delay: -1 }, { data: Number.NaN }]) {
+      await expect(room.fenced('k', () => 1, options)).rejects.toMatchObject({ code: 'bad_request' })
+    }
+  })
+})
