@@ -13,7 +13,7 @@ from ._claim import Claim
 from ._connection import VERSION as __version__  # noqa: N811
 from ._errors import ConclaveError, LockLost, Retry
 from ._locks import Lock
-from ._model import Author, Change, Entry, KeptMessage, Message, Peer, Status, StatusChange, Tally
+from ._model import Author, Change, Entry, KeptMessage, LockHolder, Message, Peer, Status, StatusChange, Tally
 from ._operations import WriteOptions
 from ._room import ConclaveRoom, Joining, join
 from ._signing import sign_token, verify_webhook
@@ -48,6 +48,7 @@ __all__ = [
     "Joining",
     "KeptMessage",
     "Lock",
+    "LockHolder",
     "LockLost",
     "Message",
     "Peer",

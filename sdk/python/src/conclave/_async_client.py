@@ -14,7 +14,8 @@ from ._change import in_place
 from ._credentials import Token
 from ._draft import Draft
 from ._http_async import AsyncTransport
-from ._model import Entry, KeptMessage, Peer, Tally, to_entry
+from ._http_lock import lock_terms
+from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
 from ._remote import Reads, Remote
 from ._transaction import AsyncTransaction
@@ -141,7 +142,17 @@ class AsyncStore:
         return await self._remote.transact(run, timeout)
 
     @contextlib.asynccontextmanager
-    async def fenced(self, key: str, *, wait: float | None = None, ttl: float = 15) -> AsyncIterator[AsyncFenced]:
+    async def fenced(
+        self,
+        key: str,
+        *,
+        wait: float | None = None,
+        ttl: float = 15,
+        shared: bool = False,
+        permits: int = 1,
+        data: object = None,
+        delay: float | None = None,
+    ) -> AsyncIterator[AsyncFenced]:
         """Hold a lock for an `async with` block, which gets a handle to write through.
 
         If the lock is lost, the block is cancelled and `async with` raises `LockLost`. The arguments are those of
@@ -149,13 +160,17 @@ class AsyncStore:
         """
         remote = self._remote
         lock = AsyncLock(cast(AsyncTransport, remote.transport), remote.room_path, (remote.store, key), ttl, wait)
-        await lock._through(remote.target, remote.guards).enter()
+        await lock._through(remote.target, remote.guards)._on_terms(lock_terms(shared, permits, data, delay)).enter()
         try:
             yield AsyncFenced(remote.under(lock), lock)
         except BaseException as error:
             await lock.exit(error)
             raise
         await lock.exit(None)
+
+    async def lock_holders(self, key: str) -> list[LockHolder]:
+        """Return who holds a lock, in the order of their grants. The list is empty if nobody does."""
+        return await self._remote.lock_holders(key)
 
     async def break_lock(self, key: str) -> bool:
         """Take a lock away from its holders, so that the next waiter gets it. Return whether anybody held it."""

@@ -24,7 +24,8 @@ class Write:
     """A call in the queue. Without `build` and `request`, it only waits for the calls before it."""
 
     build: Callable[[Draft], None] | None = None  # called before each attempt
-    request: str | None = None  # what has to be sent alone
+    request: str | None = None  # what needs a request of its own
+    concurrent: bool = False  # that request commutes with others of its kind, so they can be in flight together
     rebuilds: bool = False  # it depends on the local copy, so a conflict is a reason to try again
     guards: tuple[Lock, ...] = ()  # it is applied only while these locks are held
     leads: bool = False  # it must be the first of its batch
@@ -32,6 +33,10 @@ class Write:
     sent: bool = False  # the servers may have applied it
     overdue: Callable[[], None] | None = None  # ends it, if its timeout has passed during this attempt
     refusal: ConclaveError | None = None  # of the last attempt
+
+    @property
+    def is_barrier(self) -> bool:
+        return not self.build and not self.request
 
     @cached_property
     def result(self) -> asyncio.Future[Object]:

@@ -13,7 +13,8 @@ from ._change import in_place
 from ._draft import Draft
 from ._http import Transport
 from ._http_blocking import BlockingTransport, finish
-from ._model import Entry, KeptMessage, Peer, Tally, to_entry
+from ._http_lock import lock_terms
+from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
 from ._remote import Reads, Remote
 from ._transaction import Transaction, not_async
@@ -137,7 +138,17 @@ class BlockingStore:
         return finish(self._remote.transact(run, timeout))
 
     @contextlib.contextmanager
-    def fenced(self, key: str, *, wait: float | None = None, ttl: float = 15) -> Iterator[BlockingFenced]:
+    def fenced(
+        self,
+        key: str,
+        *,
+        wait: float | None = None,
+        ttl: float = 15,
+        shared: bool = False,
+        permits: int = 1,
+        data: object = None,
+        delay: float | None = None,
+    ) -> Iterator[BlockingFenced]:
         """Hold a lock for a `with` block, which gets a handle to write through.
 
         A thread cannot be interrupted, so a lost lock does not stop the block. Instead, the handle's writes, its
@@ -148,19 +159,38 @@ class BlockingStore:
             wait: How many seconds to wait before `lock_timeout` is raised. With 0, a lock that is taken raises
                 `locked`. By default, there is no limit.
             ttl: How many seconds the lock outlives this process, at least 1. A background thread renews it.
+            shared: Any number of callers can hold a shared lock at once. They exclude only those in another mode.
+            permits: How many callers can hold the lock at once, as in a semaphore.
+            data: A small JSON value that `lock_holders` shows while the lock is held, such as this process's address.
+            delay: If the lock expires, nobody gets it for this many seconds, so that the holder's last work can end.
         """
         remote = self._remote
         lock = BlockingLock(remote.transport, remote.room_path, (remote.store, key), ttl, wait, lends=False)
-        with lock._through(remote.target, remote.guards):
+        with lock._through(remote.target, remote.guards)._on_terms(lock_terms(shared, permits, data, delay)):
             yield BlockingFenced(remote.under(lock), lock)
 
-    def lock(self, key: str, *, wait: float | None = None, ttl: float = 15) -> BlockingLock:
+    def lock(
+        self,
+        key: str,
+        *,
+        wait: float | None = None,
+        ttl: float = 15,
+        shared: bool = False,
+        permits: int = 1,
+        data: object = None,
+        delay: float | None = None,
+    ) -> BlockingLock:
         """Like `fenced`, but without a handle.
 
         The code in the block can write the locked key, and other keys are protected only with `under=lock`.
         """
         lock = BlockingLock(self._remote.transport, self._remote.room_path, (self._remote.store, key), ttl, wait)
-        return lock._through(self._remote.target, self._remote.guards)
+        terms = lock_terms(shared, permits, data, delay)
+        return lock._through(self._remote.target, self._remote.guards)._on_terms(terms)
+
+    def lock_holders(self, key: str) -> list[LockHolder]:
+        """Return who holds a lock, in the order of their grants. The list is empty if nobody does."""
+        return finish(self._remote.lock_holders(key))
 
     def break_lock(self, key: str) -> bool:
         """Take a lock away from its holders, so that the next waiter gets it. Return whether anybody held it."""

@@ -124,9 +124,9 @@ class Transport(abc.ABC):
         target = target or Target()
         if target.lasting and method == "POST":
             query = {**(query or {}), "lasting": "true"}
-        path += f"?{urlencode(query)}" if query else ""
-        with contextlib.nullcontext() if method == "GET" or idempotent else borrowed_keys() as keys:
-            return await self._repeat(_Call(method, path, body, timeout, wait, target, returns, rounds), keys)
+        whole_path = f"{path}?{urlencode(query)}" if query else path
+        with contextlib.nullcontext() if method == "GET" or idempotent else borrowed_keys(path) as keys:
+            return await self._repeat(_Call(method, whole_path, body, timeout, wait, target, returns, rounds), keys)
 
     async def _repeat(self, call: _Call, keys: Keys | None) -> Object:
         body, wait, target = call.body, call.wait, call.target

@@ -1,8 +1,13 @@
-"""Numbered idempotency keys, of which the servers need to remember only the newest."""
+"""Numbered idempotency keys, of which the servers need to remember only the newest.
+
+Threads share all of this without a lock, which a fork or a signal handler could find taken. `dict.setdefault` and
+`next` of a counter are atomic.
+"""
 
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import secrets
 import time
@@ -12,31 +17,38 @@ _LONGEST_PAUSE = 60  # a process that is restored from a snapshot must not share
 
 
 class Keys:
-    """The keys of one call after another. So the newest number is also the lowest unanswered one, the floor."""
+    """In each room, the keys of one call after another. So its newest number is also the lowest unanswered one."""
 
     def __init__(self) -> None:
-        self._name, self._number, self._pid, self._used_at = "", 0, 0, 0.0
+        self._numbering = 0, "", itertools.count()  # the process, its name and its numbers, replaced together
+        self._used_at = 0.0
 
     def next(self) -> dict[str, str]:
-        """Return the headers of a new request. The servers will refuse late copies of all earlier ones."""
-        self._number += 1
-        if self._pid != os.getpid() or time.time() - self._used_at > _LONGEST_PAUSE:
-            self._name, self._number, self._pid = secrets.token_urlsafe(16), 0, os.getpid()
+        """Return the headers of a new request. Its room will refuse late copies of all earlier ones."""
+        used_at, numbering = self._used_at, self._numbering  # in this order, so that no outdated name looks recent
+        if numbering[0] != os.getpid() or time.time() - used_at > _LONGEST_PAUSE:
+            numbering = self._numbering = os.getpid(), secrets.token_urlsafe(16), itertools.count()
         self._used_at = time.time()
-        return {"Idempotency-Key": f"{self._name}.{self._number:016}", "Idempotency-Floor": str(self._number)}
+        _, name, numbers = numbering
+        number = next(numbers)
+        return {"Idempotency-Key": f"{name}.{number:016}", "Idempotency-Floor": str(number)}
 
 
-_free: list[Keys] = []  # threads share it: pop and append are atomic
+_sequences: dict[int, Keys] = {}
+_borrowers: dict[tuple[str, int], object] = {}  # the running writes, by their room and the index of their sequence
 
 
 @contextlib.contextmanager
-def borrowed_keys() -> Iterator[Keys]:
-    """Lend a sequence to a call. With a single one, a long wait for a lock would hold the floor down."""
+def borrowed_keys(path: str) -> Iterator[Keys]:
+    """Lend a write the first sequence that no running write to the room of its path uses.
+
+    A room keeps a floor for each name that it has seen, so it should see only as many as it has concurrent writes. With
+    a single sequence, a long wait for a lock would hold the floor down.
+    """
+    room, write, index = path.removeprefix("/v1/rooms/").partition("/")[0], object(), 0
+    while _borrowers.setdefault((room, index), write) is not write:
+        index += 1
     try:
-        keys = _free.pop()
-    except IndexError:
-        keys = Keys()
-    try:
-        yield keys
+        yield _sequences.get(index) or _sequences.setdefault(index, Keys())
     finally:
-        _free.append(keys)
+        del _borrowers[room, index]

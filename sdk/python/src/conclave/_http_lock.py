@@ -18,6 +18,7 @@ from ._errors import ConclaveError, bad_request, lock_lost, log
 from ._http import Target, Transport
 from ._http_outcome import is_final_refusal, is_silence
 from ._http_rounds import RoundOver, Rounds
+from ._json import Object, clone
 from ._model import Place
 from ._time import now
 
@@ -32,6 +33,12 @@ _held: ContextVar[tuple[HttpLock, ...]] = ContextVar("conclave_locks", default=(
 
 def held_in(transport: Transport, room_path: str) -> list[HttpLock]:
     return [lock for lock in _held.get() if lock._belongs_to(transport, room_path)]
+
+
+def lock_terms(shared: bool, permits: int, data: object, delay: float | None) -> Object:
+    """Return the fields of an acquire that differ from those of a plain exclusive lock."""
+    mode, semaphore = "shared" if shared else None, None if permits == 1 else permits
+    return present(mode=mode, permits=semaphore, data=clone(data), delay_ms=millis("delay", delay))
 
 
 def _caller() -> tuple[int, object, object]:
@@ -66,6 +73,7 @@ class HttpLock:
         self._lends = lends  # writes of the key in the block carry the fence, also without a handle
         self._owner = self._named = _Owner()  # requests have the name of the second
         self._instance: str | None = None
+        self._terms: Object = {}
         self._target = Target()
         self._guards: tuple[HttpLock, ...] = ()
         self._ended_room = False  # its block has ended the session
@@ -93,6 +101,11 @@ class HttpLock:
     def _through(self: L, target: Target, guards: tuple[HttpLock, ...]) -> L:
         """Take the session, and the outer locks, of the store through which this lock is acquired."""
         self._target, self._guards = target, guards
+        return self
+
+    def _on_terms(self: L, terms: Object) -> L:
+        """Take the result of `lock_terms`."""
+        self._terms = terms
         return self
 
     def _check_write(self) -> None:
@@ -173,7 +186,7 @@ class HttpLock:
 
     async def _ask(self, wait: float, timeout: float | None = None, rounds: Rounds | None = None) -> None:
         body = {"owner": self._named.name, "ttl_ms": millis("ttl", self._ttl), "wait_ms": millis("wait", wait)}
-        body |= present(instance=self._instance)
+        body |= self._terms | present(instance=self._instance)
         grant = await self._transport.request(
             "POST", self._path, body, wait=wait, timeout=timeout, target=self._target, returns="fence", rounds=rounds
         )

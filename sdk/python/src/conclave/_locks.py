@@ -229,7 +229,7 @@ class Locks:
 
     def release(self, place: Place, fence: int) -> asyncio.Future[Object]:
         body = dumps({"do": "release", "store": place[0], "key": place[1], "fence": fence})
-        return self._core.writer.enqueue(Write(request=body))
+        return self._core.writer.enqueue(Write(request=body, concurrent=True))
 
     def abandon(self, place: Place, acquire: Request) -> None:
         """Withdraw an acquire, and release its grant if it arrives nevertheless."""

@@ -52,6 +52,15 @@ class Peer:
 
 
 @dataclass(frozen=True)
+class LockHolder:
+    """Somebody who holds a lock: the fencing token and the time of the grant, and the `data` that it has attached."""
+
+    fence: int
+    since: datetime
+    data: Any = None
+
+
+@dataclass(frozen=True)
 class Change:
     """The new state of a key. `entry` is None if the key was deleted."""
 
@@ -129,6 +138,10 @@ def to_entry(e: Object) -> Entry:
     at, expires_at = to_time(e["at"]), to_time(e["expires_at"]) if "expires_at" in e else None
     value, by = clone(e["value"]), to_author(e["by"])
     return Entry(e["key"], value, e["version"], e["rev"], by, at, expires_at, e.get("bound_to"))
+
+
+def to_holder(h: Object) -> LockHolder:
+    return LockHolder(h["fence"], to_time(h["since"]), h.get("data"))
 
 
 def to_kept(m: Object) -> KeptMessage:

@@ -16,7 +16,7 @@ from ._http import Target, Transport
 from ._http_blocking import finish
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
-from ._model import KeptMessage, Peer, Place, Tally, to_kept, to_peer
+from ._model import KeptMessage, LockHolder, Peer, Place, Tally, to_holder, to_kept, to_peer
 from ._operations import WriteOptions, computed, may_end, message, operation, replacing, was_held
 from ._time import OVERTIME, backoff, now
 
@@ -237,11 +237,22 @@ class Remote:
         for lock in held_in(self.transport, self.room_path):
             lock._ended_room = True
 
+    def _lock_path(self, key: str) -> str:
+        return f"{self.room_path}/locks/{segment('store', self.store)}/{segment('key', key)}"
+
+    async def lock_holders(self, key: str) -> list[LockHolder]:
+        try:
+            lock = await self._request("GET", self._lock_path(key), returns="holders")
+        except ConclaveError as error:
+            if self._is_absent(error):
+                return []
+            raise
+        return [to_holder(holder) for holder in lock["holders"]]
+
     async def break_lock(self, key: str) -> bool:
         if self.guards:
             raise bad_request("the handle of a lock cannot break locks; use the room")
-        path = f"{self.room_path}/locks/{segment('store', self.store)}/{segment('key', key)}"
-        return await was_held(self._request("DELETE", path, query={"break": "true"}))
+        return await was_held(self._request("DELETE", self._lock_path(key), query={"break": "true"}))
 
     async def peers(self) -> list[Peer]:
         peers, _ = _joined(await self._pages(f"{self.room_path}/peers", "peers", {}, None), "peers")

@@ -80,7 +80,7 @@ class Store:
     async def fetch(self, key: str) -> Entry | None:
         """Read an entry from the servers. The read is linearizable, and also works for a key that is not watched."""
         body = dumps({"do": "get", "store": self._store, "key": key})
-        entry = (await Scope(self._core).submit(Write(request=body))).get("entry")
+        entry = (await Scope(self._core).submit(Write(request=body, concurrent=True))).get("entry")
         return to_entry(entry) if entry else None
 
     def to_dict(self, prefix: str = "") -> dict[str, Any]:

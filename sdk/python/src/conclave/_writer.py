@@ -1,12 +1,15 @@
 """The queue of a room's writes.
 
 One request is in flight at a time, so no write overtakes another. What has queued behind it goes in the next request.
+Only adjacent reads and releases are in flight together, as a group of separate requests.
 """
 
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections import OrderedDict
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from ._batch import Batch, Write
@@ -21,10 +24,13 @@ from ._errors import (
     unavailable,
 )
 from ._json import Object
+from ._tasks import finishes
 from ._time import OVERTIME, backoff, now
 
 if TYPE_CHECKING:
     from ._core import Core
+
+_LARGEST_GROUP = 128  # half of the responses that the servers remember for a client
 
 
 class Writer:
@@ -84,12 +90,45 @@ class Writer:
             await core.connection.changed.until(lambda: (self._queue and core.ready) or core.closed)
             if core.closed:
                 return
-            refusal = await self._attempt()
+            self._open_barriers()
+            group = list(itertools.islice(itertools.takewhile(lambda w: w.concurrent, self._unsent()), _LARGEST_GROUP))
+            refusal = await (self._attempt_group(group) if group else self._attempt())
             for end in [write.overdue for write in self._queue if write.overdue]:
                 end()
             failures = failures + 1 if refusal else 0
             if refusal and (refusal.retry == "safe" or failures > 2):
                 await asyncio.sleep(retry_after(refusal) + backoff(failures, 0.005, 0.3))
+
+    def _open_barriers(self) -> None:
+        """End the barriers that have nothing left before them."""
+        for write in list(itertools.takewhile(lambda w: w.is_barrier or w.result.done(), self._queue)):
+            self._settle(write, {})
+
+    def _unsent(self) -> Iterator[Write]:
+        """Yield what is to be sent. A barrier waits only for what is before it, so it holds up nothing behind it."""
+        return (write for write in self._queue if not write.is_barrier and not write.result.done())
+
+    async def _attempt_group(self, group: list[Write]) -> ConclaveError | None:
+        """Like `_attempt`, with a request for each write. Later writes wait for all responses."""
+        core, sent_at = self._core, now()
+        responses = []
+        for write in group:
+            write.sent = True
+            responses.append(core.connection.request(str(write.request), "write").response)
+        self._in_flight = True
+        try:
+            for response in reversed(responses):  # the last one usually arrives last
+                await finishes(response, None)
+        finally:
+            self._in_flight = False
+        if any(not response.exception() for response in responses):
+            core.lease.confirm(sent_at)
+            await core.connection.changed.until(lambda: core.complete or core.closed)
+        for write, response in zip(group, responses, strict=True):
+            error = response.exception()
+            self._conclude(write, error if isinstance(error, ConclaveError) else response.result())
+        refusals = [write.refusal for write in group if write.refusal and not write.result.done()]
+        return max(refusals, key=retry_after, default=None)
 
     async def _attempt(self) -> ConclaveError | None:
         """Try the first writes once. Return the refusal if it is a reason to pause before the next attempt."""
@@ -98,7 +137,7 @@ class Writer:
             for write in waiting:
                 if write.result.done():
                     del self._queue[write]
-                elif not batch.add(write):
+                elif not write.is_barrier and not batch.add(write):
                     break
         except (KeyboardInterrupt, SystemExit):
             raise
