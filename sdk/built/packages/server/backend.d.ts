@@ -1,4 +1,5 @@
 import { type RoomOptions } from './api.js';
+import type { Fetch } from './fetch.js';
 import { type ListedRoom } from './list-rooms.js';
 import { ServerRoom } from './room.js';
 import { type Claims, type SigningKey } from './token.js';
@@ -12,8 +13,8 @@ export interface BackendOptions {
     token?: string | ((room: string) => string | Promise<string>);
     /** How long a call keeps retrying, in milliseconds. Default: 15,000. */
     timeout?: number;
-    /** Replaces the global `fetch`, for example to trust a private CA. */
-    fetch?: (url: string, init: RequestInit) => Promise<Response>;
+    /** Replaces the global `fetch`. On Node, `nodeFetch` from `@conclave/server/node` is much faster. */
+    fetch?: Fetch;
 }
 /** Your backend's access to a cluster. */
 export interface Backend {

@@ -7,8 +7,9 @@
 export { ConclaveError, DELETE, type Entry, type ErrorCode, type Peer, type RoomType } from '../client/index.js';
 export type { RoomOptions } from './api.js';
 export { type Backend, type BackendOptions, createBackend } from './backend.js';
+export type { Fetch, FetchResponse } from './fetch.js';
 export type { ListedRoom } from './list-rooms.js';
-export type { LockOptions } from './lock.js';
+export type { LockHolder, LockOptions } from './lock.js';
 export type { OpenOptions, RoomInfo, ServerRoom } from './room.js';
 export type { HeldLock, ServerStore } from './store.js';
 export { type Claims, type SigningKey, signToken } from './token.js';

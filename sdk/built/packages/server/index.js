@@ -1,14 +1,10 @@
-var __defProp = Object.defineProperty;
-var __typeError = (msg) => {
-  throw TypeError(msg);
-};
-var __defNormalProp = (obj, key, value) => key in obj ? __defProp(obj, key, { enumerable: true, configurable: true, writable: true, value }) : obj[key] = value;
-var __publicField = (obj, key, value) => __defNormalProp(obj, typeof key !== "symbol" ? key + "" : key, value);
-var __accessCheck = (obj, member, msg) => member.has(obj) || __typeError("Cannot " + msg);
-var __privateGet = (obj, member, getter) => (__accessCheck(obj, member, "read from private field"), getter ? getter.call(obj) : member.get(obj));
-var __privateAdd = (obj, member, value) => member.has(obj) ? __typeError("Cannot add the same private member more than once") : member instanceof WeakSet ? member.add(obj) : member.set(obj, value);
-var __privateSet = (obj, member, value, setter) => (__accessCheck(obj, member, "write to private field"), setter ? setter.call(obj, value) : member.set(obj, value), value);
-var __privateMethod = (obj, member, method) => (__accessCheck(obj, member, "access private method"), method);
+import {
+  __privateAdd,
+  __privateGet,
+  __privateMethod,
+  __privateSet,
+  __publicField
+} from "./chunk-RGIOIEUU.js";
 
 // src/index.ts
 import { ConclaveError as ConclaveError8, DELETE as DELETE2 } from "../client/index.js";
@@ -47,6 +43,11 @@ function copy(value) {
 function checkOptions(options, known) {
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(", ")}`);
+}
+function refuseWhile(options) {
+  if (Object(options).while !== void 0) {
+    throw badRequest('there is no option "while"; read the keys of the condition in transact');
+  }
 }
 
 // src/api.ts
@@ -151,15 +152,15 @@ var RoomApi = class _RoomApi {
 async function listRooms(transport, prefix) {
   if (typeof prefix !== "string" || prefix.includes("*"))
     throw badRequest(`${JSON.stringify(prefix)} is not a prefix: pass a string without *`);
-  const rooms = [];
+  const rooms2 = [];
   let after;
   do {
     const call = { method: "GET", query: { prefix: prefix || void 0, limit: 1e3, after }, returns: "rooms" };
     const page = await transport.request(`${prefix}*`, "/v1/rooms", call);
-    rooms.push(...page.rooms);
+    rooms2.push(...page.rooms);
     after = page.next;
   } while (after);
-  return rooms;
+  return rooms2;
 }
 
 // src/store.ts
@@ -330,25 +331,36 @@ var Liveness = class {
 var longestPause = 6e4;
 var Sequence = class {
   constructor() {
-    __publicField(this, "name", crypto.randomUUID());
+    __publicField(this, "name", "");
     __publicField(this, "next", 0);
-    __publicField(this, "usedAt", 0);
+    __publicField(this, "usedAt", -Infinity);
   }
-  /** Gives a request the next key. The servers will refuse late copies of all earlier ones. */
+  /** Gives a request the next key. Its room will refuse late copies of all earlier ones. */
   number(headers) {
-    headers.set("Idempotency-Key", `${this.name}.${String(this.next).padStart(16, "0")}`);
-    headers.set("Idempotency-Floor", String(this.next++));
-    this.usedAt = Date.now();
+    const now = Date.now();
+    if (now - this.usedAt >= longestPause) {
+      this.name = crypto.randomUUID();
+      this.next = 0;
+    }
+    this.usedAt = now;
+    headers["Idempotency-Key"] = `${this.name}.${String(this.next).padStart(16, "0")}`;
+    headers["Idempotency-Floor"] = String(this.next++);
   }
 };
-var free = [];
-async function withSequence(write) {
-  const last = free.pop();
-  const keys = last && Date.now() - last.usedAt < longestPause ? last : new Sequence();
+var sequences = [];
+var rooms = /* @__PURE__ */ new Map();
+async function withSequence(name, write) {
+  const room = rooms.get(name) ?? { lent: [], count: 0 };
+  rooms.set(name, room);
+  const index = room.count === room.lent.length ? room.count : room.lent.indexOf(false);
+  room.lent[index] = true;
+  room.count++;
+  sequences[index] ?? (sequences[index] = new Sequence());
   try {
-    return await write(keys);
+    return await write(sequences[index]);
   } finally {
-    free.push(keys);
+    room.lent[index] = false;
+    if (--room.count === 0) rooms.delete(name);
   }
 }
 
@@ -379,25 +391,25 @@ var Transport = class {
   }
   /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
   async request(room, roomPath, call) {
-    const hangUp = new AbortController();
-    const repeat = (keys) => this.repeat(room, roomPath, call, hangUp.signal, keys);
+    const open = /* @__PURE__ */ new Set();
+    const repeat = (keys) => this.repeat(room, roomPath, call, open, keys);
     try {
-      return await (call.method === "GET" || call.repeatable ? repeat() : withSequence(repeat));
+      return await (call.method === "GET" || call.repeatable ? repeat() : withSequence(room, repeat));
     } finally {
-      if (call.wait) hangUp.abort();
+      for (const attempt of open) attempt.abort();
     }
   }
   /** Only a write has `keys`. */
-  async repeat(room, roomPath, call, over, keys) {
+  async repeat(room, roomPath, call, open, keys) {
     const { method, wait = 0, timeout = this.options.timeout, settledBy } = call;
     const age = stopwatch();
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1e3));
     const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => v === void 0 ? [] : [[k, String(v)]]);
     const path = `${roomPath}${call.path ?? ""}${query.length ? `?${new URLSearchParams(query)}` : ""}`;
-    let body = call.body && withDigits(toJSON(call.body));
-    const headers = new Headers(body ? { "Content-Type": "application/json" } : {});
+    let body = call.body && !wait ? withDigits(toJSON(call.body)) : void 0;
+    const headers = call.body ? { "Content-Type": "application/json" } : {};
     if (!wait) keys?.number(headers);
-    if (call.session) headers.set("Conclave-Session", call.session);
+    if (call.session) headers["Conclave-Session"] = call.session;
     let unsure = false;
     let queued = false;
     let previous;
@@ -406,7 +418,7 @@ var Transport = class {
       let result;
       try {
         const token = await this.options.token(room);
-        if (token) headers.set("Authorization", `Bearer ${token.trim()}`);
+        if (token) headers.Authorization = bearer(token);
       } catch (error) {
         if (!unsure && !queued) throw error;
         result = new ConclaveError4("unauthenticated", `no token for a retry: ${error}`, "safe");
@@ -420,7 +432,7 @@ var Transport = class {
       }
       if (!result) {
         const patience2 = Math.max(1, Math.min(timeout + wait - age(), responseTimeout + asked));
-        const attempt = this.exchange(node, path, { method, headers: new Headers(headers), body }, patience2, call, over);
+        const attempt = this.exchange(node, path, { method, headers: new Headers(headers), body }, patience2, call, open);
         result = await this.follow(attempt, node, call, left > asked).catch((error) => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
         });
@@ -451,6 +463,7 @@ var Transport = class {
    * stays open, and if it still gets the lock, so does the next one.
    */
   async follow(attempt, node, call, oneRound) {
+    if (!oneRound && !call.moveOnAfter) return attempt;
     let timer;
     const roundOver = new Promise((done) => {
       if (oneRound) timer = setTimeout(() => done(void 0), waitRound);
@@ -462,13 +475,12 @@ var Transport = class {
     if (this.current === node) this.current = (node + 1) % this.servers.length;
   }
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  async exchange(node, path, init, patience2, call, over) {
+  async exchange(node, path, init, patience2, call, open) {
     const server = this.servers[node];
     const { fetch: fetch2 } = this.options;
     const stop = new AbortController();
-    const abort = () => stop.abort();
-    const timer = setTimeout(abort, patience2);
-    over.addEventListener("abort", abort);
+    const timer = setTimeout(() => stop.abort(), patience2);
+    open.add(stop);
     let silent = false;
     const unwatch = this.liveness.watch(node, (successor) => {
       if (this.current === node) this.current = successor;
@@ -491,11 +503,16 @@ var Transport = class {
       return new ConclaveError4("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
     } finally {
       clearTimeout(timer);
-      over.removeEventListener("abort", abort);
+      open.delete(stop);
       unwatch();
     }
   }
 };
+function bearer(token) {
+  const text = token.trim();
+  if (/[\0\r\n\u0100-\uffff]/.test(text)) throw badRequest("token: it has a character that no header can have");
+  return `Bearer ${text}`;
+}
 function canBuild(url, init) {
   try {
     return !!new Request(url, init);
@@ -505,15 +522,16 @@ function canBuild(url, init) {
 }
 
 // src/lock.ts
+var lockPath = (store, key) => `/locks/${segment("store", store)}/${segment("key", key)}`;
 var sessionOver = "the room's session has ended";
 async function withLock(api, { store, key, guardsAll }, work, options) {
-  checkOptions(options, ["ttl", "wait"]);
-  const { ttl = 15e3, wait = 3e4 } = options;
+  checkOptions(options, ["ttl", "wait", "shared", "permits", "data", "delay"]);
+  const { ttl = 15e3, wait = 3e4, shared, permits, data, delay } = options;
   const { owner = crypto.randomUUID(), fences = {}, guards = [] } = api.held ?? {};
   if (Object.hasOwn(fences[store] ?? {}, key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
-  const path = `/locks/${segment("store", store)}/${segment("key", key)}`;
-  const grant = await acquire(api, path, owner, ttl, wait);
+  const terms = { mode: shared ? "shared" : void 0, permits, data: data && copy(data), delay_ms: delay };
+  const grant = await acquire(api, lockPath(store, key), owner, ttl, wait, terms);
   const { fence } = grant;
   const lease = new Lease(key, ttl, () => grant.age(), grant.renew);
   const session = { room: api.room, endedHere: false };
@@ -538,14 +556,14 @@ async function withLock(api, { store, key, guardsAll }, work, options) {
   lease.signal.throwIfAborted();
   return result;
 }
-async function acquire(api, path, owner, ttl, wait) {
+async function acquire(api, path, owner, ttl, wait, terms) {
   const until = performance.now() + wait;
   let instance = api.held && crypto.randomUUID();
   for (let left = wait; ; ) {
     let grant;
     try {
       const age = stopwatch();
-      const body = { owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) };
+      const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) };
       const call = { method: "POST", path, body, wait: left, returns: "fence", settledBy: settleLocks };
       const { fence } = await api.call(call);
       grant = new Grant(api, path, owner, ttl, fence, age);
@@ -639,7 +657,7 @@ function putOperation(store, key, value, options) {
   return { do: "put", store, key, value: copy(value), ttl_ms: options.ttl, if: condition };
 }
 var atomics = {
-  add: ["by", "path", "min", "max"],
+  add: ["by", "path", "min", "max", "ttl"],
   append: ["values", "path", "unique", "maxLength"],
   remove: ["values", "path"],
   update: ["value"]
@@ -647,8 +665,8 @@ var atomics = {
 function atomicOperation(verb, store, key, operand, options = {}) {
   const [field, ...known] = atomics[verb];
   checkOptions(options, [...known, "initial"]);
-  const { maxLength, ...rest } = copy(options);
-  const operation = { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ...rest };
+  const { maxLength, ttl, ...rest } = copy(options);
+  const operation = { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ttl_ms: ttl, ...rest };
   return verb === "remove" ? { ...operation, values: exactCopy(operand) } : operation;
 }
 function refuseComputed(op) {
@@ -796,13 +814,13 @@ var _ServerStore = class _ServerStore {
   async set(key, value, options = {}) {
     await __privateGet(this, _api).commit([putOperation(__privateGet(this, _name), key, value, options)]);
   }
-  /** Deletes a key, if it exists. */
-  async delete(key) {
+  async delete(key, options) {
+    refuseWhile(options);
     await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key }]);
   }
   /**
    * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
-   * or for an integer that JavaScript would round.
+   * or for an integer that JavaScript would round. With `ttl`, each call restarts the entry's TTL.
    */
   async add(key, by, options) {
     const results = await __privateGet(this, _api).apply([atomicOperation("add", __privateGet(this, _name), key, by, options)]);
@@ -821,11 +839,8 @@ var _ServerStore = class _ServerStore {
   async update(key, fields, options) {
     await __privateGet(this, _api).apply([atomicOperation("update", __privateGet(this, _name), key, fields, options)]);
   }
-  /**
-   * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
-   * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
-   */
-  change(key, change) {
+  async change(key, change, options) {
+    refuseWhile(options);
     return transact(__privateGet(this, _api), __privateGet(this, _name), async (tx) => {
       const entry = await tx.stored(key);
       if (entry && hasRoundedInteger(entry)) {
@@ -845,13 +860,8 @@ var _ServerStore = class _ServerStore {
       return value;
     });
   }
-  /**
-   * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
-   * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
-   * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
-   * If the session that it has read ends, the call rejects with `session_ended`.
-   */
-  transact(work) {
+  async transact(work, options) {
+    refuseWhile(options);
     return transact(__privateGet(this, _api), __privateGet(this, _name), (tx) => work(tx));
   }
   /**
@@ -866,10 +876,15 @@ var _ServerStore = class _ServerStore {
   lock(key, work, options = {}) {
     return __privateMethod(this, _ServerStore_instances, hold_fn).call(this, key, false, work, options);
   }
+  /** Lists who holds a lock, in the order of their grants. The list is empty if nobody does. */
+  async lockHolders(key) {
+    const lock = await __privateGet(this, _api).read(lockPath(__privateGet(this, _name), key), "holders");
+    return (lock?.holders ?? []).map(({ fence, since, data }) => ({ fence, since, data }));
+  }
   /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
   async breakLock(key) {
     if (__privateGet(this, _api).held) throw badRequest("the handle of a lock cannot break locks; use the room");
-    const path = `/locks/${segment("store", __privateGet(this, _name))}/${segment("key", key)}`;
+    const path = lockPath(__privateGet(this, _name), key);
     try {
       await __privateGet(this, _api).call({ method: "DELETE", path, query: { break: true } });
       return true;
@@ -983,8 +998,8 @@ async function signToken(key, claims) {
   const secret = secretOf(key);
   checkOptions(claims, ["user", "room", "role", "name", "ref", "vars", "profile", "audience", "ttl"]);
   const { user, audience, ttl = 6e5, ...rest } = claims;
-  const rooms = [claims.room].flat();
-  for (const [name, values] of Object.entries({ user: [user], role: [claims.role], room: rooms })) {
+  const rooms2 = [claims.room].flat();
+  for (const [name, values] of Object.entries({ user: [user], role: [claims.role], room: rooms2 })) {
     if (!values.length || values.some((value) => typeof value !== "string" || !value)) {
       throw badRequest(`${name}: must be a string that is not empty`);
     }
@@ -996,6 +1011,18 @@ async function signToken(key, claims) {
   const signed = [header2, payload].map((part) => base64url(utf8(JSON.stringify(part)))).join(".");
   const signature = await crypto.subtle.sign("HMAC", await hmacKey(utf8(secret)), utf8(signed));
   return `${signed}.${base64url(new Uint8Array(signature))}`;
+}
+function backendTokens(key) {
+  let recent = { second: 0, tokens: /* @__PURE__ */ new Map() };
+  return (room) => {
+    const second = Math.floor(Date.now() / 1e3);
+    if (second !== recent.second) recent = { second, tokens: /* @__PURE__ */ new Map() };
+    const { tokens } = recent;
+    return tokens.get(room) ?? signToken(key, { user: "backend", role: "server", room }).then((token) => {
+      tokens.set(room, token);
+      return token;
+    });
+  };
 }
 
 // src/webhook.ts
@@ -1054,13 +1081,14 @@ function createBackend(options) {
   checkOptions(options, ["servers", "key", "token", "timeout", "fetch"]);
   const { servers, key, token, timeout = 15e3 } = options;
   if (key) secretOf(key);
+  const ownToken = key && backendTokens(key);
   const transport = new Transport({
     servers,
     timeout,
     fetch: options.fetch ?? ((url, init) => fetch(url, init)),
     token: (room) => {
       if (token) return typeof token === "function" ? token(room) : token;
-      return key && signToken(key, { user: "backend", role: "server", room });
+      return ownToken?.(room);
     }
   });
   return {

@@ -1,3 +1,4 @@
+import type { Fetch } from './fetch.js';
 /** Tells a node that has fallen silent from a slow request or a slow link. */
 export declare class Liveness {
     private readonly servers;
@@ -5,7 +6,7 @@ export declare class Liveness {
     /** When each node has last responded. */
     private readonly heard;
     private readonly checks;
-    constructor(servers: string[], fetch: (url: string, init: RequestInit) => Promise<Response>);
+    constructor(servers: string[], fetch: Fetch);
     heardFrom(node: number): void;
     /** Calls `leave` if a node ignores a probe that another one responds to. Returns a function that ends the watch. */
     watch(node: number, leave: (successor: number) => void): () => void;

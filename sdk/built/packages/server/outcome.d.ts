@@ -1,4 +1,5 @@
 import { ConclaveError } from '../client/index.js';
+import type { FetchResponse } from './fetch.js';
 /** The servers give these refusals only after they have looked for an earlier copy of the request. */
 export declare const remembered: string[];
 /** The end of the session leaves no lock, whatever an earlier copy has done. */
@@ -12,4 +13,4 @@ export declare const unknownOutcome: (message: string) => ConclaveError;
  */
 export declare function verdict(last: ConclaveError, unsure: boolean, settledBy?: string[]): ConclaveError;
 /** Returns the body of a success, which must have the field `returns`, or else the error. */
-export declare function interpret(server: string, response: Response, text: string, returns: string): object;
+export declare function interpret(server: string, response: FetchResponse, text: string, returns: string): object;

@@ -1,5 +1,5 @@
 import { type AddOptions, type AmountFor, type AppendOptions, DELETE, type Entry, type FieldAt, type ItemsFor, type KeyOf, type LockOf, type Path, type PathOption, type PrefixOf, type TxOperations, type UpdateFor } from '../client/index.js';
-import { type LockOptions } from './lock.js';
+import { type LockHolder, type LockOptions } from './lock.js';
 import { type ServerTx, type SetOptions, type Under } from './transaction.js';
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
 export interface HeldLock<S extends object> {
@@ -25,11 +25,11 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     delete(key: KeyOf<S>): Promise<void>;
     /**
      * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
-     * or for an integer that JavaScript would round.
+     * or for an integer that JavaScript would round. With `ttl`, each call restarts the entry's TTL.
      */
     add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & {
         initial?: S[K];
-    }): Promise<number>;
+    } & Pick<SetOptions, 'ttl'>): Promise<number>;
     /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
     append<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: AppendOptions<P> & {
         initial?: S[K];
@@ -62,6 +62,8 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     fenced<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options?: LockOptions): Promise<T>;
     /** Like `fenced`, which you should prefer. Here, the lock protects only the writes of the locked key. */
     lock<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options?: LockOptions): Promise<T>;
+    /** Lists who holds a lock, in the order of their grants. The list is empty if nobody does. */
+    lockHolders(key: LockOf<S>): Promise<LockHolder[]>;
     /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
     breakLock(key: LockOf<S>): Promise<boolean>;
 }

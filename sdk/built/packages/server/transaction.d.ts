@@ -29,7 +29,7 @@ export interface ServerTx<S> {
 }
 export declare function putOperation(store: string, key: string, value: unknown, options: SetOptions): Clause;
 declare const atomics: {
-    readonly add: readonly ["by", "path", "min", "max"];
+    readonly add: readonly ["by", "path", "min", "max", "ttl"];
     readonly append: readonly ["values", "path", "unique", "maxLength"];
     readonly remove: readonly ["values", "path"];
     readonly update: readonly ["value"];

@@ -1,3 +1,4 @@
+import type { Fetch } from './fetch.js';
 /** One request to the HTTP API. */
 export interface Call {
     method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
@@ -26,7 +27,7 @@ export interface TransportOptions {
     servers: string | string[];
     token: (room: string) => string | undefined | Promise<string | undefined>;
     timeout: number;
-    fetch: (url: string, init: RequestInit) => Promise<Response>;
+    fetch: Fetch;
 }
 /** Reports whether an attempt has ended because its node fell silent. */
 export declare const isSilence: (error: unknown) => boolean;
