@@ -312,12 +312,15 @@ export interface components {
             set?: components["schemas"]["Values"];
             delete?: components["schemas"]["Key"][];
             fences?: components["schemas"]["Fences"];
+            as_put?: components["schemas"]["AsPut"];
             id: components["schemas"]["RequestID"];
         };
         /** @description Values by key. */
         Values: {
             [key: string]: components["schemas"]["Value"];
         };
+        /** @description A merge clears the TTL and the binding of each key that it sets, as a `put` does. Otherwise it keeps them. It needs the feature `merge_as_put`. */
+        AsPut: boolean;
         /** @description Replaces the contents of a store. */
         ReplaceRequest: {
             /** @constant */
@@ -469,6 +472,7 @@ export interface components {
             set?: components["schemas"]["Values"];
             delete?: components["schemas"]["Key"][];
             fences?: components["schemas"]["Fences"];
+            as_put?: components["schemas"]["AsPut"];
         } | {
             /** @constant */
             do: "replace";
@@ -575,6 +579,8 @@ export interface components {
             /** @constant */
             do: "unwatch";
             watch: components["schemas"]["RequestID"];
+            /** @description Removes only the filter at this index of that request's list. Nodes before 0.10.0 refuse it. */
+            filter?: number;
         };
         /** @description Starts a live tally of the keys under a prefix. Its first frame comes before the response. */
         TallyRequest: {
