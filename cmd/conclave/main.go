@@ -9,6 +9,8 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"runtime"
+	"slices"
 
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/node"
@@ -19,9 +21,21 @@ var version string
 
 func main() {
 	cli.Version = cmp.Or(version, cli.Version)
-	if len(os.Args) > 1 && os.Args[1] == "serve" {
-		node.CoarsenTimers()
-		node.AbortOnCrash()
+	if slices.Contains(os.Args[1:], "serve") {
+		prepareIfServing(os.Args[1:])
 	}
 	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+}
+
+// prepareIfServing sets up the whole process for a node, if the command is serve. Flags may precede the command's name.
+func prepareIfServing(args []string) {
+	runtime.LockOSThread() // CoarsenTimers must run on the main thread
+	defer runtime.UnlockOSThread()
+	root, _ := newRoot()
+	cmd, _, err := root.Find(args)
+	if err == nil && cmd.Name() == "serve" {
+		node.CoarsenTimers()
+		node.AbortOnCrash()
+		node.IgnoreStraySignals()
+	}
 }

@@ -77,7 +77,8 @@ a second cluster, and uses --join only when the addresses that it knows do not r
 The node prints "conclave NAME ready" on stdout when it is serving clients. SIGTERM and
 SIGINT shut it down gracefully: it sends its clients to other nodes, transfers
 leadership and closes its log. A second signal ends the process immediately, which is
-safe: no acknowledged write is lost.
+safe: no acknowledged write is lost. The node ignores SIGPIPE, and also SIGHUP unless it
+runs in a terminal. Keys and certificates reload by themselves.
 
 Exit codes:
   0  a signal stopped the node, or it was removed from the cluster
@@ -87,7 +88,8 @@ Exit codes:
   4  the data directory is damaged, is a copy, or belongs to another node or to a
      second cluster
 Restart the node after exit code 3. Codes 2 and 4 need an operator's attention first.
-On Linux, a crash prints its stack and ends with SIGABRT, so restart after a signal too.`,
+On Linux, a crash prints its stack and ends with SIGABRT, so restart after a signal too.
+A crash exits with 2 only on other systems, or if the node is process 1 of a container.`,
 		Example: `  conclave serve --id n1 --data n1 --bootstrap-expect 1
   conclave serve --id n2 --data n2 --http 127.0.0.1:7401 --peer 127.0.0.1:7501 --join 127.0.0.1:7500`,
 		Args: cli.OnlyFlags,
@@ -112,7 +114,10 @@ On Linux, a crash prints its stack and ends with SIGABRT, so restart after a sig
 			// at once.
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			go func() { <-ctx.Done(); stop() }()
+			go func() {
+				logHangups(ctx.Done(), logger)
+				stop()
+			}()
 			if o.untilStdinEnds {
 				go func() {
 					_, _ = io.Copy(io.Discard, cmd.InOrStdin())
