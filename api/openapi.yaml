@@ -1405,7 +1405,7 @@ paths:
       parameters:
         - name: If-Match
           in: header
-          description: The `rev` of the current webhook.
+          description: The `ETag` of the current webhook, which is its `rev`.
           schema: {$ref: "#/components/schemas/Tag"}
         - name: If-None-Match
           in: header
@@ -1867,7 +1867,12 @@ components:
       content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}
     WebhookResponse:
       description: The webhook's current settings and status.
-      headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+      headers:
+        Conclave-Rev: {$ref: "#/components/headers/Rev"}
+        ETag:
+          description: The `rev` of the webhook's settings, for `If-Match`.
+          required: true
+          schema: {$ref: "#/components/schemas/Tag"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Webhook"}}}
     BadRequest:
       description: >-
@@ -3699,6 +3704,15 @@ components:
       properties:
         <<: *totals
         used: {$ref: "#/components/schemas/Totals"}
+        lasting:
+          description: The limits `lasting_rooms` and `lasting_bytes` on all persistent rooms together, and their usage.
+          type: object
+          properties:
+            rooms: {type: integer, format: int64}
+            bytes: {type: integer, format: int64}
+            used_rooms: {type: integer, format: int64}
+            used_bytes: {type: integer, format: int64}
+          required: [rooms, bytes, used_rooms, used_bytes]
       required: [rooms, bytes, peers, used]
     LogLevel:
       type: object

@@ -31,6 +31,11 @@ const allLasting = "\x00"
 // lastingPart returns the part of a limit that is for lasting sessions; 0 if there is no limit.
 func lastingPart(limit int) int { return min(limit, max(1, limit/lastingShare)) }
 
+// LastingLimits returns the limits on all persistent rooms together. Their peers have no limit of their own.
+func (v *View) LastingLimits() Totals {
+	return Totals{Rooms: lastingPart(v.s.most.Rooms), Bytes: lastingPart(v.s.most.Bytes)}
+}
+
 // SilentSince returns since when a lasting session has had no peer, no lock and no write, in Unix ms, for display. It
 // is 0 for all other sessions.
 func (s *Session) SilentSince() int64 {

@@ -270,9 +270,21 @@ func overTotal(limit string, most, actual int, reason string) *Refusal {
 // FullestShares returns, for each total, how much of its share the caller uses that holds the most: 1 is all of it. It
 // is 0 without a limit.
 func (v *View) FullestShares() (rooms, bytes, peers float64) {
+	return fullestShares(v.s.callers.scan, v.s.most)
+}
+
+// FullestLastingShares is like FullestShares, for the limits on persistent rooms.
+func (v *View) FullestLastingShares() (rooms, bytes float64) {
+	rooms, bytes, _ = fullestShares(v.s.lasting.scan, v.LastingLimits())
+	return rooms, bytes
+}
+
+func fullestShares(scan func(string, string, func(string, Totals) bool), limits Totals) (rooms, bytes, peers float64) {
 	var top Totals
-	v.s.callers.scan("", "", func(_ string, t Totals) bool {
-		top = Totals{max(top.Rooms, t.Rooms), max(top.Bytes, t.Bytes), max(top.Peers, t.Peers)}
+	scan("", "", func(address string, t Totals) bool {
+		if address != allLasting {
+			top = Totals{max(top.Rooms, t.Rooms), max(top.Bytes, t.Bytes), max(top.Peers, t.Peers)}
+		}
 		return true
 	})
 	used := func(held, most int) float64 {
@@ -281,7 +293,7 @@ func (v *View) FullestShares() (rooms, bytes, peers float64) {
 		}
 		return float64(held) / float64(max(1, most/callerShare))
 	}
-	return used(top.Rooms, v.s.most.Rooms), used(top.Bytes, v.s.most.Bytes), used(top.Peers, v.s.most.Peers)
+	return used(top.Rooms, limits.Rooms), used(top.Bytes, limits.Bytes), used(top.Peers, limits.Peers)
 }
 
 // spare returns how many more bytes may count for an address.

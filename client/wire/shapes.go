@@ -322,7 +322,16 @@ type Totals struct {
 // and what they hold now.
 type ClusterLimits struct {
 	Totals
-	Used Totals `json:"used"`
+	Used    Totals         `json:"used"`
+	Lasting *LastingLimits `json:"lasting,omitempty"` // nil from nodes before 0.10.0
+}
+
+// LastingLimits are the limits on all persistent rooms together (0: there is no limit), and their usage.
+type LastingLimits struct {
+	Rooms     int `json:"rooms"`
+	Bytes     int `json:"bytes"`
+	UsedRooms int `json:"used_rooms"`
+	UsedBytes int `json:"used_bytes"`
 }
 
 // LogLevel is the answer of /v1/log-level: debug, info, warn or error.

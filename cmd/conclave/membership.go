@@ -70,7 +70,8 @@ func newClusterLimits(conn *cli.Connection) *cobra.Command {
 		Short: "Show or change the cluster-wide limits",
 		Long: `Show the limits on all rooms together, and the current usage. Pass a flag to change a
 limit. A value of 0 restores the default, which depends on the memory of the smallest
-node.`,
+node. lasting_rooms and lasting_bytes limit the persistent rooms, and are always half of
+rooms and bytes.`,
 		Args: cobra.NoArgs,
 	}
 	for _, name := range []string{"rooms", "bytes", "peers"} {
@@ -97,6 +98,10 @@ node.`,
 			cli.Row(w, "rooms", limits.Used.Rooms, limits.Rooms)
 			cli.Row(w, "bytes", limits.Used.Bytes, limits.Bytes)
 			cli.Row(w, "peers", limits.Used.Peers, limits.Peers)
+			if l := limits.Lasting; l != nil {
+				cli.Row(w, "lasting_rooms", l.UsedRooms, l.Rooms)
+				cli.Row(w, "lasting_bytes", l.UsedBytes, l.Bytes)
+			}
 		})
 	})
 	return cmd

@@ -181,6 +181,10 @@ func (s *Handlers) GetClusterLimits(c *gin.Context, in *web.Input) error {
 func answerClusterLimits(c *gin.Context, v *fsm.View) error {
 	held, most := v.Totals()
 	limits := wire.ClusterLimits{Totals: wire.Totals(most), Used: wire.Totals(held)}
+	held, most = v.Lasting(), v.LastingLimits()
+	limits.Lasting = &wire.LastingLimits{
+		Rooms: most.Rooms, Bytes: most.Bytes, UsedRooms: held.Rooms, UsedBytes: held.Bytes,
+	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(limits))
 }
 

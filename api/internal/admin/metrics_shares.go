@@ -19,9 +19,12 @@ func (shareCollector) Describe(ch chan<- *prometheus.Desc) { ch <- descShare }
 
 func (c shareCollector) Collect(ch chan<- prometheus.Metric) {
 	rooms, bytes, peers := c.node.View().FullestShares()
+	lastingRooms, lastingBytes := c.node.View().FullestLastingShares()
+	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, lastingBytes, "lasting_bytes")
 	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, bytes, "bytes")
 	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, peers, "peers")
 	if c.tokens { // callers without a token have no share of the rooms
 		ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, rooms, "rooms")
+		ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, lastingRooms, "lasting_rooms")
 	}
 }

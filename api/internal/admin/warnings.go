@@ -28,7 +28,8 @@ func (s *Handlers) warnings(st cluster.Status) (all []string) {
 		reserve = max(reserve, p.Policy.Reserve(""))
 	}
 	held, most := v.Totals()
-	all = append(all, nearlyFull(held, most, reserve)...)
+	all = append(all, nearlyFull("", held, most, reserve)...)
+	all = append(all, nearlyFull("lasting_", v.Lasting(), v.LastingLimits(), reserve)...)
 	for _, m := range st.Members {
 		for line := range strings.Lines(m.Warnings) {
 			all = append(all, m.ID+": "+strings.TrimSpace(line))
@@ -37,15 +38,16 @@ func (s *Handlers) warnings(st cluster.Status) (all []string) {
 	return all
 }
 
-// nearlyFull warns of each total that has reached nine tenths of what guests may use. reserve is a percentage.
-func nearlyFull(held, most fsm.Totals, reserve int) (lines []string) {
+// nearlyFull warns of each total that has reached nine tenths of what guests may use. reserve is a percentage, and
+// prefix begins the names of the limits.
+func nearlyFull(prefix string, held, most fsm.Totals, reserve int) (lines []string) {
 	for _, t := range []struct {
 		name       string
 		held, most int
 	}{{"rooms", held.Rooms, most.Rooms}, {"bytes", held.Bytes, most.Bytes}, {"peers", held.Peers, most.Peers}} {
 		if open := t.most * (100 - reserve) / 100; t.most > 0 && t.held*10 >= max(1, open)*9 {
 			lines = append(lines, fmt.Sprintf("The cluster holds %d of its limit of %d %s, and refuses guests above %d. "+
-				"Give the nodes more memory, or see conclave cluster limits.", t.held, t.most, t.name, open))
+				"Give the nodes more memory, or see conclave cluster limits.", t.held, t.most, prefix+t.name, open))
 		}
 	}
 	return lines

@@ -82,6 +82,7 @@ func answerWebhook(c *gin.Context, v *fsm.View, name string) error {
 	if w == nil {
 		return fsm.NoWebhook()
 	}
+	c.Header("ETag", web.EntityTag(w.Rev))
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wireWebhook(v, w, listedDeliveries)))
 }
 
