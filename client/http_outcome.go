@@ -8,11 +8,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
+	"syscall"
 
 	"conclave/client/wire"
+	"conclave/internal/errno"
 )
 
 var (
@@ -54,13 +58,24 @@ func notAnswered(parent context.Context, c *call, base serverURL, err error, sen
 	if parent.Err() != nil {
 		return parent.Err()
 	}
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		err = request.Err // its own text would repeat the address
+	}
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return &certificateError{wire.Errorf(wire.Unavailable, "%s: %v", base, err)}
+	case !sent && errno.Is(err, syscall.ECONNREFUSED) && !viaProxy(err):
+		return wire.Errorf(wire.Unavailable, "%s: connection refused; check that a node is running at this address", base)
 	case !sent:
 		return wire.Errorf(wire.Unavailable, "%s: %v", base, err)
 	}
 	return wire.Errorf(wire.UnknownOutcome, "%s at %s: %v", c.name(), base, err)
+}
+
+// viaProxy reports whether it is the connection to an HTTP proxy that has failed, and not that to the server.
+func viaProxy(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "proxyconnect"
 }
 
 // certificateError says that the certificate of a server is expired, of an unknown authority, or of

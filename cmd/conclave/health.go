@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/errno"
 )
 
 // newHealth makes `conclave health`.
@@ -135,7 +137,9 @@ func (p *prober) ask(ctx context.Context, live bool) (*wire.Ready, error) {
 		path = "/livez"
 	}
 	response, err := p.get(ctx, path)
-	if err != nil {
+	if errno.Is(err, syscall.ECONNREFUSED) {
+		return nil, fmt.Errorf("%s: %s", p.url, connectionRefused)
+	} else if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()

@@ -14,6 +14,9 @@ import (
 	"conclave/cmd/conclave/internal/exitcode"
 )
 
+// connectionRefused is how the client's error ends if nothing listens at a server's address.
+const connectionRefused = "connection refused; check that a node is running at this address"
+
 // report writes an error to stderr: its code first, for scripts, or with --json the error as the API returns it.
 func report(w io.Writer, err error, asJSON bool) {
 	var exit *exitcode.Error
@@ -48,6 +51,11 @@ func report(w io.Writer, err error, asJSON bool) {
 		shown := *refused
 		shown.Message += ": set " + cli.TokenVariable + ", or pass --token-file; with CONCLAVE_KEY and CONCLAVE_SECRET, " +
 			"the command signs its own"
+		refused = &shown
+	}
+	if refused.Code == wire.Unavailable && strings.HasSuffix(refused.Message, connectionRefused) {
+		shown := *refused
+		shown.Message += ", or set --server; conclave dev starts a local cluster"
 		refused = &shown
 	}
 	if asJSON {

@@ -55,8 +55,8 @@ Raft. It offers compare-and-set, locks with fencing tokens, and resumable watche
 
 Every flag can also be set as an environment variable (--if-rev is CONCLAVE_IF_REV), or
 in the YAML file given by --config. The command line takes precedence over the
-environment, and the environment over the file. A node's settings apply to other
-commands only where the flag has the same meaning.
+environment, and the environment over the file. Other commands can share a node's
+environment or file: each ignores the settings that would mean something else to it.
 
 Exit codes:
     0  success

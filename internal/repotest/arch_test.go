@@ -59,7 +59,7 @@ var allowed = map[string][]string{
 	"conclave/cluster/cert":      {"conclave/access/usertext"},
 	"conclave/cluster/tcp":       {"conclave/cluster", "conclave/cluster/cert", "conclave/cluster/consensus", "conclave/internal/errno"},
 	"conclave/client/wire":       {},
-	"conclave/client":            {"conclave/client/wire", "conclave/fsm/jsontext"},
+	"conclave/client":            {"conclave/client/wire", "conclave/fsm/jsontext", "conclave/internal/errno"},
 	"conclave/api/webhook":       {"conclave/fsm"},
 	// The parts of api. Only service may verify a token, so that no handler can trust one that was refused.
 	"conclave/api":                   partsOfAPI("rooms", "admin", "socket", "web", "watch", "service", "limit", "metrics", "protocol"),

@@ -17,6 +17,8 @@ func messageOf(r *fsm.Refusal) string {
 	case code == wire.NoSession:
 		message = "the room has no live session; add ?lasting=true to a write to open a persistent one, " +
 			"or ?open_ms= for a temporary one, or use PUT /v1/rooms/{room}"
+	case code == wire.WrongType && r.Details.Type != "":
+		message = "the operation cannot be applied to a stored value of type " + r.Details.Type
 	case r.Details.Constraint != "":
 		message += ": " + access.Mismatch{Field: r.Details.Field, Constraint: r.Details.Constraint}.String()
 	case r.Details.ConditionKey != "":
@@ -54,6 +56,6 @@ func howToRaise(d *fsm.Details) string {
 	if isData && max(d.Actual, d.Max+1) > int64(most) {
 		return numbers + "; no built-in profile allows that much, so spread the data over several rooms"
 	}
-	return numbers + "; unless the policy names a profile, a backend can choose a larger one, " +
-		"as in: conclave room open ROOM --profile large --raise"
+	return numbers + "; a backend can raise the limit with: conclave room open ROOM --profile large --raise " +
+		"(a profile in the room's policy takes precedence)"
 }

@@ -38,6 +38,7 @@ func CheckPath(flag, path string) error {
 
 // CheckFolder refuses a folder that this process can neither write to nor create. It leaves nothing behind.
 func CheckFolder(flag, path string) error {
+	wanted := path
 	for {
 		info, err := os.Stat(path)
 		missing := errors.Is(err, fs.ErrNotExist) || errno.Is(err, syscall.ENOTDIR)
@@ -51,7 +52,10 @@ func CheckFolder(flag, path string) error {
 			return Usagef("--%s: %s is a file; want a directory", flag, path)
 		}
 		probe, err := os.CreateTemp(path, ".conclave-*")
-		if IsLocalMistake(err) || errno.Is(err, syscall.EROFS) {
+		if errno.Is(err, syscall.EROFS) {
+			return Usagef("--%s: cannot write to %s: %w; under systemd, %s must exist and be listed in the unit's "+
+				"ReadWritePaths=", flag, path, errors.Unwrap(err), wanted)
+		} else if IsLocalMistake(err) {
 			return Usagef("--%s: cannot write to %s: %w", flag, path, errors.Unwrap(err))
 		} else if err != nil {
 			return err

@@ -26,8 +26,8 @@ func (o *serveOptions) listen(ctx context.Context) (p ports, err error) {
 			p.close()
 		}
 		if errno.Is(err, syscall.EADDRINUSE) {
-			err = fmt.Errorf("%w; stop the program that listens there (on Linux, ss -ltnp names it), or choose "+
-				"another port", err)
+			err = fmt.Errorf("%w; stop the program that listens there (on Linux, sudo ss -ltnp names it), "+
+				"or choose another port", err)
 		}
 	}()
 	var lc net.ListenConfig

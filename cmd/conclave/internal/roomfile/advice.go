@@ -25,6 +25,9 @@ func isOverProfile(err error) bool {
 		[]any{"stores", "keys_per_store", "session_keys", "value_bytes", "session_bytes"}, refusal.Details["limit"])
 }
 
+// policyComesFirst ends the advice for a caller that cannot find out whether the policy names a profile.
+const policyComesFirst = " (a profile in the room's policy takes precedence)"
+
 // advise finds the remedy for an import that a limit has refused.
 func (f *filler) advise(ctx context.Context, cause error) {
 	refusal, ok := errors.AsType[*wire.Error](cause)
@@ -42,7 +45,7 @@ func (f *filler) advise(ctx context.Context, cause error) {
 	case named != nil:
 		f.remedy = namedByPolicy
 	case steps != "" && err != nil: // the room has no session, the caller is no backend, or the node is older
-		f.remedy = "unless the policy names a profile, a backend can " + steps
+		f.remedy = "a backend can " + steps + policyComesFirst
 	case steps != "":
 		f.remedy = "to raise the limit, " + steps
 	}
@@ -96,7 +99,7 @@ func HowToRaise(ctx context.Context, h *client.HTTP, room *client.RoomInfo, prof
 	limits, err := h.Fit(ctx, room.Room, client.FitQuery{Reopen: profile})
 	switch {
 	case err != nil:
-		return "; unless the policy names a profile, a backend can " + raiseCommand(room.Room, profile)
+		return "; a backend can " + raiseCommand(room.Room, profile) + policyComesFirst
 	case lowers(room.Limits, *limits):
 		return ""
 	}
