@@ -81,6 +81,7 @@ type dashboard struct {
 		GridPos     struct{ X, Y, W, H int }
 		Targets     []struct {
 			Expr       string
+			Instant    bool
 			Datasource struct{ UID string }
 		}
 	}

@@ -19,6 +19,13 @@ groups:
         annotations:
           summary: Prometheus gets no metrics from {{ $labels.instance }}, so no other alert can fire for it.
           runbook: Run `conclave cluster status`. If the node is healthy, Prometheus's page of targets says what is wrong.
+      - alert: ConclaveNodeRestarts
+        # An upgrade restarts each node once, and its rollback once more.
+        expr: changes(process_start_time_seconds{job="conclave"}[1h]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times within an hour."
+          runbook: Read its log before each start. If that names no cause, look for the OOM killer in the kernel's log.
       - alert: ConclaveSettingsDiffer
         expr: max by (cluster, member) (conclave_member_settings_differ{job="conclave"}) > 0
         for: 15m
@@ -98,29 +105,30 @@ groups:
         annotations:
           summary: Clients keep getting the error `unavailable`, {{ $value | printf "%.2f" }} times a second.
           runbook: Run `conclave cluster status`. Send no clients to nodes that are not ready (troubleshooting.md#who-is-down).
+      # Capacity alerts fire at 80 %, because a policy's reserve refuses guests before a limit is reached.
       - alert: ConclaveNearLimit
-        expr: max by (cluster) (conclave_state_bytes{job="conclave"} / conclave_state_bytes_limit{job="conclave"}) > 0.9
+        expr: max by (cluster) (conclave_state_bytes{job="conclave"} / conclave_state_bytes_limit{job="conclave"}) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: All rooms together hold {{ $value | humanizePercentage }} of what they may. At 100 %, writes are refused.
+          summary: All rooms together hold {{ $value | humanizePercentage }} of what they may. Writes will soon be refused.
           runbook: End rooms that nobody needs, give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclaveRoomsNearLimit
-        expr: max by (cluster) (conclave_rooms{job="conclave"} / conclave_rooms_limit{job="conclave"}) > 0.9
+        expr: max by (cluster) (conclave_rooms{job="conclave"} / conclave_rooms_limit{job="conclave"}) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The cluster has {{ $value | humanizePercentage }} of the rooms that it may. At 100 %, more are refused.
+          summary: The cluster has {{ $value | humanizePercentage }} of the rooms that it may. More will soon be refused.
           runbook: Give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclavePeersNearLimit
-        expr: max by (cluster) (conclave_peers{job="conclave"} / conclave_peers_limit{job="conclave"}) > 0.9
+        expr: max by (cluster) (conclave_peers{job="conclave"} / conclave_peers_limit{job="conclave"}) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The cluster has {{ $value | humanizePercentage }} of the peers that it may. At 100 %, more are refused.
+          summary: The cluster has {{ $value | humanizePercentage }} of the peers that it may. More will soon be refused.
           runbook: Give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclaveCallerNearShare
-        expr: max by (cluster, limit) (conclave_caller_share_ratio{job="conclave"}) > 0.9
+        expr: max by (cluster, limit) (conclave_caller_share_ratio{job="conclave"}) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -128,13 +136,20 @@ groups:
           runbook: Look for it with `conclave top`. If it is your own server, raise the limit (sizing.md#memory).
       - alert: ConclaveLastingRoomsNearShare
         expr: >-
-          max by (cluster) (conclave_lasting_rooms{job="conclave"} / conclave_rooms_limit) > 0.45
-          or max by (cluster) (conclave_lasting_bytes{job="conclave"} / conclave_state_bytes_limit) > 0.45
+          max by (cluster) (conclave_lasting_rooms{job="conclave"} / (conclave_rooms_limit / 2)) > 0.8
+          or max by (cluster) (conclave_lasting_bytes{job="conclave"} / (conclave_state_bytes_limit / 2)) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Lasting rooms have {{ $value | humanizePercentage }} of a limit of the cluster. They may have half.
-          runbook: End those that nobody needs, or raise the limit (sizing.md#memory).
+          summary: Persistent rooms use {{ $value | humanizePercentage }} of their limit of rooms or bytes.
+          runbook: Run `conclave cluster limits`. End rooms that nobody needs, or raise the limit (sizing.md#memory).
+      - alert: ConclaveConnectionsAtLimit
+        expr: sum by (cluster, instance) (rate(conclave_connections_refused_total{job="conclave",limit="node"}[3m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has reached its limit of connections, and keeps refusing new ones."
+          runbook: Add a node, or raise the limit (limits.md#connection-limits).
       - alert: ConclaveWebhookWaits
         expr: max by (cluster, webhook) (conclave_webhook_waiting_seconds{job="conclave"}) > 900
         labels: {severity: warning}

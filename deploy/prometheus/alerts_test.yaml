@@ -32,11 +32,11 @@ tests:
       - {series: 'conclave_failure_tolerance{job="conclave",cluster="b"}', values: '1x20'}
       - {series: 'conclave_members{job="conclave",cluster="a",voter="true"}', values: '3x20'}
       - {series: 'conclave_member_settings_differ{job="conclave",cluster="a",member="n3"}', values: '1x20'}
-      - {series: 'conclave_rooms{job="conclave",cluster="a"}', values: '95x20'}
+      - {series: 'conclave_rooms{job="conclave",cluster="a"}', values: '81x20'}
       - {series: 'conclave_rooms_limit{job="conclave",cluster="a"}', values: '100x20'}
-      - {series: 'conclave_lasting_rooms{job="conclave",cluster="a"}', values: '46x20'}
-      - {series: 'conclave_caller_share_ratio{job="conclave",cluster="a",limit="rooms"}', values: '1x20'}
-      - {series: 'conclave_peers{job="conclave",cluster="b"}', values: '95x20'}
+      - {series: 'conclave_lasting_rooms{job="conclave",cluster="a"}', values: '41x20'}
+      - {series: 'conclave_caller_share_ratio{job="conclave",cluster="a",limit="rooms"}', values: '0.81x20'}
+      - {series: 'conclave_peers{job="conclave",cluster="b"}', values: '81x20'}
       - {series: 'conclave_peers_limit{job="conclave",cluster="b"}', values: '100x20'}
       - {series: 'conclave_timer_delay_seconds{job="conclave",cluster="b"}', values: '0.045x20'}
       - {series: 'conclave_webhook_waiting_seconds{job="conclave",cluster="b",webhook="h"}', values: '0+60x20'}

@@ -1,7 +1,9 @@
+import { nodeAnswers } from '../api.js'
 import { useMay } from '../caller.js'
 import { bytes, count, some } from '../format.js'
 import { useTitle } from '../route.js'
 import type { Cluster } from '../shapes.js'
+import { useSignal } from '../signal.js'
 import { ActButton } from '../ui/acts.js'
 import { Card, Meter, ReadFailure } from '../ui/parts.js'
 import { printable } from '../ui/text.js'
@@ -16,6 +18,8 @@ export function ClusterPage() {
   useTitle('Cluster')
   const { data: cluster, error } = useCluster({ fresh: true })
   const { data: charts, error: chartsError } = useCharts(15_000)
+  // After a failed read, `cluster` is the last response. It must not go on saying that the nodes are healthy.
+  const isCurrent = useSignal(nodeAnswers) && !error
   const operates = useMay('operate')
   // A node that starts without a leader has not applied its log. Its zeros would look as if all rooms were lost.
   const knowsState = !!cluster && (!!cluster.leader || cluster.rev > 0)
@@ -27,7 +31,13 @@ export function ClusterPage() {
           <h1>Cluster</h1>
           {cluster && (
             <p className="facts">
-              <Verdict cluster={cluster} />
+              {isCurrent ? (
+                <Verdict cluster={cluster} />
+              ) : (
+                <strong className="dot bad" role="status">
+                  The cluster's health is unknown
+                </strong>
+              )}
               <span>term {count(cluster.term)}</span>
               {knowsState && <span>revision {count(cluster.rev)}</span>}
             </p>
@@ -47,7 +57,7 @@ export function ClusterPage() {
           ))}
         </div>
       ))}
-      {cluster && (
+      {cluster && isCurrent && (
         <Card title="Nodes" total={cluster.members.length}>
           <NodePicture cluster={cluster} />
         </Card>

@@ -56,4 +56,12 @@ test('a room misses nothing when the leader is killed, and leads to another node
   // The socket stays open for ten seconds without a leader. Only the node's probe can say this while it does.
   cluster.kill(own)
   await sees(page.getByRole('status'), `Not live. Waiting for n${third + 1}`)
+
+  // With a majority back, the cluster's page has good news. It must not keep that when its own node dies.
+  cluster.revive(own)
+  await press(page.getByRole('link', { name: 'Cluster' }))
+  await sees(page.getByRole('status'), 'leads, and')
+  cluster.kill(third)
+  await sees(page.getByRole('status'), 'health is unknown')
+  expect(await page.getByRole('main').textContent()).not.toMatch(/leads|healthy|in step/)
 })
