@@ -44,6 +44,7 @@ func TestDeploy_the_package(t *testing.T) {
 		{`cd ../*-amd64; ./conclave; test -f LICENSE; test -f deploy/systemd/conclave@.service`, `^$`},
 		{`test -f ".$(sed -n 's|^Documentation=file://||p' lib/systemd/system/*)"`, `^$`},
 		{`cd usr/share/doc/conclave; ls docs/lost-majority.md deploy/*/alerts.yaml deploy/grafana/*`, `conclave.json`},
+		{`ls usr/share/doc/conclave/docs/reference/commands.md ../*-amd64/docs/reference/http.md`, `commands.md`},
 		{`DEBIAN/prerm upgrade 2; DEBIAN/prerm failed-upgrade 1; DEBIAN/postrm upgrade 2`, `^$`},
 		{`DEBIAN/postinst configure 1`, `^daemon-reload\nThe nodes .*\n.*\n  systemctl restart conclave@n1.service$`},
 		{`DEBIAN/prerm remove`, `^stop conclave@\*.service\n.* disable conclave@.service$`},

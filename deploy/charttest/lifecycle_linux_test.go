@@ -103,7 +103,7 @@ func TestChart_from_install_to_uninstall(t *testing.T) {
 // enterWorkspace changes to a new directory with links to the repository and the binary.
 func enterWorkspace(t *testing.T) {
 	if os.Getenv(isolated) == "" {
-		t.Skip("network namespaces need root")
+		cannotRun(t, "network namespaces need root")
 	}
 	repo, _ := filepath.Abs("../..")
 	binary := cmp.Or(os.Getenv("CONCLAVE"), filepath.Join(repo, "bin/conclave"))

@@ -50,12 +50,21 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// need skips the test unless the programs are installed.
+// cannotRun skips the test, or fails it if a target of the Makefile has asked for it.
+func cannotRun(t *testing.T, reason string) {
+	t.Helper()
+	if os.Getenv("CHARTTEST_REQUIRED") != "" {
+		t.Fatal(reason)
+	}
+	t.Skip(reason)
+}
+
+// need ends the test unless the programs are installed.
 func need(t *testing.T, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("%s is missing: run .ci/toolchains kubernetes seaweedfs containers", program)
+			cannotRun(t, program+" is missing: run .ci/toolchains kubernetes seaweedfs proxies containers")
 		}
 	}
 }

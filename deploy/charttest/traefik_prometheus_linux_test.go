@@ -43,7 +43,7 @@ func TestChart_works_with_Traefik_and_Prometheus(t *testing.T) {
 	t.Setenv("PATH", os.Getenv("PATH")+":"+filepath.Join(home, ".cache/conclave/traefik/bin"))
 	need(t, "helm", "kubectl", "etcd", "kube-apiserver", "ip", "traefik", "prometheus", "curl")
 	if os.Getenv(isolated) == "" {
-		t.Skip("network namespaces need root")
+		cannotRun(t, "network namespaces need root")
 	}
 	repo, _ := filepath.Abs("../..")
 	binary := cmp.Or(os.Getenv("CONCLAVE"), filepath.Join(repo, "bin/conclave"))
