@@ -109,12 +109,18 @@ test-only-go: ## as an ordinary user who has only Go; needs root on Debian
 	.ci/only-go go test -vet=off ./access/token ./deploy/...
 	.ci/only-go .ci/tier OnlyGo ./cmd/conclave -- go test -vet=off
 
+# A plain `go test` skips the tests of deploy/charttest whose tools are missing. These targets fail instead.
+test-kubernetes test-containers manifest: export CHARTTEST_REQUIRED = 1
+
 test-kubernetes: bin/conclave ## the Helm chart on a real control plane; needs root and .ci/toolchains kubernetes
 	CONCLAVE=$(CURDIR)/bin/conclave $(GO_TEST) -count=1 -skip TestContainers ./deploy/charttest
 
 test-containers: bin/conclave ## the image and the Compose files in Podman; needs root and .ci/toolchains containers
 	go mod download
 	CONCLAVE=$(CURDIR)/bin/conclave $(GO_TEST) -count=1 -run TestContainers ./deploy/charttest
+
+test-systemd: ## both units in a virtual machine, before a release; needs root and .ci/toolchains systemd
+	deploy/systemdtest/run $(FROM)
 
 manifest: ## generates deploy/kubernetes/conclave.yaml from the Helm chart
 	go test -count=1 -v -run TestManifest ./deploy/charttest -update
