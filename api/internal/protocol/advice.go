@@ -56,6 +56,6 @@ func howToRaise(d *fsm.Details) string {
 	if isData && max(d.Actual, d.Max+1) > int64(most) {
 		return numbers + "; no built-in profile allows that much, so spread the data over several rooms"
 	}
-	return numbers + "; a backend can raise the limit with: conclave room open ROOM --profile large --raise " +
-		"(a profile in the room's policy takes precedence)"
+	return numbers + "; a backend can raise this limit if the policy sets no profile: " +
+		"conclave room open ROOM --profile large --raise"
 }

@@ -25,8 +25,8 @@ func isOverProfile(err error) bool {
 		[]any{"stores", "keys_per_store", "session_keys", "value_bytes", "session_bytes"}, refusal.Details["limit"])
 }
 
-// policyComesFirst ends the advice for a caller that cannot find out whether the policy names a profile.
-const policyComesFirst = " (a profile in the room's policy takes precedence)"
+// backendCanRaise begins the advice for a caller that cannot find out whether the policy names a profile.
+const backendCanRaise = "a backend can raise the room's limits if the policy sets no profile; to do so, "
 
 // advise finds the remedy for an import that a limit has refused.
 func (f *filler) advise(ctx context.Context, cause error) {
@@ -45,7 +45,7 @@ func (f *filler) advise(ctx context.Context, cause error) {
 	case named != nil:
 		f.remedy = namedByPolicy
 	case steps != "" && err != nil: // the room has no session, the caller is no backend, or the node is older
-		f.remedy = "a backend can " + steps + policyComesFirst
+		f.remedy = backendCanRaise + steps
 	case steps != "":
 		f.remedy = "to raise the limit, " + steps
 	}
@@ -99,7 +99,7 @@ func HowToRaise(ctx context.Context, h *client.HTTP, room *client.RoomInfo, prof
 	limits, err := h.Fit(ctx, room.Room, client.FitQuery{Reopen: profile})
 	switch {
 	case err != nil:
-		return "; a backend can " + raiseCommand(room.Room, profile) + policyComesFirst
+		return "; " + backendCanRaise + raiseCommand(room.Room, profile)
 	case lowers(room.Limits, *limits):
 		return ""
 	}
