@@ -151,7 +151,6 @@ bench-calls: ## 3,000 small calls on three nodes with 2 GiB, for docs/sizing.md
 
 bench-peers: ## side by side with etcd and NATS, into docs/benchmarks.md
 	cd bench && go run . -page ../docs/benchmarks.md -plot ../docs/benchmarks.svg $(BENCHFLAGS)
-	cd bench && go run . -workloads http -raw results/http.json -page ../docs/benchmarks.md $(BENCHFLAGS)
 
 bench-network: ## the same with 2, 10 and 40 ms between the nodes; needs root
 	cd bench && go run . -workloads far -raw results/network.json -page ../docs/benchmarks.md $(BENCHFLAGS)

@@ -16,12 +16,6 @@ func (r *running) backends() *running {
 	return &backends
 }
 
-func backendPuts(ctx context.Context, r *running, p timing) (figures, error) {
-	return closedLoop(64, func(ctx context.Context, s session, i int, value []byte) (bool, error) {
-		return true, s.put(ctx, roomName(i)+"/key", value)
-	})(ctx, r.backends(), p)
-}
-
 // conclaveHTTP is a backend that uses one node.
 type conclaveHTTP struct {
 	session // nil: the workloads use no other method

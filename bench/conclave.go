@@ -28,7 +28,7 @@ type conclaveShape struct {
 	rooms            int // opened at the start, for the clients that dial
 	flags            []string
 	token            client.TokenSource // of an operator, if the flags ask for tokens
-	secure           bool               // with TLS and tokens; only for dialBackend
+	secure           bool               // like defaults, and with TLS
 	defaults         bool               // with tokens, and no lifted limits; only for dialApp
 }
 
@@ -56,11 +56,11 @@ func buildConclave(bin string) (path string, err error) {
 func conclaveSystem(path string, shape conclaveShape) *system {
 	s := &system{name: "Conclave", version: gitVersion(), nodes: shape.voters + shape.replicas}
 	s.learnsDistance = 4500 * time.Millisecond // the least of eight heartbeats
-	if !shape.secure && !shape.defaults {
-		secure := shape
-		secure.secure = true
-		s.secure = conclaveSystem(path, secure)
-		s.defaults = conclaveSystem(path, conclaveShape{voters: shape.voters, flags: shape.flags, defaults: true})
+	if !shape.defaults {
+		defaults := conclaveShape{voters: shape.voters, flags: shape.flags, defaults: true}
+		s.defaults = conclaveSystem(path, defaults)
+		defaults.secure = true
+		s.secure = conclaveSystem(path, defaults)
 	}
 	s.plan = func(dir string, clients, peers []int) (*running, error) {
 		r := &running{}
@@ -71,8 +71,7 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			scheme = "https"
 			cfg.TLS, certErr = writeCertificates(dir)
 		}
-		hasTokens := shape.secure || shape.defaults
-		if hasTokens {
+		if shape.defaults {
 			cfg.Token, keyErr = writeKeys(dir)
 		}
 		if err := errors.Join(certErr, keyErr); err != nil {
@@ -101,7 +100,7 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			if shape.secure {
 				p.args = append(p.args, "--cert", certFile(dir, i))
 			}
-			if hasTokens {
+			if shape.defaults {
 				p.args = append(p.args, "--auth", "jwt", "--keys", keysFile(dir))
 			}
 			p.args = append(p.args, shape.flags...)

@@ -64,6 +64,7 @@ func defaultWorkloads() (list []workload) {
 	both := []appClient{joined, overHTTP}
 	for _, w := range []appWorkload{
 		{"put", "put", byRate, 1, appRun.puts, both},
+		{"put-tls", "put with TLS", byRate, 1, appRun.puts, []appClient{overHTTP}},
 		{"put-two", "put, two backends at two addresses", byRate, 2, appRun.puts, both},
 		{"lock", "lock and unlock of a new key", byRate, 1, appRun.locks, both},
 		{"get", "linearizable get", byRate, 1, appRun.gets, both},
@@ -83,7 +84,8 @@ func defaultWorkloads() (list []workload) {
 func (w appWorkload) with(c appClient) workload {
 	return workload{
 		name: "defaults-" + w.name + "-" + c.name, detail: c.detail + ": " + w.detail, better: w.better,
-		defaults: true, oneRound: w.better != byRate, skipsNATS: !strings.HasPrefix(w.name, "put"),
+		defaults: true, secure: w.name == "put-tls", oneRound: w.better != byRate,
+		skipsNATS: !strings.HasPrefix(w.name, "put"),
 		run: func(ctx context.Context, r *running, p timing) (figures, error) {
 			a := appRun{running: r, timing: p}
 			for i := range w.backends {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"time"
 
@@ -103,8 +104,10 @@ type etcdApp struct {
 	value   string
 }
 
-func dialEtcdApp(endpoints []string) (app, error) {
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+func dialEtcdApp(endpoints []string, trust *tls.Config) (app, error) {
+	c, err := clientv3.New(clientv3.Config{
+		Endpoints: endpoints, DialTimeout: 5 * time.Second, TLS: trust, Logger: zap.NewNop(),
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -68,8 +68,8 @@ func main() {
 func bench(ctx context.Context) error {
 	var (
 		only = flag.String("workloads", "",
-			"run only the workloads with these comma-separated `names` or prefixes (put-1$: only that); empty: all but far-*, "+
-				"defaults-* and http-*")
+			"run only the workloads with these comma-separated `names` or prefixes (put-1$: only that); empty: all but far-* "+
+				"and defaults-*")
 		against = flag.String("systems", "conclave,etcd,nats",
 			"comma-separated `systems` to run, in this order; NAME=PATH is another build of Conclave")
 		rounds = flag.Int("rounds", 3, "how often each workload runs on each system")
@@ -154,11 +154,11 @@ func (r *results) measure(
 	for round := range rounds {
 		for _, s := range systems {
 			variant := s
-			if w.secure {
-				variant = s.secure
-			}
 			if w.defaults {
 				variant = s.defaults
+			}
+			if w.secure {
+				variant = s.secure
 			}
 			if variant == nil || w.skipsNATS && s.name == "NATS" {
 				continue

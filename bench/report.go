@@ -26,7 +26,7 @@ const mainTable = "bench"
 
 // tableOf returns the table of a workload, as the markers of the page name it.
 func tableOf(workload string) string {
-	if kind, _, _ := strings.Cut(workload, "-"); kind == "far" || kind == "defaults" || kind == "http" {
+	if kind, _, _ := strings.Cut(workload, "-"); kind == "far" || kind == "defaults" {
 		return kind
 	}
 	return mainTable

@@ -33,8 +33,8 @@ type system struct {
 	plan func(dir string, clients, peers []int) (*running, error)
 
 	learnsDistance time.Duration // how long its nodes need to notice a longer round trip
-	secure         *system       // the same with TLS on all connections; nil if that is not compared
-	defaults       *system       // the same with default flags, except for tokens; likewise
+	defaults       *system       // the same with default flags, except for tokens; nil if that is not compared
+	secure         *system       // like defaults, with TLS on all connections
 }
 
 func isConclave(system string) bool { return system != "etcd" && system != "NATS" }

@@ -50,8 +50,8 @@ type workload struct {
 	run    func(ctx context.Context, r *running, p timing) (figures, error)
 
 	roundTrip time.Duration // between the nodes
-	secure    bool          // it runs on system.secure
 	defaults  bool          // it runs on system.defaults
+	secure    bool          // it runs on system.secure instead
 	oneRound  bool          // it takes too long for more
 	skipsNATS bool
 
@@ -108,11 +108,6 @@ func workloads() []workload {
 			return closedLoop(256, putOwnKey)(ctx, r, p)
 		})
 	add("put-large", "put of 16 kB, 64 clients, each with a connection of its own", byRate, putLarge(16<<10))
-	add("http-put", "put, 64 clients, through the HTTP client", byRate, backendPuts)
-	list = append(list, workload{
-		name: "http-tls", detail: "put, 64 clients, through the HTTP client, with TLS and tokens",
-		better: byRate, run: backendPuts, secure: true,
-	})
 	for _, n := range []int{1, 64} {
 		add(fmt.Sprintf("get-%d", n), "linearizable get, "+someClients(n), byRate, closedLoop(n, getOwnKey,
 			func(ctx context.Context, s session, i int, v []byte) error {
