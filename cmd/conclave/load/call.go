@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -106,7 +107,11 @@ func (c *call) join(ctx context.Context, i int) (err error) {
 		if len(c.from) > 0 {
 			cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: c.from[person%len(c.from)]}}).DialContext
 		}
-		if d.client, err = client.Dial(ctx, cfg); err != nil {
+		d.client, err = client.Dial(ctx, cfg)
+		for errors.Is(err, client.ErrUnavailable) && ctx.Err() == nil { // Dial gives up sooner than --patience
+			d.client, err = client.Dial(ctx, cfg)
+		}
+		if err != nil {
 			return err
 		}
 	}
