@@ -38,7 +38,11 @@ public open class ConclaveStore internal constructor(
     override fun entry(key: String): Entry? = core.state.value[watched(key)]
 
     /** Reads a key's entry from the servers. The read is linearizable, and also works for an unwatched key. */
-    override suspend fun fetch(key: String): Entry? = call(Place(store, key).request("get"))?.obj("entry")?.toEntry()
+    override suspend fun fetch(key: String): Entry? {
+        val read = Write(writeTimeout, isConcurrent = true) { Place(store, key).request("get") }
+        core.perform(read)
+        return read.response?.obj("entry")?.toEntry()
+    }
 
     /**
      * Emits the counts by value of the keys under a prefix, and then each change. The keys need not be watched. It

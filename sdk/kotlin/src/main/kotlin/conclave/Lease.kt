@@ -65,7 +65,7 @@ internal class Lease(private val core: Core) {
     fun check() {
         timer?.cancel()
         val over = isOver
-        if (over) core.locks.loseAll("the servers have not confirmed it within the grace period")
+        if (over) core.locks.loseAll(UNCONFIRMED)
         if (core.state.value.trusted == over) core.state.value = core.state.value.copy(trusted = !over)
         deadlines.count()
         val own = ownClaims()

@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap
 import kotlin.time.Duration
 
 internal const val GONE = "the servers no longer have this grant"
+internal const val UNCONFIRMED = "the servers have not confirmed it within the grace period"
 private const val LONGEST_WAIT = 24 * 60 * 60 * 1000L
 
 /** How long after the end of a wait the servers' response may arrive. */
@@ -46,6 +47,9 @@ internal class Grant(val core: Core, val place: Place, val wait: Duration, val l
     /** The release has shown that the lock was lost before. */
     @Volatile var wasGone = false
 
+    /** The servers have confirmed the release. */
+    @Volatile var isReleased = false
+
     @Volatile var block: Job? = null
     var fence: Long? = null
     var isHeld = false
@@ -56,6 +60,11 @@ internal class Grant(val core: Core, val place: Place, val wait: Duration, val l
     val waitLeft get() = maxOf(0, wait.inWholeMilliseconds.coerceIn(0, Long.MAX_VALUE / 4) - (Clock.now() - begun))
 
     fun lose(reason: String) = lost.complete(LockLost(place.key, reason))
+
+    /** Reads the clock, because a process that was frozen can get here before the timer of the lease does. */
+    fun checkLease() {
+        if (core.lease.isOver) lose(UNCONFIRMED)
+    }
 
     /** Asks the servers whether the grant with this fence is still held. */
     suspend fun isValid(fence: Long?, send: suspend (JsonObject) -> JsonObject): Boolean {
@@ -89,6 +98,13 @@ internal class Guard(private val grant: Grant, val fence: Long) {
     fun lost() = LockLost(place.key, "it is no longer held")
 
     val isLost get() = grant.lost.isCompleted || grant.turnOver.isCompleted
+
+    fun checkLease() = grant.checkLease()
+
+    fun isOf(core: Core, place: Place) = grant.core === core && grant.place == place
+
+    /** The action may also run after the release. */
+    fun onLoss(action: () -> Unit) = grant.lost.invokeOnCompletion { action() }
 }
 
 /** The locks of a room handle. The servers see one owner, so the callers of one handle take turns here first. */
@@ -126,7 +142,9 @@ internal class Locks(private val core: Core) {
                 grant.finished.complete()
                 withContext(NonCancellable) { awaitRelease(grant) }
             }
-            if (!lends && grant.wasGone) throw LockLost(place.key, GONE)
+            // A peer that was removed gets no response to its release.
+            val isShutOut = !grant.isReleased && (core.status.value as? Status.Closed)?.error?.code == "forbidden"
+            if (!lends && (grant.wasGone || isShutOut)) throw LockLost(place.key, GONE)
             return result
         } finally {
             grant.granted.cancel()
@@ -148,6 +166,7 @@ internal class Locks(private val core: Core) {
             currentCoroutineContext().ensureActive()
             throw if (grant.lost.isCompleted) grant.lost.await() else e
         }
+        grant.checkLease()
         if (grant.lost.isCompleted) throw grant.lost.await()
         return result
     }
@@ -184,7 +203,7 @@ internal class Locks(private val core: Core) {
             grant.isHeld = false
             // This also releases a grant that came too late, and one that only this client's clock has declared lost.
             (grant.fence ?: core.replica.grants[grant.place])?.let { fence ->
-                val release = Write(Duration.INFINITE, isForLock = true) {
+                val release = Write(Duration.INFINITE, isForLock = true, isConcurrent = true) {
                     grant.place.request(
                         "release",
                         "fence" to fence,
@@ -193,6 +212,7 @@ internal class Locks(private val core: Core) {
                 core.submit(release) // The block's last writes may still be waiting for the dispatcher.
                 try {
                     release.done.await()
+                    grant.isReleased = true
                 } catch (e: ConclaveException) {
                     grant.wasGone = e.code == "not_holder"
                 }

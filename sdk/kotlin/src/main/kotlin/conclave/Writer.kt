@@ -15,6 +15,9 @@ import kotlin.time.Duration
 
 /** How long after its timeout a write that conflicts have held up waits for the response to its last attempt. */
 private const val OVERTIME = 2_000L
+
+/** How many requests are in flight together: half of the responses that the servers remember for a client. */
+private const val LARGEST_GROUP = 128
 private const val REMEDIES = "use an atomic operation such as add, or a lock, whose queue is fair"
 
 /**
@@ -23,6 +26,7 @@ private const val REMEDIES = "use an atomic operation such as add, or a lock, wh
  * @property guards the locks that must be held when the write is applied.
  * @property mayShare whether it may go in one request with its neighbours.
  * @property isConditional after a conflict, the request is built and sent again, up to [maxConflicts] times.
+ * @property isConcurrent its request commutes with others of its kind, so they can be in flight together.
  * @property runsAppCode [build] calls a function of the application, so it must not run on the room's dispatcher.
  * @property build makes the request from the local copy and the batch so far, or returns `null` if there is none.
  */
@@ -33,6 +37,7 @@ internal class Write(
     val isConditional: Boolean = false,
     val maxConflicts: Int? = null,
     val isForLock: Boolean = false,
+    val isConcurrent: Boolean = false,
     val runsAppCode: Boolean = false,
     val build: (Batch) -> JsonObject?,
 ) {
@@ -61,7 +66,7 @@ internal class Write(
 
 /**
  * The queue of a room's writes. One request is in flight at a time, so a refused write is never overtaken. The writes
- * that wait meanwhile go together as the next request.
+ * that wait meanwhile go together as the next request. Only adjacent reads and releases are in flight together.
  */
 internal class Writer(private val core: Core) {
     private val queue = ArrayDeque<Write>()
@@ -129,6 +134,10 @@ internal class Writer(private val core: Core) {
                 arrivals.receive()
                 continue
             }
+            if (first.isConcurrent) {
+                sendGroup()
+                continue
+            }
             try {
                 val batch = gather(first)
                 // Meanwhile, a caller may have been told that its write is not applied. Then it is gathered again.
@@ -144,6 +153,32 @@ internal class Writer(private val core: Core) {
                 first.done.completeExceptionally(e) // The application's function may throw anything.
             }
         }
+    }
+
+    /** Sends the first concurrent writes, each as a request. An acquire among them waits, and splits no group. */
+    private suspend fun sendGroup() {
+        val group = queue.asSequence().filter { it.done.isActive }.takeWhile { it.isConcurrent || it.isForLock }
+            .filter { it.isConcurrent }.take(LARGEST_GROUP).toList()
+        val sentAt = Clock.now()
+        val requests = group.map { write ->
+            runCatching { core.requests.start(checkNotNull(write.build(Batch(core.state.value, 0))), Lifetime.SESSION) }
+                .onSuccess { write.isSent = true }
+        }
+        var pause: Long? = null
+        for ((write, request) in group.zip(requests)) {
+            try {
+                val response = request.getOrThrow().response.await()
+                core.lease.confirm(sentAt)
+                if (core.replica.rev == null) core.awaitReady()
+                write.isSent = false
+                answered(write, response)
+            } catch (e: ConclaveException) {
+                write.isSent = false
+                refused(write, e)
+                if (e.retry == Retry.SAFE) pause = maxOf(pause ?: 0, e.pauseMillis)
+            }
+        }
+        if (pause == null) attempts = 0 else delay(pause + 1 + backoff(minOf(attempts++, 4)))
     }
 
     private suspend fun gather(first: Write): Batch? {

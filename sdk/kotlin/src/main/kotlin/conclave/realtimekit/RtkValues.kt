@@ -7,16 +7,18 @@ import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.json.JsonPrimitive
 
 /** Converts JSON to maps, lists and primitives. A number gets the first of these types that holds it exactly. */
-internal fun JsonElement?.toPlain(): Any? = when (this) {
+internal fun JsonElement?.toPlain(): Any? = toPlain { it.toIntOrNull() ?: it.toLongOrNull() }
+
+/** The same, with the types that [integer] chooses for integers. */
+internal fun JsonElement?.toPlain(integer: (String) -> Number?): Any? = when (this) {
     null, JsonNull -> null
-    is JsonObject -> mapValues { it.value.toPlain() }
-    is JsonArray -> map { it.toPlain() }
-    is JsonPrimitive -> if (isString) content else content.toBooleanStrictOrNull() ?: number(content)
+    is JsonObject -> mapValues { it.value.toPlain(integer) }
+    is JsonArray -> map { it.toPlain(integer) }
+    is JsonPrimitive -> if (isString) content else integer(content) ?: literal(content)
 }
 
-private fun number(text: String): Any {
-    val integer: Number? = text.toIntOrNull() ?: text.toLongOrNull()
-    if (integer != null) return integer
+private fun literal(text: String): Any {
+    text.toBooleanStrictOrNull()?.let { return it }
     val exact = text.toBigDecimalOrNull() ?: return text.toDouble()
     return text.toDouble().takeIf { it.isFinite() && it.toBigDecimal().compareTo(exact) == 0 } ?: exact
 }

@@ -1,0 +1,220 @@
+package conclave;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.auth0.jwt.JWT;
+import com.auth0.jwt.algorithms.Algorithm;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.net.HttpURLConnection;
+import java.net.URL;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Date;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.function.Executable;
+
+/** Uses the node with tokens that the script `check` has started. */
+@Timeout(120)
+class BlockingRoomTest {
+    private final String server = System.getenv("CONCLAVE_SERVER_WITH_TOKENS");
+    private final String name = UUID.randomUUID().toString();
+    private final ExecutorService threads = Executors.newCachedThreadPool();
+    private BlockingRoom room;
+    private BlockingRoom rival;
+
+    @BeforeEach
+    void join() throws Exception {
+        room = BlockingRoom.join(Collections.singletonList(server), name, true, BlockingRoomTest::token);
+        rival = BlockingRoom.join(Collections.singletonList(server), name, true, BlockingRoomTest::token);
+    }
+
+    @AfterEach
+    void leave() {
+        threads.shutdownNow();
+        room.close();
+        rival.close();
+    }
+
+    private static String token() {
+        return JWT.create().withKeyId("app").withSubject("backend").withClaim("role", "server").withClaim("room", "*")
+            .withIssuedAt(new Date()).withExpiresAt(new Date(System.currentTimeMillis() + 600_000))
+            .sign(Algorithm.HMAC256(System.getenv("CONCLAVE_SECRET")));
+    }
+
+    /** Makes a request of the HTTP API about the test's room. An interrupt does not end it. */
+    private void request(String method, String path, String body) throws IOException {
+        HttpURLConnection request = (HttpURLConnection) new URL(server + "/v1/rooms/" + name + path).openConnection();
+        request.setRequestMethod(method);
+        request.setRequestProperty("Authorization", "Bearer " + token());
+        if (body != null) {
+            request.setDoOutput(true);
+            request.setRequestProperty("Content-Type", "application/json");
+            request.getOutputStream().write(body.getBytes("UTF-8"));
+        }
+        request.getInputStream().close();
+    }
+
+    private void breakLock(String key) throws IOException {
+        request("DELETE", "/locks/default/" + key + "?break=true", null);
+    }
+
+    private static void assertRefused(String code, Executable call) {
+        assertEquals(code, assertThrows(ConclaveException.class, call).getCode());
+    }
+
+    @Test
+    void valuesArePlainJava() throws Exception {
+        assertNull(room.get("k"));
+        Object value = Collections.singletonMap("all", Arrays.asList("Zoë", 1L, 1.5, new BigDecimal("1e400"), true, null));
+        room.set("k", value);
+        assertEquals(value, rival.get("k"));
+        assertTrue(rival.compareAndSet("k", rival.get("k"), 1));
+        assertEquals(3, room.add("k", 2));
+        assertRefused("bad_request", () -> room.set("k", new Date()));
+        assertRefused("unauthenticated", () -> BlockingRoom.join(Collections.singletonList(server), name, true, null));
+    }
+
+    @Test
+    void compareAndSetWritesOnlyOverTheExpectedValue() throws Exception {
+        assertFalse(room.compareAndSet("k", "a", "b"));
+        assertTrue(room.compareAndSet("k", null, "a"));
+        assertFalse(rival.compareAndSet("k", null, "b"));
+        assertFalse(room.<Boolean>withLock("job", 0, SECONDS, lock -> lock.compareAndSet("k", "b", "c")));
+        assertTrue(room.<Boolean>withLock("job", 0, SECONDS, lock -> lock.compareAndSet("k", "a", "c")));
+        assertEquals("c", rival.get("k"));
+        request("PUT", "/stores/default/keys/k", "null");
+        assertTrue(room.compareAndSet("k", room.get("k"), "d"));
+    }
+
+    @Test
+    void threadsAndPeersTakeTurns() throws Exception {
+        Callable<Object> buy = () -> {
+            for (BlockingRoom each : Arrays.asList(room, rival, room, rival)) {
+                each.withLock("stock", 100, SECONDS, lock -> {
+                    lock.set("stock", (Long) lock.get("stock") - 1);
+                    return lock.add("sold", 1);
+                });
+            }
+            return null;
+        };
+        room.set("stock", 32);
+        for (Future<Object> buyer : threads.invokeAll(Collections.nCopies(8, buy))) {
+            buyer.get();
+        }
+        assertEquals(Arrays.asList(0L, 32L), Arrays.asList(room.get("stock"), room.get("sold")));
+    }
+
+    @Test
+    void theWorkRunsOnTheCallingThreadAndItsExceptionFreesTheLock() throws Exception {
+        assertSame(Thread.currentThread(), room.withLock("job", 0, SECONDS, lock -> Thread.currentThread()));
+        IOException failure = new IOException();
+        assertSame(failure, assertThrows(IOException.class, () -> room.withLock("job", 0, SECONDS, lock -> {
+            assertRefused("locked", () -> rival.withLock("job", 0, SECONDS, other -> null));
+            assertRefused("lock_timeout", () -> rival.withLock("job", 10, MILLISECONDS, other -> null));
+            assertRefused("bad_request", () -> room.withLock("job", Long.MAX_VALUE, SECONDS, again -> null));
+            throw failure;
+        })));
+        BlockingLock leaked = rival.withLock("job", 0, SECONDS, lock -> lock);
+        assertTrue(leaked.isLost());
+        assertThrows(LockLost.class, () -> leaked.set("k", 1));
+    }
+
+    @Test
+    void aLostLockInterruptsItsThread() {
+        LockLost lost = assertThrows(LockLost.class, () -> room.withLock("job", 0, SECONDS, lock -> {
+            breakLock("job");
+            Thread.sleep(100_000);
+            return null;
+        }));
+        assertInstanceOf(InterruptedException.class, lost.getSuppressed()[0]);
+        assertFalse(Thread.interrupted());
+    }
+
+    @Test
+    void workThatIgnoresTheInterruptCanNeitherWriteNorSucceed() throws Exception {
+        LockLost lost = assertThrows(LockLost.class, () -> room.withLock("job", 0, SECONDS, lock -> {
+            assertFalse(lock.isLost());
+            Future<Long> next = threads.submit(() -> room.withLock("job", 100, SECONDS, BlockingLock::getFence));
+            breakLock("job");
+            while (!Thread.interrupted()) {
+                Thread.yield();
+            }
+            assertTrue(lock.isLost());
+            assertThrows(LockLost.class, () -> lock.set("k", 1));
+            assertThrows(TimeoutException.class, () -> next.get(200, MILLISECONDS));
+            return "done";
+        }));
+        assertEquals(Collections.emptyList(), Arrays.asList(lost.getSuppressed()));
+        assertNull(rival.get("k"));
+    }
+
+    @Test
+    void theLossOfAnOuterLockStillInterruptsAfterAnInnerOne() {
+        LockLost lost = assertThrows(LockLost.class, () -> room.withLock("outer", 0, SECONDS, outer -> {
+            outer.withLock("inner", 0, SECONDS, inner -> {
+                breakLock("outer");
+                assertThrows(InterruptedException.class, () -> Thread.sleep(100_000));
+                return assertThrows(LockLost.class, () -> inner.set("k", 1));
+            });
+            assertTrue(Thread.currentThread().isInterrupted());
+            return null;
+        }));
+        assertEquals(Collections.emptyList(), Arrays.asList(lost.getSuppressed()));
+        assertFalse(Thread.interrupted());
+    }
+
+    @Test
+    void anInterruptEndsAWaitAndOutlastsWorkThatHasSucceeded() throws Exception {
+        Thread caller = Thread.currentThread();
+        rival.withLock("job", 0, SECONDS, held -> {
+            threads.submit(() -> {
+                while (caller.getState() == Thread.State.RUNNABLE) {
+                    Thread.yield();
+                }
+                caller.interrupt();
+            });
+            return assertThrows(InterruptedException.class, () -> room.withLock("job", 100, SECONDS, lock -> null));
+        });
+        assertEquals("done", room.withLock("job", 100, SECONDS, lock -> {
+            caller.interrupt();
+            return "done";
+        }));
+        assertTrue(Thread.interrupted());
+        assertFalse(rival.<Boolean>withLock("job", 0, SECONDS, BlockingLock::isLost));
+    }
+
+    @Test
+    void closingTheRoomEndsTheWorkUnderItsLocks() throws Exception {
+        CountDownLatch holds = new CountDownLatch(1);
+        Future<LockLost> work = threads.submit(() -> assertThrows(LockLost.class, () ->
+            room.withLock("job", 0, SECONDS, lock -> {
+                holds.countDown();
+                Thread.sleep(100_000);
+                return null;
+            })));
+        holds.await();
+        room.close();
+        work.get();
+        assertRefused("unavailable", () -> room.get("k"));
+        assertRefused("unavailable", () -> room.withLock("job", 0, SECONDS, lock -> null));
+    }
+}
