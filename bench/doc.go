@@ -12,6 +12,8 @@
 //
 // "bench crowd" plays a poll in one large room, on all three systems.
 //
+// "bench languages" compares the clients for Node and Python with those of etcd.
+//
 // The load generator is that of `conclave bench`: package conclave/cmd/conclave/load.
 //
 // The command is a module of its own, so that Conclave does not depend on the modules of the other systems.

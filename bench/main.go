@@ -55,6 +55,8 @@ func main() {
 		err = benchEphemeral(ctx, os.Args[2:])
 	case "crowd":
 		err = benchCrowd(ctx, os.Args[2:])
+	case "languages":
+		err = benchLanguages(ctx, os.Args[2:])
 	case "hold":
 		err = holdPackets(os.Args[2:], os.Stdout)
 	default:
@@ -300,7 +302,9 @@ func (f figures) String() string {
 	if f.P50 == 0 && f.Seconds > 0 {
 		s = fmt.Sprintf("%.2f s", f.Seconds)
 	}
-	if f.Rate > 0 {
+	if f.Rate > 0 && f.P50 == 0 && f.Seconds == 0 { // no latency was measured
+		s = fmt.Sprintf("%.0f/s", f.Rate)
+	} else if f.Rate > 0 {
 		s = fmt.Sprintf("%.0f/s, %s", f.Rate, s)
 	}
 	if f.SlowestNode > 0 {

@@ -1,0 +1,58 @@
+// One backend in Node, for "bench languages". It prints the rate and its own CPU time for each operation as JSON.
+// Usage: load.mjs CLIENT SERVERS CALLERS VALUE_BYTES WARM_UP_SECONDS SECONDS
+import { createRequire } from 'node:module'
+import { Etcd3 } from 'etcd3'
+import { createBackend } from '../../sdk/built/packages/server/index.js'
+import { nodeFetch } from '../../sdk/built/packages/server/node.js'
+
+const [client, servers, ...numbers] = process.argv.slice(2)
+const [callers, valueBytes, warmUp, seconds] = numbers.map(Number)
+if (client === 'version') {
+  console.log(`Node ${process.versions.node}, etcd3 ${createRequire(import.meta.url)('etcd3/package.json').version}`)
+  process.exit()
+}
+
+const value = 'x'.repeat(valueBytes)
+let orders = 0
+
+/** @typedef {Record<'put' | 'get' | 'lock', (caller: number) => Promise<unknown>>} Operations */
+
+/** @returns {Operations} */
+function conclave(fetch) {
+  const key = { id: 'app', secret: process.env.CONCLAVE_SECRET }
+  const room = createBackend({ servers, key, fetch }).room(client, { lasting: true })
+  return {
+    put: caller => room.set(`key-${caller}`, value),
+    get: caller => room.get(`key-${caller}`),
+    lock: () => room.fenced(`order-${++orders}`, () => undefined),
+  }
+}
+
+/** @returns {Operations} */
+function etcd() {
+  const etcd = new Etcd3({ hosts: servers.split(',') })
+  return {
+    put: caller => etcd.put(`key-${caller}`).value(value).exec(),
+    get: caller => etcd.get(`key-${caller}`).string(),
+    lock: () => etcd.lock(`order-${++orders}`).do(() => undefined),
+  }
+}
+
+/** Lets each caller repeat an operation without a pause. */
+async function measure(operation, seconds) {
+  const [begun, cpuBefore] = [performance.now(), process.cpuUsage()]
+  let count = 0
+  const repeat = async (_, caller) => {
+    for (; performance.now() - begun < seconds * 1000; count++) await operation(caller)
+  }
+  await Promise.all(Array.from({ length: callers }, repeat))
+  const { user, system } = process.cpuUsage(cpuBefore)
+  return { rate: (count * 1000) / (performance.now() - begun), client_cpu_us: (user + system) / count }
+}
+
+const clients = { 'node-fetch': () => conclave(nodeFetch), 'global-fetch': () => conclave(undefined), etcd3: etcd }
+const operations = Object.entries(clients[client]())
+for (const [, operation] of operations) await measure(operation, warmUp)
+const figures = {}
+for (const [name, operation] of operations) figures[name] = await measure(operation, seconds)
+process.stdout.write(`${JSON.stringify(figures)}\n`, () => process.exit())
