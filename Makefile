@@ -149,7 +149,7 @@ bench-defaults: ## a backend beside etcd and NATS, with default flags, into docs
 bench-calls: ## 3,000 small calls on three nodes with 2 GiB, for docs/sizing.md
 	CALLS=3000 go test -count=1 -timeout 0 -v -run TestCalls_fit ./cmd/conclave
 
-bench-languages: bench/languages/node_modules bench/languages/.venv ## Node and Python beside etcd, into docs/benchmarks.md
+bench-languages: bench/languages/node_modules bench/languages/.venv ## Node and Python, into docs/benchmarks.md
 	cd bench && go run . languages -page ../docs/benchmarks.md $(BENCHFLAGS)
 
 bench/languages/node_modules: bench/languages/package-lock.json

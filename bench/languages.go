@@ -44,10 +44,10 @@ func benchLanguages(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("languages", flag.ExitOnError)
 	rounds := flags.Int("rounds", 3, "how often each client runs")
 	raw := flags.String("raw", "results/languages.json", "`file` for the results of all runs")
-	page := flags.String("page", "", "Markdown `file` for the report, between the markers of this program; empty: stdout")
+	page := flags.String("page", "", "Markdown `file` that has the markers for the report; empty: stdout")
 	var p timing
 	flags.DurationVar(&p.measure, "duration", 2*time.Second, "how long each operation is measured")
-	flags.DurationVar(&p.warmUp, "warm-up", time.Second, "how long each runs before the first is measured")
+	flags.DurationVar(&p.warmUp, "warm-up", 2*time.Second, "how long each runs before the first is measured")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -99,7 +99,8 @@ func (r *results) measureLanguages(ctx context.Context, work string, s *system, 
 				name = l.etcd
 			}
 			if s.name == product || i == 0 { // the rows of a language share the run of etcd's client
-				err := c.use(ctx, time.Minute+3*(p.warmUp+p.measure), func(ctx context.Context, on *running) (err error) {
+				limit := time.Minute + 3*(p.warmUp+p.measure)
+				err := c.use(ctx, limit, func(ctx context.Context, on *running) (err error) {
 					rates, err = l.run(ctx, name, on.servers, c.dir, p)
 					return err
 				})
@@ -108,7 +109,8 @@ func (r *results) measureLanguages(ctx context.Context, work string, s *system, 
 				}
 			}
 			for _, call := range languageCalls {
-				done := run{Workload: client.name + "-" + call.name, System: s.name, Round: round, Figures: rates[call.name]}
+				done := run{Workload: client.name + "-" + call.name, System: s.name, Round: round}
+				done.Figures = rates[call.name]
 				if err := r.add(done, nil); err != nil {
 					return err
 				}
