@@ -209,8 +209,8 @@ func (w *Watch) unwatch() {
 	}
 }
 
-// unwatchHelloFilters removes those filters of the connection's hello that no watch needs any more. A node before 0.10.0
-// refuses to remove single ones, so there they all end with the last. The caller holds mu.
+// unwatchHelloFilters removes those filters of the connection's hello that no watch needs any more. A node before
+// 0.10.0 refuses to remove single ones, so there they all end with the last. The caller holds mu.
 func (r *Room) unwatchHelloFilters() {
 	if r.conn == nil {
 		return // attach does it, if a hello is under way

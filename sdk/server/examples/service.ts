@@ -1,4 +1,4 @@
-// A service with the recipes of the guide "Backends and cron jobs". Start it several times, and stop the one that leads.
+// A service with the recipes of the guide "Backends and cron jobs". Start it several times, and stop the leader.
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinRoom } from '@conclave/client'

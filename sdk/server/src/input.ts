@@ -42,7 +42,7 @@ export function checkOptions(options: object, known: string[]) {
   if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(', ')}`)
 }
 
-/** Rejects the client's option `while` in a call that takes no options. Ignoring it would write without its condition. */
+/** Rejects the client's option `while` in a call without options, which would otherwise write regardless. */
 export function refuseWhile(options: unknown): void {
   if (Object(options).while !== undefined) {
     throw badRequest('there is no option "while"; read the keys of the condition in transact')

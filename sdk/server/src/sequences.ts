@@ -29,9 +29,9 @@ const sequences: Sequence[] = []
 const rooms = new Map<string, { lent: boolean[]; count: number }>()
 
 /**
- * Lends a write the first sequence that no running write to its room uses. A room keeps a floor for each name that it has
- * seen, so it should see only as many as it has concurrent writes. With a single sequence, a long wait for a lock would
- * hold the floor down.
+ * Lends a write the first sequence that no running write to its room uses. A room keeps a floor for each name that it
+ * has seen, so it should see only as many as it has concurrent writes. With a single sequence, a long wait for a lock
+ * would hold the floor down.
  */
 export async function withSequence<T>(name: string, write: (keys: Sequence) => Promise<T>): Promise<T> {
   const room = rooms.get(name) ?? { lent: [], count: 0 }

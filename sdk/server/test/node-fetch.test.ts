@@ -86,7 +86,8 @@ test('it verifies certificates, and an idle connection does not keep the process
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const pem = join(directory, 'node.pem')
   const subject = ['-subj', '/CN=node', '-addext', 'subjectAltName=IP:127.0.0.1']
-  await run('openssl', ['req', '-x509', '-newkey', 'ed25519', '-nodes', ...subject, '-keyout', `${pem}.key`, '-out', pem])
+  const files = ['-keyout', `${pem}.key`, '-out', pem]
+  await run('openssl', ['req', '-x509', '-newkey', 'ed25519', '-nodes', ...subject, ...files])
   const identity = { cert: readFileSync(pem), key: readFileSync(`${pem}.key`) }
   const url = `https://127.0.0.1:${await listen(createTlsServer(identity, (_, response) => response.end('hello')))}`
   await expect(nodeFetch(url)).rejects.toMatchObject({ code: 'DEPTH_ZERO_SELF_SIGNED_CERT' })

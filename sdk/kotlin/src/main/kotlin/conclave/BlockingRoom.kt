@@ -48,8 +48,9 @@ public class BlockingRoom private constructor(private val room: ConclaveRoom) :
 /**
  * The calls of a [BlockingRoom] and of a [BlockingLock], on the room's store `default`.
  *
- * A value is a `String`, a `Boolean`, a `Number`, or a `List` or `Map` of values. A number is read as the first of `Long`,
- * `Double` and `BigDecimal` that holds it exactly. A write that throws `InterruptedException` may still be applied.
+ * A value is a `String`, a `Boolean`, a `Number`, or a `List` or `Map` of values. A number is read as the first of
+ * `Long`, `Double` and `BigDecimal` that holds it exactly. A write that throws `InterruptedException` may still be
+ * applied.
  */
 public sealed class BlockingStore(private val store: ConclaveStore) {
     /** Reads a value from the servers (linearizable). Returns `null` if the key is absent. */
@@ -62,7 +63,7 @@ public sealed class BlockingStore(private val store: ConclaveStore) {
         write("put", key, "value" to value)
     }
 
-    /** Replaces a value only if it equals [expected], and reports whether it did. `null` expects what [get] reads so. */
+    /** Replaces a value only if it equals [expected], and reports whether it did. `null` matches an absent key. */
     @Throws(ConclaveException::class, InterruptedException::class)
     public fun compareAndSet(key: String, expected: Any?, value: Any): Boolean {
         if (expected == null && setIf(key, value, fields("absent" to true))) return true

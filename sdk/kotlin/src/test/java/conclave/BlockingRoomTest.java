@@ -84,7 +84,8 @@ class BlockingRoomTest {
     @Test
     void valuesArePlainJava() throws Exception {
         assertNull(room.get("k"));
-        Object value = Collections.singletonMap("all", Arrays.asList("Zoë", 1L, 1.5, new BigDecimal("1e400"), true, null));
+        Object items = Arrays.asList("Zoë", 1L, 1.5, new BigDecimal("1e400"), true, null);
+        Object value = Collections.singletonMap("all", items);
         room.set("k", value);
         assertEquals(value, rival.get("k"));
         assertTrue(rival.compareAndSet("k", rival.get("k"), 1));
