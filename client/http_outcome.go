@@ -65,7 +65,8 @@ func notAnswered(parent context.Context, c *call, base serverURL, err error, sen
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return &certificateError{wire.Errorf(wire.Unavailable, "%s: %v", base, err)}
 	case !sent && errno.Is(err, syscall.ECONNREFUSED) && !viaProxy(err):
-		return wire.Errorf(wire.Unavailable, "%s: connection refused; check that a node is running at this address", base)
+		return wire.Errorf(wire.Unavailable,
+			"%s: connection refused; check that a node is running at this address", base)
 	case !sent:
 		return wire.Errorf(wire.Unavailable, "%s: %v", base, err)
 	}

@@ -209,7 +209,8 @@ func tileQueries(t *testing.T) (queries []string) {
 func promTest(t *testing.T, x outage, minutes int) map[string]any {
 	var checks []any
 	expect := func(query string, samples ...any) {
-		checks = append(checks, map[string]any{"expr": query, "eval_time": fmt.Sprint(minutes, "m"), "exp_samples": samples})
+		end := fmt.Sprint(minutes, "m")
+		checks = append(checks, map[string]any{"expr": query, "eval_time": end, "exp_samples": samples})
 	}
 	var firing []any
 	for name := range strings.FieldsSeq(x.alerts) {

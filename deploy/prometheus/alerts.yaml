@@ -111,21 +111,21 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: All rooms together hold {{ $value | humanizePercentage }} of what they may. Writes will soon be refused.
+          summary: The rooms use {{ $value | humanizePercentage }} of the limit of bytes. Writes may be refused.
           runbook: End rooms that nobody needs, give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclaveRoomsNearLimit
         expr: max by (cluster) (conclave_rooms{job="conclave"} / conclave_rooms_limit{job="conclave"}) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The cluster has {{ $value | humanizePercentage }} of the rooms that it may. More will soon be refused.
+          summary: The cluster is at {{ $value | humanizePercentage }} of its limit of rooms. More may be refused.
           runbook: Give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclavePeersNearLimit
         expr: max by (cluster) (conclave_peers{job="conclave"} / conclave_peers_limit{job="conclave"}) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The cluster has {{ $value | humanizePercentage }} of the peers that it may. More will soon be refused.
+          summary: The cluster is at {{ $value | humanizePercentage }} of its limit of peers. More may be refused.
           runbook: Give the nodes more memory, or raise the limit (sizing.md#memory).
       - alert: ConclaveCallerNearShare
         expr: max by (cluster, limit) (conclave_caller_share_ratio{job="conclave"}) > 0.8

@@ -12,7 +12,8 @@ func TestNearlyFull_WarnsBeforeGuestsAreRefused(t *testing.T) {
 	if got := nearlyFull("", held, most, 0); got != nil {
 		t.Errorf("without a reserve: %q", got)
 	}
-	if got := nearlyFull("", held, most, 20); len(got) != 1 || !strings.Contains(got[0], "75 of its limit of 100 bytes") {
+	got := nearlyFull("", held, most, 20)
+	if len(got) != 1 || !strings.Contains(got[0], "75 of its limit of 100 bytes") {
 		t.Errorf("with a reserve: %q", got)
 	}
 }

@@ -29,7 +29,8 @@ func logHangups(done <-chan struct{}, logger *slog.Logger) {
 	for {
 		select {
 		case <-hangups:
-			logger.Warn("SIGHUP is ignored: keys and certificates reload by themselves, and other settings need a restart")
+			logger.Warn("SIGHUP is ignored: keys and certificates reload by themselves, " +
+				"and other settings need a restart")
 		case <-done:
 			return
 		}

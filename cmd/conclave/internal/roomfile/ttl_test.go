@@ -49,7 +49,9 @@ func eachKindOfFill(t *testing.T, test func(*testing.T, *stack.Stack, Request)) 
 		"restore": {File: file, Backup: &Settings{}, Replace: true},
 	} {
 		for _, rules := range []int{fsm.NinthRules, fsm.NewestRules} {
-			memnet.Run(t, fmt.Sprint(name, " under rules ", rules), func(t *testing.T) { test(t, startAt(t, rules), req) })
+			memnet.Run(t, fmt.Sprint(name, " under rules ", rules), func(t *testing.T) {
+				test(t, startAt(t, rules), req)
+			})
 		}
 	}
 }
