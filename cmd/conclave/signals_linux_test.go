@@ -47,7 +47,7 @@ func TestServe_survives_SIGHUP_and_a_closed_log_pipe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go io.Copy(&n.log, log) // until the pipe is closed
+	go func() { _, _ = io.Copy(&n.log, log) }() // until the pipe is closed
 	n.cmd, n.ended = startInSession(t, output, false, n.serveArgs()...)
 	process := n.cmd
 	n.ready()
