@@ -9,5 +9,5 @@ export declare function toJSON(value: unknown): string;
 export declare function copy<T>(value: T): T;
 /** Rejects a misspelt option, which would otherwise be ignored. */
 export declare function checkOptions(options: object, known: string[]): void;
-/** Rejects the client's option `while` in a call that takes no options. Ignoring it would write without its condition. */
+/** Rejects the client's option `while` in a call without options, which would otherwise write regardless. */
 export declare function refuseWhile(options: unknown): void;

@@ -1,7 +1,7 @@
 import type { FetchResponse } from './fetch.js';
 /**
- * Sends a request with `node:http` or `node:https`, on a connection that is kept alive. Pass it to `createBackend` as the
- * option `fetch`. It is no general `fetch`: it takes only a string as the body, and follows no redirect.
+ * Sends a request with `node:http` or `node:https`, on a connection that is kept alive. Pass it to `createBackend` as
+ * the option `fetch`. It is no general `fetch`: it takes only a string as the body, and follows no redirect.
  *
  * It never repeats a request, and rejects with the error of Node, which has a `code` such as `ECONNREFUSED`.
  */

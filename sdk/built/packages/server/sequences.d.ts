@@ -10,8 +10,8 @@ export declare class Sequence {
     number(headers: Record<string, string>): void;
 }
 /**
- * Lends a write the first sequence that no running write to its room uses. A room keeps a floor for each name that it has
- * seen, so it should see only as many as it has concurrent writes. With a single sequence, a long wait for a lock would
- * hold the floor down.
+ * Lends a write the first sequence that no running write to its room uses. A room keeps a floor for each name that it
+ * has seen, so it should see only as many as it has concurrent writes. With a single sequence, a long wait for a lock
+ * would hold the floor down.
  */
 export declare function withSequence<T>(name: string, write: (keys: Sequence) => Promise<T>): Promise<T>;

@@ -31,7 +31,8 @@ export declare function secretOf(key: SigningKey): string;
 /** Signs a token (a JWT with HS256) that lets a user join a room. A peer stays in the room after its token expires. */
 export declare function signToken(key: SigningKey, claims: Claims): Promise<string>;
 /**
- * Returns a function that gives a backend its own token for a room. A token is reused only within the second of its `iat`,
- * so it is the one that signing would give. A revocation therefore stops the backend no longer than it would otherwise.
+ * Returns a function that gives a backend its own token for a room. A token is reused only within the second of its
+ * `iat`, so it is the one that signing would give. A revocation therefore stops the backend no longer than it would
+ * otherwise.
  */
 export declare function backendTokens(key: SigningKey): (room: string) => string | Promise<string>;
