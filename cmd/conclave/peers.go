@@ -29,6 +29,7 @@ func newPeers() *cobra.Command {
 joined with. A detached peer has lost its connection and may still reconnect.
 
 remove disconnects a peer and bans its user until the session ends. unbar lifts the ban.
+Removing a backend's peer bans nobody.
 message sends JSON to one peer, like conclave send.`,
 		Example: `  conclave peers demo`,
 		Args: func(_ *cobra.Command, args []string) error {
