@@ -132,8 +132,7 @@ export class Core extends Emitter implements Base, Handler {
       answered: () =>
         this.update(() => {
           this.holdAll = false
-          this.applyFrames()
-          this.writer.refresh()
+          this.applyFrames(true)
         }),
     })
     this.connection = new Connection(options, this)
@@ -349,9 +348,9 @@ export class Core extends Emitter implements Base, Handler {
     )
   }
 
-  private applyFrames() {
+  /** `below` says that something has changed below the unanswered writes. They run again once, after all frames. */
+  private applyFrames(below?: boolean) {
     let frame: Frame | undefined
-    let below = false
     while ((frame = this.inbox[0]) && !this.mustWait(frame)) {
       this.inbox.shift()
       below = this.apply(frame) || below
