@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// language is a runtime whose clients of Conclave are compared with its client of etcd. Its program is in the directory
-// languages, where `make bench-languages` installs what it needs.
+// language is a runtime in which Conclave's clients are compared with an etcd client. Its load generator is in the
+// directory "languages", and `make bench-languages` installs its dependencies.
 type language struct {
 	interpreter, program string
 	etcd                 string // the name of etcd's client

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// sequence numbers idempotency keys. In each room it serves one call after another. So a room's newest number is also
-// its lowest unanswered one, the floor, and the room keeps a single response for each sequence.
+// sequence numbers idempotency keys. Within a room, only one call uses it at a time. The newest number that a room has
+// seen is therefore also the lowest unanswered one (the floor), so the room keeps one response per sequence.
 type sequence struct {
 	mu     sync.Mutex // writes to different rooms draw numbers at the same time
 	name   string
@@ -37,9 +37,9 @@ func (s *sequence) number(h http.Header) {
 	s.next++
 }
 
-// sequences lends each write the first sequence that no running write to its room uses. A room keeps a floor for each
-// name that it has seen, so it should see only as many as it has concurrent writes. With a single sequence, a long wait
-// for a lock would hold the floor down.
+// sequences gives each write the first sequence that no other write in flight to the same room is using. A room stores
+// a floor for every sequence that it has seen, so it should see no more sequences than it has concurrent writes. One
+// shared sequence would not do, because a long wait for a lock would keep its floor from advancing.
 type sequences struct {
 	mu    sync.Mutex
 	all   []*sequence
@@ -52,7 +52,7 @@ type lentSequences struct {
 	count int    // how many of them are true
 }
 
-// take lends a sequence to a write to a path in a room, until giveBack is called.
+// take reserves a sequence in the room that the path names, until giveBack is called.
 func (p *sequences) take(path string) (s *sequence, giveBack func()) {
 	name, _, _ := strings.Cut(strings.TrimPrefix(path, "/v1/rooms/"), "/")
 	p.mu.Lock()

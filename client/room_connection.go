@@ -74,15 +74,15 @@ func (r *Room) goesOn(err error) bool {
 	return true
 }
 
-// The refusals of a hello that can end without anything changing in the client: a node may not have loaded the key yet,
-// and other peers may leave.
+// These refusals of a hello may be temporary: the node may not have loaded the signing key yet, and other peers may
+// leave.
 var (
 	errUnknownKey   error = &wire.Error{Code: wire.Unauthenticated, Details: map[string]any{"reason": "unknown_key"}}
 	errTooManyPeers error = &wire.Error{Code: wire.LimitExceeded, Details: map[string]any{"limit": "peers"}}
 )
 
-// mayRejoinLater reports whether a peer that has joined before, and that wants to outlast its session, should say hello
-// again after a refusal.
+// mayRejoinLater reports whether to retry a refused hello. Only a peer that has joined before, and that has the option
+// NextSession, does so.
 func (r *Room) mayRejoinLater(err error) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -165,7 +165,7 @@ func (r *Room) attach(c *conn, w *wire.Welcome) {
 	defer r.mu.Unlock()
 	r.conn, r.unavailableUpTo = c, 0
 	r.resend(w.PeerResumed)
-	r.unwatchHelloFilters() // of watches that were closed while the hello was under way
+	r.unwatchHelloFilters() // a watch may have been closed while the hello was in flight
 	select {
 	case <-r.first:
 	default:

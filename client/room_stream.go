@@ -19,7 +19,7 @@ type roomStream struct {
 	pages   pages // received so far of a snapshot
 	reset   bool  // the next snapshot is for every watch that the server knows
 
-	// inHello has the watch of each filter of the last hello, or nil once that filter has been removed.
+	// inHello maps the index of each filter in the last hello to its watch, or to nil once the filter is removed.
 	inHello []*Watch
 
 	unreadable unreadableFrames

@@ -90,7 +90,7 @@ func transact(
 		case given != nil && isConsistent:
 			return 0, given
 		case given != nil:
-			tx.ops = nil // the error may be wrong, so check it without writing
+			tx.ops = nil // the error may come from inconsistent reads, so confirm them without writing
 		case isConsistent && len(tx.ops) == 0 && len(tx.readRevs) == 1 && tx.readRevs[0] != 0:
 			if fenced {
 				if _, err := txn(ctx, Txn{}); err != nil {

@@ -210,7 +210,8 @@ func (w *Watch) unwatch() {
 }
 
 // unwatchHelloFilters removes those filters of the connection's hello that no watch needs any more. A node before
-// 0.10.0 refuses to remove single ones, so there they all end with the last. The caller holds mu.
+// 0.10.0 refuses to remove single ones, so on such a node the filters stay until the last of their watches is closed.
+// The caller holds mu.
 func (r *Room) unwatchHelloFilters() {
 	if r.conn == nil {
 		return // attach does it, if a hello is under way

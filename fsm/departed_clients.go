@@ -1,10 +1,11 @@
 package fsm
 
-// A client reserves clientShare for its responses while it can send requests. Once its peer has left, it has departed:
-// it counts only the responses that it has, so that it can still repeat a request, and tidy forgets it after one to two
-// times rememberFor. With its next new request, admit asks for clientShare again.
+// While a client can send requests, it reserves clientShare for its responses. Once its peer has left, the client is
+// "departed", and is charged only for the responses that are already stored. It can still retry those requests until
+// tidy forgets it, which takes between one and two times rememberFor. If it sends a new request, admit reserves
+// clientShare again.
 
-// clientHead is what a departed client counts besides its responses: itself, and the longest names that it can have.
+// clientHead is the fixed charge for a departed client. It covers the record and the longest possible names.
 const clientHead = 1024
 
 // usesClient reports whether a peer of the session uses the client that is remembered under this key.
@@ -22,7 +23,7 @@ func (s *Session) hasUnusedClient() (found bool) {
 	return found
 }
 
-// releaseClient lets the client of a peer depart, after the peer has left or has got another client.
+// releaseClient marks a peer's client as departed, after the peer has left or has switched to another client.
 func (c *change) releaseClient(p *Peer) {
 	key := place(p.User, p.Client)
 	m, ok := c.ses.remembered.clients.get(key)
@@ -35,13 +36,14 @@ func (c *change) releaseClient(p *Peer) {
 	c.scheduleTidy()
 }
 
-// noteClientUse decides after a new request whether its client, which writeClient has returned, keeps its reservation.
-// One that has left with this request, or whose join was refused, does not. One that acts without a peer does.
+// noteClientUse decides whether a client keeps its reservation after a new request. The client loses it if it has left
+// with this request, or if its join was refused. A client that acts without a peer keeps it. m must come from
+// writeClient.
 func (c *change) noteClientUse(cmd *Command, m *client) {
 	if !c.has(departedClientsShrink) {
 		return
 	}
-	byPeer := c.asker != nil && (cmd.Kind == CommandTxn || c.ses.Peer(c.asker.ID) != nil) // no transaction removes one
+	byPeer := c.asker != nil && (cmd.Kind == CommandTxn || c.ses.Peer(c.asker.ID) != nil) // a txn removes no peer
 	if byPeer || c.ses.usesClient(c.request, m) {
 		c.setDeparted(m, false)
 		return
@@ -50,7 +52,7 @@ func (c *change) noteClientUse(cmd *Command, m *client) {
 	c.scheduleTidy()
 }
 
-// setDeparted changes what a client counts that writeClient has returned.
+// setDeparted sets m.departed, and adjusts the client's charge. m must come from writeClient.
 func (c *change) setDeparted(m *client, departed bool) {
 	if m.departed == departed {
 		return

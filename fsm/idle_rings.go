@@ -15,7 +15,7 @@ const idleTime = 10 * 60 * 1000
 // many rooms that became idle together.
 const maxIdleDropped = 1024
 
-// If all rings together hold more than they may, they lose their oldest frames, an eighth of their time span at once.
+// When the rings together exceed their limit, the oldest frames are evicted, an eighth of their time span at once.
 // A frame stays at least for readTime, in ms of cluster time, so that the watchers can read it.
 const (
 	agePart  = 8
@@ -38,7 +38,7 @@ type idleRings struct {
 	recent ledger.Pool[*Ring] // those that hold frames; the oldest has been idle for longest
 	tails  ledger.Pool[*Ring] // idle ones that keep their last frames
 
-	restUntil int64 // cluster time before which dropExcess does not search again, after it has found only new frames
+	restUntil int64 // if dropExcess finds nothing old enough to evict, it pauses until this cluster time
 }
 
 // limit sets how many bytes all frames may have.
@@ -82,8 +82,8 @@ func (q *idleRings) empty(r *Ring) {
 	q.tails.Reserve(&r.asTail, r.holder, r.memory(), (*Ring).dropFrames)
 }
 
-// dropExcess drops old frames while all together have too many bytes. The largest holder loses first. The others lose
-// only if none is large, or if it would not be enough that the largest had nothing.
+// dropExcess evicts old frames while the rings together exceed their limit. It starts with the largest holder. It
+// evicts from the others only if no holder is large, or if emptying the largest would not free enough.
 func (q *idleRings) dropExcess(now int64) {
 	for q.recent.Used() > q.recent.Max && now >= q.restUntil {
 		if q.shorten(q.recent.OfLargest(), now) {
@@ -96,7 +96,7 @@ func (q *idleRings) dropExcess(now int64) {
 	}
 }
 
-// shorten drops the frames in the oldest part of the time that some rings span together. It returns false if they
+// shorten evicts the frames in the oldest 1/agePart of the time that the given rings span. It returns false if they
 // span no more than readTime. Each call shortens the span by a fixed part, so calls are rare, and need no index.
 func (q *idleRings) shorten(rings []*Ring, now int64) bool {
 	var span int64

@@ -164,8 +164,8 @@ func (s *Session) visitorCharges(f func(charge)) {
 	})
 }
 
-// heldAsLasting returns what the session counts towards the limits of persistent rooms if it is one, and the caller's
-// part of that.
+// heldAsLasting returns what the session would count towards the limits of persistent rooms, in total and for the
+// caller.
 func (c *change) heldAsLasting() (all, callers Totals) {
 	all = c.ses.held
 	callers, _ = c.ses.callers.get(c.caller.Address)

@@ -22,8 +22,9 @@ type untold struct {
 	// Next is the cluster time at which they are told. If there are none, it is the earliest time for the next notice.
 	Next int64 `cbor:"2,keyasint,omitempty"`
 
-	// Dropped names the webhooks whose full outboxes have dropped the last notice, like Webhooks. They get it again at
-	// the cluster time RepostAt, which was set Backoff ms before: see notice_repost.go.
+	// Dropped names the webhooks whose full outboxes have dropped the last notice. Like Webhooks, it is sorted and
+	// never changed in place. They get the notice again at the cluster time RepostAt. Backoff is the current delay
+	// between attempts, in ms: see notice_repost.go.
 	Dropped  []string `cbor:"3,keyasint,omitempty"`
 	RepostAt int64    `cbor:"4,keyasint,omitempty"`
 	Backoff  int64    `cbor:"5,keyasint,omitempty"`

@@ -2,14 +2,15 @@ package fsm
 
 import "slices"
 
-// A full outbox drops notices of NoticeChanged first, because their sessions still have the state. Such a session posts
-// it again by itself, since it may never get another write. A repost evicts no delivery that waits: otherwise the rooms
-// behind a slow receiver would push each other out for ever.
+// A full outbox drops notices of NoticeChanged first, because their sessions still have the state. The session later
+// reposts the notice by itself, since it may never get another write. A repost never evicts a pending delivery, or the
+// rooms behind a slow receiver would keep evicting each other's notices.
 
 // maxRepostBackoff is the longest time between two attempts to repost, in ms. The first comes after changedEvery.
 const maxRepostBackoff = 10 * 60_000
 
-// repostLater notes in the session of a notice that a webhook has not got it. The session may be that of another room.
+// repostLater schedules a repost of a notice that a webhook has not received. It records this in the notice's session,
+// which may belong to another room than the current change.
 func (c *change) repostLater(webhook string, n *Notice) {
 	in := c
 	if n.Room != c.room {
@@ -53,8 +54,8 @@ func without(names, others []string) (rest []string) {
 	return rest
 }
 
-// makeRoom evicts delivered states from a copy of a webhook until a notice fits, within the limit of this outbox and
-// that of all. If that would not be enough, it evicts nothing and returns false.
+// makeRoom evicts delivered states from a copy of a webhook until a notice fits, within both this outbox's limit and
+// the total limit of all outboxes. If that would not be enough, it evicts nothing and returns false.
 func (c *change) makeRoom(w *Webhook, n *Notice) bool {
 	o, limit, size := &w.outbox, c.s.outboxLimit(w), n.bytes()
 	if size > limit {

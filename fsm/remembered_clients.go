@@ -80,7 +80,7 @@ func (c *change) writeClient(key string, hello uint64, address string) *client {
 }
 
 // charge is what a client counts: at least the answers that it may always keep, because nobody asks for more room when
-// they come. A client that has departed must ask first.
+// they come. A departed client must renew its reservation first.
 func (m *client) charge() charge {
 	switch {
 	case m == nil:

@@ -41,7 +41,8 @@ func (s *Session) barred(user string) bool {
 // instances of a service share one user.
 func banConcerns(role string) bool { return !builtIn(role) }
 
-// isBannable reports whether a ban of its user concerns a peer. Without a token, a peer can name its own role.
+// isBannable reports whether a ban of the peer's user applies to the peer. A peer without a token is never exempt,
+// because it can choose its own role.
 func (c *change) isBannable(p *Peer) bool {
 	return p.User != "" && (p.Token == nil || banConcerns(p.Role) || !c.has(bansSpareBackends))
 }

@@ -9,7 +9,8 @@ import (
 	"conclave/fsm"
 )
 
-// The log names at most lostPerSecond rooms a second. Up to maxLostWaiting wait for that, and further ones are counted.
+// The log names at most lostPerSecond rooms a second. Up to maxLostWaiting rooms are queued for the log, and any others
+// are only counted.
 const (
 	lostPerSecond  = 100
 	maxLostWaiting = 4096
@@ -52,7 +53,7 @@ func lossReason(r fsm.ResultFate) string {
 	return ""
 }
 
-// run logs until ctx ends. What still waits then is only counted.
+// run logs until ctx ends. Rooms that are still queued at that point are only counted.
 func (l *lostStates) run(ctx context.Context, log *slog.Logger) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

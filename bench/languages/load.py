@@ -16,7 +16,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from urllib.parse import urlsplit
 
-Operation = Callable[[int], Awaitable[object]]  # it gets the number of its caller
+Operation = Callable[[int], Awaitable[object]]  # the argument is the caller's index
 
 orders = itertools.count()
 

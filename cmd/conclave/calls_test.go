@@ -81,8 +81,8 @@ func (p *product) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// bench runs `conclave bench calls`, and meanwhile the faults, which begin with the first calls. It then checks that
-// every final state arrives, and that nothing counts any more.
+// bench runs `conclave bench calls`, and starts injecting the faults when the first calls begin. It then checks that
+// every final state arrives, and that the cluster's usage returns to zero.
 func (p *product) bench(flags string, faults func()) {
 	t := p.t
 	args := strings.Fields("bench calls --role guest --server " + strings.Join(p.urls(0), ",") + " " + flags)
@@ -129,9 +129,9 @@ func (p *product) used() wire.Totals {
 	return limits.Used
 }
 
-// Each call has about as much of the cluster's bytes as one of 3,000 on nodes with 2 GiB. That is too little if people
-// who have left keep their reservations, or if each room remembers all of the backend's sequences. And the final states
-// take more than a sixteenth of it.
+// Each call gets about the same share of the cluster's bytes as one of 3,000 calls on nodes with 2 GiB. That share is
+// too small if people who have left keep their reservations, or if each room remembers all of the backend's sequences.
+// The final states also need more than a sixteenth of the cluster's bytes.
 func TestCalls_survive_a_killed_leader_and_a_rolling_restart(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()

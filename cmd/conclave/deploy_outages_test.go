@@ -177,7 +177,7 @@ func (s scrape) sum(prefix string) (sum float64) {
 	return sum
 }
 
-// value returns that of any series that begins with a prefix.
+// value returns the value of any series that begins with a prefix.
 func (s scrape) value(t *testing.T, prefix string) float64 {
 	for series, value := range s {
 		if strings.HasPrefix(series, prefix) {

@@ -156,7 +156,7 @@ func (p *Pool[T]) All(yield func(T) bool) {
 	}
 }
 
-// Resize changes the size of an entry that is held, and not its age.
+// Resize changes the size of an entry in the pool. The entry keeps its age.
 func (p *Pool[T]) Resize(e *Entry[T], bytes int) {
 	p.used += bytes - e.bytes
 	e.holder.bytes += bytes - e.bytes

@@ -9,7 +9,7 @@ import (
 )
 
 // cable carries the TCP connections of one program to a node. While it is cut, it holds back all bytes and closes
-// nothing, as a broken network does. They arrive late when it is mended.
+// nothing, as a broken network does. The bytes are delivered once it is reconnected.
 type cable struct {
 	url string
 

@@ -39,7 +39,7 @@ func (s *Handlers) warnings(st cluster.Status) (all []string) {
 }
 
 // nearlyFull warns of each total that has reached nine tenths of what guests may use. reserve is a percentage, and
-// prefix begins the names of the limits.
+// prefix is put before each limit's name.
 func nearlyFull(prefix string, held, most fsm.Totals, reserve int) (lines []string) {
 	for _, t := range []struct {
 		name       string

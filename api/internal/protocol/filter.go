@@ -74,7 +74,7 @@ func (fs Filters) Without(watch uint64) Filters {
 	return slices.DeleteFunc(slices.Clone(fs), func(f Filter) bool { return f.Watch == watch })
 }
 
-// WithoutOne is Without for the filter at one position of that request's list.
+// WithoutOne is like Without, but removes only the filter at this index of the request's list.
 func (fs Filters) WithoutOne(watch uint64, index int) Filters {
 	return slices.DeleteFunc(slices.Clone(fs), func(f Filter) bool { return f.Watch == watch && f.Index == index })
 }

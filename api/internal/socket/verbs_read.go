@@ -277,7 +277,8 @@ func (k *Socket) unwatch(r *request) {
 	}})
 }
 
-// removeFilters answers an unwatch. With one, only the filter at index ends. It runs on the writer's goroutine.
+// removeFilters answers an unwatch. If one is set, it removes only the filter at index. It runs on the writer's
+// goroutine.
 func (k *Socket) removeFilters(r *request, watch uint64, index int, one bool) error {
 	var left protocol.Filters
 	switch {

@@ -23,7 +23,7 @@ type call struct {
 	devices *[peoplePerCall]device
 }
 
-// device is a client that one person after another uses, each with a new socket. A new client would first ask for the
+// device is a client that successive participants reuse, each with a new socket. A new client would first ask for the
 // server's version, which browsers do not.
 type device struct {
 	client *client.Client
@@ -134,7 +134,7 @@ func (p *participant) takeTurn(ctx context.Context) error {
 	return floor.Unlock(ctx)
 }
 
-// finish lets the backend announce the end. Each person leaves when it has seen that. The nil call is finished.
+// finish lets the backend announce the end. Each person leaves when it has seen that. It does nothing if c is nil.
 func (c *call) finish(ctx context.Context) error {
 	if c == nil {
 		return nil

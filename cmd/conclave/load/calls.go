@@ -30,12 +30,12 @@ type calls struct {
 	backend *client.HTTP
 	tally   *tally
 	rows    map[string]*tallyRow
-	name    string       // of this run, with which the names of its rooms begin
+	name    string       // identifies this run, and is the prefix of its rooms' names
 	begun   atomic.Int64 // the number of calls so far
 	slots   []callSlot
 }
 
-// callSlot has one call after another.
+// callSlot holds one running call, which is replaced when it ends.
 type callSlot struct {
 	mu      sync.Mutex
 	call    *call // nil before the first, and after a failure
@@ -48,21 +48,22 @@ func newBenchCalls(b *bench) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "calls",
 		Short: "Many small calls that begin and end, with one backend: whether they fit, and how long requests take",
-		Long: `Play a product with many calls of four people. A backend opens each room and writes a value
+		Long: `Simulate an app with many calls of four people. A backend opens each room and writes a value
 of --size bytes. Each person joins, watches, writes, takes a lock, and leaves when the
 call is over. The room then lingers, as its --profile says (here "standard" by default).
 
 The run starts all calls, and replaces some each second for --duration. Then the backend
-writes to every room --updates times. Then comes the top of the hour, when many calls are
-replaced at once. In the end all rooms are ended. The run fails if a request is refused
-or an event is missing.
+writes to every room --updates times. Next it simulates the top of the hour, when many
+calls are replaced at once. Finally it ends all rooms. The run fails if a request is
+refused or an event is missing.
 
 If CONCLAVE_KEY and CONCLAVE_SECRET are set, the backend and each person get their own
-tokens. Otherwise all use yours. If yours is an operator's, the report also has the bytes
-that count after the top of the hour, and the CPU time and peak memory of a node.
+tokens. Otherwise they all use your token. If that is an operator's, the report also shows
+the cluster's usage of bytes after the top of the hour, and a node's CPU time and peak
+memory.
 
-By default a node accepts 2,500 sockets from one address, so name several in --from. The
-default of --patience is a minute here, and --warm-up does not apply.`,
+By default a node accepts 2,500 sockets from one address, so for more, list several source
+addresses in --from. Here --patience defaults to a minute, and --warm-up does not apply.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("profile") {
@@ -143,7 +144,8 @@ func (c *calls) play(ctx context.Context, t *tally) (_ *Report, err error) {
 	return report, err
 }
 
-// playDay runs the phases of the workload, and notes how long the top of the hour took and what is counted after it.
+// playDay runs the phases of the workload, and records the duration of the top-of-the-hour burst and the cluster's
+// usage after it.
 func (c *calls) playDay(ctx context.Context, counts map[string]int64) error {
 	if err := InParallel(c.atOnce, func(i int) error { return c.replace(ctx, i) }); err != nil {
 		return err
@@ -205,7 +207,7 @@ func (c *calls) replace(ctx context.Context, slot int) error {
 	return nil
 }
 
-// endAll ends the rooms of all calls. If the run has been sound so far, the people leave first.
+// endAll ends the rooms of all calls. If the run has had no errors so far, the people leave first.
 func (c *calls) endAll(ctx context.Context, sound bool) (err error) {
 	if sound {
 		err = InParallel(c.atOnce, func(i int) error { return c.slots[i].call.finish(ctx) })

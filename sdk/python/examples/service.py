@@ -41,7 +41,7 @@ async def holders(key: str) -> list[str]:
 
 
 async def allow(user: str, most: int) -> bool:
-    """Count a user's call, unless the user has made the most calls of this minute."""
+    """Count a user's call, unless the user has reached the limit for this minute."""
     try:
         await limits.add(f"{user}/{int(time.time()) // 60}", 1, max=most, ttl=60)
     except conclave.ConclaveError as error:

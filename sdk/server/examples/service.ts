@@ -22,7 +22,7 @@ const register = () => services.fenced('api', ({ signal }) => once(signal, 'abor
 /** Returns the live instances for "api", and the leader's name for "leader". */
 const holders = async (lock: string) => (await services.lockHolders(lock)).map(holder => holder.data)
 
-/** Counts a user's call, unless the user has made the most calls of this minute. */
+/** Counts a user's call, unless the user has reached the limit for this minute. */
 async function allow(user: string, most: number): Promise<boolean> {
   try {
     await limits.add(`${user}/${Math.floor(Date.now() / 60_000)}`, 1, { max: most, ttl: 60_000 })

@@ -14,7 +14,7 @@ export interface Holdings {
   guards: Clause[]
 }
 
-/** A list that was read in pages, each at another moment. */
+/** A list that was read in pages, which may have different revisions. */
 export interface List<T> {
   items: T[]
   /** The revision of the first page. */

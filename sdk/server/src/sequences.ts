@@ -2,8 +2,8 @@
 const longestPause = 60_000
 
 /**
- * Numbers idempotency keys. In each room it serves one call after another. So a room's newest number is also its lowest
- * unanswered one, the floor, and the room keeps a single response for each sequence.
+ * Numbers idempotency keys. Within a room, only one call uses it at a time. The newest number that a room has seen is
+ * therefore also the lowest unanswered one (the floor), so the room keeps one response per sequence.
  */
 export class Sequence {
   private name = ''
@@ -29,9 +29,9 @@ const sequences: Sequence[] = []
 const rooms = new Map<string, { lent: boolean[]; count: number }>()
 
 /**
- * Lends a write the first sequence that no running write to its room uses. A room keeps a floor for each name that it
- * has seen, so it should see only as many as it has concurrent writes. With a single sequence, a long wait for a lock
- * would hold the floor down.
+ * Gives a write the first sequence that no other write in flight to the same room is using. A room stores a floor for
+ * every sequence that it has seen, so it should see no more sequences than it has concurrent writes. One shared
+ * sequence would not do, because a long wait for a lock would keep its floor from advancing.
  */
 export async function withSequence<T>(name: string, write: (keys: Sequence) => Promise<T>): Promise<T> {
   const room = rooms.get(name) ?? { lent: [], count: 0 }

@@ -73,9 +73,9 @@ export async function signToken(key: SigningKey, claims: Claims): Promise<string
 }
 
 /**
- * Returns a function that gives a backend its own token for a room. A token is reused only within the second of its
- * `iat`, so it is the one that signing would give. A revocation therefore stops the backend no longer than it would
- * otherwise.
+ * Returns a function that gives a backend its own token for a room. A token is reused only during the second of its
+ * `iat`, when signing again would produce the same token. The cache therefore does not prolong the effect of a
+ * revocation.
  */
 export function backendTokens(key: SigningKey): (room: string) => string | Promise<string> {
   // It holds no promises, because on Workers one request must not wait for another one's.

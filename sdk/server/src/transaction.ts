@@ -151,7 +151,7 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
     this.operations.push(operation)
   }
 
-  /** Reports whether all reads were true at one moment. If so, and with `write`, the writes are applied. */
+  /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
   async commit(write: boolean): Promise<boolean> {
     this.over = true
     const { store } = this

@@ -264,7 +264,7 @@ func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logge
 }
 
 // spreadFor returns the time over which a node without --drain-delay closes its sockets. In a rolling restart, the last
-// node has nearly all of them, and the others would get them in one burst.
+// node has nearly all of them, and their clients would otherwise reconnect to the other nodes in one burst.
 func spreadFor(sockets int, stopTimeout time.Duration) time.Duration {
 	const fewSockets, perSocket, longest = 1000, 2 * time.Millisecond, 5 * time.Second
 	if sockets <= fewSockets {

@@ -89,7 +89,7 @@ Exit codes:
      second cluster
 Restart the node after exit code 3. Codes 2 and 4 need an operator's attention first.
 On Linux, a crash prints its stack and ends with SIGABRT, so restart after a signal too.
-A crash exits with 2 only on other systems, or if the node is process 1 of a container.`,
+On other systems, or as process 1 of a container, a crash exits with code 2 instead.`,
 		Example: `  conclave serve --id n1 --data n1 --bootstrap-expect 1
   conclave serve --id n2 --data n2 --http 127.0.0.1:7401 --peer 127.0.0.1:7501 --join 127.0.0.1:7500`,
 		Args: cli.OnlyFlags,

@@ -97,7 +97,8 @@ func (f *filler) newPlan(file *File, present entries) (p *plan, after map[string
 }
 
 // forOlderRules turns the writes into puts, because a plain merge would keep a TTL or a binding that an app gives a key
-// after the plan was made. An import keeps its merges if only they let it be a single transaction.
+// after the plan was made. The exception is an import that fits into one transaction with merges, but not with puts: it
+// keeps its merges.
 func (f *filler) forOlderRules(changes []change) []change {
 	puts := slices.Clone(changes)
 	for i := range puts {

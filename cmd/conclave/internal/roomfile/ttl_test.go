@@ -56,8 +56,8 @@ func eachKindOfFill(t *testing.T, test func(*testing.T, *stack.Stack, Request)) 
 	}
 }
 
-// A rival gives k1 a TTL or a binding before one request, and that ends before the same or a later one, or after all.
-// The file's value must stay, unless the rival has seen it and so has written later.
+// A rival gives k1 a TTL or a binding before one of the requests. The TTL or binding ends before that request, before a
+// later one, or after the last. The file's value must stay, unless the rival has seen it and so has written later.
 func TestFill_AnEntryDoesNotEndWithARivalsTTLOrPeer(t *testing.T) {
 	eachKindOfFill(t, func(t *testing.T, cluster *stack.Stack, req Request) {
 		for _, kind := range []string{"TTL", "binding"} {

@@ -10,7 +10,7 @@ export interface Holdings {
     /** The conditions of every write: that the locks of `fenced` are still held. */
     guards: Clause[];
 }
-/** A list that was read in pages, each at another moment. */
+/** A list that was read in pages, which may have different revisions. */
 export interface List<T> {
     items: T[];
     /** The revision of the first page. */

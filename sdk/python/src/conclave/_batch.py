@@ -24,7 +24,7 @@ class Write:
     """A call in the queue. Without `build` and `request`, it only waits for the calls before it."""
 
     build: Callable[[Draft], None] | None = None  # called before each attempt
-    request: str | None = None  # what needs a request of its own
+    request: str | None = None  # set if this write needs a request of its own
     concurrent: bool = False  # that request commutes with others of its kind, so they can be in flight together
     rebuilds: bool = False  # it depends on the local copy, so a conflict is a reason to try again
     guards: tuple[Lock, ...] = ()  # it is applied only while these locks are held
@@ -57,7 +57,8 @@ class Batch:
             return False
         try:
             draft = self._run(write)
-            # A first write has seen the outcomes of all earlier ones, so on a current copy its reads are final (W13).
+            # The first write of a batch has seen the outcomes of all earlier writes. If the local copy is also up to
+            # date, its reads need no confirmation (W13).
             is_final = write.caught_up and not self.writes and not draft.operations
             body = write.request or _body(write, draft.operations, [] if is_final else draft.conditions)
         except Exception:

@@ -17,7 +17,7 @@ _LONGEST_PAUSE = 60  # a process that is restored from a snapshot must not share
 
 
 class Keys:
-    """In each room, the keys of one call after another. So its newest number is also the lowest unanswered one."""
+    """Keys that only one call per room uses at a time, so a room's newest number is its lowest unanswered one."""
 
     def __init__(self) -> None:
         self._numbering = 0, "", itertools.count()  # the process, its name and its numbers, replaced together
@@ -40,10 +40,10 @@ _borrowers: dict[tuple[str, int], object] = {}  # the running writes, by their r
 
 @contextlib.contextmanager
 def borrowed_keys(path: str) -> Iterator[Keys]:
-    """Lend a write the first sequence that no running write to the room of its path uses.
+    """Give a write the first sequence that no other write in flight to the same room is using.
 
-    A room keeps a floor for each name that it has seen, so it should see only as many as it has concurrent writes. With
-    a single sequence, a long wait for a lock would hold the floor down.
+    A room stores a floor for every sequence that it has seen, so it should see no more sequences than it has concurrent
+    writes. One shared sequence would not do, because a long wait for a lock would keep its floor from advancing.
     """
     room, write, index = path.removeprefix("/v1/rooms/").partition("/")[0], object(), 0
     while _borrowers.setdefault((room, index), write) is not write:

@@ -104,7 +104,7 @@ class HttpLock:
         return self
 
     def _on_terms(self: L, terms: Object) -> L:
-        """Take the result of `lock_terms`."""
+        """Set the lock's terms, as `lock_terms` returns them."""
         self._terms = terms
         return self
 

@@ -284,7 +284,7 @@ class Reads:
     """What one run of a transaction's function has read. An async function loads before it reads."""
 
     def __init__(self, remote: Remote, left: Callable[[], float]) -> None:
-        self.requests = 0  # each of them has read at another moment
+        self.requests = 0  # each request may have read a different revision
         self._remote = remote
         self._left = left
         self._keys: dict[Place, Object | None] = {}

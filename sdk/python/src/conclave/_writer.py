@@ -156,7 +156,7 @@ class Writer:
             for write in batch.writes:
                 write.sent = False
             refusal = None if batch.writes[0].result.done() else batch.writes[0].refusal
-        if self._conflicts > earlier_conflicts:  # the events up to a conflict arrive before it
+        if self._conflicts > earlier_conflicts:  # earlier events arrive before a conflict's response
             for write in waiting:
                 write.caught_up = True
         return refusal

@@ -27,7 +27,8 @@ struct Batch {
         !then.contains { Place(wire: $0) == held.turn.place && $0["fence"]?.int == held.fence }
       }
       let fences = guards.map { $0.turn.place.condition(["fence": JSONValue($0.fence)]) }
-      // A first write has seen the outcomes of all earlier ones, so on a current copy its reads are final (W13).
+      // The first write of a batch has seen the outcomes of all earlier writes. If the local copy is also up to date,
+      // its reads need no confirmation (W13).
       let isFinal = isCaughtUp && writes.isEmpty && then.isEmpty
       if isFinal && fences.isEmpty { break }
       let reads: [JSONValue] = isFinal ? [] : own["if"]?.array ?? []

@@ -75,7 +75,7 @@ final class Writer {
   private var isSending = false
   private var conflictAt = -TimeInterval.infinity
   private var lastSentAt = -TimeInterval.infinity
-  /// When the request with the last conflict was sent. The events up to a conflict arrive before it.
+  /// When the request with the last conflict was sent. All earlier events arrive before a conflict's response.
   private var currentAsOf = -TimeInterval.infinity
   private var onDrained: (() -> Void)?
   private var refusal: ConclaveError?

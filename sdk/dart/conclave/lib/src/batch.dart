@@ -94,7 +94,8 @@ final class Batch {
   }
 
   String? _body(Write write, Draft draft) {
-    // A first write has seen the outcomes of all earlier ones, so on a current copy its reads are final (W13).
+    // The first write of a batch has seen the outcomes of all earlier writes. If the local copy is also up to date, its
+    // reads need no confirmation (W13).
     final isFinal = write.isCaughtUp && writes.isEmpty && draft.operations.isEmpty;
     final conditions = [
       for (final Grant(:at, :fence) in write.guards) {'store': at.store, 'key': at.key, 'fence': fence},

@@ -132,7 +132,7 @@ final class Writer {
     }
     _flight = [];
     if (_conflicts > conflictsBefore) {
-      // The events up to a conflict arrive before it.
+      // All earlier events arrive before a conflict's response.
       for (final write in earlier) {
         write.isCaughtUp = true;
       }

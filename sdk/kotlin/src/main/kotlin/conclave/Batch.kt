@@ -24,7 +24,8 @@ internal class Batch(val state: State, private var lengthLeft: Long) {
         val guards = write.guards
             .filter { guard -> then.none { it.affects(guard.place) && it.long("fence") == guard.fence } }
             .map { it.place.condition(fields("fence" to it.fence)) }
-        // A first write has seen the outcomes of all earlier ones, so on a current copy its reads are final (W13).
+        // The first write of a batch has seen the outcomes of all earlier writes. If the local copy is also up to date,
+        // its reads need no confirmation (W13).
         val isFinal = write.isCaughtUp && writes.isEmpty() && then.isEmpty()
         if (isFinal && guards.isEmpty()) return false
         val conditions = if (isTransaction && !isFinal) own.objects("if") + guards else guards

@@ -123,7 +123,7 @@ public sealed class BlockingStore(private val store: ConclaveStore) {
             val guard = blocking { granted.await() }
             val handle = ConclaveStore(core, "default", store.writeTimeout, store.guards + guard)
             BlockingLock(handle, guard).runInterruptibly(work)
-        } catch (e: InterruptedException) { // of the wait
+        } catch (e: InterruptedException) { // the wait for the lock was interrupted
             holding.cancel()
             throw e
         } finally {
@@ -184,7 +184,7 @@ public class BlockingLock internal constructor(store: ConclaveStore, internal va
                 if (hasInterrupted) Thread.interrupted()
             }
             if (outer.isEmpty()) locksOfThread.remove() else locksOfThread.set(outer)
-            if (outer.any { it.isLost }) thread.interrupt() // This work may have taken the interrupt of an outer one.
+            if (outer.any { it.isLost }) thread.interrupt() // This work may have consumed an outer lock's interrupt.
         }
     }
 }

@@ -155,7 +155,10 @@ internal class Writer(private val core: Core) {
         }
     }
 
-    /** Sends the first concurrent writes, each as a request. An acquire among them waits, and splits no group. */
+    /**
+     * Sends the concurrent writes at the head of the queue, one request each. An acquire between them stays in the
+     * queue, and does not end the group.
+     */
     private suspend fun sendGroup() {
         val group = queue.asSequence().filter { it.done.isActive }.takeWhile { it.isConcurrent || it.isForLock }
             .filter { it.isConcurrent }.take(LARGEST_GROUP).toList()
@@ -219,7 +222,7 @@ internal class Writer(private val core: Core) {
             }
             if (e.retry == Retry.SAFE) return delay(e.pauseMillis + 1 + backoff(minOf(attempts++, 4)))
         } finally {
-            // The events up to a conflict arrive before it.
+            // All earlier events arrive before a conflict's response.
             if (allConflicts > conflictsBefore) earlier.forEach { it.isCaughtUp = true }
             writes.filter { it.isOverdue && !it.isSent }.forEach(::expire)
         }
