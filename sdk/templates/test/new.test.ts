@@ -127,6 +127,14 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     const app = await write('vanilla')
     expect(readdirSync(app)).toEqual(['index.html'])
     const { url } = await start(app, binary(), 'dev', '--static', '.')
-    await expectToSurviveOddValues(await race(url), url)
+    const page = await race(url)
+    await expectToSurviveOddValues(page, url)
+
+    // A notice about an earlier click must not look like the outcome of a vote.
+    await button(page, 'Seat 2').click()
+    await page.getByText('was faster').waitFor()
+    await button(page, 'Pizza').click()
+    await button(page, 'Pizza 1').waitFor()
+    expect(await page.getByRole('status').innerText()).toBe('')
   })
 })
