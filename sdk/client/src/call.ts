@@ -26,11 +26,11 @@ export interface Traits {
   isAtomic?: boolean
   /** Runs before the function, and throws unless the keys of the option `while` have their values. */
   precondition?: (tx: Transaction) => void
-  /** It is no write of the app, and only keeps its order with those. */
+  /** It is not one of the app's writes, but must stay in order with them. */
   isInternal?: boolean
 }
 
-/** A write of the app: a function that makes its operations on the newest state, each time that this state changes. */
+/** One of the app's writes. Its function builds the operations, and runs again whenever the state changes. */
 /** @inMemory */
 export interface Call extends Traits {
   run(tx: Transaction): unknown
@@ -42,9 +42,9 @@ export interface Call extends Traits {
   wasDelayed?: boolean
   /** It shares no transaction, so that a refusal is certain to be its own. */
   goesAlone?: boolean
-  /** It is atomic, and a policy's `step` has refused it together with others. */
+  /** It is an atomic operation from a transaction that a policy's `step` has refused. */
   isStep?: boolean
-  /** What its last run has thrown. The local copy may be behind, so it counts only after a response. */
+  /** What its last run has thrown. The local copy may be outdated, so the error is final only after a response. */
   thrown?: [unknown]
   optimistic: boolean
   settled: boolean
@@ -57,7 +57,7 @@ export interface Call extends Traits {
 /** Reports whether a call reads nothing, and so cannot be the cause of a conflict. */
 export const isBlind = (call: Call): boolean => !!(call.overwrites || call.isAtomic) && !call.precondition
 
-/** Refuses a default deadline that would never end, or end at once, by mistake. */
+/** Rejects a default deadline that is negative, NaN or not a number. */
 export function checkDeadline(deadline: unknown): void {
   if (deadline !== undefined && !(typeof deadline === 'number' && deadline >= 0))
     throw badRequest('deadline: must be a number of milliseconds')

@@ -41,7 +41,7 @@ export class Core extends Emitter implements Base, Handler {
   readonly lease: Lease
   replica = new Replica()
   self?: string
-  /** The peer that this client was before an outage. The missed events would show it as somebody else. */
+  /** This client's peer id before an outage. Missed events about it are ignored, or it would appear as another peer. */
   private former?: string
   /** The fences of the locks that are held, by place. */
   readonly heldFences = new Map<string, number>()
@@ -264,7 +264,7 @@ export class Core extends Emitter implements Base, Handler {
       this.renameSelf(before)
       this.emit('locks lost')
     }
-    // These were made on the screen of the old session, perhaps long after this client had learned of its end.
+    // The waiting writes were made while the page showed the old session, so they must not reach the new one.
     if (before && this.statusDetail.newSession) this.writer.drop(sessionEnded, true)
     if (!ok.stream_resumed) {
       this.complete = false

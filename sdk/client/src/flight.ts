@@ -12,7 +12,7 @@ export interface Flight {
   /** What each call has used: places, and operations that are not about an entry. */
   uses: unknown[][]
   operations?: Obj[]
-  /** Its calls have written nothing, on a local copy that is current for them. Only their fences need a response. */
+  /** Its calls ran on an up-to-date local copy and wrote nothing, so only their fences need confirmation. */
   isFinal?: boolean
   answered?: boolean
   error?: ConclaveError
@@ -26,7 +26,7 @@ export interface Run {
   thrown?: [unknown]
 }
 
-/** What making a flight needs of the queue. @inMemory */
+/** The part of the queue that `pack` needs. @inMemory */
 export interface Packing {
   /** The state after all earlier flights. */
   base: Base
@@ -37,7 +37,7 @@ export interface Packing {
   /** How long a transaction of several writes should be at most. */
   frameLength?: number
   attempt(tx: Transaction, call: Call): Run
-  /** Records the outcome of a run that counts. This may fail the call. */
+  /** Records the outcome of a run that becomes part of the flight. This may fail the call. */
   note(tx: Transaction, call: Call, run: Run): void
   /** Reports whether a round trip may be spent on creating keys in the order of the calls. */
   maySplit(): boolean

@@ -97,7 +97,7 @@ function afterRefusalOfOne(flight: Refused, open: Call[], e: ConclaveError, { re
   const { calls } = flight
   const bad = condemned(flight, e)
   const isTooLarge = /^(result|work)_bytes$/.test(e.details.limit as string)
-  // The calls before a refused atomic operation have passed, and would be refused again with those behind it.
+  // The calls before a refused atomic operation were valid. Send them alone, or a later call would fail them again.
   const passed = isAtomicRefusal(flight, e) && calls.indexOf(bad[0]!)
   if (bad.length) company = passed || Math.min(calls.length - bad.length, waryCompany) || undefined
   else if (isTooLarge) company = calls.length >> 1
@@ -120,14 +120,15 @@ export function without(calls: Call[], others: Call[]): Call[] {
 /** Reports whether a write was made on a local copy that was behind, unless `isAtomicRefusal` says otherwise. */
 export const isOutdated = (e: ConclaveError): boolean => e.code === 'conflict' && !isHiddenConflict(e)
 
-/** Reports whether the stored value is unfit for an atomic operation. A newer local copy would not help. */
+/** Reports whether an atomic operation cannot be applied to the stored value. A newer local copy would not help. */
 const isAtomicRefusal = ({ operations }: Refused, { code, details }: ConclaveError) =>
   /^(conflict|wrong_type)$/.test(code) &&
   /^(add|append|remove|update)$/.test(operations?.[details.index as number]?.do as string)
 
 /**
- * Returns the calls that would certainly have had this refusal alone. The servers run the operations in order, so most
- * refusals of one are what it gets after the writes before it. An operation can stand for several calls, though.
+ * Returns the calls that would certainly have had this refusal alone. The servers run the operations in order, so a
+ * refused operation would usually also be refused if it were sent alone after the earlier writes. But one operation can
+ * represent several calls.
  */
 function condemned(flight: Refused, e: ConclaveError): Call[] {
   const { calls, uses, operations } = flight

@@ -54,7 +54,7 @@ export class Transaction {
   private cleared = new Map<string, Obj>()
   /** The values that the touched keys had before the last function. */
   private readonly earlier = new Map<string, unknown>()
-  /** They take back the writes of the last function, one for each touched key. */
+  /** Functions that undo the writes of the last run, one for each key that it touched. */
   private undos: (() => void)[] = []
   /** How many of `laterOps` there were before the last function. */
   private earlierOps = 0
@@ -121,7 +121,7 @@ export class Transaction {
   }
 
   /**
-   * Runs a function of the app. What it still holds afterwards changes nothing any more. If it throws, its writes are
+   * Runs a function of the app. Drafts that it keeps after returning have no effect. If it throws, its writes are
    * taken back, but what it has read stays a condition.
    */
   run<T>(call: (tx: Transaction) => T): T {
