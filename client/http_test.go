@@ -276,8 +276,8 @@ func TestG5_HTTP_locks_keep_themselves(t *testing.T) {
 		if len(at) != 4 || at[1] != 3*time.Second || at[2] != 6*time.Second || at[3] > 7*time.Second {
 			t.Errorf("asked at %v", at)
 		}
-		if lost != 15*time.Second || !errors.Is(l.Err(), ErrExpired) {
-			t.Errorf("lost after %v with %v, want 9 s after sending the renewal at 6 s", lost, l.Err())
+		if lost != 14100*time.Millisecond || !errors.Is(l.Err(), ErrExpired) {
+			t.Errorf("lost after %v with %v, want 8.1 s after sending the renewal at 6 s", lost, l.Err())
 		}
 		for _, a := range (*heard)[1:] {
 			if a.Method != http.MethodPut || a.URI != "/v1/rooms/room/locks/default/stage" || a.Body != `{"fence":7,"owner":"me"}` {

@@ -14,7 +14,8 @@ import (
 var ErrReleased = errors.New("lock released")
 
 // ErrExpired is what Lock.Err returns when the lease has run out by this process's clock: no server
-// has confirmed the lock for the whole length of the lease.
+// has confirmed the lock for nine tenths of the lease. The last tenth is a margin, so that the holder
+// learns of the loss before anybody else can get the lock.
 var ErrExpired = errors.New("lock lease expired: not confirmed in time")
 
 // Lock is a lock that this program holds. It is renewed in the background, at least once in each third of
@@ -92,7 +93,7 @@ func (l *Lock) Done() <-chan struct{} { return l.held.Done() }
 // lost. It checks the clock, so after a pause of the process it reports the loss even before Done
 // is closed.
 func (l *Lock) Err() error {
-	if l.held.Err() == nil && l.age() >= l.lease {
+	if l.held.Err() == nil && l.age() >= trusted(l.lease) {
 		l.expire()
 	}
 	if l.held.Err() == nil {
@@ -162,7 +163,7 @@ func (l *Lock) expire() {
 	l.end(why)
 }
 
-func (l *Lock) expiry() time.Time { return time.Now().Add(l.lease - l.age()) }
+func (l *Lock) expiry() time.Time { return time.Now().Add(trusted(l.lease) - l.age()) }
 
 // age returns how much of the lease has passed.
 func (l *Lock) age() time.Duration {

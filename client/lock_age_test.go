@@ -115,3 +115,15 @@ func TestHTTP_does_not_confirm_for_ever_on_a_slow_link(t *testing.T) {
 		}
 	})
 }
+
+func TestLock_is_done_a_tenth_before_its_lease_ends(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sent := time.Now()
+		l := (&Lock{lease: 10 * time.Second}).begin(t.Context(), new(sync.WaitGroup), silentKeeper{}, sent)
+		left := l.Status().Left
+		<-l.Done()
+		if done := time.Since(sent); done != 9*time.Second || left != done {
+			t.Errorf("done after %v with %v left at first, want 9s for both", done, left)
+		}
+	})
+}

@@ -27,7 +27,7 @@ func joinWithGrace(t *testing.T, s *scripted, c *Client, grace time.Duration) (*
 func TestG5_a_peers_lease_is_the_lesser_of_TTL_and_grace(t *testing.T) {
 	const second = time.Second
 	for _, tt := range []struct {
-		ttl, grace, lostAfter time.Duration
+		ttl, grace, lease time.Duration
 	}{
 		{time.Minute, 15 * second, 15 * second},
 		{9 * second, 15 * second, 9 * second},
@@ -45,8 +45,8 @@ func TestG5_a_peers_lease_is_the_lesser_of_TTL_and_grace(t *testing.T) {
 				s.setDown(true)
 				k.drop()
 				<-l.Done()
-				if got := time.Since(begun); got != tt.lostAfter {
-					t.Fatalf("lost after %v, want %v", got, tt.lostAfter)
+				if got := time.Since(begun); got != tt.lease*9/10 {
+					t.Fatalf("lost after %v, want nine tenths of %v", got, tt.lease)
 				}
 				s.setDown(false)
 				k = s.connection()

@@ -44,7 +44,7 @@ var errDetached = errors.New("connection lost")
 // LockStatus is the state of a Lock at a moment.
 type LockStatus struct {
 	State  LockState
-	Left   time.Duration // what is left of the lease, unless it is renewed
+	Left   time.Duration // how long it is until Done closes, unless the lease is renewed
 	Reason LostReason    // if State is LockLost
 	Err    error         // if State is LockLost: what Lock.Err returns
 }

@@ -41,13 +41,13 @@ func (c *changes) are(t *testing.T, want ...string) {
 }
 
 // Jeopardy begins when a renewal is not answered for a third of the lease, and the
-// loss comes exactly when the lease is over, counted from the last renewal sent.
+// loss comes a tenth before the lease is over, counted from the last renewal sent.
 func TestG5_jeopardy_comes_before_the_loss(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
 		r, k := s.join(c, JoinOptions{})
 		var told changes
 		l := take(t, r, k, "11", TTL(9*time.Second), told.option())
-		if st := l.Status(); st.State != LockHeld || st.Left != 9*time.Second {
+		if st := l.Status(); st.State != LockHeld || st.Left != 8100*time.Millisecond {
 			t.Errorf("at first %+v", st)
 		}
 		k.next("renew") // at 3 s; its answer is lost
@@ -68,7 +68,7 @@ func TestG5_jeopardy_comes_before_the_loss(t *testing.T) {
 		told.mu.Lock()
 		last := told.told[len(told.told)-1]
 		told.mu.Unlock()
-		if want := fmt.Sprint(sent+9*time.Second, " lost expired"); last != want || l.Status().Reason != LostExpired {
+		if want := fmt.Sprint(sent+8100*time.Millisecond, " lost expired"); last != want || l.Status().Reason != LostExpired {
 			t.Errorf("the end: %s, want %s", last, want)
 		}
 		s.end(r, k)

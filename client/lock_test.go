@@ -49,8 +49,8 @@ func TestG5_loss_of_a_lease_is_told_by_the_holders_own_clock(t *testing.T) {
 			}
 		}()
 		<-l.Done()
-		if d := time.Since(begun); d != 12*time.Second {
-			t.Errorf("loss was told after %v, want 9 s after sending the last confirmed renewal (at 3 s)", d)
+		if d := time.Since(begun); d != 11100*time.Millisecond {
+			t.Errorf("loss was told after %v, want 8.1 s after sending the last confirmed renewal (at 3 s)", d)
 		}
 		if err := l.Err(); !errors.Is(err, ErrExpired) {
 			t.Errorf("lost with %v", err)
@@ -245,8 +245,8 @@ func TestLock_bound_to_the_peer_is_validated(t *testing.T) {
 		s.setDown(true)
 		k.drop()
 		<-l.Done()
-		if d := time.Since(begun); d != 20*time.Second || !errors.Is(l.Err(), ErrExpired) {
-			t.Errorf("lost after %v with %v, want the grace after the validation at 5 s", d, l.Err())
+		if d := time.Since(begun); d != 18500*time.Millisecond || !errors.Is(l.Err(), ErrExpired) {
+			t.Errorf("lost after %v with %v, want 13.5 s after the validation at 5 s", d, l.Err())
 		}
 		s.setDown(false)
 		k = s.connection()
