@@ -56,6 +56,13 @@ async def test_a_loss_that_the_client_has_not_seen_fails_the_block(node, fenced,
     assert backend.to_dict() == {}
 
 
+@pytest.mark.parametrize("path", ["", "/peers/{peer}"], ids=["session ended", "peer removed"])
+async def test_being_shut_out_just_before_the_release_fails_the_block(node, room, backend, path):
+    with pytest.raises(LockLost):
+        async with room.fenced("order"):
+            node.request("DELETE", f"/v1/rooms/{backend.name}{path.format(peer=room.peer_id)}")
+
+
 def test_the_blocking_handle(node, backend):
     def work():
         with backend.fenced("order", ttl=PATIENCE) as held:

@@ -35,6 +35,7 @@ class Core:
         self.peer_count: int | None = None  # if the node sends it instead of the list
         self.timeout = timeout
         self.peer: str | None = None
+        self.ends_session = False  # the application has called `end`
         self.replica = Replica()
         self.complete = False  # false from a reset until the last page of the next snapshot
         self.changes: Feed[Collection[Place]] = Feed()

@@ -113,10 +113,21 @@ class Lock:
             # Without a connection, the release follows later, and nobody waits for it.
             released.add_done_callback(lambda _: core.connection.changed.notify())
             await core.connection.changed.until(lambda: released.done() or core.connection.status != "connected")
-            if not self._lends and released.done() and getattr(released.exception(), "code", "") == "not_holder":
+            if not self._lends and released.done() and self._shows_loss(released.exception()):
                 self._loss = lock_lost(self.place[1], _GONE)
         if self._loss and (error is None or interrupted):
             raise self._loss
+
+    def _shows_loss(self, refusal: BaseException | None) -> bool:
+        """Report whether a failed release means that somebody else may have taken the lock from the block."""
+        if not isinstance(refusal, ConclaveError):
+            return False
+        if refusal.code == "not_holder":
+            return True
+        # A peer that was removed, or whose session has ended, gets no response to its release.
+        core = self._core
+        end = core.connection.error.code if core.closed and core.connection.error else None
+        return end == "forbidden" or (end == "session_ended" and not core.ends_session)
 
     def _body(self, do: str, **fields: object) -> Object:
         return {"do": do, "store": self.place[0], "key": self.place[1], **fields}

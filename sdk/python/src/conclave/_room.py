@@ -205,7 +205,12 @@ class ConclaveRoom(Store):
 
     async def end(self) -> None:
         """End the session, which deletes its data and closes the room for everybody."""
-        await self._call("end")
+        self._core.ends_session = True
+        try:
+            await self._call("end")
+        except ConclaveError as error:
+            self._core.ends_session = error.retry == "unknown"
+            raise
 
     async def _call(self, do: str, **fields: object) -> Object:
         body = dumps({"do": do, **fields})
