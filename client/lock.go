@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"conclave/client/wire"
@@ -35,7 +36,8 @@ type Lock struct {
 	overHTTP          bool             // writes under it must name its owner
 	named             bool             // the caller has chosen the owner, so other processes may use it too
 	instance          string
-	group             *lockGroup // nil over HTTP
+	group             *lockGroup  // nil over HTTP
+	releasedInTxn     atomic.Bool // its Room has sent a transaction that may release it
 
 	held    context.Context // ends, with its cause, when the lock is lost or released
 	end     context.CancelCauseFunc

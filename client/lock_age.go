@@ -11,8 +11,8 @@ func requestAge(sent time.Time) time.Duration {
 	return max(time.Since(sent), time.Since(sent.Round(0)))
 }
 
-// trusted returns for how long after a confirmation was sent the holder may rely on it. The rest of the lease is a margin
-// for late timers and clock drift, because the servers may grant the lock again as soon as the lease ends.
+// trusted returns for how long after a confirmation was sent the holder may rely on it. The rest of the lease is a
+// margin for late timers and clock drift, because the servers may grant the lock again as soon as the lease ends.
 func trusted(lease time.Duration) time.Duration { return lease - lease/10 }
 
 // needsConfirmation reports whether a grant must be confirmed after so many confirmations. sent is when the last request

@@ -9,8 +9,8 @@ import (
 
 // heldKey names a lock in the context of the work that WithLock runs under it.
 type heldKey struct {
-	client any    // the *Room or *HTTP
-	room   string // "" for a Room
+	client any // the *Room or *HTTP
+	room   string
 	name   lockName
 }
 

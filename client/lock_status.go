@@ -120,7 +120,7 @@ func (r *Room) WithLock(
 	if err != nil {
 		return err
 	}
-	return l.run(ctx, heldKey{r, "", lockName{l.store, key}}, work)
+	return l.run(ctx, heldKey{r, r.name, lockName{l.store, key}}, work)
 }
 
 // WithLock takes a lock, calls work and releases the lock, as Room.WithLock does.
@@ -166,10 +166,13 @@ type endedKey struct{ room string }
 
 // showsLoss reports whether the error of a release shows that somebody else may have taken the lock from its work.
 func (l *Lock) showsLoss(err error, workEndedRoom bool) bool {
+	why := lostReason(err)
 	if !errors.Is(err, ErrNotHolder) {
-		return l.overHTTP && errors.Is(err, ErrNoSession) && !workEndedRoom
+		return why == LostRemoved || why == LostSessionEnded && !workEndedRoom
+	}
+	if why == LostReleased { // the servers also say this about the locks of a peer that was removed
+		return l.named || !l.overHTTP && !l.releasedInTxn.Load()
 	}
 	// The lease was still running when the work returned, so an expiry came later.
-	why := lostReason(err)
-	return why != LostExpired && (why != LostReleased || l.named)
+	return why != LostExpired
 }

@@ -68,7 +68,8 @@ func TestG5_jeopardy_comes_before_the_loss(t *testing.T) {
 		told.mu.Lock()
 		last := told.told[len(told.told)-1]
 		told.mu.Unlock()
-		if want := fmt.Sprint(sent+8100*time.Millisecond, " lost expired"); last != want || l.Status().Reason != LostExpired {
+		want := fmt.Sprint(sent+8100*time.Millisecond, " lost expired")
+		if last != want || l.Status().Reason != LostExpired {
 			t.Errorf("the end: %s, want %s", last, want)
 		}
 		s.end(r, k)
@@ -194,4 +195,48 @@ func TestRoom_WithLock(t *testing.T) {
 			k.leave(r)
 		})
 	})
+}
+
+func TestRoom_WithLock_fails_if_its_peer_is_shut_out_before_the_release(t *testing.T) {
+	reasons := map[int]LostReason{wire.CloseRemoved: LostRemoved, wire.CloseSessionEnded: LostSessionEnded}
+	for code, want := range reasons {
+		inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+			r, k := s.join(c, JoinOptions{})
+			working := async(func() (bool, error) {
+				return true, r.WithLock(t.Context(), "stage", func(context.Context, *Lock) error { return nil })
+			})
+			k.ok(k.next("acquire"), `{"fence":11}`)
+			k.next("release")
+			k.bye(code)
+			if _, err := working.wait(); !errors.Is(err, ErrStaleFence) || lostReason(err) != want {
+				t.Errorf("%s: got %v, want ErrStaleFence", want, err)
+			}
+		})
+	}
+}
+
+// The servers report the locks of a removed peer as released, and that response can arrive before the close frame.
+func TestRoom_WithLock_fails_if_the_lock_was_released_but_not_by_its_work(t *testing.T) {
+	for _, byWork := range []bool{false, true} {
+		inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+			r, k := s.join(c, JoinOptions{})
+			working := async(func() (bool, error) {
+				return true, r.WithLock(t.Context(), "stage", func(ctx context.Context, l *Lock) (err error) {
+					if byWork {
+						_, err = r.Txn(ctx, Txn{Then: []Op{ReleaseOp("stage", l.Fence())}})
+					}
+					return err
+				})
+			})
+			k.ok(k.next("acquire"), `{"fence":11}`)
+			if byWork {
+				k.ok(k.next("txn"), `{"rev":12,"applied":true}`)
+			}
+			k.refuse(k.next("release"), wire.Errorf(wire.NotHolder, "…").With("reason", "released"))
+			if _, err := working.wait(); byWork && err != nil || !byWork && !errors.Is(err, ErrStaleFence) {
+				t.Errorf("released by the work: %v, got %v", byWork, err)
+			}
+			k.leave(r)
+		})
+	}
 }

@@ -67,7 +67,7 @@ func (r *Room) lock(ctx context.Context, key string, wait time.Duration, opts []
 		return nil, err
 	}
 	name := lockName{storeName(o.store), key}
-	if err := (heldKey{r, "", name}).refuseNested(ctx, r.log, o); err != nil {
+	if err := (heldKey{r, r.name, name}).refuseNested(ctx, r.log, o); err != nil {
 		return nil, err
 	}
 	until := time.Now().Add(o.wait)
@@ -258,6 +258,19 @@ func (r *Room) noteEndedGrants(events []wire.Event) {
 		t.endedFence = max(t.endedFence, e.Fence)
 		if t.held != nil && t.held.fence == e.Fence {
 			t.held.endAs(e.State)
+		}
+	}
+}
+
+// noteReleases marks the locks that these operations release, so that WithLock does not take their end for a loss.
+func (r *Room) noteReleases(ops []Op) {
+	for i := range ops {
+		if op := &ops[i]; op.Do == "release" {
+			r.mu.Lock()
+			if t := r.turns[lockName{storeName(op.Store), op.Key}]; t != nil && t.held != nil {
+				t.held.releasedInTxn.Store(true)
+			}
+			r.mu.Unlock()
 		}
 	}
 }

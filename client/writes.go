@@ -169,6 +169,8 @@ func asRevision(o *outcome, err error) (uint64, error) {
 func (r *Room) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
 	r.c.shortTimes.check(r.log, 0, t.Then...)
 	r.c.shortTimes.check(r.log, 0, t.Else...)
+	r.noteReleases(t.Then)
+	r.noteReleases(t.Else)
 	result := new(TxnResult)
 	if err := r.do(ctx, "txn", struct {
 		Do string `json:"do"`
