@@ -190,7 +190,13 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
 
     /** Ends the session, which deletes its data and closes the room for everybody. */
     override suspend fun end() {
-        call(fields("do" to "end"))
+        core.endsSession = true
+        try {
+            call(fields("do" to "end"))
+        } catch (e: ConclaveException) {
+            core.endsSession = e.retry == Retry.UNKNOWN
+            throw e
+        }
     }
 
     /** Checks the connection now. Call it when the app comes to the foreground, and when the network changes. */

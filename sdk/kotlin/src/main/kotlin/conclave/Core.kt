@@ -50,6 +50,9 @@ internal class Core(room: String, options: RoomOptions) {
 
     @Volatile var keepsMessages = false
 
+    /** The application has called `end`. */
+    @Volatile var endsSession = false
+
     /** The client is connected, and its local copy is complete. */
     private val ready = MutableStateFlow(false)
     val isReady get() = ready.value

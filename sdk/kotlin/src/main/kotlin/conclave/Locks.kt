@@ -142,8 +142,9 @@ internal class Locks(private val core: Core) {
                 grant.finished.complete()
                 withContext(NonCancellable) { awaitRelease(grant) }
             }
-            // A peer that was removed gets no response to its release.
-            val isShutOut = !grant.isReleased && (core.status.value as? Status.Closed)?.error?.code == "forbidden"
+            // A peer that was removed, or whose session has ended, gets no response to its release.
+            val end = (core.status.value as? Status.Closed)?.error?.code
+            val isShutOut = !grant.isReleased && (end == "forbidden" || (end == "session_ended" && !core.endsSession))
             if (!lends && (grant.wasGone || isShutOut)) throw LockLost(place.key, GONE)
             return result
         } finally {

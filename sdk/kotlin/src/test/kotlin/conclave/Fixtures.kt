@@ -34,8 +34,11 @@ class RoomTest(scope: CoroutineScope) : CoroutineScope by scope {
     }.also { rooms += it }
 
     /** Takes a lock away from its holder, as an operator would. It blocks the thread. */
-    fun breakLock(key: String) {
-        val request = URL("$server/v1/rooms/$roomName/locks/default/$key?break=true").openConnection()
+    fun breakLock(key: String) = delete("/locks/default/$key?break=true")
+
+    /** Sends a DELETE request for a path under the room's URL. It blocks the thread. */
+    fun delete(path: String) {
+        val request = URL("$server/v1/rooms/$roomName$path").openConnection()
         (request as HttpURLConnection).requestMethod = "DELETE"
         request.inputStream.close()
     }

@@ -8,6 +8,7 @@ import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitAll
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.ensureActive
+import kotlinx.coroutines.launch
 import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeout
@@ -22,6 +23,40 @@ import kotlin.time.Duration.Companion.milliseconds
 import kotlin.time.Duration.Companion.seconds
 
 class LockTest {
+    /** Runs an action under a lock. The room's thread notices nothing until shortly after the block has ended. */
+    private suspend fun ConclaveRoom.lockWhileFrozen(action: () -> Unit) = withLock("job") {
+        val (frozen, ended) = CountDownLatch(1) to CountDownLatch(1)
+        core.scope.launch {
+            frozen.countDown()
+            ended.await()
+            Thread.sleep(100)
+        }
+        frozen.await()
+        try {
+            action()
+        } finally {
+            ended.countDown()
+        }
+    }
+
+    @Test
+    fun `a holder that was frozen beyond its lease fails`() = roomTest {
+        val room = join { grace = 2.seconds }
+        assertRefused("stale_fence", UNCONFIRMED) { room.lockWhileFrozen { Thread.sleep(2_000) } }
+    }
+
+    @Test
+    fun `a holder that is removed just before its release fails`() = roomTest {
+        val room = join()
+        assertRefused("stale_fence", "job") { room.lockWhileFrozen { delete("/peers/${room.peerId}") } }
+    }
+
+    @Test
+    fun `a holder whose session ends just before its release fails`() = roomTest {
+        val room = join()
+        assertRefused("stale_fence", "job") { room.lockWhileFrozen { delete("") } }
+    }
+
     @Test
     fun `a block that never suspends is cancelled when its lock is lost`() = roomTest {
         val room = join()
