@@ -23,7 +23,7 @@ type untold struct {
 	Next int64 `cbor:"2,keyasint,omitempty"`
 
 	// Dropped names the webhooks whose full outboxes have dropped the last notice. Like Webhooks, it is sorted and
-	// never changed in place. They get the notice again at the cluster time RepostAt. Backoff is the current delay
+	// never changed in place. They get the notice again at the cluster time RepostAt. Backoff is the longest delay
 	// between attempts, in ms: see notice_repost.go.
 	Dropped  []string `cbor:"3,keyasint,omitempty"`
 	RepostAt int64    `cbor:"4,keyasint,omitempty"`
@@ -119,9 +119,13 @@ func (c *change) postChanged(ses *Session, names, reposts []string) {
 		}
 		n := c.newNotice(NoticeChanged, ses, c.holderOf(ses), c.tenantOf(ses))
 		n.attendance, n.stores = c.attend(ses, nil), ses.storesNamed(w.Settings.Stores)
-		if i < len(names) || c.makeRoom(&w, n) {
+		switch {
+		case i < len(names):
 			c.post(&w, n)
-		} else {
+		case c.makeRoom(&w, n):
+			ses.untold.Next = c.s.now + changedEvery
+			c.post(&w, n)
+		default:
 			c.repostLater(name, n)
 		}
 		c.s.putWebhook(&w)

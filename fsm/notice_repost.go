@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+)
 
 // A full outbox drops notices of NoticeChanged first, because their sessions still have the state. The session later
 // reposts the notice by itself, since it may never get another write. A repost never evicts a pending delivery, or the
@@ -26,7 +30,7 @@ func (c *change) repostLater(webhook string, n *Notice) {
 			u.Backoff = 0
 		}
 		u.Backoff = min(max(2*u.Backoff, changedEvery), maxRepostBackoff)
-		u.RepostAt = c.s.now + u.Backoff
+		u.RepostAt = c.s.now + repostDelay(n.Session, c.s.now, u.Backoff)
 	}
 	if at, noted := slices.BinarySearch(u.Dropped, webhook); !noted {
 		u.Dropped = slices.Insert(slices.Clone(u.Dropped), at, webhook)
@@ -34,10 +38,21 @@ func (c *change) repostLater(webhook string, n *Notice) {
 	in.deadline(changedDeadline(in.ses))
 }
 
+// repostDelay returns a time from changedEvery to backoff that looks random, but is the same on every replica. Rooms
+// are dropped in bursts. If they all tried again together, one outbox of them would fit, and the receiver would be idle
+// until the next attempt.
+func repostDelay(session string, now, backoff int64) int64 {
+	jitter := int64(crc32.ChecksumIEEE(fmt.Append(nil, session, now)))
+	return changedEvery + jitter%(backoff-changedEvery+1)
+}
+
 // take removes the webhooks that are to be told now: those that have missed a write, and those whose repost is due.
 func (u *untold) take(now int64) (names, reposts []string) {
 	names = u.Webhooks
-	u.Webhooks, u.Next, u.Dropped = nil, now+changedEvery, without(u.Dropped, names)
+	u.Webhooks, u.Dropped = nil, without(u.Dropped, names)
+	if len(names) > 0 { // a repost sets this only if it fits, so that a full outbox delays no other webhook
+		u.Next = now + changedEvery
+	}
 	if u.RepostAt <= now {
 		reposts, u.Dropped = u.Dropped, nil
 	}

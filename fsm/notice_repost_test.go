@@ -50,6 +50,25 @@ func TestRepost_EveryChangeArrivesWithoutAnotherWrite(t *testing.T) {
 	}
 }
 
+// Rooms that were dropped together must not try again together: only one outbox of them would fit each time.
+func TestRepost_RoomsTryAtDifferentTimes(t *testing.T) {
+	const rooms = 100 // twenty times what the outbox holds
+	w := newWorld(t)
+	w.setWebhook("h", WebhookSettings{Events: []NoticeType{NoticeChanged}, MaxBytes: MinOutboxBytes})
+	for i := range rooms {
+		w.writeLasting(fmt.Sprint("r", i), 10<<10)
+	}
+	arrived := 0
+	for start := w.now; w.now < start+10*60_000; {
+		w.after(2_000)
+		arrived += len(w.waitingRooms("h"))
+		w.deliverAll()
+	}
+	if arrived != rooms {
+		t.Errorf("%d of %d changes have arrived after ten minutes", arrived, rooms)
+	}
+}
+
 // pushedOut returns a world in which final states fill the outbox of h, and have pushed out the change of the room r.
 func pushedOut(t *testing.T) *world {
 	w := newWorld(t)
@@ -68,12 +87,16 @@ func TestRepost_BacksOffAndEvictsNothingThatWaits(t *testing.T) {
 	w := pushedOut(t)
 	var minutes []int64
 	for range 6 {
-		wait := w.s.Publish().Session("r").untold.due() - w.now
-		minutes = append(minutes, wait/60_000)
+		u := w.s.Publish().Session("r").untold
+		wait := u.due() - w.now
+		if wait < changedEvery || wait > u.Backoff {
+			t.Errorf("a pause of %d ms with a backoff of %d ms", wait, u.Backoff)
+		}
+		minutes = append(minutes, u.Backoff/60_000)
 		w.after(wait)
 	}
 	if got := fmt.Sprint(minutes, w.waitingRooms("h")); got != "[1 2 4 8 10 10] [call]" {
-		t.Fatalf("the pauses, and what waits: %s", got)
+		t.Fatalf("the longest pauses, and what waits: %s", got)
 	}
 	w.report("h", Report{Fate: FateKept, Numbers: []uint64{notices(w.s.Publish(), "h")[0].Number}})
 	w.after(maxRepostBackoff)
@@ -86,8 +109,8 @@ func TestRepost_BacksOffAndEvictsNothingThatWaits(t *testing.T) {
 func TestRepost_DoesNotDelayAnotherWebhook(t *testing.T) {
 	w := pushedOut(t)
 	w.setWebhook("healthy", WebhookSettings{Events: []NoticeType{NoticeChanged}})
-	for range 16 {
-		w.after(changedEvery)
+	for range 5 { // the write comes right after an attempt that has failed
+		w.after(w.s.Publish().Session("r").untold.due() - w.now)
 	}
 	w.must(single("r", Caller{}, putOp("more", "1")))
 	w.after(changedAfter)
