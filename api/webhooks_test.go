@@ -236,6 +236,9 @@ func testWebhooks_TenThousandEndsForAReceiverThatHangs(t *testing.T) {
 	}
 	waitFor(t, "the log says it", func() bool { return strings.Contains(log.String(), "dropped") })
 	status, metrics := s.do("GET", "/v1/cluster", "").want(200).body, s.do("GET", "/metrics", "").want(200).body
+	if !strings.Contains(status, "raise max_bytes") {
+		t.Errorf("the status does not say what to do: %s", status)
+	}
 	if want := fmt.Sprint(w.Dropped.Full, " because it was full"); !strings.Contains(status, want) {
 		t.Errorf("the status lacks %q: %s", want, status)
 	}

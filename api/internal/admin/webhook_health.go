@@ -150,9 +150,9 @@ func (s *Handlers) webhookProblems(advice bool) (all []wire.WebhookProblem) {
 		if n := w.Counts; n.DroppedAt != 0 && now-n.DroppedAt < droppedUpTo.Milliseconds() &&
 			(advice || now-s.problems.losses[w.Name].at < losingFor.Milliseconds()) {
 			say("it has dropped results, the last at %s. In all: %d because it was full, %d too large, %d too old, "+
-				"%d rejected with 410, %d whose state_url ended early", protocol.FormatTime(n.DroppedAt), n.Full,
-				n.TooLarge,
-				n.Expired, n.Gone, n.Evicted)
+				"%d rejected with 410, %d whose state_url ended early. Fix the receiver, or raise max_bytes. "+
+				"The leader's log names the rooms whose final state was dropped",
+				protocol.FormatTime(n.DroppedAt), n.Full, n.TooLarge, n.Expired, n.Gone, n.Evicted)
 		}
 	}
 	return all
