@@ -161,7 +161,8 @@ func testCluster_limits(t *testing.T) {
 			t.Errorf("got %s, want %s", a.body, want)
 		}
 	}
-	expect(s.do("GET", "/v1/cluster/limits", ""), `{"rooms":0,"bytes":0,"peers":0,"used":{"rooms":0,"bytes":0,"peers":0}}`)
+	expect(s.do("GET", "/v1/cluster/limits", ""), `{"rooms":0,"bytes":0,"peers":0,"used":{"rooms":0,"bytes":0,"peers":0},`+
+		`"lasting":{"rooms":0,"bytes":0,"used_rooms":0,"used_bytes":0}}`)
 	s.do("PUT", "/v1/cluster/limits", `{"rooms":2}`).want(200)
 	s.open("a")
 	s.open("b")
@@ -171,7 +172,8 @@ func testCluster_limits(t *testing.T) {
 	}
 	// Limits that are not named stay, and 0 gives one its default again.
 	s.do("PUT", "/v1/cluster/limits", `{"peers":5}`).want(200)
-	expect(s.do("GET", "/v1/cluster/limits", ""), `{"rooms":2,"bytes":0,"peers":5,"used":{"rooms":2,"bytes":0,"peers":0}}`)
+	expect(s.do("GET", "/v1/cluster/limits", ""), `{"rooms":2,"bytes":0,"peers":5,"used":{"rooms":2,"bytes":0,"peers":0},`+
+		`"lasting":{"rooms":1,"bytes":0,"used_rooms":0,"used_bytes":0}}`)
 	s.do("PUT", "/v1/cluster/limits", `{"rooms":0}`).want(200)
 	s.open("c")
 	for body, field := range map[string]string{

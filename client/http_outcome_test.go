@@ -250,7 +250,7 @@ func TestHTTP_clones_of_a_process_share_no_keys(t *testing.T) {
 		}
 		var parent sequence
 		first, second := next(&parent), next(&parent)
-		clone := parent
+		clone := sequence{name: parent.name, next: parent.next, usedAt: parent.usedAt}
 		time.Sleep(longestPause + time.Second)
 		if a, b := next(&parent), next(&clone); a == b || second != fmt.Sprint(first[:len(first)-1], 1) {
 			t.Errorf("%s and %s, then %s and in the clone %s", first, second, a, b)

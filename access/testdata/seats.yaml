@@ -6,7 +6,7 @@ roles:
     join: true
     peers: true
     read: true
-    claim: {key: seat/*, max_keys: 1, value: $user}
+    claim: {key: seat/*, max_keys: 1, value: [$user, true]}
     create: {key: talk/*, value: $user}
     send: {topic: ~presence, value: {fields: {x: {min: 0, max: 100}, y: {min: 0, max: 100}}, nullable: true}}
     receive: ~presence

@@ -252,8 +252,8 @@ func TestTransport_PreVoteIsActive(t *testing.T) {
 	asked := make(chan raft.Observation, 64)
 	leader.raft.RegisterObserver(raft.NewObserver(asked, false, func(o *raft.Observation) bool {
 		_, pre := o.Data.(raft.RequestPreVoteRequest)
-		_, real := o.Data.(raft.RequestVoteRequest)
-		return pre || real
+		vote, real := o.Data.(raft.RequestVoteRequest)
+		return pre || real && vote.Term > term // a request of the first election may still arrive
 	}))
 	// The leader's requests no longer arrive, the other's own still do.
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
