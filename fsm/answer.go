@@ -24,6 +24,7 @@ const (
 	answerExisted
 	answerEntryRev // Ops[0].Rev is Rev
 	answerArrived  // the client has the answer to its hello, so nobody repeats that any more
+	answerInFull   // its refusal counts with all its details, which earlier rules left out
 )
 
 const answerBytes = 48
@@ -88,10 +89,19 @@ func (a *answer) result(session string) *Result {
 func (a *answer) waiting() bool { return a.full != nil && a.full.Waiting > 0 }
 
 func (a *answer) size() int {
-	if a.full == nil {
+	switch {
+	case a.full == nil:
 		return answerBytes
+	case a.flags&answerInFull != 0 && a.full.Refusal != nil:
+		return answerBytes + a.full.size() + a.full.Refusal.Details.size()
 	}
 	return answerBytes + a.full.size()
+}
+
+// size returns about how much memory the details take, without the value, which Result.size counts.
+func (d *Details) size() int {
+	return 288 + len(d.Store) + len(d.Key) + len(d.Owner) + len(d.Field) + len(d.Topic) + len(d.ConditionStore) +
+		len(d.ConditionKey) + len(d.Constraint)
 }
 
 // withoutValues returns the result of a command as it is remembered. Values can be large, and many answers can have a

@@ -2,7 +2,11 @@ package fsm
 
 import (
 	"fmt"
+	"runtime"
+	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // visitor is a peer whose requests come over a socket, and are remembered.
@@ -175,4 +179,28 @@ func TestVisitors_DoNotUseUpLastingBytes(t *testing.T) {
 func (w *world) passes(ms int64) {
 	w.now += ms
 	w.due()
+}
+
+func TestDepartedClient_ItsRefusalsCountWhatTheyTake_NoRace(t *testing.T) {
+	tier.NoRace(t)
+	before := heapBytes()
+	w := newWorld(t)
+	for i := range 200 {
+		v := w.arrive("r", fmt.Sprint("person", i))
+		for range 40 {
+			stale := putOp(strings.Repeat("k", 256), "1")
+			stale.Fence = 77
+			w.one(v.numbered(single(v.room, v.caller, stale)))
+		}
+		v.leave()
+		w.log = nil
+	}
+	counted := w.s.held.Bytes
+	if ratio := (float64(heapBytes()) - float64(before)) / float64(counted); ratio < 0.8 || ratio > 1.6 {
+		t.Errorf("each counted byte takes %.2f bytes of heap", ratio)
+	}
+	runtime.KeepAlive(w)
+	if w.restart(); w.s.held.Bytes != counted {
+		t.Errorf("%d bytes count after a restart, and %d before", w.s.held.Bytes, counted)
+	}
 }

@@ -2,7 +2,7 @@ package fsm
 
 // HashVersion is the version of the hash. Increase it in a release that changes the records which
 // HashRequest.Hash covers.
-const HashVersion = 12
+const HashVersion = 11
 
 // HashParts is the number of parts into which rooms are divided by their names. Replicas compare some of the parts at a
 // time, because a hash of all rooms may take seconds.

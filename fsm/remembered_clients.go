@@ -95,6 +95,7 @@ func (m *client) charge() charge {
 // beyond most. It also drops the oldest ones of a client that has more bytes than are still free.
 func (c *change) addAnswer(m *client, a answer, most int) {
 	mem, bytes, before := &c.ses.remembered, m.bytes, m.charge()
+	a.flag(answerInFull, a.full != nil && a.full.Refusal != nil && c.has(refusalsCountInFull))
 	m.add(c.s.gen, a)
 	m.trim(most, max(clientShare, min(rememberedBytes-mem.bytes, c.spare(m.address))))
 	mem.bytes += m.bytes - bytes

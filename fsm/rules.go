@@ -128,6 +128,7 @@ const (
 	bansSpareBackends  = 10 // see change.isBannable
 
 	departedClientsShrink = 10 // see departed_clients.go
+	refusalsCountInFull   = 10 // among the responses that a client has: see answerInFull
 	visitorsAreNotLasting = 10 // see change.chargeVisitor
 
 	outboxMayTakeQuarter = 10 // see State.outboxLimit
