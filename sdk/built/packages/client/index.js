@@ -178,7 +178,7 @@ async function ask(core, body) {
 
 async function askInOrder(core, body) {
   return checkOptions(body), await core.o.call(() => {}, {}, {
-    ot: !0
+    it: !0
   }), ask(core, body);
 }
 
@@ -211,7 +211,7 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.ht = watched, this.Xt = 0, this.Yt = 0, this.V = 1 / 0, this.de = 1 / 0, this._e = -1 / 0, 
+    this.ot = watched, this.Xt = 0, this.Yt = 0, this.V = 1 / 0, this.de = 1 / 0, this._e = -1 / 0, 
     this.on = 0, this.an = -1 / 0;
   }
   get es() {
@@ -221,7 +221,7 @@ var Liveness = class {
     return now() < this.an + 6e4 ? this.on : 0;
   }
   get ts() {
-    return Math.min(3e3, Math.max(400, 4 * this.ht.B()) * 2 ** this.hn);
+    return Math.min(3e3, Math.max(400, 4 * this.ot.B()) * 2 ** this.hn);
   }
   ss(pingEvery) {
     this.Xt = pingEvery, this._e = 1 / 0, this.cn();
@@ -233,26 +233,26 @@ var Liveness = class {
     this.Yt = now(), this.V = this.de = 1 / 0, this.Zt?.(), this.Zt = void 0;
   }
   cn() {
-    this.ct(now() + this.ts);
+    this.ht(now() + this.ts);
   }
   Me(timeout2) {
-    const leavesAt = now() + this.ht.rs();
-    this.V === 1 / 0 && (this.de = leavesAt + this.ts, this.ht.kr()), this.V = Math.min(this.V, leavesAt + timeout2), 
-    this.ct(Math.min(this.de, this.V));
+    const leavesAt = now() + this.ot.rs();
+    this.V === 1 / 0 && (this.de = leavesAt + this.ts, this.ot.kr()), this.V = Math.min(this.V, leavesAt + timeout2), 
+    this.ht(Math.min(this.de, this.V));
   }
   Or() {
     this.on = this.hn + 1, this.an = now();
   }
-  ct(time) {
+  ht(time) {
     time >= this._e || (clearTimeout(this.m), this._e = time, this.m = setTimeout(() => this.P(), Math.ceil(time - now())));
   }
   P() {
-    const {Yt: heardAt, ht: watched} = this;
+    const {Yt: heardAt, ot: watched} = this;
     const time = now();
     if (this._e = 1 / 0, time >= this.V) return watched.xr();
-    if (time >= this.de && (this.de = 1 / 0, this.Zt = watched.Sr()), this.V < 1 / 0) return this.ct(Math.min(this.de, this.V));
+    if (time >= this.de && (this.de = 1 / 0, this.Zt = watched.Sr()), this.V < 1 / 0) return this.ht(Math.min(this.de, this.V));
     const pingAt = Math.min(Math.max(heardAt, watched.is()) + this.ts, heardAt + this.Xt + 1e3);
-    time >= pingAt ? this.Me(5e3) : this.ct(pingAt);
+    time >= pingAt ? this.Me(5e3) : this.ht(pingAt);
   }
 };
 
@@ -354,7 +354,7 @@ async function probe(url, servers, signal) {
 
 var Requests = class {
   constructor(line) {
-    this.$ = line, this.as = 0, this.lt = 8, this.k = /* @__PURE__ */ new Set;
+    this.$ = line, this.as = 0, this.ct = 8, this.k = /* @__PURE__ */ new Set;
   }
   hs() {
     return ++this.as;
@@ -369,7 +369,7 @@ var Requests = class {
         reject
       };
       const {Re: stop} = options;
-      this.k.add(r), this.$.ut() && this.Ae(r), stop?.signal.addEventListener("abort", () => {
+      this.k.add(r), this.$.dt() && this.Ae(r), stop?.signal.addEventListener("abort", () => {
         this.k.delete(r) && (reject(stop.error), r.c && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.c.id
@@ -382,19 +382,19 @@ var Requests = class {
     });
   }
   Pr() {
-    for (const r of this.k) r.c && "acquire" === r.z.do && this.ft({
+    for (const r of this.k) r.c && "acquire" === r.z.do && this.ut({
       do: "cancel",
       request: r.c.id
     });
   }
-  ft(body) {
-    this.$.ut() && this.q(stringify({
+  ut(body) {
+    this.$.dt() && this.q(stringify({
       id: this.hs(),
       ...body
     }), e => this.$.y(e));
   }
   jr() {
-    this.dt = void 0, this.lt = 8;
+    this.lt = void 0, this.ct = 8;
     const order = r => r.c?.id ?? this.as + 1;
     for (const r of [ ...this.k ].sort((a, b) => order(a) - order(b))) this.Ae(r);
   }
@@ -419,9 +419,9 @@ var Requests = class {
     const r = [ ...this.k ].find(r2 => r2.c?.id === frame.id);
     if (r) if (frame.waiting) r.O = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.$e(r, e), "unavailable" !== e.code || r.once || !this.$.ut()) return;
-      this.dt ?? (this.dt = this.as), frame.id > this.dt && this.$.un(e, 0);
-    } else r.once || (this.dt = void 0), "txn" === r.z.do && (this.lt = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
+      if (this.$e(r, e), "unavailable" !== e.code || r.once || !this.$.dt()) return;
+      this.lt ?? (this.lt = this.as), frame.id > this.lt && this.$.un(e, 0);
+    } else r.once || (this.lt = void 0), "txn" === r.z.do && (this.ct = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
     this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.$.y(fromWire(frame.error));
   }
   $e(r, e) {
@@ -431,7 +431,7 @@ var Requests = class {
     if (undecided && !r.once) return this.$.un(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.z.do) {
       r.c = void 0, r.O = 1 / 0;
-      const again = () => this.$.ut() && this.k.has(r) && !r.c && this.Ae(r);
+      const again = () => this.$.dt() && this.k.has(r) && !r.c && this.Ae(r);
       return this.$.qe(again, (50 + wait) * (1 + Math.random()));
     }
     this.k.delete(r);
@@ -442,11 +442,11 @@ var Requests = class {
     return [ ...this.k ].reduce((oldest, r) => Math.min(oldest, r.O), 1 / 0);
   }
   Ke() {
-    return 2e3 * this.lt;
+    return 2e3 * this.ct;
   }
   rs() {
     const length = [ ...this.k ].reduce((sum, r) => sum + (r.c && r.O < 1 / 0 ? r.c.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.lt / 2)));
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.ct / 2)));
   }
   g(which, e) {
     for (const r of this.k) which(r) && this.k.delete(r) && r.reject(e);
@@ -459,10 +459,10 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.pt = source, this.Le = !0, this.cs = !1, this.fn = !1;
+    this.ft = source, this.Le = !0, this.cs = !1, this.fn = !1;
   }
   async get(resumes) {
-    const {pt: source} = this;
+    const {ft: source} = this;
     let token = source;
     if ("function" == typeof source) {
       if (resumes && !this.Le) return;
@@ -482,7 +482,7 @@ var Tokens = class {
     this.Le = this.cs = !1;
   }
   $e(e) {
-    return "function" != typeof this.pt ? e : this.Le && this.fn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+    return "function" != typeof this.ft ? e : this.Le && this.fn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
     }) : this.cs ? e : (this.cs = this.Le, void (this.Le = !0));
   }
@@ -504,16 +504,16 @@ var Connection = class {
   constructor(options, handler) {
     this.options = options, this.U = handler, this.status = "connecting", this.client = randomId(), 
     this.Ie = 0, this.ue = Date.now() - now(), this.B = 1 / 0, this.j = 0, this.ls = 0, 
-    this.yt = 0, this.pn = !0, this.mn = now(), this.ds = /* @__PURE__ */ new Set, this.vt = !1, 
+    this.mt = 0, this.pn = !0, this.mn = now(), this.ds = /* @__PURE__ */ new Set, this.gt = !1, 
     this.Lr = () => {
       "connected" === this.status && this.pe(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.J.Me(2e3) : ("reconnecting" === status ? this.re || this.mt : "connecting" !== status || !this.Wr) || this.ps();
+      "connected" === status ? this.J.Me(2e3) : ("reconnecting" === status ? this.re || this.pt : "connecting" !== status || !this.Wr) || this.ps();
     }, this.We = new Tokens(options.token), this.b = new Requests({
-      ut: () => "connected" === this.status,
+      dt: () => "connected" === this.status,
       send: text => this.send(text),
-      un: (e, pause) => this.vt || this.retry(e, pause),
+      un: (e, pause) => this.gt || this.retry(e, pause),
       qe: (f, ms) => this.qe(f, ms),
       y: e => handler.y(e)
     }), this.J = new Liveness({
@@ -525,14 +525,14 @@ var Connection = class {
       xr: () => this.pe()
     }), this.fe = Math.floor(Math.random() * options.servers.length), this.yn = setInterval(() => this.P(), 1e3), 
     queueMicrotask(() => {
-      this.bt();
+      this.vt();
     });
   }
   request(body, options = {}) {
     return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.ie ?? roomLeft) : this.b.add(body, options);
   }
-  ft(body) {
-    this.b.ft(body);
+  ut(body) {
+    this.b.ut(body);
   }
   get es() {
     return "connected" === this.status && this.J.es;
@@ -550,7 +550,7 @@ var Connection = class {
     const {_r: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async bt(opened) {
+  async vt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
@@ -562,16 +562,16 @@ var Connection = class {
       os: !0,
       error: unreachable(servers)
     };
-    if (this.yt >= 3) {
+    if (this.mt >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, servers, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.yt;
+    const tries = ++this.mt;
     if (!found.os && this.pn && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.yt--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const failed2 = e => (this.mt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
       token = await this.We.get(!!this.resume?.key);
@@ -584,7 +584,7 @@ var Connection = class {
     const endRace = this.race(this.fe, socket => {
       this.bn(socket), this.kn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.mt = endRace);
+    signal.aborted || (this.pt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
@@ -596,12 +596,12 @@ var Connection = class {
     }) : void 0);
   }
   Rr(socket) {
-    if (this.vt) return socket.close(4e3);
-    this.J.Or(), this.g(), this.bt(socket), this.On(unavailable("the server has stopped responding"));
+    if (this.gt) return socket.close(4e3);
+    this.J.Or(), this.g(), this.vt(socket), this.On(unavailable("the server has stopped responding"));
   }
   kn(token) {
     const {options, client, resume} = this;
-    this.after(this.j ? 1e4 : 5e3, () => this.pe()), this.yt = 0;
+    this.after(this.j ? 1e4 : 5e3, () => this.pe()), this.mt = 0;
     const rev = this.ls < 2 ? this.U.rev() : void 0;
     this.hello ?? (this.hello = {
       id: this.b.hs(),
@@ -643,10 +643,10 @@ var Connection = class {
     "connected" === this.status && ++this.ls > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
-    clearTimeout(this.gt), this.gt = setTimeout(f, ms);
+    clearTimeout(this.yt), this.yt = setTimeout(f, ms);
   }
   Ar(frame) {
-    if (clearTimeout(this.gt), frame.error) return this.$r(fromWire(frame.error));
+    if (clearTimeout(this.yt), frame.error) return this.$r(fromWire(frame.error));
     this.hello = void 0, this.We.Er();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
@@ -687,7 +687,7 @@ var Connection = class {
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
   pe(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.vt) return 4105 === code && this.resume ? (this.resume = {
+    if ("closed" !== this.status && !this.gt) return 4105 === code && this.resume ? (this.resume = {
       session: this.resume.session
     }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
   }
@@ -695,7 +695,7 @@ var Connection = class {
     if (this.g(), "closed" === this.status) return;
     const pause = this.j++ ? Math.min(3300, 50 * 2 ** this.j) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      this.bt();
+      this.vt();
     }), this.On(e);
   }
   On(e) {
@@ -705,11 +705,11 @@ var Connection = class {
   }
   g(code = 4e3) {
     const {re: socket} = this;
-    this.re = void 0, this.J.ns(), this.mt?.(), this.mt = void 0, this.r?.abort(), clearTimeout(this.gt), 
+    this.re = void 0, this.J.ns(), this.pt?.(), this.pt = void 0, this.r?.abort(), clearTimeout(this.yt), 
     socket?.close(code);
   }
   ps() {
-    this.g(), this.bt();
+    this.g(), this.vt();
   }
   get Wr() {
     return !!this.r?.signal.aborted;
@@ -726,7 +726,7 @@ var Connection = class {
     this.ds.add(timer);
   }
   async leave() {
-    if (this.vt = !0, "connected" === this.status) {
+    if (this.gt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
@@ -778,37 +778,37 @@ function callListener(f, args) {
 var Lease = class {
   constructor(connection, changed, isDetached) {
     this.s = connection, this.T = changed, this.Fr = isDetached, this.ye = !1, this.grace = 15e3, 
-    this.until = 0, this.wt = -1 / 0, this.De = -1 / 0, this.oe = 1 / 0, this.H = /* @__PURE__ */ new Map, 
+    this.until = 0, this.bt = -1 / 0, this.De = -1 / 0, this.oe = 1 / 0, this.H = /* @__PURE__ */ new Map, 
     this.R = !1;
   }
-  get kt() {
+  get wt() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get Fe() {
     return this.ye || now() >= this.until && !this.Ir;
   }
   get Ir() {
-    return this.De <= this.wt && this.s.es;
+    return this.De <= this.bt && this.s.es;
   }
   Dr(sentAt) {
-    return now() - sentAt < this.kt / 2;
+    return now() - sentAt < this.wt / 2;
   }
   get ms() {
-    return this.kt / 3;
+    return this.wt / 3;
   }
-  Ot(name, probe2) {
-    this.H.size || (this.De = Math.max(this.De, this.wt)), this.H.set(name, probe2), 
+  kt(name, probe2) {
+    this.H.size || (this.De = Math.max(this.De, this.bt)), this.H.set(name, probe2), 
     this.P();
   }
   g(name) {
     this.H.delete(name) && this.P();
   }
-  xt(sentAt) {
-    this.R || sentAt <= this.wt || this.Fr() || (this.wt = sentAt, this.until = Math.max(this.until, sentAt + this.kt), 
+  Ot(sentAt) {
+    this.R || sentAt <= this.bt || this.Fr() || (this.bt = sentAt, this.until = Math.max(this.until, sentAt + this.wt), 
     this.ys(this.ye && now() >= this.until), this.P());
   }
   ss(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ye && this.H.size || this.xt(helloSentAt), this.Sn(), this.P();
+    this.grace = grace, this.ye && this.H.size || this.Ot(helloSentAt), this.Sn(), this.P();
   }
   ns() {
     this.until = Math.min(this.until, now() + this.grace), this.P();
@@ -822,7 +822,7 @@ var Lease = class {
   P() {
     if (clearTimeout(this.m), this.oe = 1 / 0, this.R || !this.H.size) return;
     const time = now();
-    this.Fe ? this.ys(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.kt));
+    this.Fe ? this.ys(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.wt));
     const askAt = () => this.De + this.ms;
     time >= askAt() && this.Sn(), this.oe = Math.min(this.ye ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.H.values() ]) {
@@ -837,7 +837,7 @@ var Lease = class {
     for (const probe2 of this.H.values()) this.Me(probe2.z, {
       once: !0
     }).then(valid => {
-      valid || probe2.Nr?.(), this.xt(sentAt);
+      valid || probe2.Nr?.(), this.Ot(sentAt);
     }, () => {});
   }
   async Me(body, options, unreadable) {
@@ -924,10 +924,10 @@ var Replica = class {
       return this.Br(at, e);
 
      case "message":
-      return void (e.id && this.G.set(e.topic, [ ...this.St(e.topic), keptMessage(e) ]));
+      return void (e.id && this.G.set(e.topic, [ ...this.xt(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.ae.get(e.topic)?.vs?.add(e.id), void this.G.set(e.topic, this.St(e.topic).filter(m => m.id !== e.id));
+      return this.ae.get(e.topic)?.vs?.add(e.id), void this.G.set(e.topic, this.xt(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
@@ -946,7 +946,7 @@ var Replica = class {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
-  St(topic) {
+  xt(topic) {
     return this.G.get(topic) ?? none;
   }
   zr(at, e) {
@@ -968,10 +968,10 @@ var Assigned = class {
   constructor(own, name) {
     this.M = own, this.name = name, this.value = copy(own, name), this.bs = this._ = copy(own, name);
   }
-  Pt() {
+  St() {
     this.bs = copy(this.value);
   }
-  jt() {
+  Pt() {
     this.value = copy(this.bs), this.M = this._ = 0;
   }
   K() {
@@ -1048,13 +1048,13 @@ var Draft = class _Draft {
   get Ss() {
     return [ ...this.ve.values(), ...this.ks.values(), ...this.n.values() ];
   }
-  Pt() {
+  St() {
     this.jn = new Map(this.n);
-    for (const part of this.Ss) part?.Pt();
+    for (const part of this.Ss) part?.St();
   }
-  jt() {
+  Pt() {
     this.n = new Map(this.jn);
-    for (const part of this.Ss) part?.jt();
+    for (const part of this.Ss) part?.Pt();
   }
   K() {
     for (const part of this.Ss) part?.K();
@@ -1166,26 +1166,26 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
-    this.l = place, this.entry = entry, this.Rt = fallback, this.Y = tx, this.options = {}, 
-    this.read = !1, this.Tt = !1, this.Be = !1, this.Ct = !1, this._n = !1, this.he = [], 
-    this.ze = 0, this.be = !1, this.Et = !1;
+    this.l = place, this.entry = entry, this.Et = fallback, this.Y = tx, this.options = {}, 
+    this.read = !1, this.jt = !1, this.Be = !1, this.Tt = !1, this._n = !1, this.he = [], 
+    this.ze = 0, this.be = !1, this.Ct = !1;
   }
   Jr() {
     const {entry, draft, value, n: written, we: writtenBefore, options, fence} = this;
     const {Q: predicted, ze: computations, be: expectsRefusal} = this;
-    return draft?.Pt(), value?.Pt(), () => {
+    return draft?.St(), value?.St(), () => {
       this.entry = entry, this.draft ?? (this.draft = draft), this.value = value, this.n = written, 
       this.we = writtenBefore, this.options = options, this.Q = predicted, this.ze = computations, 
-      this.be = expectsRefusal, this.fence = fence, this.he = [], value?.jt(), this.draft?.jt(), 
+      this.be = expectsRefusal, this.fence = fence, this.he = [], value?.Pt(), this.draft?.Pt(), 
       this.draft?.K();
     };
   }
   get Ps() {
-    return this.entry ? this.entry.value : this.Rt;
+    return this.entry ? this.entry.value : this.Et;
   }
   An(own) {
     const op = {
-      initial: initialFor(own, this.Rt),
+      initial: initialFor(own, this.Et),
       ...own,
       ...this.l,
       fence: this.fence
@@ -1202,13 +1202,13 @@ var KeyDraft = class {
   X() {
     if (this.Ts(), !this.Q) return;
     const {value} = this.Q;
-    this.Q = void 0, this.Et = !0, void 0 !== value && this.assign(value);
+    this.Q = void 0, this.Ct = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.Y.ke = !0, this.X(), "deleted" === this.n && "deleted" === this.we && void 0 !== this.Rt && (this.n = this.we = this.entry = this.draft = void 0, 
-    this.Et = !0);
+    this.Y.ke = !0, this.X(), "deleted" === this.n && "deleted" === this.we && void 0 !== this.Et && (this.n = this.we = this.entry = this.draft = void 0, 
+    this.Ct = !0);
     const {entry, Ps: old} = this;
-    if (this.read || (this.read = "deleted" === this.n && void 0 !== this.Rt), !this.n) {
+    if (this.read || (this.read = "deleted" === this.n && void 0 !== this.Et), !this.n) {
       const beforeWrite = () => {
         refuseLate(), this.Ts();
       };
@@ -1218,7 +1218,7 @@ var KeyDraft = class {
     return this.value?.value;
   }
   Hr() {
-    return this.X(), this.entry && !this.n && (this.Ct = !0), this.exists;
+    return this.X(), this.entry && !this.n && (this.Tt = !0), this.exists;
   }
   set(value, options) {
     if (this.X(), options.absent) {
@@ -1236,7 +1236,7 @@ var KeyDraft = class {
     this.options = {};
   }
   K(hasOperations) {
-    this.Et || (this.Et = hasOperations && !this.entry && "set" === this.we), this.we = this.n, 
+    this.Ct || (this.Ct = hasOperations && !this.entry && "set" === this.we), this.we = this.n, 
     this.he.length && !equal(this.Mn, this.js()) && this.Ts(), this.draft?.K(), this.value?.K(), 
     this.he.length && (this.Q = {
       value: this.x()
@@ -1275,7 +1275,7 @@ var KeyDraft = class {
   }
   Qr(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.Tt || this._n || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.jt || this._n || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
   Je(ifs, then, peeks, absentLeft) {
     const {entry, draft, options, fence, n: written, $n: changedInPlace} = this;
@@ -1294,11 +1294,11 @@ var KeyDraft = class {
       Ve: dependsOnRevision,
       En: absentLeft
     };
-    if (draft?.Cn(patch, "", patch.Ve), this.Tt && ifs.push({
+    if (draft?.Cn(patch, "", patch.Ve), this.jt && ifs.push({
       ...this.l,
       ...unchanged
     }), !written && !changedInPlace) {
-      if (this.Tt) return;
+      if (this.jt) return;
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
       return void (fits && !patch.Ve ? ifs.push({
@@ -1307,15 +1307,15 @@ var KeyDraft = class {
       }) : this.read || draft ? ifs.push({
         ...this.l,
         ...unchanged
-      }) : this.Ct && !this.Be ? ifs.push({
+      }) : this.Tt && !this.Be ? ifs.push({
         ...this.l,
         exists: !0
-      }) : this.Be && (this.Ct ? ifs : peeks).push({
+      }) : this.Be && (this.Tt ? ifs : peeks).push({
         ...this.l,
         ...unchanged
       }));
     }
-    this.Ct && ifs.push({
+    this.Tt && ifs.push({
       ...this.l,
       exists: !0
     });
@@ -1369,18 +1369,18 @@ function refuseLate() {
 var _Transaction = class _Transaction {
   constructor(base) {
     this.h = base, this.ke = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
-    this.D = [], this._t = /* @__PURE__ */ new Map, this.Oe = /* @__PURE__ */ new Map, 
+    this.D = [], this.Rt = /* @__PURE__ */ new Map, this.Oe = /* @__PURE__ */ new Map, 
     this._ = /* @__PURE__ */ new Map, this.Es = [], this.qn = 0, this.Xr = /* @__PURE__ */ new Map, 
     this.Kn = !1, this.Rs = 0;
   }
   key(at, fence) {
     const id = placeId(at);
     const isNew = !this.I.has(id);
-    isNew && this._.set(id, this.Mt(at)), this.I.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.L(at), this.h.At(at), this));
+    isNew && this._.set(id, this._t(at)), this.I.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.L(at), this.h.Mt(at), this));
     return isNew && this.Es.push(k.Jr()), k.fence = fence ?? k.fence, k;
   }
-  Mt(at) {
+  _t(at) {
     const id = placeId(at);
     return this.I.has(id) ? this._.get(id) : this.Ln(at);
   }
@@ -1390,14 +1390,14 @@ var _Transaction = class _Transaction {
   }
   _s(at) {
     const key = this.key(at);
-    return key.X(), key.Be = this.ke = !0, freeze(this.Mt(at));
+    return key.X(), key.Be = this.ke = !0, freeze(this._t(at));
   }
   Yr(at) {
     this.ke = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.X();
-    const entries = this.h.$t(at);
+    const entries = this.h.At(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this._t.set(placeId(at), {
+    this.Rt.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1407,7 +1407,7 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.h.$t(at)) this.key({
+    for (const {key} of this.h.At(at)) this.key({
       store: store2,
       key
     });
@@ -1420,7 +1420,7 @@ var _Transaction = class _Transaction {
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  qt(call) {
+  $t(call) {
     this.I.clear(), this._.clear(), this.Es = [], this.ke = !1;
     const cleared = new Map(this.Oe);
     const length = this.qn = this.D.length;
@@ -1447,7 +1447,7 @@ var _Transaction = class _Transaction {
     this.D.push(op);
   }
   get ei() {
-    return [ ...this.keys.values() ].some(k => k.Et);
+    return [ ...this.keys.values() ].some(k => k.Ct);
   }
   get ti() {
     return this.D.length === this.qn && [ ...this.I ].every(id => equal(this._.get(id), this.keys.get(id).x()));
@@ -1455,9 +1455,9 @@ var _Transaction = class _Transaction {
   si() {
     const {h: base, keys} = this;
     return {
-      At: at => base.At(at),
+      Mt: at => base.Mt(at),
       Z: base.Z,
-      $t: at => base.$t(at).map(e => ({
+      At: at => base.At(at).map(e => ({
         ...e,
         rev: 0
       })),
@@ -1472,7 +1472,7 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.D.length + this._t.size + this.Oe.size;
+    return this.keys.size + this.D.length + this.Rt.size + this.Oe.size;
   }
   get Wn() {
     return this.h.Z?.includes("sums_only");
@@ -1481,12 +1481,12 @@ var _Transaction = class _Transaction {
     return (this.Wn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Ur, 0);
   }
   Je() {
-    const ifs = [ ...this._t.values() ];
+    const ifs = [ ...this.Rt.values() ];
     const then = [ ...this.Oe.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this._t) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this.Rt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
       k.Je(ownIfs, ops, ownPeeks, this.h.Z?.includes("absent_fields") ? 100 : 0);
       for (const op of ops) isUnder(this.Oe) && (op.if && ownIfs.push({
@@ -1571,22 +1571,22 @@ function runAll(calls, packing) {
     w: [],
     Y: new Transaction(packing.h),
     results: [],
-    Kt: []
+    qt: []
   };
   for (const call of calls) {
     const {length} = flight.w;
-    const mayBeFinal = packing.ii && call.Ue > 0 && (!length || flight.Lt);
-    if (flight.Y.size >= 100 || flight.Lt && !mayBeFinal) break;
-    const tx = flight.Lt ? new Transaction(packing.h) : flight.Y;
+    const mayBeFinal = packing.ii && call.Ue > 0 && (!length || flight.Kt);
+    if (flight.Y.size >= 100 || flight.Kt && !mayBeFinal) break;
+    const tx = flight.Kt ? new Transaction(packing.h) : flight.Y;
     const before2 = tx.D.length;
     const run = call.F ? {} : packing.r(tx, call);
     const isFinal = mayBeFinal && !tx.Je().then.length;
-    if (flight.Lt && !isFinal) break;
+    if (flight.Kt && !isFinal) break;
     const mustSplit = tx.ei || tx.Kn && packing.oi();
     const mustWait = !isFinal && call.Ue > (packing.ai ? 0 : 1) && tx.ti;
     if (length && (mustSplit || mustWait)) return mustSplit && packing.hi(), runAll(flight.w, packing);
     if (packing.He(tx, call, run), flight.w.push(call), flight.results.push(run.x), 
-    flight.Kt.push(call.F ? [] : [ ...tx.I, ...tx.D.slice(before2) ]), isFinal && (flight.Lt = !0, 
+    flight.qt.push(call.F ? [] : [ ...tx.I, ...tx.D.slice(before2) ]), isFinal && (flight.Kt = !0, 
     flight.Y = new Transaction(packing.h)), mustSplit) break;
   }
   return flight;
@@ -1629,7 +1629,7 @@ function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
   return isOfAll || flight.w.length < 2 ? failAll(e) : afterRefusalOfOne(flight, open, e, pace);
 }
 
-function afterConflict({w: calls, Kt: uses}, open, pace, contention) {
+function afterConflict({w: calls, qt: uses}, open, pace, contention) {
   const spent = open.filter(c => c.Ue > 1 && c.Fn <= contention);
   const reads = uses.filter((_, i) => !isBlind(calls[i]));
   const bad = reads.every(used => equal(used, reads[0])) ? spent : [];
@@ -1677,7 +1677,7 @@ var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 var isAtomicRefusal = ({Vn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {w: calls, Kt: uses, Vn: operations} = flight;
+  const {w: calls, qt: uses, Vn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -1698,7 +1698,7 @@ var Writer = class {
     this.h = base, this.A = link, this.d = [], this.xe = [], this.Xe = !1, this.ce = !1, 
     this.E = {
       W: 0
-    }, this.Ms = 0, this.Wt = 0, this.Bn = [], this.It = 0, this.u = new Transaction(base);
+    }, this.Ms = 0, this.Lt = 0, this.Bn = [], this.Wt = 0, this.u = new Transaction(base);
   }
   get zn() {
     return this.ce;
@@ -1718,7 +1718,7 @@ var Writer = class {
     return Answer.of((resolve, reject) => {
       if (Transaction.S) throw badRequest("the function that changes the state must not be async, or write elsewhere");
       if (this.R) throw this.R;
-      if (checkDeadline(defaultDeadline), hasDefault && this.It >= 1e4) {
+      if (checkDeadline(defaultDeadline), hasDefault && this.Wt >= 1e4) {
         const details = {
           limit: "waiting_writes",
           max: 1e4
@@ -1727,7 +1727,7 @@ var Writer = class {
       }
       const call = {
         ...traits,
-        qt: run,
+        $t: run,
         Ue: 0,
         Fn: hasDefault ? this.Ms + 1e4 : void 0,
         optimistic,
@@ -1736,22 +1736,22 @@ var Writer = class {
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.m = setTimeout(() => this.$s(), deadline)), this.ne || (this.Wt = 0, 
-      this.Ye = void 0), this.d.push(call), call.ot || this.qs(1), optimistic && this.Ks(call), 
+      deadline < 2 ** 31 && (call.m = setTimeout(() => this.$s(), deadline)), this.ne || (this.Lt = 0, 
+      this.Ye = void 0), this.d.push(call), call.it || this.qs(1), optimistic && this.Ks(call), 
       call.F || this.Pe();
     }, e => this.A.y(e));
   }
   qs(change) {
-    this.It += change, this.A.li?.();
+    this.Wt += change, this.A.li?.();
   }
   r(tx, call) {
     this.S = tx;
     try {
-      return tx.qt(() => {
+      return tx.$t(() => {
         for (const {je: loss} of call.C ?? []) if (loss) throw loss;
         call.Qt?.(tx);
       }), {
-        x: tx.qt(call.qt)
+        x: tx.$t(call.$t)
       };
     } catch (e) {
       return {
@@ -1769,7 +1769,7 @@ var Writer = class {
   Ks(call) {
     this.He(this.u, call, this.r(this.u, call)), call.ee || this.A.T(this.u.I);
   }
-  Ze() {
+  It() {
     const before2 = this.u;
     const tx = new Transaction(this.h);
     for (const call of this.c) call.optimistic && this.r(tx, call);
@@ -1802,9 +1802,9 @@ var Writer = class {
       Ke: this.Xe ? void 0 : this.A.Ke?.(),
       r: (tx, call) => this.r(tx, call),
       He: (tx, call, run) => this.He(tx, call, run),
-      oi: () => this.Wt < 10,
+      oi: () => this.Lt < 10,
       hi: () => {
-        this.Wt++;
+        this.Lt++;
       }
     });
     this.ce = !0, this.Ye ?? (this.Ye = performance.now()), flights.push(flight), this.d = without(this.d, flight.w);
@@ -1817,7 +1817,7 @@ var Writer = class {
     flight.Ds = !0, flights.every(f => f.Ds) && this.ui();
   }
   send(flight) {
-    const {w: calls, Y: tx, Kt: uses, results} = flight;
+    const {w: calls, Y: tx, qt: uses, results} = flight;
     const body = tx.Je();
     const guards = calls[0]?.C;
     const hasRead = body.if;
@@ -1868,7 +1868,7 @@ var Writer = class {
     for (const c of verdict.ci ?? []) c.di = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.Ue++;
     if (cause && "retry" !== cause) for (const c of this.d) c.Jn = !0;
-    "neighbour" === cause ? this.Wt = 10 : cause && this.fi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    "neighbour" === cause ? this.Lt = 10 : cause && this.fi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
   fi(wait) {
     const {W: retries} = this.E;
@@ -1877,7 +1877,7 @@ var Writer = class {
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
   K(call, how) {
-    call.F || (call.F = !0, clearTimeout(call.m), call.ot || this.qs(-1), call.ee ? call.reject(call.ee[0]) : how());
+    call.F || (call.F = !0, clearTimeout(call.m), call.it || this.qs(-1), call.ee ? call.reject(call.ee[0]) : how());
   }
   N(calls, e) {
     for (const c of calls) c.Qt && "forbidden" === e?.code && (c.ee = void 0), this.K(c, () => c.reject(e));
@@ -1893,15 +1893,15 @@ var Writer = class {
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.d.filter(due);
     waiting.length && (this.N(waiting.filter(c => c.Ue > (isHealthy ? 0 : 3)), contentionError()), 
-    this.N(waiting, notApplied()), this.Ze());
+    this.N(waiting, notApplied()), this.It());
   }
   g(e, onlyWithDefault) {
     for (const flight of this.xe) flight.Un = e;
-    this.N(this.d.filter(c => !onlyWithDefault || c.Fn), e), this.Ze();
+    this.N(this.d.filter(c => !onlyWithDefault || c.Fn), e), this.It();
   }
   end(e) {
     this.R = e, clearTimeout(this.Se), this.Se = void 0, this.N(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.N(this.d, e), this.Ze();
+    this.N(this.d, e), this.It();
   }
   pi() {
     return new Promise(done => {
@@ -1915,19 +1915,19 @@ var Writer = class {
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
-    super(), this.watch = watch, this.At = defaultAt, this.defaultDeadline = defaultDeadline, 
+    super(), this.watch = watch, this.Mt = defaultAt, this.defaultDeadline = defaultDeadline, 
     this.t = new Replica, this.te = /* @__PURE__ */ new Map, this.Ns = new WeakCache, 
     this.Vs = /* @__PURE__ */ new Map, this.Hn = new WeakCache, this.Gn = /* @__PURE__ */ new WeakSet, 
     this.Qn = /* @__PURE__ */ new Set, this.Ft = /* @__PURE__ */ new Set, this.Nt = !1, 
     this.node = "", this.Z = [], this.mi = /* @__PURE__ */ new Set, this.Vt = 0, this.u = /* @__PURE__ */ new Map, 
-    this.et = /* @__PURE__ */ new Map, this.Yn = 0, this.tt = [], this.Bt = !1, this.se = !1, 
-    this.st = {}, this.o = new Writer(this, {
+    this.Ze = /* @__PURE__ */ new Map, this.Yn = 0, this.et = [], this.Bt = !1, this.se = !1, 
+    this.tt = {}, this.o = new Writer(this, {
       Ke: () => this.s.b.Ke(),
       send: async body => {
         try {
           const sentAt = now();
           const ok = await this.s.request(body);
-          return this.p.xt(sentAt), ok;
+          return this.p.Ot(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
           if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.zt(e, "bounds");
@@ -1941,20 +1941,20 @@ var Core = class extends Emitter {
       Ls: () => "connected" === this.s?.status && this.se,
       y: e => this.y(e),
       li: () => queueMicrotask(() => {
-        this.Nt !== this.o.It > 0 && (this.Nt = !this.Nt, this.a("saving", this.Nt));
+        this.Nt !== this.o.Wt > 0 && (this.Nt = !this.Nt, this.a("saving", this.Nt));
       }),
       T: places => this.update(() => {
         for (const p of places) this.Ks(p);
       }),
       Ds: () => this.update(() => {
-        this.Bt = !1, this.Zn(), this.o.Ze();
+        this.Bt = !1, this.Zn(!0);
       })
     }), this.s = new Connection(options, this), this.p = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
   L(at) {
     return this.t.entries.get(placeId(at));
   }
-  $t({store: store2, key}) {
+  At({store: store2, key}) {
     return [ ...this.t.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
@@ -1970,7 +1970,7 @@ var Core = class extends Emitter {
     written ? this.u.set(place, written.x()) : this.u.delete(place);
   }
   zs(place) {
-    this.et.has(place) || this.et.set(place, [ this.value(place), this.t.entries.get(place) ]), 
+    this.Ze.has(place) || this.Ze.set(place, [ this.value(place), this.t.entries.get(place) ]), 
     this.tr(place);
   }
   tr(place) {
@@ -1989,15 +1989,15 @@ var Core = class extends Emitter {
   yi() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.et) {
+    for (const [place, [old, entry]] of this.Ze) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       value !== fresh && (this.u.has(place) ? this.u.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
       this.tr(place);
     }
-    const touched = [ ...this.et.keys() ];
-    this.et.clear();
+    const touched = [ ...this.Ze.keys() ];
+    this.Ze.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of touched) this.Ns.get(p)?.follow();
     for (const p of changed) this.a(`key ${p}`);
@@ -2028,9 +2028,9 @@ var Core = class extends Emitter {
     this.self = ok.peer, this.node = ok.node, this.Z = ok.features ?? [], this.Xn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.Te.messages, 
     this.Vt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.y(this.Jt("kept_messages")), 
     ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.y(this.Jt("lasting, grace and linger")), 
-    anew && before2 && (this.st.newPeer = !0, this.gi(before2), this.a("locks lost")), 
-    before2 && this.st.newSession && this.o.g(sessionEnded, !0), ok.stream_resumed || (this.se = !1, 
-    this.tt.push({
+    anew && before2 && (this.tt.newPeer = !0, this.gi(before2), this.a("locks lost")), 
+    before2 && this.tt.newSession && this.o.g(sessionEnded, !0), ok.stream_resumed || (this.se = !1, 
+    this.et.push({
       reset: "reconnected"
     })), this.Bt = this.o.zn, this.p.ss(this.s.Ie, ok.grace_ms), this.nr(ok.rights);
   }
@@ -2050,14 +2050,14 @@ var Core = class extends Emitter {
     this.p.us();
   }
   Kr(e) {
-    this.st.newSession = !0, this.p.end(), this.o.g(e), this.se = !1, this.tt = [], 
+    this.tt.newSession = !0, this.p.end(), this.o.g(e), this.se = !1, this.et = [], 
     this.Bt = !1;
   }
   status(status, error) {
     "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.p.ns() : this.p.end("closed" === status), 
     "closed" === status && this.o.end(error ?? roomLeft);
-    const detail = this.st;
-    "connecting" !== status && (this.st = {}), this.a("status", status, {
+    const detail = this.tt;
+    "connecting" !== status && (this.tt = {}), this.a("status", status, {
       ...detail,
       ...error && {
         error
@@ -2070,18 +2070,17 @@ var Core = class extends Emitter {
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.y(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.a("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.tt.push(frame), frame.reset && (this.se = !1), "number" != typeof frame.rev || frame.more || (this.Bs = frame.rev, 
+    this.et.push(frame), frame.reset && (this.se = !1), "number" != typeof frame.rev || frame.more || (this.Bs = frame.rev, 
     frame.snapshot && (this.se = !0)), this.update(() => this.Zn()), frame.snapshot && this.se && (this.a("complete"), 
     this.o.Pe());
   }
   vi(frame) {
     return !!this.o.zn && (this.Bt || this.watch.rr || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  Zn() {
+  Zn(below) {
     let frame;
-    let below = !1;
-    for (;(frame = this.tt[0]) && !this.vi(frame); ) this.tt.shift(), below = this.gs(frame) || below;
-    below && this.o.Ze();
+    for (;(frame = this.et[0]) && !this.vi(frame); ) this.et.shift(), below = this.gs(frame) || below;
+    below && this.o.It();
   }
   gs(frame) {
     if (frame.reset) this.snapshot = void 0; else {
@@ -2187,7 +2186,7 @@ var Locks = class {
     }), {
       deadline: 1 / 0
     }, {
-      ot: !0
+      it: !0
     }).catch(e => {
       "not_holder" === e.code && wasLost?.();
     });
@@ -2221,7 +2220,7 @@ var Locks = class {
         const written = writer.call(() => {}, {
           deadline: wait + 1e3
         }, {
-          ot: !0
+          it: !0
         });
         await Promise.race([ written.catch(() => {}), aborted ]);
       }
@@ -2243,7 +2242,7 @@ var Locks = class {
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.Ot(at, grant, stop, work, release, lends);
+    return this.kt(at, grant, stop, work, release, lends);
   }
   wi(at) {
     this.Ee.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
@@ -2298,12 +2297,12 @@ var Locks = class {
       }, options, () => visible = !1)) return;
       unsure = !1;
     }
-    return lease.xt(sentAt), {
+    return lease.Ot(sentAt), {
       fence,
       bi: visible
     };
   }
-  async Ot(at, grant, stop, work, endTurn, lends) {
+  async kt(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2324,7 +2323,7 @@ var Locks = class {
     this.Ee.set(place, {
       ...grant,
       lose
-    }), lends && core.te.set(place, fence), core.p.Ot(place, {
+    }), lends && core.te.set(place, fence), core.p.kt(place, {
       z: {
         do: "validate",
         ...at,
@@ -2370,7 +2369,7 @@ async function loadPage(core, topic, older, limit = 50) {
   const {t: replica} = core;
   if (replica.ae.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.G.set(topic, [ ...page, ...replica.St(topic) ]), next ? older.before = next : replica.ae.delete(topic), 
+  replica.G.set(topic, [ ...page, ...replica.xt(topic) ]), next ? older.before = next : replica.ae.delete(topic), 
   core.a(`kept ${topic}`);
 }
 
@@ -2478,7 +2477,7 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.nt = [], 
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.st = [], 
     this.Ut = !1, core.i("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
       this.T());
@@ -2509,11 +2508,11 @@ var Presence = class {
     this.Ut && this.send("all");
   }
   send(to, pause = this.O + 50 - now()) {
-    void 0 !== this.M && "connected" === this.e.s.status && (this.nt = "all" === to || "all" === this.nt ? "all" : [ ...this.nt, ...to ], 
+    void 0 !== this.M && "connected" === this.e.s.status && (this.st = "all" === to || "all" === this.st ? "all" : [ ...this.st, ...to ], 
     this.m ?? (this.m = setTimeout(() => this.Ae(), Math.max(0, pause))));
   }
   Ae() {
-    const {nt: audience, e: core} = this;
+    const {st: audience, e: core} = this;
     this.Re(), this.O = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
@@ -2534,7 +2533,7 @@ var Presence = class {
     });
   }
   Re() {
-    clearTimeout(this.m), this.m = void 0, this.nt = [];
+    clearTimeout(this.m), this.m = void 0, this.st = [];
   }
 };
 
@@ -2546,7 +2545,7 @@ function precondition(values, placeOf2, base) {
     for (const [at, value] of wanted) {
       const {key} = at;
       const found = tx._s(at);
-      if (tx.key(at).Tt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.At(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+      if (tx.key(at).jt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Mt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
       });
@@ -2571,7 +2570,7 @@ var Claim = class {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.L(at)?.bound_to === core.self ? core.p.Ot(name, {
+      core.self && core.L(at)?.bound_to === core.self ? core.p.kt(name, {
         z: {
           do: "locks",
           ...at
@@ -2640,13 +2639,13 @@ var Claim = class {
     const expiry = this.e.L(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
     const {ue: ahead, B: roundTrip} = this.e.s;
-    const counted = this.rt?.expiry === expiry ? this.rt.until : 1 / 0;
+    const counted = this.nt?.expiry === expiry ? this.nt.until : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, c: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.L(this.at) ?? {};
-    sent && sent.Oi !== rev && (this.c = void 0, expiry && expiry !== this.rt?.expiry && by?.peer === core.self && (this.rt = {
+    sent && sent.Oi !== rev && (this.c = void 0, expiry && expiry !== this.nt?.expiry && by?.peer === core.self && (this.nt = {
       expiry,
       until: sent.O + .999 * (Date.parse(expiry) - Date.parse(at)),
       endsAt: sent.endsAt
@@ -2656,7 +2655,7 @@ var Claim = class {
     return this.Gs < this.e.s.B + 250;
   }
   get xi() {
-    const {rt: counted} = this;
+    const {nt: counted} = this;
     const isCurrent = counted && counted.expiry === this.e.L(this.at)?.expires_at;
     return isCurrent ? counted.endsAt - now() : this.Gs;
   }
@@ -3019,7 +3018,7 @@ var Store = class _Store {
       const pending = withOwnWrites ? running?.Ln({
         store: store2,
         key
-      }) : running?.Mt({
+      }) : running?._t({
         store: store2,
         key
       });
@@ -3041,7 +3040,7 @@ var Store = class _Store {
       store: this.f,
       key
     };
-    const value = tx.Mt(at);
+    const value = tx._t(at);
     return Object.defineProperty(holder, field, {
       get: () => (writer.S === tx && tx._s(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
@@ -3122,7 +3121,7 @@ var Store = class _Store {
         while: void 0
       });
       const fence = this.te().get(placeId(at));
-      const value = await this.it(tx => tx.add(tx.key(at, fence).An(op)), options, {
+      const value = await this.rt(tx => tx.add(tx.key(at, fence).An(op)), options, {
         le: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
@@ -3133,12 +3132,12 @@ var Store = class _Store {
       const at = placeOf(this.f, key);
       const place = placeId(at);
       const fence = this.te().get(place);
-      return this.it(tx => run(tx.key(at, fence)), options, {
+      return this.rt(tx => run(tx.key(at, fence)), options, {
         rn: isBlind2 ? place : void 0
       });
     });
   }
-  it(run, options, traits) {
+  rt(run, options, traits) {
     const how = {
       ...options,
       defaultDeadline: options?.defaultDeadline ?? this.e.defaultDeadline
@@ -3165,7 +3164,7 @@ var Store = class _Store {
   transact(change, options) {
     return this.r(() => {
       const fences = this.te();
-      return this.it(tx => {
+      return this.rt(tx => {
         const [state, more] = txArguments(this.e, tx, this.f, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
@@ -3289,7 +3288,7 @@ var Room = class extends Store {
     return this.e.s.ie;
   }
   get saving() {
-    return this.e.o.It > 0;
+    return this.e.o.Wt > 0;
   }
   countDraft(change) {
     this.e.o.qs(change);
@@ -3379,7 +3378,7 @@ var Room = class extends Store {
         token: token.trim()
       });
       const {We: tokens2} = this.e.s;
-      return "string" == typeof tokens2.pt && (tokens2.pt = token), role;
+      return "string" == typeof tokens2.ft && (tokens2.ft = token), role;
     });
   }
   end() {
@@ -3421,8 +3420,8 @@ var Room = class extends Store {
         to,
         echo
       };
-      if (!ephemeral) return this.it(tx => tx.add(op), rest);
-      refuseWhile(rest), this.e.s.ft({
+      if (!ephemeral) return this.rt(tx => tx.add(op), rest);
+      refuseWhile(rest), this.e.s.ut({
         ...op,
         ephemeral
       });
@@ -3442,7 +3441,7 @@ var Room = class extends Store {
     };
   }
   messages(topic) {
-    return this.e.watch.Ht(topic), this.e.t.St(topic);
+    return this.e.watch.Ht(topic), this.e.t.xt(topic);
   }
   keptTopics() {
     return [ ...this.e.t.G ].filter(([, list]) => list.length).map(([topic]) => topic);
@@ -3467,7 +3466,7 @@ var Room = class extends Store {
         topic,
         message: id
       });
-      await this.it(tx => tx.add(op), options).catch(e => {
+      await this.rt(tx => tx.add(op), options).catch(e => {
         throw this.e.zt(e, "kept_messages");
       });
     });

@@ -735,7 +735,7 @@ var Attempt = class {
     if (this.over) throw badRequest("the transaction is over; await everything inside the transaction's function");
     this.operations.push(operation);
   }
-  /** Reports whether all reads were true at one moment. If so, and with `write`, the writes are applied. */
+  /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
   async commit(write) {
     this.over = true;
     const { store } = this;

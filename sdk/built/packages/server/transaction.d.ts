@@ -58,7 +58,7 @@ export declare class Attempt implements ServerTx<Record<string, any>>, TxOperati
     send(topic: string, data: unknown): void;
     /** Adds an operation in the format of the protocol. */
     push(operation: Clause): void;
-    /** Reports whether all reads were true at one moment. If so, and with `write`, the writes are applied. */
+    /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
     commit(write: boolean): Promise<boolean>;
 }
 /** Runs a function until its reads are still current at its commit, or the backend's timeout has passed. */
