@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"regexp"
 	"strings"
 	"syscall"
@@ -69,6 +70,11 @@ func TestServe_survives_SIGHUP_and_a_closed_log_pipe(t *testing.T) {
 func TestServe_and_dev_end_when_their_terminal_is_closed(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
+	if signal.Ignored(syscall.SIGHUP) { // under nohup, the commands would inherit that
+		hangups := make(chan os.Signal, 1)
+		signal.Notify(hangups, syscall.SIGHUP)
+		defer signal.Stop(hangups)
+	}
 	for _, command := range []string{"serve", "dev"} {
 		t.Run(command, func(t *testing.T) {
 			_, n := one(t, "--timeout", "200ms")
