@@ -110,9 +110,11 @@ export class Locks {
 
   private release(place: string, fence: number, wasLost?: () => void): Promise<void> {
     const [store, key] = place.split('\0')
-    return this.core.writer
+    const { writer } = this.core
+    // If the room closes before the response, the lock may have ended with the peer or the session.
+    return writer
       .call(tx => tx.add({ do: 'release', store, key, fence }), { deadline: Infinity }, { isInternal: true })
-      .catch(e => void (e.code === 'not_holder' && wasLost?.()))
+      .catch(e => void ((e.code === 'not_holder' || writer.ended) && wasLost?.()))
   }
 
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */

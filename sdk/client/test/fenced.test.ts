@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { expect, test, vi } from 'vitest'
 import { patient, stage, until } from './people.js'
 
@@ -23,6 +24,14 @@ test('only the handle carries the fence, and only while its function runs', asyn
   await expect(leaked.set('stock', 0)).rejects.toMatchObject(stale)
   expect(room.getState()).toEqual({ order: 2, stock: 4, unawaited: true })
   expect(room.store('shop').get('sold')).toBe(1)
+})
+
+test.each(['session', 'peer'])('the end of the %s just before the release fails the call', async what => {
+  const [room] = await enter()
+  const { url } = await http('GET', what === 'peer' ? `/peers/${room.self!.peer}` : '')
+  // This blocks the event loop, so the client cannot learn of the end before it sends the release.
+  const end = () => execFileSync(process.execPath, ['-e', `fetch('${url}', { method: 'DELETE' })`])
+  await expect(room.fenced('order', end)).rejects.toMatchObject(stale)
 })
 
 test('a lost lock fails the call, and the writes of its handle to any key', async () => {

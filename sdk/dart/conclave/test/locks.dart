@@ -1,4 +1,5 @@
 import 'dart:async';
+import 'dart:io';
 
 import 'package:conclave/conclave.dart';
 
@@ -31,6 +32,13 @@ Future<void> testLocks(Node node) async {
       await expectError(buy, 'stale_fence');
     }
     expect(await room.fetch('stock') == null, true);
+  });
+
+  await test('a holder who is shut out just before the release is told', () async {
+    final room = await node.join('shut-out');
+    // This blocks the isolate, so the client cannot learn of the end before it sends the release.
+    final end = ['-e', "fetch('${node.url}/v1/rooms/shut-out', {method: 'DELETE'})"];
+    await expectError(() => room.fenced('order', (_) => Process.runSync('node', end)), 'stale_fence');
   });
 
   await test('a restarted app takes back its own claim, and only when it asks to', () async {

@@ -87,7 +87,13 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
 
   /// Ends the session, which deletes its data and closes the room for everybody.
   public func end(isolation: isolated (any Actor)? = #isolation) async throws {
-    try await write(timeout: nil, isolation: isolation) { _ in ["do": "end"] }
+    core.sync { core.endsSession = true }
+    do {
+      try await write(timeout: nil, isolation: isolation) { _ in ["do": "end"] }
+    } catch let error as ConclaveError where error.code == .forbidden {
+      core.sync { core.endsSession = false }
+      throw error
+    }
   }
 
   /// The state of the connection.

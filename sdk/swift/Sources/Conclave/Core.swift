@@ -45,6 +45,12 @@ final class Core: Monitor, @unchecked Sendable {
 
   var isConnected: Bool { if case .connected = status { true } else { false } }
 
+  /// The app has called `end`.
+  var endsSession = false
+
+  /// The room has closed because somebody else has removed this peer or ended the session.
+  var isShutOut: Bool { closure?.code == .forbidden || (closure?.code == .sessionEnded && !endsSession) }
+
   /// The error for calls on a closed room.
   var closure: ConclaveError? { if case .closed(let error) = status { error ?? .roomLeft } else { nil } }
 

@@ -199,7 +199,9 @@ final class Locks {
     held[turn.place] = nil
     turn.isReleasing = true
     core.writer.addInternal(turn.place.request("release", [("fence", JSONValue(fence))])) { [self] result in
-      if case .failure(let error as ConclaveError) = result, error.code == .notHolder, !turn.lendsFence {
+      if case .failure(let error as ConclaveError) = result, error.code == .notHolder || core.isShutOut,
+        !turn.lendsFence
+      {
         turn.loss = turn.loss ?? ConclaveError(.staleFence, "the lock \(turn.place.key.text) was lost")
       }
       turn.isReleasing = false

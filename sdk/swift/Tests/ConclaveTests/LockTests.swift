@@ -24,6 +24,15 @@ final class LockTests: XCTestCase, @unchecked Sendable {
     await room.leave()
   }
 
+  func testTheEndOfTheSessionJustBeforeTheReleaseFailsTheCall() async throws {
+    let (room, other) = try await joinTwice()
+    await assertThrows(.staleFence, "order") { @Sendable in
+      try await room.withFencedLock("order") { _ in
+        try await other.end()
+      }
+    }
+  }
+
   func testANestedLockFailsIfItIsAwaitedAndWarnsIfItMayBe() async throws {
     let room = try await join()
     let errors = room.errors()

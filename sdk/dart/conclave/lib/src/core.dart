@@ -46,6 +46,16 @@ final class Core {
   /// The fences that `lock` lends to all writes of their keys. A lost lock keeps its fence, so that its writes fail.
   final fences = <Place, int>{};
 
+  /// The application has called `end`.
+  bool endsSession = false;
+
+  /// Whether the room has closed because somebody else has removed this peer or ended the session.
+  bool get isShutOut => switch (writer.refusal?.code) {
+    'forbidden' => true,
+    'session_ended' => !endsSession,
+    _ => false,
+  };
+
   /// Waits for [work], but only for as long as the connection lasts.
   Future<void> whileConnected(Future<void> work) async {
     if (!connection.isConnected) return;

@@ -148,6 +148,7 @@ final class Locks {
       }
       await _core.whileConnected(release().whenComplete(endTurn));
     }
+    if (_core.isShutOut) lock.loss ??= _gone; // its release has got no response
     if (lock.loss case final loss? when fenced) throw loss;
     return result;
   }

@@ -218,7 +218,15 @@ interface class ConclaveRoom extends ConclaveStore {
   Future<void> setRole(String id, String role) => _call({'do': 'set_role', 'peer': id, 'role': role});
 
   /// Ends the session, which deletes its data and closes the room for everybody.
-  Future<void> end() => _call({'do': 'end'});
+  Future<void> end() async {
+    _core.endsSession = true;
+    try {
+      await _call({'do': 'end'});
+    } on ConclaveException catch (e) {
+      _core.endsSession = e.code != 'forbidden';
+      rethrow;
+    }
+  }
 
   Future<Json> _call(Json request) async => _core.writer.add(Write.alone(request), _core.timeout);
 
