@@ -777,9 +777,9 @@ function callListener(f, args) {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.T = changed, this.Fr = isDetached, this.ye = !1, this.grace = 15e3, 
+    this.s = connection, this.C = changed, this.Fr = isDetached, this.ye = !1, this.grace = 15e3, 
     this.until = 0, this.bt = -1 / 0, this.De = -1 / 0, this.oe = 1 / 0, this.H = /* @__PURE__ */ new Map, 
-    this.R = !1;
+    this.T = !1;
   }
   get wt() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
@@ -804,7 +804,7 @@ var Lease = class {
     this.H.delete(name) && this.P();
   }
   Ot(sentAt) {
-    this.R || sentAt <= this.bt || this.Fr() || (this.bt = sentAt, this.until = Math.max(this.until, sentAt + this.wt), 
+    this.T || sentAt <= this.bt || this.Fr() || (this.bt = sentAt, this.until = Math.max(this.until, sentAt + this.wt), 
     this.ys(this.ye && now() >= this.until), this.P());
   }
   ss(helloSentAt, grace = this.grace) {
@@ -814,22 +814,22 @@ var Lease = class {
     this.until = Math.min(this.until, now() + this.grace), this.P();
   }
   end(forGood = !1) {
-    this.R || (this.R = forGood), this.until = 0, this.ys(!0), this.P();
+    this.T || (this.T = forGood), this.until = 0, this.ys(!0), this.P();
   }
   us() {
     now() >= this.oe && this.P();
   }
   P() {
-    if (clearTimeout(this.m), this.oe = 1 / 0, this.R || !this.H.size) return;
+    if (clearTimeout(this.m), this.oe = 1 / 0, this.T || !this.H.size) return;
     const time = now();
     this.Fe ? this.ys(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.wt));
     const askAt = () => this.De + this.ms;
     time >= askAt() && this.Sn(), this.oe = Math.min(this.ye ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.H.values() ]) {
       const left = probe2.Ne?.() ?? 1 / 0;
-      left > 0 ? this.oe = Math.min(this.oe, time + left) : (probe2.Ne = void 0, this.T());
+      left > 0 ? this.oe = Math.min(this.oe, time + left) : (probe2.Ne = void 0, this.C());
     }
-    clearTimeout(this.m), this.oe < 1 / 0 && !this.R && (this.m = setTimeout(() => this.P(), this.oe - time));
+    clearTimeout(this.m), this.oe < 1 / 0 && !this.T && (this.m = setTimeout(() => this.P(), this.oe - time));
   }
   Sn() {
     if ("connected" !== this.s.status || !this.H.size) return;
@@ -859,7 +859,7 @@ var Lease = class {
     }
   }
   ys(lapsed) {
-    lapsed !== this.ye && (this.ye = lapsed, this.T());
+    lapsed !== this.ye && (this.ye = lapsed, this.C());
   }
 };
 
@@ -1060,11 +1060,11 @@ var Draft = class _Draft {
     for (const part of this.Ss) part?.K();
     this.ge && (this.ge.draft = new _Draft(this.value())), this.ge = void 0;
   }
-  get T() {
-    return this.xs().size > 0 || [ ...this.ve ].some(([k, d]) => !this.n.has(k) && d.T);
+  get C() {
+    return this.xs().size > 0 || [ ...this.ve ].some(([k, d]) => !this.n.has(k) && d.C);
   }
   value() {
-    if (!this.T) return this.h;
+    if (!this.C) return this.h;
     const result = {
       ...this.h
     };
@@ -1258,7 +1258,7 @@ var KeyDraft = class {
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
   get $n() {
-    return !this.n && (this.draft ? this.draft.T : !!this.value && !equal(this.value.value, this.Ps));
+    return !this.n && (this.draft ? this.draft.C : !!this.value && !equal(this.value.value, this.Ps));
   }
   x() {
     let value = this.Q ? this.Q.value : this.js();
@@ -1551,14 +1551,14 @@ var Answer = class _Answer extends Promise {
 function pack(waiting, packing) {
   const first = waiting[0];
   const staysApart = call => call.nn || call.ri;
-  const end = waiting.findIndex((c, i) => i > 0 && (c.C !== first.C || staysApart(c) || staysApart(first)));
+  const end = waiting.findIndex((c, i) => i > 0 && (c.E !== first.E || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
     const {Y: tx} = flight;
     const body = tx.Je();
     calls = flight.w;
-    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Rs + (first?.C?.length ?? 0);
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Rs + (first?.E?.length ?? 0);
     const length = 2 * body.then.length > calls.length && packing.Ke || 1048576;
     const fits = Math.min(length / JSON.stringify(body).length, tx.ni);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
@@ -1603,7 +1603,7 @@ function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
   const failAll = error => ({
     j: [ [ open, error ] ],
     Ge: [],
-    E: pace
+    R: pace
   });
   if (isOvertaken) {
     if (!isFinal) return failAll(isConflict ? new ConclaveError(e.code, e.message, "safe", e.details) : e);
@@ -1612,7 +1612,7 @@ function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
     return {
       j: failures,
       Ge: [],
-      E: pace
+      R: pace
     };
   }
   if (isConflict) return afterConflict(flight, open, pace, contention);
@@ -1620,7 +1620,7 @@ function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
     j: [],
     Ge: open,
     cause: "retry",
-    E: {
+    R: {
       ...pace,
       W: pace.W + 1
     }
@@ -1640,7 +1640,7 @@ function afterConflict({w: calls, qt: uses}, open, pace, contention) {
     Ge: repeated,
     cause: "conflict",
     Nn: without(spent, bad),
-    E: {
+    R: {
       W: bad.length ? 0 : pace.W + 1,
       Qe: blind > 0 ? blind : pace.Qe
     }
@@ -1660,7 +1660,7 @@ function afterRefusalOfOne(flight, open, e, {W: retries, Qe: company}) {
     cause: "neighbour",
     Nn: bad.length || isTooLarge ? [] : repeated,
     ci: repeated.filter(c => c.le && "step" === e.details.reason),
-    E: {
+    R: {
       W: retries,
       Qe: company
     }
@@ -1696,7 +1696,7 @@ function condemned(flight, e) {
 var Writer = class {
   constructor(base, link) {
     this.h = base, this.A = link, this.d = [], this.xe = [], this.Xe = !1, this.ce = !1, 
-    this.E = {
+    this.R = {
       W: 0
     }, this.Ms = 0, this.Lt = 0, this.Bn = [], this.Wt = 0, this.u = new Transaction(base);
   }
@@ -1717,7 +1717,7 @@ var Writer = class {
     const hasDefault = void 0 !== defaultDeadline && void 0 === options.deadline;
     return Answer.of((resolve, reject) => {
       if (Transaction.S) throw badRequest("the function that changes the state must not be async, or write elsewhere");
-      if (this.R) throw this.R;
+      if (this.T) throw this.T;
       if (checkDeadline(defaultDeadline), hasDefault && this.Wt >= 1e4) {
         const details = {
           limit: "waiting_writes",
@@ -1748,7 +1748,7 @@ var Writer = class {
     this.S = tx;
     try {
       return tx.$t(() => {
-        for (const {je: loss} of call.C ?? []) if (loss) throw loss;
+        for (const {je: loss} of call.E ?? []) if (loss) throw loss;
         call.Qt?.(tx);
       }), {
         x: tx.$t(call.$t)
@@ -1767,20 +1767,20 @@ var Writer = class {
     call.optimistic = !1, (!tx.ke || e instanceof ConclaveError && "bad_request" === e.code) && this.N([ call ], e);
   }
   Ks(call) {
-    this.He(this.u, call, this.r(this.u, call)), call.ee || this.A.T(this.u.I);
+    this.He(this.u, call, this.r(this.u, call)), call.ee || this.A.C(this.u.I);
   }
   It() {
     const before2 = this.u;
     const tx = new Transaction(this.h);
     for (const call of this.c) call.optimistic && this.r(tx, call);
     for (const call of this.d) call.optimistic && this.He(tx, call, this.r(tx, call));
-    this.u = tx, this.A.T(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    this.u = tx, this.A.C(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   Pe() {
     const isReady = this.A.Ls();
     if (isReady || (this.Ye = void 0), isReady && this.d.length) return this.Xe ? queueMicrotask(() => this.Ws(this.Xe)) : void (this.ce || this.Se || (this.ce = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.di || this.E.Qe && this.be(call);
+      const isWary = call => call?.di || this.R.Qe && this.be(call);
       for (;this.xe.length < 32 && isWary(this.d[0]); ) this.Is(!0);
       this.xe.length || this.Is();
     })));
@@ -1794,7 +1794,7 @@ var Writer = class {
     this.Dt(), this.Pe();
   }
   async Is(expectsRefusal) {
-    const {xe: flights, E: pace} = this;
+    const {xe: flights, R: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.Qe), {
       h: !expectsRefusal && flights[flights.length - 1]?.Y.si() || this.h,
       ii: !flights.length,
@@ -1819,7 +1819,7 @@ var Writer = class {
   send(flight) {
     const {w: calls, Y: tx, qt: uses, results} = flight;
     const body = tx.Je();
-    const guards = calls[0]?.C;
+    const guards = calls[0]?.E;
     const hasRead = body.if;
     if (flight.Vn = body.then, calls.every(c => c.F) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
@@ -1846,7 +1846,7 @@ var Writer = class {
     const isContended = flights.some(f => f.error && isOutdated(f.error));
     isContended && (this.Ms += time - (this.Ye ?? time)), this.Ye = isContended ? time : void 0;
     for (const {w: calls, results} of flights.filter(f => !f.error)) {
-      this.E = {
+      this.R = {
         W: 0
       };
       for (const [i, c] of calls.entries()) this.K(c, () => c.resolve(results[i]));
@@ -1859,9 +1859,9 @@ var Writer = class {
     this.ce = !1, this.A.Ds(), this.d.some(c => c.Jn) && this.$s(), this.Pe(), this.Dt();
   }
   $e(flight, e, isOvertaken) {
-    const verdict = judge(flight, e, this.E, this.Ms, isOvertaken);
+    const verdict = judge(flight, e, this.R, this.Ms, isOvertaken);
     const {Ge: repeated, cause} = verdict;
-    this.E = verdict.E, this.d = [ ...repeated, ...this.d ];
+    this.R = verdict.R, this.d = [ ...repeated, ...this.d ];
     for (const [calls, error] of verdict.j) this.N(calls, error);
     flight.Un && this.N(repeated, flight.Un);
     for (const c of verdict.Nn ?? []) c.ri = !0;
@@ -1871,7 +1871,7 @@ var Writer = class {
     "neighbour" === cause ? this.Lt = 10 : cause && this.fi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
   fi(wait) {
-    const {W: retries} = this.E;
+    const {W: retries} = this.R;
     !wait && retries <= 3 || (clearTimeout(this.Se), this.Se = setTimeout(() => {
       this.Se = void 0, this.Pe();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
@@ -1900,7 +1900,7 @@ var Writer = class {
     this.N(this.d.filter(c => !onlyWithDefault || c.Fn), e), this.It();
   }
   end(e) {
-    this.R = e, clearTimeout(this.Se), this.Se = void 0, this.N(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.T = e, clearTimeout(this.Se), this.Se = void 0, this.N(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
     this.N(this.d, e), this.It();
   }
   pi() {
@@ -1943,7 +1943,7 @@ var Core = class extends Emitter {
       li: () => queueMicrotask(() => {
         this.Nt !== this.o.Wt > 0 && (this.Nt = !this.Nt, this.a("saving", this.Nt));
       }),
-      T: places => this.update(() => {
+      C: places => this.update(() => {
         for (const p of places) this.Ks(p);
       }),
       Ds: () => this.update(() => {
@@ -2149,7 +2149,7 @@ var Locks = class {
       this.Ce.size && (this.Js++, core.s.b.Pr(), core.s.pe());
     }), core.i("lease", () => {
       const {status} = core.s;
-      core.p.Fe && this.or("closed" === status || core.o.R ? notInRoom : unconfirmed);
+      core.p.Fe && this.or("closed" === status || core.o.T ? notInRoom : unconfirmed);
     }), core.i("lock received", e => {
       const held = this.Ee.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
@@ -2178,7 +2178,8 @@ var Locks = class {
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
-    return this.e.o.call(tx => tx.add({
+    const {o: writer} = this.e;
+    return writer.call(tx => tx.add({
       do: "release",
       store: store2,
       key,
@@ -2188,7 +2189,7 @@ var Locks = class {
     }, {
       it: !0
     }).catch(e => {
-      "not_holder" === e.code && wasLost?.();
+      ("not_holder" === e.code || writer.T) && wasLost?.();
     });
   }
   async lr(at, work, {wait = 1 / 0, signal}, lends) {
@@ -2446,7 +2447,7 @@ function watchPage(room, core, self) {
       self,
       joinedAs,
       user
-    }, !writer.R);
+    }, !writer.T);
   };
   const stop = new AbortController;
   const {signal} = stop;
@@ -2480,12 +2481,12 @@ var Presence = class {
     this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.st = [], 
     this.Ut = !1, core.i("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this.T());
+      this.C());
     }), core.i("peers", () => {
       for (const peer of this.values.keys()) core.t.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
       const shown = this.u();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.T();
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.C();
     }), core.i("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Re()), 
     core.i("snapshot", () => this.retry()), core.i("event", e => {
       "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.Z.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
@@ -2497,7 +2498,7 @@ var Presence = class {
   u() {
     return new Map([ ...this.values ].filter(([peer]) => this.e.er(this.e.t.peers.get(peer))));
   }
-  T() {
+  C() {
     this.list = void 0, this.e.a("presence");
   }
   set(value) {
@@ -2919,7 +2920,7 @@ var DELETE = Symbol.for("conclave.delete");
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.e = core, this.locks = locks, this.f = storeName, this.defaults = defaults, 
-    this.C = guards;
+    this.E = guards;
   }
   at(key) {
     return this.e.watch.Ys(placeOf(this.f, key));
@@ -3144,13 +3145,13 @@ var Store = class _Store {
     };
     return this.e.o.call(run, how, {
       ...traits,
-      C: this.C,
+      E: this.E,
       Qt: precondition(options?.while, key => this.at(key), this.e)
     });
   }
   te() {
     const fences = new Map(this.e.te);
-    for (const {at, fence, je: loss, ki: hasEnded} of this.C ?? []) {
+    for (const {at, fence, je: loss, ki: hasEnded} of this.E ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3172,7 +3173,7 @@ var Store = class _Store {
     });
   }
   claim(key) {
-    if (this.C) throw badRequest("the handle of a lock has no claims; use the room");
+    if (this.E) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
     return core.Ns.get(placeId(at)) ?? core.Ns.set(placeId(at), new Claim(core, at, make => this.r(make)));
@@ -3180,7 +3181,7 @@ var Store = class _Store {
   fenced(key, work, options = {}) {
     const {e: core, locks, f: storeName, defaults} = this;
     const run = (lock, guard) => {
-      const guards = [ ...this.C ?? [], guard ];
+      const guards = [ ...this.E ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       return work({
         ...lock,
@@ -3195,7 +3196,7 @@ var Store = class _Store {
   }
   breakLock(key, options) {
     return this.r(async () => {
-      if (this.C) throw badRequest("the handle of a lock cannot break locks; use the room");
+      if (this.E) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         const at = placeOf(this.f, key);
         return await askAsWrite(this.e, {
@@ -3212,7 +3213,7 @@ var Store = class _Store {
   }
   vr(key) {
     const at = this.at(key);
-    const isHeld = this.C?.some(g => placeId(g.at) === placeId(at));
+    const isHeld = this.E?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
@@ -3486,7 +3487,7 @@ var Room = class extends Store {
     this.tn();
   }
   async leave() {
-    this.e.o.R = roomLeft, await this.e.sr(this.e.o.pi()), this.e.p.end(!0), this.tn(), 
+    this.e.o.T = roomLeft, await this.e.sr(this.e.o.pi()), this.e.p.end(!0), this.tn(), 
     await this.e.s.leave();
   }
 };
