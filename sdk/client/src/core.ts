@@ -129,10 +129,10 @@ export class Core extends Emitter implements Base, Handler {
         this.update(() => {
           for (const p of places) this.show(p)
         }),
-      answered: () =>
+      answered: keepsShown =>
         this.update(() => {
           this.holdAll = false
-          this.applyFrames(true)
+          this.applyFrames(!keepsShown, keepsShown)
         }),
     })
     this.connection = new Connection(options, this)
@@ -349,17 +349,17 @@ export class Core extends Emitter implements Base, Handler {
   }
 
   /** `below` says that something has changed below the unanswered writes. They run again once, after all frames. */
-  private applyFrames(below?: boolean) {
+  private applyFrames(below?: boolean, ignoresOwn?: boolean) {
     let frame: Frame | undefined
     while ((frame = this.inbox[0]) && !this.mustWait(frame)) {
       this.inbox.shift()
-      below = this.apply(frame) || below
+      below = this.apply(frame, ignoresOwn) || below
     }
     if (below) this.writer.refresh()
   }
 
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  private apply(frame: Frame): boolean {
+  private apply(frame: Frame, ignoresOwn?: boolean): boolean {
     if (frame.reset) {
       this.snapshot = undefined // half a snapshot is worth nothing
     } else if (frame.snapshot) {
@@ -391,7 +391,7 @@ export class Core extends Emitter implements Base, Handler {
         const at = placeId(e)
         before = this.replica.entries.get(at)
         this.touch(at)
-        below ||= !!this.writer.overlay(at)
+        below ||= !!this.writer.overlay(at) && !(ignoresOwn && e.by?.peer === this.self)
       }
       if (e.type === 'peer') this.peersVersion++
       // A client whose own peer has left is about to come back as a new one, or to be closed.

@@ -17,8 +17,11 @@ export interface Link {
   report(e: ConclaveError): void
   /** The local copy shows other values for these places. */
   changed(places: Iterable<string>): void
-  /** The transaction under way was answered. Frames that waited for the answer can be applied. */
-  answered(): void
+  /**
+   * The transaction under way was answered. Frames that waited for the answer can be applied. With `keepsShown`, the
+   * waiting writes need to run again only if somebody else has changed their keys.
+   */
+  answered(keepsShown: boolean): void
   /** `unsaved` has changed. No listener may be called at once, because the queue is being changed. */
   savingChanged?(): void
 }
@@ -31,6 +34,8 @@ const overtime = 2_000
 // filling the memory.
 const maxContention = 10_000
 const maxWaiting = 10_000
+/** Running all waiting writes again after each response takes quadratic time, so a longer queue avoids it. */
+const longQueue = 1000
 
 /**
  * The queue of a room's writes. One transaction is under way at a time. What waits is run in order on the newest state,
@@ -276,7 +281,8 @@ export class Writer {
       overtaken ||= !error || error.retry === 'unknown' || error.code === 'unknown_outcome'
     }
     this.busy = false
-    this.link.answered()
+    const wentAsShown = flights.every(f => !f.error && f.calls.every(c => c.optimistic))
+    this.link.answered(wentAsShown && this.unsent.length > longQueue)
     if (this.unsent.some(c => c.wasDelayed)) this.expire()
     this.flush()
     this.checkIdle()

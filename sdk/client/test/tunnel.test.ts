@@ -29,6 +29,27 @@ test("writes wait under the room's deadline, stay on the screen, and are applied
   expect(await room.read('log')).toEqual(cards)
 })
 
+test('a long queue drains in linear time, and still shows what others write', async () => {
+  const [[room, proxy], [other]] = [await people.enter(forever), await people.enter()]
+  await enterTunnel(room, proxy)
+  let runs = 0
+  const count = (n = 0) => {
+    runs++
+    return n + 1
+  }
+  const writes = Array.from({ length: 6000 }, (_, i) => room.change(`n${i % 300}`, count))
+  const last = room.add('total', 1)
+  proxy.heal()
+  await writes[0]
+  const arrived = new Promise<void>(done =>
+    room.onEvent(e => e.type === 'put' && e.by.peer === other.self!.peer && done()),
+  )
+  await Promise.all([other.add('total', 10), arrived.then(() => expect(room.get('total')).toBe(11))])
+  await Promise.all([...writes, last])
+  expect([room.get('n0'), await room.read('n299')]).toEqual([20, 20])
+  expect(runs).toBeLessThan(60_000) // 180,000 if each response ran all waiting calls again
+})
+
 test("the room's deadline applies to every write of the app, but not to a claim", async () => {
   const [room, proxy] = await people.enter({ deadline: 20 })
   proxy.down = true
