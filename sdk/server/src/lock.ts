@@ -2,7 +2,7 @@ import { ConclaveError } from '@conclave/client'
 import type { RoomApi } from './api.js'
 import { badRequest, checkOptions, copy, hasCode, segment } from './input.js'
 import { isFinalRefusal, settleLocks } from './outcome.js'
-import { stopwatch } from './time.js'
+import { atMost, stopwatch } from './time.js'
 import { type Call, isSilence } from './transport.js'
 
 export interface LockOptions {
@@ -70,7 +70,8 @@ export async function withLock<T>(
     lease.check()
   } finally {
     lease.end()
-    const refusal = await grant.release()
+    // A holder that is cut off must not wait for the release's own timeout before it learns of the loss.
+    const refusal = await (lease.signal.aborted ? atMost(1_000, grant.release()) : grant.release())
     api.transport.grants.delete(session)
     // The lease has been checked against the clock, so an expiry came after the work.
     if (hasCode(refusal, 'not_holder') && refusal.details.reason !== 'expired') lease.lose(refusal.message)

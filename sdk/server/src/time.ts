@@ -1,5 +1,13 @@
 export const sleep = (ms: number) => new Promise<void>(done => setTimeout(done, ms))
 
+/** Waits for a promise, and resolves to `undefined` if it takes longer than `ms` milliseconds. */
+export function atMost<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => resolve(undefined), ms)
+    promise.then(resolve, reject).finally(() => clearTimeout(timer))
+  })
+}
+
 /** Returns a random pause that doubles with each failure, up to about a second. */
 export const backoff = (failures: number) => Math.min(1_000, 10 * 2 ** failures) * (0.5 + Math.random())
 
