@@ -19,7 +19,9 @@ export function Trouble({ page, every }: { page?: string; every: number }) {
   const consoles = useConsoles(cluster)
   const answers = useSignal(nodeAnswers)
   if (!answers) {
-    const others = cluster?.members.filter(({ id }) => id !== cluster.id && consoles[id]) ?? []
+    const known = cluster?.members.filter(({ id }) => id !== cluster.id && consoles[id]) ?? []
+    // If this node saw no healthy member, it may have been cut off itself.
+    const others = known.some(member => member.healthy) ? known.filter(member => member.healthy) : known
     return (
       <div className="note bad banner gone" role="alert">
         <p>

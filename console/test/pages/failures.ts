@@ -41,6 +41,7 @@ test('a room misses nothing when the leader is killed, and leads to another node
   await sees(page.getByRole('alert'), `n${own + 1} does not respond`)
   const way = page.getByRole('link', { name: `Continue on n${third + 1}` })
   expect(await way.getAttribute('href')).toBe(`${cluster.servers[third]}/console/#/rooms/storm`)
+  expect(await page.getByRole('link', { name: /^Continue on/ }).count()).toBe(1)
   await expectAccessible(page)
   await press(way)
   await sees(page.getByRole('alert'), `n${third + 1} has no leader`)
