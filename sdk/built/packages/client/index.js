@@ -510,7 +510,7 @@ var Connection = class {
     }, this.wake = () => {
       const {status} = this;
       "connected" === status ? this.J.Me(2e3) : ("reconnecting" === status ? this.re || this.pt : "connecting" !== status || !this.Wr) || this.ps();
-    }, this.We = new Tokens(options.token), this.b = new Requests({
+    }, this.We = new Tokens(options.token), this.w = new Requests({
       dt: () => "connected" === this.status,
       send: text => this.send(text),
       un: (e, pause) => this.gt || this.retry(e, pause),
@@ -518,8 +518,8 @@ var Connection = class {
       y: e => handler.y(e)
     }), this.J = new Liveness({
       B: () => this.B,
-      is: () => this.b.is(),
-      rs: () => this.b.rs(),
+      is: () => this.w.is(),
+      rs: () => this.w.rs(),
       kr: () => this.gn(0),
       Sr: () => this.race(this.fe + 1, socket => this.Rr(socket)),
       xr: () => this.pe()
@@ -529,10 +529,10 @@ var Connection = class {
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.ie ?? roomLeft) : this.b.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.ie ?? roomLeft) : this.w.add(body, options);
   }
   ut(body) {
-    this.b.ut(body);
+    this.w.ut(body);
   }
   get es() {
     return "connected" === this.status && this.J.es;
@@ -604,7 +604,7 @@ var Connection = class {
     this.after(this.j ? 1e4 : 5e3, () => this.pe()), this.mt = 0;
     const rev = this.ls < 2 ? this.U.rev() : void 0;
     this.hello ?? (this.hello = {
-      id: this.b.hs(),
+      id: this.w.hs(),
       ...resume && {
         resume: {
           ...resume,
@@ -629,7 +629,7 @@ var Connection = class {
         this.U.us(), this.J.ln();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.U.Mr(frame) : frame.id === this.hello?.id ? this.Ar(frame) : this.b.Cr(frame), 
+          void 0 === frame.id ? this.U.Mr(frame) : frame.id === this.hello?.id ? this.Ar(frame) : this.w.Cr(frame), 
           frame.rev && (this.ls = 0);
         } catch (e2) {
           this.fs(e2);
@@ -650,7 +650,7 @@ var Connection = class {
     this.hello = void 0, this.We.Er();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.b.g(r => r.dn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.w.g(r => r.dn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -659,7 +659,7 @@ var Connection = class {
       session: ok.session,
       ...asPeer
     } : void 0, this.J.ss(ok.ping_ms ?? 2e4), this.j = 0, this.ie = void 0, this.status = "connected", 
-    this.b.jr(), this.xn(ok.now, this.Ie, 5), this.U.qr(ok, anew), this.U.status("connected");
+    this.w.jr(), this.xn(ok.now, this.Ie, 5), this.U.qr(ok, anew), this.U.status("connected");
   }
   xn(time, sentAt, more) {
     if (!time) return;
@@ -680,7 +680,7 @@ var Connection = class {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.b.g(() => !0, sessionEnded), this.U.Kr(sessionEnded), this.ps();
+    this.w.g(() => !0, sessionEnded), this.U.Kr(sessionEnded), this.ps();
     const error = "unauthenticated" === e.code ? this.We.$e(e) : e;
     if (!error) return this.ps();
     const mayBeBack = "call" === e.details.action && !resume && this.j < 7;
@@ -700,7 +700,7 @@ var Connection = class {
   }
   On(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.ie?.message;
-    this.ie = e, "connected" === this.status && (this.status = "reconnecting"), this.b.g(r => r.once, unavailable(e.message)), 
+    this.ie = e, "connected" === this.status && (this.status = "reconnecting"), this.w.g(r => r.once, unavailable(e.message)), 
     isNew && this.U.status(this.status, e);
   }
   g(code = 4e3) {
@@ -736,7 +736,7 @@ var Connection = class {
   }
   close(error) {
     "closed" !== this.status && (this.status = "closed", clearInterval(this.yn), this.ds.forEach(clearTimeout), 
-    this.g(1e3), this.ie = error, this.b.g(() => !0, error ?? roomLeft), this.U.status("closed", error));
+    this.g(1e3), this.ie = error, this.w.g(() => !0, error ?? roomLeft), this.U.status("closed", error));
   }
 };
 
@@ -1166,7 +1166,7 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
-    this.l = place, this.entry = entry, this.Et = fallback, this.Y = tx, this.options = {}, 
+    this.d = place, this.entry = entry, this.Et = fallback, this.Y = tx, this.options = {}, 
     this.read = !1, this.jt = !1, this.Be = !1, this.Tt = !1, this._n = !1, this.he = [], 
     this.ze = 0, this.be = !1, this.Ct = !1;
   }
@@ -1187,7 +1187,7 @@ var KeyDraft = class {
     const op = {
       initial: initialFor(own, this.Et),
       ...own,
-      ...this.l,
+      ...this.d,
       fence: this.fence
     };
     return "remove" === own.do && checkRemoval(own, this.Ps), 1 === this.he.push(op) && (this.Mn = this.js()), 
@@ -1197,7 +1197,7 @@ var KeyDraft = class {
     return this.ze && this.ze * byteLength(JSON.stringify([ this.x() ]));
   }
   Ts() {
-    if (this.he.length) throw badRequest(`${this.l.key} cannot be used after an atomic operation on it`);
+    if (this.he.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
   }
   X() {
     if (this.Ts(), !this.Q) return;
@@ -1213,7 +1213,7 @@ var KeyDraft = class {
         refuseLate(), this.Ts();
       };
       if (entry && isObject(old)) return (this.draft ?? (this.draft = new Draft(old, beforeWrite))).proxy;
-      this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.l.key)));
+      this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.d.key)));
     }
     return this.value?.value;
   }
@@ -1222,14 +1222,14 @@ var KeyDraft = class {
   }
   set(value, options) {
     if (this.X(), options.absent) {
-      if (this.exists) throw keyExists(this.l.key);
+      if (this.exists) throw keyExists(this.d.key);
       this.read = !0;
     }
-    this.n = "set", this.value = new Assigned(value, this.l.key), this.options = options;
+    this.n = "set", this.value = new Assigned(value, this.d.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
     this.X(), this.read || (this.read = dependOnAll), "set" !== this.n && (this.n = this.entry && "deleted" !== this.n ? "changed" : "set"), 
-    this.value = new Assigned(value, this.l.key);
+    this.value = new Assigned(value, this.d.key);
   }
   delete(dependOnAll = !1) {
     this.X(), this.read || (this.read = dependOnAll), this.n = "deleted", this.value = void 0, 
@@ -1295,32 +1295,32 @@ var KeyDraft = class {
       En: absentLeft
     };
     if (draft?.Cn(patch, "", patch.Ve), this.jt && ifs.push({
-      ...this.l,
+      ...this.d,
       ...unchanged
     }), !written && !changedInPlace) {
       if (this.jt) return;
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
       return void (fits && !patch.Ve ? ifs.push({
-        ...this.l,
+        ...this.d,
         tests
       }) : this.read || draft ? ifs.push({
-        ...this.l,
+        ...this.d,
         ...unchanged
       }) : this.Tt && !this.Be ? ifs.push({
-        ...this.l,
+        ...this.d,
         exists: !0
       }) : this.Be && (this.Tt ? ifs : peeks).push({
-        ...this.l,
+        ...this.d,
         ...unchanged
       }));
     }
     this.Tt && ifs.push({
-      ...this.l,
+      ...this.d,
       exists: !0
     });
     const rest = {
-      ...this.l,
+      ...this.d,
       if: patch.Ve ? unchanged : void 0,
       fence
     };
@@ -1411,7 +1411,7 @@ var _Transaction = class _Transaction {
       store: store2,
       key
     });
-    for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.l).delete();
+    for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.d).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
     this.Oe.set(start, {
       do: "delete",
@@ -1440,8 +1440,8 @@ var _Transaction = class _Transaction {
     const {Xr: created} = this;
     const made = [ ...this.I ].filter(id => void 0 === this._.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.Kn || (this.Kn = keys.some(k => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
-    for (const {l: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
+    this.Kn || (this.Kn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
+    for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
     this.D.push(op);
@@ -1490,7 +1490,7 @@ var _Transaction = class _Transaction {
       const ops = [];
       k.Je(ownIfs, ops, ownPeeks, this.h.Z?.includes("absent_fields") ? 100 : 0);
       for (const op of ops) isUnder(this.Oe) && (op.if && ownIfs.push({
-        ...k.l,
+        ...k.d,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
@@ -1557,7 +1557,7 @@ function pack(waiting, packing) {
     const flight = runAll(calls, packing);
     const {Y: tx} = flight;
     const body = tx.Je();
-    calls = flight.w;
+    calls = flight.b;
     const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Rs + (first?.E?.length ?? 0);
     const length = 2 * body.then.length > calls.length && packing.Ke || 1048576;
     const fits = Math.min(length / JSON.stringify(body).length, tx.ni);
@@ -1568,13 +1568,13 @@ function pack(waiting, packing) {
 
 function runAll(calls, packing) {
   const flight = {
-    w: [],
+    b: [],
     Y: new Transaction(packing.h),
     results: [],
     qt: []
   };
   for (const call of calls) {
-    const {length} = flight.w;
+    const {length} = flight.b;
     const mayBeFinal = packing.ii && call.Ue > 0 && (!length || flight.Kt);
     if (flight.Y.size >= 100 || flight.Kt && !mayBeFinal) break;
     const tx = flight.Kt ? new Transaction(packing.h) : flight.Y;
@@ -1584,8 +1584,8 @@ function runAll(calls, packing) {
     if (flight.Kt && !isFinal) break;
     const mustSplit = tx.ei || tx.Kn && packing.oi();
     const mustWait = !isFinal && call.Ue > (packing.ai ? 0 : 1) && tx.ti;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.hi(), runAll(flight.w, packing);
-    if (packing.He(tx, call, run), flight.w.push(call), flight.results.push(run.x), 
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.hi(), runAll(flight.b, packing);
+    if (packing.He(tx, call, run), flight.b.push(call), flight.results.push(run.x), 
     flight.qt.push(call.F ? [] : [ ...tx.I, ...tx.D.slice(before2) ]), isFinal && (flight.Kt = !0, 
     flight.Y = new Transaction(packing.h)), mustSplit) break;
   }
@@ -1597,7 +1597,7 @@ var notApplied = () => unavailable("no server has applied the write in time");
 var contentionError = () => new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe");
 
 function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
-  const open = flight.w.filter(c => !c.F);
+  const open = flight.b.filter(c => !c.F);
   const isFinal = isAtomicRefusal(flight, e);
   const isConflict = isOutdated(e) && !isFinal;
   const failAll = error => ({
@@ -1626,10 +1626,10 @@ function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
     }
   };
   const isOfAll = "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code;
-  return isOfAll || flight.w.length < 2 ? failAll(e) : afterRefusalOfOne(flight, open, e, pace);
+  return isOfAll || flight.b.length < 2 ? failAll(e) : afterRefusalOfOne(flight, open, e, pace);
 }
 
-function afterConflict({w: calls, qt: uses}, open, pace, contention) {
+function afterConflict({b: calls, qt: uses}, open, pace, contention) {
   const spent = open.filter(c => c.Ue > 1 && c.Fn <= contention);
   const reads = uses.filter((_, i) => !isBlind(calls[i]));
   const bad = reads.every(used => equal(used, reads[0])) ? spent : [];
@@ -1648,7 +1648,7 @@ function afterConflict({w: calls, qt: uses}, open, pace, contention) {
 }
 
 function afterRefusalOfOne(flight, open, e, {W: retries, Qe: company}) {
-  const {w: calls} = flight;
+  const {b: calls} = flight;
   const bad = condemned(flight, e);
   const isTooLarge = /^(result|work)_bytes$/.test(e.details.limit);
   const passed = isAtomicRefusal(flight, e) && calls.indexOf(bad[0]);
@@ -1677,7 +1677,7 @@ var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 var isAtomicRefusal = ({Vn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {w: calls, qt: uses, Vn: operations} = flight;
+  const {b: calls, qt: uses, Vn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -1695,7 +1695,7 @@ function condemned(flight, e) {
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.A = link, this.d = [], this.xe = [], this.Xe = !1, this.ce = !1, 
+    this.h = base, this.A = link, this.l = [], this.xe = [], this.Xe = !1, this.ce = !1, 
     this.R = {
       W: 0
     }, this.Ms = 0, this.Lt = 0, this.Bn = [], this.Wt = 0, this.u = new Transaction(base);
@@ -1704,10 +1704,10 @@ var Writer = class {
     return this.ce;
   }
   get ne() {
-    return this.ce || this.d.length > 0;
+    return this.ce || this.l.length > 0;
   }
   get c() {
-    return this.xe.flatMap(f => f.w);
+    return this.xe.flatMap(f => f.b);
   }
   As(place) {
     return this.u.keys.get(place);
@@ -1737,7 +1737,7 @@ var Writer = class {
         reject
       };
       deadline < 2 ** 31 && (call.m = setTimeout(() => this.$s(), deadline)), this.ne || (this.Lt = 0, 
-      this.Ye = void 0), this.d.push(call), call.it || this.qs(1), optimistic && this.Ks(call), 
+      this.Ye = void 0), this.l.push(call), call.it || this.qs(1), optimistic && this.Ks(call), 
       call.F || this.Pe();
     }, e => this.A.y(e));
   }
@@ -1773,15 +1773,15 @@ var Writer = class {
     const before2 = this.u;
     const tx = new Transaction(this.h);
     for (const call of this.c) call.optimistic && this.r(tx, call);
-    for (const call of this.d) call.optimistic && this.He(tx, call, this.r(tx, call));
+    for (const call of this.l) call.optimistic && this.He(tx, call, this.r(tx, call));
     this.u = tx, this.A.C(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   Pe() {
     const isReady = this.A.Ls();
-    if (isReady || (this.Ye = void 0), isReady && this.d.length) return this.Xe ? queueMicrotask(() => this.Ws(this.Xe)) : void (this.ce || this.Se || (this.ce = !0, 
+    if (isReady || (this.Ye = void 0), isReady && this.l.length) return this.Xe ? queueMicrotask(() => this.Ws(this.Xe)) : void (this.ce || this.Se || (this.ce = !0, 
     queueMicrotask(() => {
       const isWary = call => call?.di || this.R.Qe && this.be(call);
-      for (;this.xe.length < 32 && isWary(this.d[0]); ) this.Is(!0);
+      for (;this.xe.length < 32 && isWary(this.l[0]); ) this.Is(!0);
       this.xe.length || this.Is();
     })));
   }
@@ -1790,12 +1790,12 @@ var Writer = class {
     return !(!call || this.r(tx, call).ee) && [ ...tx.keys.values() ].some(k => k.be);
   }
   Ws(on) {
-    for (this.Xe = on; on && this.A.Ls() && this.d.length; ) this.Is();
+    for (this.Xe = on; on && this.A.Ls() && this.l.length; ) this.Is();
     this.Dt(), this.Pe();
   }
   async Is(expectsRefusal) {
     const {xe: flights, R: pace} = this;
-    const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.Qe), {
+    const flight = pack(this.l.slice(0, expectsRefusal ? 1 : pace.Qe), {
       h: !expectsRefusal && flights[flights.length - 1]?.Y.si() || this.h,
       ii: !flights.length,
       ai: pace.W > 0,
@@ -1807,9 +1807,9 @@ var Writer = class {
         this.Lt++;
       }
     });
-    this.ce = !0, this.Ye ?? (this.Ye = performance.now()), flights.push(flight), this.d = without(this.d, flight.w);
+    this.ce = !0, this.Ye ?? (this.Ye = performance.now()), flights.push(flight), this.l = without(this.l, flight.b);
     try {
-      const response = flight.w[0]?.nn?.() ?? this.send(flight);
+      const response = flight.b[0]?.nn?.() ?? this.send(flight);
       response && await response;
     } catch (e) {
       flight.error = e;
@@ -1817,7 +1817,7 @@ var Writer = class {
     flight.Ds = !0, flights.every(f => f.Ds) && this.ui();
   }
   send(flight) {
-    const {w: calls, Y: tx, qt: uses, results} = flight;
+    const {b: calls, Y: tx, qt: uses, results} = flight;
     const body = tx.Je();
     const guards = calls[0]?.E;
     const hasRead = body.if;
@@ -1845,7 +1845,7 @@ var Writer = class {
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
     isContended && (this.Ms += time - (this.Ye ?? time)), this.Ye = isContended ? time : void 0;
-    for (const {w: calls, results} of flights.filter(f => !f.error)) {
+    for (const {b: calls, results} of flights.filter(f => !f.error)) {
       this.R = {
         W: 0
       };
@@ -1856,18 +1856,21 @@ var Writer = class {
       const {error} = flight;
       error && this.$e(flight, error, overtaken), overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
     }
-    this.ce = !1, this.A.Ds(), this.d.some(c => c.Jn) && this.$s(), this.Pe(), this.Dt();
+    this.ce = !1;
+    const wentAsShown = flights.every(f => !f.error && f.b.every(c => c.optimistic));
+    this.A.Ds(wentAsShown && this.l.length > 1e3), this.l.some(c => c.Jn) && this.$s(), 
+    this.Pe(), this.Dt();
   }
   $e(flight, e, isOvertaken) {
     const verdict = judge(flight, e, this.R, this.Ms, isOvertaken);
     const {Ge: repeated, cause} = verdict;
-    this.R = verdict.R, this.d = [ ...repeated, ...this.d ];
+    this.R = verdict.R, this.l = [ ...repeated, ...this.l ];
     for (const [calls, error] of verdict.j) this.N(calls, error);
     flight.Un && this.N(repeated, flight.Un);
     for (const c of verdict.Nn ?? []) c.ri = !0;
     for (const c of verdict.ci ?? []) c.di = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.Ue++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.Jn = !0;
+    if (cause && "retry" !== cause) for (const c of this.l) c.Jn = !0;
     "neighbour" === cause ? this.Lt = 10 : cause && this.fi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
   fi(wait) {
@@ -1881,7 +1884,7 @@ var Writer = class {
   }
   N(calls, e) {
     for (const c of calls) c.Qt && "forbidden" === e?.code && (c.ee = void 0), this.K(c, () => c.reject(e));
-    this.d = this.d.filter(c => !c.F), this.Dt();
+    this.l = this.l.filter(c => !c.F), this.Dt();
   }
   $s() {
     const due = c => performance.now() + 5 >= c.until;
@@ -1891,17 +1894,17 @@ var Writer = class {
       return !(!c.F && c.Jn && isHealthy && !(left <= 5) && (clearTimeout(c.m), c.m = setTimeout(() => this.$s(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
-    const waiting = this.d.filter(due);
+    const waiting = this.l.filter(due);
     waiting.length && (this.N(waiting.filter(c => c.Ue > (isHealthy ? 0 : 3)), contentionError()), 
     this.N(waiting, notApplied()), this.It());
   }
   g(e, onlyWithDefault) {
     for (const flight of this.xe) flight.Un = e;
-    this.N(this.d.filter(c => !onlyWithDefault || c.Fn), e), this.It();
+    this.N(this.l.filter(c => !onlyWithDefault || c.Fn), e), this.It();
   }
   end(e) {
     this.T = e, clearTimeout(this.Se), this.Se = void 0, this.N(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.N(this.d, e), this.It();
+    this.N(this.l, e), this.It();
   }
   pi() {
     return new Promise(done => {
@@ -1909,7 +1912,7 @@ var Writer = class {
     });
   }
   Dt() {
-    !this.Xe && this.ce || this.d.length || this.Bn.splice(0).forEach(done => done());
+    !this.Xe && this.ce || this.l.length || this.Bn.splice(0).forEach(done => done());
   }
 };
 
@@ -1922,7 +1925,7 @@ var Core = class extends Emitter {
     this.node = "", this.Z = [], this.mi = /* @__PURE__ */ new Set, this.Vt = 0, this.u = /* @__PURE__ */ new Map, 
     this.Ze = /* @__PURE__ */ new Map, this.Yn = 0, this.et = [], this.Bt = !1, this.se = !1, 
     this.tt = {}, this.o = new Writer(this, {
-      Ke: () => this.s.b.Ke(),
+      Ke: () => this.s.w.Ke(),
       send: async body => {
         try {
           const sentAt = now();
@@ -1946,8 +1949,8 @@ var Core = class extends Emitter {
       C: places => this.update(() => {
         for (const p of places) this.Ks(p);
       }),
-      Ds: () => this.update(() => {
-        this.Bt = !1, this.Zn(!0);
+      Ds: keepsShown => this.update(() => {
+        this.Bt = !1, this.Zn(!keepsShown, keepsShown);
       })
     }), this.s = new Connection(options, this), this.p = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
@@ -2077,12 +2080,12 @@ var Core = class extends Emitter {
   vi(frame) {
     return !!this.o.zn && (this.Bt || this.watch.rr || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  Zn(below) {
+  Zn(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.et[0]) && !this.vi(frame); ) this.et.shift(), below = this.gs(frame) || below;
+    for (;(frame = this.et[0]) && !this.vi(frame); ) this.et.shift(), below = this.gs(frame, ignoresOwn) || below;
     below && this.o.It();
   }
-  gs(frame) {
+  gs(frame, ignoresOwn) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
@@ -2102,7 +2105,7 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.zs(at), below || (below = !!this.o.As(at));
+        before2 = this.t.entries.get(at), this.zs(at), below || (below = !(!this.o.As(at) || ignoresOwn && e.by?.peer === this.self));
       }
       "peer" === e.type && this.Vt++;
       const isOwn = "peer" === e.type && (e.peer.peer === this.Fs || "left" === e.state && e.peer.peer === this.self);
@@ -2146,7 +2149,7 @@ var Locks = class {
   constructor(core) {
     this.e = core, this.Ce = /* @__PURE__ */ new Map, this.Ee = /* @__PURE__ */ new Map, 
     this.ir = 0, this.Js = 0, core.i("locks lost", () => this.or(notInRoom)), core.i("freeze", () => {
-      this.Ce.size && (this.Js++, core.s.b.Pr(), core.s.pe());
+      this.Ce.size && (this.Js++, core.s.w.Pr(), core.s.pe());
     }), core.i("lease", () => {
       const {status} = core.s;
       core.p.Fe && this.or("closed" === status || core.o.T ? notInRoom : unconfirmed);
@@ -2867,7 +2870,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.Ys(draft.l), draft;
+    return core.watch.Ys(draft.d), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);

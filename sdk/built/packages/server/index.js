@@ -201,6 +201,12 @@ function interpret(server, response, text, returns) {
 
 // src/time.ts
 var sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+function atMost(ms, promise) {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => resolve(void 0), ms);
+    promise.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
 var backoff = (failures) => Math.min(1e3, 10 * 2 ** failures) * (0.5 + Math.random());
 function stopwatch() {
   const steady = performance.now();
@@ -548,7 +554,7 @@ async function withLock(api, { store, key, guardsAll }, work, options) {
     lease.check();
   } finally {
     lease.end();
-    const refusal = await grant.release();
+    const refusal = await (lease.signal.aborted ? atMost(1e3, grant.release()) : grant.release());
     api.transport.grants.delete(session);
     if (hasCode(refusal, "not_holder") && refusal.details.reason !== "expired") lease.lose(refusal.message);
     if (hasCode(refusal, "no_session", "session_ended") && !session.endedHere) lease.lose(sessionOver);
