@@ -3,6 +3,7 @@ import hljs from 'highlight.js/lib/core'
 import bash from 'highlight.js/lib/languages/bash'
 import dart from 'highlight.js/lib/languages/dart'
 import go from 'highlight.js/lib/languages/go'
+import java from 'highlight.js/lib/languages/java'
 import json from 'highlight.js/lib/languages/json'
 import kotlin from 'highlight.js/lib/languages/kotlin'
 import nginx from 'highlight.js/lib/languages/nginx'
@@ -12,7 +13,8 @@ import typescript from 'highlight.js/lib/languages/typescript'
 import xml from 'highlight.js/lib/languages/xml'
 import yaml from 'highlight.js/lib/languages/yaml'
 
-const languages = { bash, dart, go, json, kotlin, nginx, python, swift, typescript, xml, yaml, javascript: typescript }
+const javascript = typescript
+const languages = { bash, dart, go, java, javascript, json, kotlin, nginx, python, swift, typescript, xml, yaml }
 for (const [name, language] of Object.entries(languages)) hljs.registerLanguage(name, language)
 hljs.registerAliases('js', { languageName: 'typescript' })
 
