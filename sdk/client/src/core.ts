@@ -132,7 +132,9 @@ export class Core extends Emitter implements Base, Handler {
       answered: keepsShown =>
         this.update(() => {
           this.holdAll = false
-          this.applyFrames(!keepsShown, keepsShown)
+          // An observer has no peer id, so it cannot tell its own events from those of a backend.
+          const ignoresOwn = keepsShown && !!this.self
+          this.applyFrames(!ignoresOwn, ignoresOwn)
         }),
     })
     this.connection = new Connection(options, this)

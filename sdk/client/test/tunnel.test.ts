@@ -50,6 +50,22 @@ test('a long queue drains in linear time, and still shows what others write', as
   expect(runs).toBeLessThan(60_000) // 180,000 if each response ran all waiting calls again
 })
 
+test("an observer with a long queue does not take a backend's write for its own", async () => {
+  await people.enter()
+  const [room] = await people.enter({ ...forever, observe: true })
+  const writes = Array.from({ length: 3000 }, (_, i) => room.set(`k${i % 300}`, i))
+  const last = room.add('total', 1)
+  const arrived = new Promise<void>(done =>
+    room.onEvent(e => e.type === 'put' && e.key === 'total' && e.value !== 1 && done()),
+  )
+  const added = people.http('POST', '/txn', '{"then":[{"do":"add","key":"total","by":10}]}')
+  await Promise.all([
+    added.then(response => expect(response.status).toBe(200)),
+    arrived.then(() => expect(room.get('total')).toBe(11)),
+  ])
+  await Promise.all([...writes, last])
+})
+
 test("the room's deadline applies to every write of the app, but not to a claim", async () => {
   const [room, proxy] = await people.enter({ deadline: 20 })
   proxy.down = true

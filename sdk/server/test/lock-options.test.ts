@@ -1,5 +1,5 @@
 import { startConclave, type TestConclave } from '@conclave/testing'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { binary } from '../../test/cluster.js'
 import { type BackendOptions, createBackend } from '../src/index.js'
 
@@ -57,6 +57,22 @@ describe('the options of a lock', () => {
     await room.set('opened', true)
     const lost = cutOff.fenced('leader', work, { ttl: 3_000, delay: 60_000 })
     await expect(lost).rejects.toMatchObject({ code: 'not_holder' })
+  })
+
+  test('a holder that is cut off rejects after its ttl, without waiting for the release', async () => {
+    let reconnect = () => {}
+    const connected = new Promise<void>(resolve => (reconnect = resolve))
+    onTestFinished(() => reconnect())
+    let isCut = false
+    const room = roomFor('silent', {
+      timeout: 300_000,
+      fetch: (url, init) => (isCut ? connected.then(() => fetch(url, init)) : fetch(url, init)),
+    })
+    const work = ({ signal }: { signal: AbortSignal }) => {
+      isCut = true
+      return new Promise(resolve => signal.addEventListener('abort', resolve))
+    }
+    await expect(room.fenced('n', work, { ttl: 3_000 })).rejects.toThrow('could not be renewed in time')
   })
 
   test('options that cannot work are refused', async () => {

@@ -227,25 +227,6 @@ describe('a lock', () => {
     await expect(room.fenced('n', sleeper, { ttl: 600_000 })).rejects.toThrow('could not be renewed in time')
   })
 
-  test('that is lost rejects without waiting for a release that gets no response', async () => {
-    const { name } = await open()
-    let reconnect = () => {}
-    const connected = new Promise<void>(resolve => (reconnect = resolve))
-    let isCutOff = false
-    const link: typeof fetch = async (...request) => {
-      if (isCutOff) await connected
-      return fetch(...request)
-    }
-    onTestFinished(() => reconnect())
-    const { servers, key } = conclave
-    const room = createBackend({ servers, key, timeout: 300_000, fetch: link }).room(name)
-    const work = ({ signal }: { signal: AbortSignal }) => {
-      isCutOff = true
-      return new Promise(resolve => signal.addEventListener('abort', resolve))
-    }
-    await expect(room.fenced('n', work, { ttl: 3_000 })).rejects.toThrow('could not be renewed in time')
-  })
-
   test('makes holders take turns, and outlasts its TTL', async () => {
     const room = await open({ n: 0 })
     await room.lock(

@@ -1950,7 +1950,9 @@ var Core = class extends Emitter {
         for (const p of places) this.Ks(p);
       }),
       Ds: keepsShown => this.update(() => {
-        this.Bt = !1, this.Zn(!keepsShown, keepsShown);
+        this.Bt = !1;
+        const ignoresOwn = keepsShown && !!this.self;
+        this.Zn(!ignoresOwn, ignoresOwn);
       })
     }), this.s = new Connection(options, this), this.p = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
