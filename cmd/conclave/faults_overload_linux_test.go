@@ -71,9 +71,9 @@ func TestBenchOverload(t *testing.T) {
 	}{
 		{name: "direct", factors: []int{1, 2, 5, 10}},
 		{"nginx", "nginx", proxyBlocks(t, "nginx")[0], "https", "/conclave", trustsProxy, []int{2, 5}},
-		// These two lack some TLS, because their handshakes would take more CPU time than a small machine has left.
+		// Clients reach these two without TLS, whose handshakes would take more CPU time than a small machine has left.
 		{"traefik", "traefik", proxyBlocks(t, "yaml")[0], "http", "/conclave", trustsProxy, []int{5}},
-		{"haproxy", "haproxy", proxyBlocks(t, "haproxy")[0], "http", "/conclave", trustsProxy + " --tls off", []int{5}},
+		{"haproxy", "haproxy", proxyBlocks(t, "haproxy")[0], "http", "/conclave", trustsProxy, []int{2, 5}},
 		{"tcp", "haproxy", proxyProtocol, "https", "", "--proxy-protocol 127.0.0.1/32", []int{5}},
 	} {
 		t.Run(setUp.name, func(t *testing.T) {
@@ -143,7 +143,6 @@ func (l *limited) behind(proxy, config string) {
 	l.startProxy(proxy, strings.NewReplacer(
 		"port 7600 check-ssl", "port "+port, "port: 7600", "scheme: http, port: "+port,
 		" ssl crt /etc/ssl/rooms.pem alpn h2,http/1.1", "", "tls: {certResolver: acme}", "",
-		"default-server ssl ca-file /etc/conclave/ca.crt verifyhost localhost", "",
 	).Replace(config), l.certs)
 	if proxy == "traefik" {
 		eventually(l.t, "Traefik knows its routes", func() bool {
