@@ -14,11 +14,6 @@ export interface CallOptions {
   defaultDeadline?: number
 }
 
-/** See `Writer.holdWrites`. @inMemory */
-export interface Hold {
-  isOn: boolean
-}
-
 /** What the queue knows about a write besides its function. @inMemory */
 export interface Traits {
   /** Sends a request that is not a transaction. It goes alone, once, in this call's turn, and never rejects. */
@@ -51,8 +46,8 @@ export interface Call extends Traits {
   isStep?: boolean
   /** What its last run has thrown. The local copy may be outdated, so the error is final only after a response. */
   thrown?: [unknown]
-  /** The latest hold at the time of the call. The call is not sent while that hold is on. */
-  hold?: Hold
+  /** Later transactions that may have been applied before it. If its next run uses one of their keys, it fails. */
+  overtakenBy?: Transaction[]
   optimistic: boolean
   settled: boolean
   resolve(value: unknown): void

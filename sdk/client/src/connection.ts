@@ -92,6 +92,8 @@ export class Connection {
   private attempt?: AbortController
   /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
   trustsProbe = true
+  /** Called before each `hello`. If it returns a reason, the attempt fails with that message, and is retried. */
+  reasonToWait?: () => string | undefined
   private checkedAt = now()
   private readonly timers = new Set<ReturnType<typeof setTimeout>>()
   private stepTimer?: ReturnType<typeof setTimeout>
@@ -234,6 +236,8 @@ export class Connection {
     const { options, client, resume } = this
     this.after(this.failures ? helloTimeout : firstHelloTimeout, () => this.lost())
     this.unopened = 0
+    const reason = this.reasonToWait?.()
+    if (reason) return this.retry(unavailable(reason))
     const rev = this.unreadable < 2 ? this.handler.rev() : undefined // a resume would bring the same frame again
     this.hello ??= { id: this.requests.nextId(), ...(resume && { resume: { ...resume, rev } }) }
     this.helloSentAt = now()

@@ -44,6 +44,12 @@ export interface Packing {
   didSplit(): void
 }
 
+/** Reports whether a flight may still be applied after a later one: that one has only used keys, and different ones. */
+export const areIndependent = (earlier: Flight, { tx, calls }: Flight): boolean =>
+  !calls[0]?.sendAlone && tx.laterOps.every(isAtomicOperation) && !earlier.tx.overlaps(tx)
+
+export const isAtomicOperation = (op?: Obj): boolean => /^(add|append|remove|update)$/.test(op?.do as string)
+
 const maxOperations = 100
 const maxBytes = 1 << 20
 
@@ -52,7 +58,7 @@ export function pack(waiting: Call[], packing: Packing): Flight {
   const first = waiting[0]
   const staysApart = (call: Call) => call.sendAlone || call.goesAlone
   const end = waiting.findIndex(
-    (c, i) => c.hold?.isOn || (i > 0 && (c.guards !== first!.guards || staysApart(c) || staysApart(first!))),
+    (c, i) => i > 0 && (c.guards !== first!.guards || staysApart(c) || staysApart(first!)),
   )
   let calls = end < 0 ? waiting : waiting.slice(0, end)
   for (;;) {

@@ -2,7 +2,7 @@
 // outcome that it would have had alone. This file only decides; the queue in writer.ts carries the decision out.
 import { type Call, isBlind } from './call.js'
 import { ConclaveError, isHiddenConflict } from './errors.js'
-import type { Flight } from './flight.js'
+import { type Flight, isAtomicOperation } from './flight.js'
 import { equal, type Obj } from './json.js'
 import { unavailable } from './reach.js'
 import { type Place, placeId } from './transaction.js'
@@ -57,7 +57,7 @@ export const contentionError = (): ConclaveError =>
  * Decides which calls of a refused flight fail, which are repeated, and how those are grouped. It changes nothing.
  *
  * @param contention - The reading of the queue's contention clock.
- * @param isOvertaken - A later flight may have been applied, which a repeat of this one would undo.
+ * @param isOvertaken - A later flight may have been applied, which a repeat of this one could undo.
  */
 export function judge(flight: Refused, e: ConclaveError, pace: Pace, contention = 0, isOvertaken = false): Verdict {
   const open = flight.calls.filter(c => !c.settled)
@@ -130,8 +130,7 @@ export const isOutdated = (e: ConclaveError): boolean => e.code === 'conflict' &
 
 /** Reports whether an atomic operation cannot be applied to the stored value. A newer local copy would not help. */
 const isAtomicRefusal = ({ operations }: Refused, { code, details }: ConclaveError) =>
-  /^(conflict|wrong_type)$/.test(code) &&
-  /^(add|append|remove|update)$/.test(operations?.[details.index as number]?.do as string)
+  /^(conflict|wrong_type)$/.test(code) && isAtomicOperation(operations?.[details.index as number])
 
 /**
  * Returns the calls that would certainly have had this refusal alone. The servers run the operations in order, so a

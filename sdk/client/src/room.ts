@@ -116,9 +116,9 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     this.core.writer.countUnsaved(change)
   }
 
-  /** @internal Lets `@conclave/react` hold back new writes while it does not know who the user is. */
-  holdWrites(): (e?: ConclaveError) => void {
-    return this.core.writer.holdWrites()
+  /** @internal Lets `@conclave/react` keep the room from connecting for as long as `check` returns a reason. */
+  setConnectCheck(check: () => string | undefined): void {
+    this.core.connection.reasonToWait = check
   }
 
   /** Calls the listener when `saving` changes. Returns a function that ends this. */

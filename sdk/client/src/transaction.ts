@@ -160,6 +160,11 @@ export class Transaction {
     this.laterOps.push(op)
   }
 
+  /** Reports whether the other transaction may use one of these places. A prefix on either side counts as all keys. */
+  overlaps(other: Transaction, places: Iterable<string> = this.keys.keys()): boolean {
+    return [this, other].some(tx => tx.listed.size + tx.cleared.size) || [...places].some(id => other.keys.has(id))
+  }
+
   /** A function needs the outcome of an earlier one, so they cannot be sent together. */
   get hasGuessed() {
     return [...this.keys.values()].some(k => k.isGuess)

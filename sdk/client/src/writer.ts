@@ -1,8 +1,8 @@
 import { Answer } from './answer.js'
-import { type Call, type CallOptions, checkDeadline, type Hold, isBlind, type Traits } from './call.js'
+import { type Call, type CallOptions, checkDeadline, isBlind, type Traits } from './call.js'
 import type { PatchOp } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
-import { type Flight, pack, type Run } from './flight.js'
+import { areIndependent, type Flight, pack, type Run } from './flight.js'
 import { isRounded, type Obj, unsafe } from './json.js'
 import { contentionError, isOutdated, judge, notApplied, type Pace, waryCompany, without } from './refusal.js'
 import { mayBeApplied } from './requests.js'
@@ -52,7 +52,6 @@ export class Writer {
   /** They end together, when the last answer is there. */
   private flights: Flight[] = []
   private hurried = false
-  private hold?: Hold
   /** The unanswered writes, run on the newest state of the servers: what the local copy shows above it. */
   private shown: Transaction
   private busy = false
@@ -88,12 +87,6 @@ export class Writer {
     return this.busy || this.unsent.length > 0
   }
 
-  /** The first waiting call, unless it is held. */
-  private get nextCall(): Call | undefined {
-    const [call] = this.unsent
-    return call?.hold?.isOn ? undefined : call
-  }
-
   private get sent(): Call[] {
     return this.flights.flatMap(f => f.calls)
   }
@@ -119,7 +112,6 @@ export class Writer {
         const call: Call = {
           ...traits,
           run,
-          hold: this.hold,
           conflicts: 0,
           contentionLimit: hasDefault ? this.contention + maxContention : undefined,
           optimistic,
@@ -142,24 +134,6 @@ export class Writer {
     )
   }
 
-  /**
-   * Holds back the calls that are made from now until the next hold begins. The local copy shows them, and earlier
-   * calls are still sent. The returned function ends the hold: it sends those calls, or fails them with an error.
-   */
-  holdWrites(): (e?: ConclaveError) => void {
-    const hold: Hold = { isOn: true }
-    this.hold = hold
-    return e => {
-      hold.isOn = false
-      this.fail(
-        this.unsent.filter(c => e && c.hold === hold),
-        e,
-      )
-      this.refresh()
-      this.flush()
-    }
-  }
-
   countUnsaved(change: number) {
     this.unsaved += change
     this.link.savingChanged?.()
@@ -168,12 +142,18 @@ export class Writer {
   /** Runs a call. If it throws, the transaction keeps its reads, but none of its writes. */
   private attempt(tx: Transaction, call: Call): Run {
     this.running = tx
-    try {
+    const run = (part: Call['run']) =>
       tx.run(() => {
+        const result = part(tx)
+        if (call.overtakenBy?.some(later => tx.overlaps(later, tx.touched))) throw notApplied()
+        return result
+      })
+    try {
+      run(() => {
         for (const { loss } of call.guards ?? []) if (loss) throw loss
         call.precondition?.(tx)
       })
-      return { result: tx.run(call.run) }
+      return { result: run(call.run) }
     } catch (e) {
       return { thrown: [e] }
     } finally {
@@ -211,7 +191,7 @@ export class Writer {
   flush() {
     const isReady = this.link.isReady()
     if (!isReady) this.tryingSince = undefined
-    if (!isReady || !this.nextCall) return
+    if (!isReady || !this.unsent.length) return
     if (this.hurried) return queueMicrotask(() => this.hurry(this.hurried))
     if (this.busy || this.pause) return
     this.busy = true
@@ -219,7 +199,7 @@ export class Writer {
     queueMicrotask(() => {
       // After a refusal, calls that are likely to meet a bound too go one by one, but all in the same round trip.
       const isWary = (call?: Call) => call?.isStep || (this.pace.company && this.expectsRefusal(call))
-      while (this.flights.length < waryCompany && isWary(this.nextCall)) void this.sendNext(true)
+      while (this.flights.length < waryCompany && isWary(this.unsent[0])) void this.sendNext(true)
       if (!this.flights.length) void this.sendNext()
     })
   }
@@ -236,7 +216,7 @@ export class Writer {
    */
   hurry(on: boolean) {
     this.hurried = on
-    while (on && this.link.isReady() && this.nextCall) void this.sendNext()
+    while (on && this.link.isReady() && this.unsent.length) void this.sendNext()
     this.checkIdle()
     this.flush()
   }
@@ -313,11 +293,11 @@ export class Writer {
       this.pace = { retries: 0 }
       for (const [i, c] of calls.entries()) this.settle(c, () => c.resolve(results[i]))
     }
-    let overtaken = false
+    const applied: Flight[] = []
     for (const flight of flights.reverse()) {
       const { error } = flight
-      if (error) this.refused(flight, error, overtaken)
-      overtaken ||= !error || error.retry === 'unknown' || error.code === 'unknown_outcome'
+      if (error) this.refused(flight, error, applied)
+      if (!error || error.retry === 'unknown' || error.code === 'unknown_outcome') applied.push(flight)
     }
     this.busy = false
     const wentAsShown = flights.every(f => !f.error && f.calls.every(c => c.optimistic))
@@ -327,12 +307,14 @@ export class Writer {
     this.checkIdle()
   }
 
-  /** Carries out what `judge` decides. */
-  private refused(flight: Flight, e: ConclaveError, isOvertaken: boolean) {
+  /** Carries out what `judge` decides. `later` has the flights after this one that may have been applied. */
+  private refused(flight: Flight, e: ConclaveError, later: Flight[]) {
+    const isOvertaken = later.some(other => !areIndependent(flight, other))
     const verdict = judge({ ...flight, conditionsOf: this.conditionsOf }, e, this.pace, this.contention, isOvertaken)
     const { repeated, cause } = verdict
     this.pace = verdict.pace
     this.unsent = [...repeated, ...this.unsent]
+    for (const c of repeated) c.overtakenBy = later.map(f => f.tx).concat(c.overtakenBy ?? [])
     for (const [calls, error] of verdict.failures) this.fail(calls, error)
     if (flight.dropped) this.fail(repeated, flight.dropped)
     for (const c of verdict.isolated ?? []) c.goesAlone = true

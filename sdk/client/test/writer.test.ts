@@ -60,6 +60,35 @@ test.each([
   expect(sent).toEqual(values)
 })
 
+const set = (tx: Transaction, key: string) => tx.key({ store: 'default', key }).set(1, {})
+
+test.each<[string, string, (tx: Transaction) => void, string]>([
+  ['is retried after a write to another key', 'a', tx => set(tx, 'b'), 'fulfilled'],
+  ['fails if its retry turns to that key', 'b', tx => set(tx, 'b'), 'rejected'],
+  ['fails after a prefix was deleted', 'a', tx => tx.clear({ store: 'default', key: '' }, new Map()), 'rejected'],
+  ['fails after a lock was released', 'a', tx => tx.add({ do: 'release', key: 'b' }), 'rejected'],
+])('a refused write of a page that stays %s', async (_, keyOfRetry, later, want) => {
+  let sent = 0
+  const writer = new Writer(
+    { entryAt: () => undefined, defaultAt: () => undefined, entriesUnder: () => [] },
+    {
+      send: async () => ({ applied: ++sent > 1 }),
+      isReady: () => true,
+      report: () => undefined,
+      changed: () => undefined,
+      answered: () => undefined,
+    },
+  )
+  const writes = [(tx: Transaction) => set(tx, sent ? keyOfRetry : 'a'), later].map(run => {
+    const write = writer.call(run)
+    writer.hurry(true)
+    return write
+  })
+  writer.hurry(false)
+  const outcomes = await Promise.allSettled(writes)
+  expect([outcomes.map(w => w.status), sent]).toEqual([[want, 'fulfilled'], want === 'fulfilled' ? 3 : 2])
+})
+
 test('without the feature sums_only, a transaction ends before its results get too large', async () => {
   const entry = { rev: 1, value: ['é'.repeat(16_000)] } as Entry
   const sent: Obj[] = []

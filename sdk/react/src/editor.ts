@@ -1,5 +1,4 @@
 import type { ConclaveError, HeldLock, Room, Store } from '@conclave/client'
-import { WriteHold } from './write-hold.js'
 
 /** The lock is released after this long without input. */
 const idleTimeout = 60_000
@@ -67,7 +66,6 @@ export class Editor {
   type(text: string) {
     if (this.state.draft === undefined) this.replaceable = new Set([asText(this.store.get(this.key))])
     this.set({ draft: text })
-    WriteHold.addDraft(this.room, this.rejectForOtherUser)
     this.held?.write(text)
     this.focus()
   }
@@ -89,10 +87,9 @@ export class Editor {
     for (const listener of this.listeners) listener()
   }
 
-  private readonly rejectForOtherUser = () => this.reject(true)
-
   /** If the field has gone, or goes with its room, nobody sees `rejected`. The console then reports the loss. */
-  private reject(mayBeUnseen = !this.listeners.size || (this.room.status === 'closed' && !this.room.error)) {
+  private reject() {
+    const mayBeUnseen = !this.listeners.size || (this.room.status === 'closed' && !this.room.error)
     const { draft, rejected } = this.state
     if (draft !== undefined && mayBeUnseen) {
       console.error(`Conclave: what was typed for the key ${JSON.stringify(this.key)} could not be saved`)

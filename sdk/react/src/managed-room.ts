@@ -1,7 +1,11 @@
 import { ConclaveError, openRoom, type Room, type RoomOptions } from '@conclave/client'
 import { sameGrants, sameUser } from './claims.js'
-import { awaitsToken, isEmptyKey, type RoomRequest, sameJSON, samePlace } from './request.js'
-import { WriteHold } from './write-hold.js'
+import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js'
+
+/** An internal method of the client's rooms. */
+interface ConnectCheck {
+  setConnectCheck(check: () => string | undefined): void
+}
 
 /** How long the token function may take when it is asked who the user is. */
 const tokenTimeout = 10_000
@@ -23,11 +27,10 @@ export class ManagedRoom {
   unverified = false
   /** No provider uses the room now. It may stay open for its waiting writes, but only as the same user. */
   released = false
-  /**
-   * The provider has unmounted, or has moved on to another `tokenKey`. Anybody may be logged in now, so a new call of
-   * the token function cannot show whose the waiting writes are.
-   */
-  orphaned = false
+  /** For a released room: reports whether the person who has used it is known to be still logged in. */
+  hasSameLogin: () => boolean = () => true
+  /** Released rooms of the same name. This room connects only when their waiting writes have ended. */
+  predecessors: ManagedRoom[] = []
   /** While the token is loading: an observer without a token, which finds out whether the servers need one. */
   probe?: Room
   /** Called when one of the fields above changes. */
@@ -50,12 +53,6 @@ export class ManagedRoom {
   private syncing = false
   private tokenChecks = 0
   private checkingToken = false
-  /** Set from a change of `tokenKey` until the token function has shown who the user is. */
-  private hold?: WriteHold
-  /** During a hold: the last `tokenKey` whose writes were not held. An empty key does not replace it. */
-  private keyBeforeHold: unknown
-  /** Writes were made under an earlier `tokenKey` before the room had any token, so their user is unknown. */
-  private hasUnownedWrites = false
   /** Resumes the latest call of the room's token function, which waits for `update`. Earlier calls have timed out. */
   private resume?: () => void
 
@@ -65,11 +62,11 @@ export class ManagedRoom {
     if (typeof options.token === 'string') this.token = options.token || undefined
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
+    const internal = this.room as Room & ConnectCheck
+    internal.setConnectCheck(() => this.reasonToWait())
     this.room.ready.then(
       () => {
         this.ready = true
-        this.hasUnownedWrites = false
-        if (!this.token) this.endHold(true) // these servers check no tokens
         void this.sync()
         this.onChange()
       },
@@ -97,8 +94,8 @@ export class ManagedRoom {
   hasOtherUserThan(other: ManagedRoom): boolean {
     if (this.request.options.ref !== other.request.options.ref) return true
     // Before the token function has returned anything, only its key tells users apart.
-    if (!this.token) return !Object.is(this.request.tokenKey, other.request.tokenKey)
-    return !!other.token && !sameUser(this.token, other.token)
+    if (this.lacksUser) return !Object.is(this.request.tokenKey, other.request.tokenKey)
+    return !!other.token && !this.isOwnUser(other.token)
   }
 
   /** The room has no token yet, and connects when it gets one. */
@@ -106,57 +103,25 @@ export class ManagedRoom {
     return awaitsToken(this.request) && !this.joinsWithoutToken
   }
 
-  /** Holds back new writes if `tokenKey` has changed. Call it before the effects of the children, which may write. */
-  holdWritesFor({ options, tokenKey }: RoomRequest): void {
-    const before = (this.hold ?? this.request).tokenKey
-    if (!this.started || this.left || Object.is(tokenKey, before)) return
-    // A key such as `user?.id` is empty until the login has loaded. Writes from that time belong to the first user.
-    const isUnowned = !this.token && !this.hold && !!before && !isEmptyKey(before) && this.room.saving
-    if (!this.hold && (this.keyBeforeHold === undefined || !isEmptyKey(before))) this.keyBeforeHold = before
-    // A logout names no other user, and the children's cleanup functions may still write.
-    if (!this.hold && isEmptyKey(tokenKey) && this.room.status === 'connected') return
-    // The key has its earlier value again. A pending call could now return the room's user's token for the writes of
-    // another user, so those writes fail.
-    if (this.hold && this.token && Object.is(tokenKey, this.keyBeforeHold)) this.hold.response = undefined
-    this.abandonHold()
-    const joinedWithoutToken = this.ready && !this.token
-    if (typeof options.token !== 'function' || joinedWithoutToken) return
-    this.hasUnownedWrites ||= isUnowned && !this.waitsForToken
-    this.tokenChecks++
-    this.hold = new WriteHold(this.room, tokenKey)
-    if (this.orphaned) void this.checkToken() // a hidden provider does not call `update`
-  }
-
-  /**
-   * Called when the app has moved on to another `tokenKey`. From now on, the token function says nothing about the
-   * user of the held writes, so they fail unless a call that is already running confirms the user.
-   */
-  private abandonHold() {
-    const { hold } = this
-    if (!hold) return
-    this.hold = undefined
-    void Promise.resolve(hold.response).then(token => {
-      if (!this.hasUnownedWrites) this.token ??= token
-      hold.end(!!token && this.isOwnUser(token))
-    })
+  /** The room needs a token to know its user, and has never had one. */
+  get lacksUser(): boolean {
+    return !!this.request.options.token && !this.token && !this.ready
   }
 
   /** Applies the props of a committed render, which `serves` has accepted. */
   update(request: RoomRequest) {
     const { token } = request.options
-    const isNewHold = this.hold && !this.hold.response
-    const recheck = isNewHold || (this.started && !Object.is(request.tokenKey, this.request.tokenKey))
+    const recheck = this.started && !Object.is(request.tokenKey, this.request.tokenKey)
     this.request = request
     if (this.waitsForToken && !this.probed) this.probeServers()
     this.started = true
-    this.released = this.orphaned = false
+    this.released = false
     if (typeof token === 'function') {
       if (recheck) void this.checkToken()
     } else {
       this.tokenChecks++
       this.unverified = this.checkingToken = false
       this.token = token || undefined
-      this.endHold(!!token)
     }
     this.unblock()
     void this.sync()
@@ -164,8 +129,6 @@ export class ManagedRoom {
 
   /** Applies the props of a provider that takes this room over. Its token function may be for another user. */
   takeOver(request: RoomRequest) {
-    this.orphaned = false
-    this.holdWritesFor(request)
     this.request = request
     this.unverified = typeof request.options.token === 'function'
     if (this.unverified) void this.checkToken()
@@ -174,21 +137,37 @@ export class ManagedRoom {
   leave() {
     if (this.left) return
     this.left = true
-    this.endHold(false)
     void this.probe?.leave()
     void this.room.leave()
     this.onChange()
   }
 
-  private endHold(isSameUser: boolean) {
-    const { hold } = this
-    this.hold = undefined
-    hold?.end(isSameUser)
+  /** Says why the room must not connect yet, which would send its waiting writes. */
+  private reasonToWait(): string | undefined {
+    // A peer resumes without a token, so the writes of a new user would go out as the previous one.
+    if (this.token && this.checkingToken && !this.unverified && this.room.saving) {
+      return 'tokenKey has changed, and the token function has not yet confirmed the user'
+    }
+    this.predecessors = this.predecessors.filter(old => old.released && old.room.saving)
+    for (const old of this.predecessors) old.connectWith(this.request)
+    return this.predecessors.length ? 'earlier writes to this room are being saved' : undefined
+  }
+
+  /** Connects now with the `token` prop of a later provider, because the room's own may no longer work. */
+  private connectWith({ options: { token } }: RoomRequest) {
+    const source = typeof token === 'string' ? () => token : token
+    if (token) this.request = { ...this.request, options: { ...this.request.options, token: source } }
+    this.room.wake()
   }
 
   /** Reports whether a token may send the writes that are waiting. */
   private isOwnUser(token: string): boolean {
-    return !this.hasUnownedWrites && (!this.token || sameUser(this.token, token))
+    return !this.token || sameUser(this.token, token)
+  }
+
+  /** A call of the token function could now name anybody, and there is no earlier token to compare it with. */
+  private get mayGetStranger(): boolean {
+    return this.released && this.lacksUser && !this.hasSameLogin()
   }
 
   private refuse(error: unknown) {
@@ -213,12 +192,8 @@ export class ManagedRoom {
   private async nextToken(): Promise<string> {
     if (!this.started || this.waitsForToken) await new Promise<void>(resume => (this.resume = resume))
     const { token } = this.request.options
-    if (this.orphaned && typeof token === 'function' && !this.token && !this.ready) {
-      this.leave()
-      throw new Error('the provider has gone before a token has shown who the user is')
-    }
     const checks = this.tokenChecks
-    const isForFirstKey = !this.hasUnownedWrites
+    const mayBeStranger = this.mayGetStranger
     const next = typeof token === 'function' ? await token() : token || undefined
     // The app may have logged out while its function was running.
     if (typeof token === 'function' && typeof this.request.options.token !== 'function') return this.nextToken()
@@ -226,11 +201,10 @@ export class ManagedRoom {
     if (next && typeof next === 'string') {
       // The app may have logged in as somebody else in the meantime. Only a mounted provider's room follows that.
       const isCurrent = checks === this.tokenChecks
-      if (isForFirstKey) this.hasUnownedWrites = false
-      const mayChangeUser = isCurrent && !this.released && !this.unverified && !this.hold
-      if (this.hasUnownedWrites || (!mayChangeUser && !this.isOwnUser(next))) {
+      const mayChangeUser = isCurrent && !this.released && !this.checkingToken
+      if ((mayBeStranger && !this.token) || (!mayChangeUser && !this.isOwnUser(next))) {
         this.leave()
-        throw new Error('the token is that of another user')
+        throw new Error('the token may be that of another user')
       }
       this.tried = next
       // A repeated join gets the peer of the first attempt, whose token may have had other rights.
@@ -274,28 +248,22 @@ export class ManagedRoom {
     let late: string | undefined
     const call = () => callWithTimeout(this.request.options.token as () => unknown, token => (late ??= token))
     while (isCurrent()) {
-      const response = this.orphaned ? undefined : late ? Promise.resolve(late) : call()
-      if (this.hold) this.hold.response = response
-      const token = await response
+      // `nextToken` decides about such a room.
+      if (this.mayGetStranger) return void (this.checkingToken = false)
+      const token = late ?? (await call())
       if (!isCurrent()) return
-      if (token && !this.isOwnUser(token)) return this.leave()
-      if (token) this.endHold(true)
       // Offline, the function fails. That is no reason to give up waiting writes.
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave()
       if (token) {
         this.token = token
         this.unverified = this.checkingToken = false
+        if (this.room.status !== 'connected') this.room.wake()
         void this.sync()
         return this.onChange()
       }
       this.retired = this.unverified && !!this.request.optional // its children must not wait for the network
       if (this.retired) return this.onChange()
       await new Promise(resolve => setTimeout(resolve, tokenRetryDelay))
-      if (!isCurrent() || !this.orphaned || !this.hold) continue
-      // No token can save these writes any more. Later ones must wait too, because a provider may come back.
-      const { hold } = this
-      this.hold = new WriteHold(this.room, hold.tokenKey)
-      hold.end(false)
     }
   }
 

@@ -56,7 +56,6 @@ export function createProvider<S extends object>() {
     // Unlike other effects, insertion effects stay mounted inside a hidden Activity.
     useInsertionEffect(() => slot.enterTree(), [slot])
     useInsertionEffect(() => slot.retain(managed), [slot, managed])
-    useInsertionEffect(() => managed?.holdWritesFor(request))
     useCommitEffect(() => slot.cancelLeave(managed), [slot, managed])
     useEffect(() => slot.acquire(request))
     useEffect(() => () => slot.unmount(), [slot])

@@ -9,12 +9,15 @@ export interface RoomRequest {
   optional?: boolean
 }
 
+export function sameRoom(a: RoomRequest, b: RoomRequest): boolean {
+  const servers = ({ options }: RoomRequest) => String(options.servers).split(',').sort().join()
+  return a.room === b.room && servers(a) === servers(b)
+}
+
 /** Reports whether two requests are for the same place in the same room. The user is compared separately. */
 export function samePlace(a: RoomRequest, b: RoomRequest): boolean {
-  const servers = ({ options }: RoomRequest) => String(options.servers).split(',').sort().join()
   return (
-    a.room === b.room &&
-    servers(a) === servers(b) &&
+    sameRoom(a, b) &&
     a.options.ref === b.options.ref &&
     !a.options.observe === !b.options.observe &&
     sameJSON(a.options.watch, b.options.watch)
@@ -31,8 +34,5 @@ export function sameSettings(a: RoomRequest, b: RoomRequest): boolean {
 export function sameJSON(a: unknown, b: unknown): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b)
 }
-
-/** Reports whether a `tokenKey` names nobody. A template literal gives "undefined undefined" while the login loads. */
-export const isEmptyKey = (key: unknown): boolean => /^(undefined|null|false|[ ,./:_|-])*$/.test(String(key))
 
 export const awaitsToken = ({ options }: RoomRequest) => 'token' in options && !options.token

@@ -1,5 +1,5 @@
 import { ManagedRoom } from './managed-room.js'
-import { awaitsToken, type RoomRequest, sameSettings } from './request.js'
+import { awaitsToken, type RoomRequest, sameRoom, sameSettings } from './request.js'
 import { warnBeforeUnload } from './unload-warning.js'
 
 /** How long a room stays open without a provider. React may mount one again, or the next page may have its own. */
@@ -11,6 +11,8 @@ const commitTimeout = 10_000
 const idle = new Map<ManagedRoom, () => void>()
 /** The provider that has acquired each room last. */
 const owners = new WeakMap<ManagedRoom, RoomSlot>()
+/** The `tokenKey` of each provider that is mounted and visible. */
+const tokenKeys = new Map<RoomSlot, unknown>()
 
 function keep(managed: ManagedRoom) {
   idle.get(managed)?.()
@@ -121,6 +123,9 @@ export class RoomSlot {
       if (before) this.earlier.add(before)
       this.earlier.delete(managed)
       this.current = managed
+      if (!owners.has(managed)) {
+        managed.predecessors = [...idle.keys()].filter(old => old.released && sameRoom(old.request, request))
+      }
       if (managed === this.prepared) this.prepared = undefined
     }
     this.stopWatching?.()
@@ -128,12 +133,12 @@ export class RoomSlot {
     keep(managed)
     managed.onChange = this.rerender
     owners.set(managed, this)
+    tokenKeys.set(this, request.tokenKey)
     managed.update(request)
     for (const old of this.earlier) {
-      old.orphaned = !Object.is(old.request.tokenKey, request.tokenKey)
       if (!old.left && !isLogout && !old.hasOtherUserThan(managed)) continue
       this.earlier.delete(old)
-      old.orphaned = true
+      old.hasSameLogin = () => false
       if (!old.left) leaveAfter(leaveDelay, old)
     }
     if (managed !== before) this.rerender()
@@ -141,7 +146,7 @@ export class RoomSlot {
 
   /** Called when the provider is unmounted or hidden. From then on, it notices no change of user. */
   unmount() {
-    for (const managed of [this.current, ...this.earlier]) if (managed) managed.orphaned = true
+    tokenKeys.delete(this)
     this.release()
   }
 
@@ -150,6 +155,9 @@ export class RoomSlot {
     const managed = this.current
     if (!managed || managed.left) return
     managed.released = true
+    const { tokenKey } = managed.request
+    managed.hasSameLogin = () =>
+      [...tokenKeys].some(([slot, key]) => key === tokenKey && (slot === this || key != null))
     // Without a token, the room could never send its writes.
     if (managed.waitsForToken) leaveAfter(leaveDelay, managed)
     else leaveWhenSaved(managed)
@@ -160,7 +168,7 @@ export class RoomSlot {
   }
 
   private takeOver(request: RoomRequest): ManagedRoom | undefined {
-    const managed = [...idle.keys()].find(managed => canTakeOver(managed, request))
+    const managed = [...idle.keys()].find(managed => !managed.lacksUser && canTakeOver(managed, request))
     if (!managed) return undefined
     owners.get(managed)?.lose(managed)
     managed.takeOver(request)

@@ -141,6 +141,24 @@ for (const { name, isInstalled, start } of engines) {
       await seen('text').toBe('abcab')
     })
 
+    test('a cancelled navigation does not make a conflicting write fail', async () => {
+      const page = await open()
+      const url = `${cluster.servers[node]}/v1/rooms/${witness.name}/stores/default/keys/text`
+      await page.run(`(async () => {
+        // The request is synchronous, so the page cannot learn of this write before it makes its own.
+        const request = new XMLHttpRequest()
+        request.open('PUT', '${url}', false)
+        request.setRequestHeader('Content-Type', 'application/json')
+        request.send('"x"')
+        type('a')
+        await null
+        room.set('other', 1)
+        dispatchEvent(new Event('beforeunload'))
+      })()`)
+      await seen('other').toBe(1)
+      await seen('text').toBe('xa')
+    })
+
     test("the README's app counts its own clicks and those of others", async () => {
       await watch('lunch')
       await witness.set('pizza', 1)

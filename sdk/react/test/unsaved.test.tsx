@@ -30,9 +30,16 @@ function List() {
 }
 
 type Props = RoomProviderProps<Record<string, unknown>>
-const app = (props: Props) => (
+const app = ({ key, ...props }: Props & { key?: string }) => (
   <StrictMode>
-    <RoomProvider servers={cluster.servers} WebSocket={network.WebSocket} deadline={Infinity} grace={300} {...props}>
+    <RoomProvider
+      key={key}
+      servers={cluster.servers}
+      WebSocket={network.WebSocket}
+      deadline={Infinity}
+      grace={300}
+      {...props}
+    >
       <List />
       {props.children}
     </RoomProvider>
@@ -101,7 +108,7 @@ test('a new provider whose token function fails offline does not drop the waitin
   await until(() => page() === 'connected: milk,tea')
 })
 
-test('a new optional provider renders its children offline, and the waiting writes are saved', async () => {
+test('a new optional provider renders its children offline, and its writes follow the waiting ones', async () => {
   const token = () => (network.down ? Promise.reject(new Error('offline')) : host('ada'))
   const props = { room: 'remount-optional', token, optional: true }
   const { rerender, old, outcomes } = await addOffline(props)
@@ -109,10 +116,25 @@ test('a new optional provider renders its children offline, and the waiting writ
   rerender(app(props))
   await until(() => room !== old)
   expect([page(), warns()]).toEqual(['connecting: ', true])
-  await goOnline(old)
-  room.wake()
+  act(() => void room.set('item/milk', 'oat milk'))
+  await goOnline(room)
   expect(await outcomes).toBe('fulfilled,fulfilled')
-  await until(() => page() === 'connected: milk,tea' && old.status === 'closed')
+  await until(() => page() === 'connected: oat milk,tea' && old.status === 'closed')
+})
+
+test.each([
+  ['ada', 'fulfilled,fulfilled'],
+  ['bob', 'rejected,rejected'],
+])("a kept room whose token function stays broken does not block %s's next one", async (user, want) => {
+  let isBroken = false
+  const props = { room: `broken-${user}`, token: () => (isBroken ? Promise.reject(new Error('gone')) : host('ada')) }
+  const { rerender, outcomes } = await addOffline(props)
+  isBroken = true
+  rerender(null)
+  rerender(app({ room: props.room, token: host(user), grace: 400 })) // other settings, so that it is another peer
+  network.down = false
+  await until(() => page()!.startsWith('connected'))
+  expect(await outcomes).toBe(want)
 })
 
 test.each(['logout', 'another user'])('%s also leaves a room that was kept for its writes', async what => {
@@ -179,73 +201,43 @@ function appWithLogin(name: string, options: Partial<Props> = {}) {
   return { as, outcomes, delayTokens, settled }
 }
 
-test('writes after a change of tokenKey are not saved as the previous user, and earlier ones are', async () => {
-  const { as, outcomes, delayTokens, settled } = appWithLogin('slow-login')
+test('a connected room writes without waiting for the token of a new tokenKey', async () => {
+  const { as, outcomes, delayTokens } = appWithLogin('slow-role')
   const { rerender } = render(as('ada 1'))
   await until(() => outcomes['ada 1'] === 'saved')
-  const respond = delayTokens()
-  const earlier = room.set('item/earlier', 'earlier')
-  rerender(as('bob 1'))
-  await until(() => earlier.then(() => true))
-  expect([page(), outcomes['bob 1']]).toEqual(['connected: ada 1,earlier,bob 1', 'waiting'])
-  respond()
-  await settled()
-  expect(outcomes['bob 1']).toBe('unauthenticated')
-  await until(() => page() === 'connected: ada 1,earlier' && room.self?.user === 'bob')
-})
-
-test('writes after changes of tokenKey are saved by the same peer if the user is the same', async () => {
-  const { as, outcomes, delayTokens, settled } = appWithLogin('slow-role')
-  const { rerender } = render(as('ada 1'))
-  await until(() => outcomes['ada 1'] === 'saved')
-  const { peer } = room.self!
-  const respond = delayTokens()
+  onTestFinished(delayTokens())
   rerender(as('ada 2'))
-  rerender(as('ada 3'))
-  expect(warns()).toBe(true)
-  respond()
-  await settled()
-  expect([Object.values(outcomes), room.self?.peer]).toEqual([['saved', 'saved', 'saved'], peer])
+  await until(() => outcomes['ada 2'] === 'saved')
 })
 
-test('offline, the writes of a user who has come and gone are not saved as the one who is back', async () => {
-  const { as, outcomes, settled } = appWithLogin('come-and-gone')
+test.each([
+  ['ada', 'saved'],
+  ['bob', 'unavailable'],
+])('after offline changes of tokenKey, the peer resumes only with a token of its user (%s)', async (user, want) => {
+  const { as, outcomes, delayTokens, settled } = appWithLogin(`resume-${user}`, { grace: 60_000 })
   const { rerender } = render(as('ada 1'))
   await until(() => outcomes['ada 1'] === 'saved')
   network.down = true
   network.cut()
-  rerender(as('bob 1'))
-  rerender(as('ada 2'))
-  await goOnline(room)
-  await settled()
-  expect(outcomes).toEqual({ 'ada 1': 'saved', 'bob 1': 'unauthenticated', 'ada 2': 'saved' })
-})
-
-test('offline, the writes of a user who has gone with the provider are not saved as the one who is back', async () => {
-  let user = 'ada'
-  const token = () => (network.down ? Promise.reject(new Error('offline')) : host(user))
-  const { rerender, unmount } = render(app({ room: 'gone-with-it', token, tokenKey: user }))
-  await until(() => page() === 'connected: ')
-  network.down = true
-  network.cut()
-  user = 'bob'
-  rerender(app({ room: 'gone-with-it', token, tokenKey: user }))
-  const outcome = room.set('item/bob', 'bob').catch(e => e.code)
-  unmount()
-  user = 'ada'
+  await until(() => room.status === 'reconnecting')
+  rerender(as(`${user} 2`))
+  rerender(as(`${user} 3`))
+  const respond = delayTokens()
   network.down = false
-  expect(await outcome).toBe('unauthenticated')
+  await until(() => room.error?.message.includes('tokenKey has changed'))
+  respond()
+  await settled()
+  expect(Object.values(outcomes)).toEqual(['saved', want, want])
 })
 
 /** An app with one token function, which responds for whoever is logged in at that time. */
 function appWithSession(options: Partial<Props> = {}) {
-  const session = { user: 'ada', delay: Promise.resolve() }
+  const session = { user: 'ada' }
   const token = async () => {
     if (network.down) throw new Error('offline')
-    await session.delay
     return host(session.user)
   }
-  const inRoom = (name: string) => app({ ...options, room: name, token, tokenKey: session.user })
+  const inRoom = (name: string, key?: string) => app({ ...options, key, room: name, token, tokenKey: session.user })
   return { session, inRoom }
 }
 
@@ -255,8 +247,8 @@ const outcomeOf = (write: Promise<unknown>) =>
     e => e.code,
   )
 
-test("a room that is kept and shown again still holds the next user's writes", async () => {
-  const { session, inRoom } = appWithSession()
+test("a room that is kept and shown again does not send the next user's writes", async () => {
+  const { session, inRoom } = appWithSession({ grace: 60_000 })
   const { rerender } = render(inRoom('left-and-back'))
   await until(() => page() === 'connected: ')
   network.down = true
@@ -269,22 +261,44 @@ test("a room that is kept and shown again still holds the next user's writes", a
   rerender(inRoom('left-and-back'))
   const later = outcomeOf(room.set('item/bob', 'bob'))
   await goOnline(room)
-  expect(await act(() => later)).toBe('unauthenticated')
+  expect(await act(() => later)).toBe('unavailable')
 })
 
-test('a slow call does not save the writes of a user who has come and gone', async () => {
-  const { session, inRoom } = appWithSession()
-  const { rerender } = render(inRoom('slow-session'))
+test("with React's key, the writes of a user who has come and gone offline are not saved as another", async () => {
+  const { session, inRoom } = appWithSession({ optional: true })
+  const { rerender } = render(inRoom('come-and-gone', 'ada'))
   await until(() => page() === 'connected: ')
-  let respond!: () => void
-  session.delay = new Promise(resolve => (respond = resolve))
-  session.user = 'bob'
-  rerender(inRoom('slow-session'))
-  const outcome = outcomeOf(room.set('item/bob', 'bob'))
-  session.user = 'ada'
-  rerender(inRoom('slow-session'))
-  respond()
-  expect(await act(() => outcome)).toBe('unauthenticated')
+  network.down = true
+  network.cut()
+  await until(() => room.status === 'reconnecting')
+  const outcomes = [outcomeOf(room.set('item/first', 'first'))]
+  for (const user of ['bob', 'ada']) {
+    const before = room
+    session.user = user
+    rerender(inRoom('come-and-gone', user))
+    await until(() => room !== before)
+    outcomes.push(outcomeOf(room.set(`item/${user}`, user)))
+  }
+  await goOnline(room)
+  expect(await Promise.all(outcomes)).toEqual(['saved', 'unavailable', 'saved'])
+})
+
+test.each([
+  ['ada', 'saved'],
+  ['bob', 'unavailable'],
+])("writes from before the first token need the same tokenKey on the next page (%s's)", async (user, want) => {
+  const { session, inRoom } = appWithSession({ optional: true })
+  network.down = true
+  const { rerender } = render(inRoom(`first-page-${user}`, 'first'))
+  await until(() => room.error)
+  const first = room
+  const outcome = outcomeOf(first.set('item/ada', 'ada'))
+  rerender(null)
+  await outlastLeaveDelay()
+  session.user = user
+  rerender(inRoom(`first-page-${user}`, 'second'))
+  await goOnline(first)
+  expect(await outcome).toBe(want)
 })
 
 test.each(['unmount', 'another room and user'])('after %s, a room without a token takes no later one', async how => {
@@ -313,7 +327,7 @@ test('a write at a logout is saved', async () => {
 test('writes from before the login has loaded belong to the first user', async () => {
   const { as, outcomes, settled } = appWithLogin('login-loads', { optional: true })
   network.down = true
-  const { rerender } = render(as('undefined undefined'))
+  const { rerender } = render(as('loading'))
   await until(() => room.error)
   rerender(as('ada host'))
   await goOnline(room)
@@ -322,12 +336,12 @@ test('writes from before the login has loaded belong to the first user', async (
 })
 
 function Notes() {
-  const { field, rejected } = useEditLock('notes')
-  return <textarea {...field} placeholder={rejected} />
+  const { field } = useEditLock('notes')
+  return <textarea {...field} />
 }
 
-test('text that another user has typed offline is rejected when the first one is back', async () => {
-  const { session, inRoom } = appWithSession({ children: <Notes /> })
+test('text that another user has typed offline is not saved as the previous one', async () => {
+  const { session, inRoom } = appWithSession({ children: <Notes />, grace: 60_000 })
   const errors = vi.spyOn(console, 'error').mockImplementation(() => undefined)
   onTestFinished(() => errors.mockRestore())
   const { rerender } = render(inRoom('typed-by-bob'))
@@ -339,24 +353,10 @@ test('text that another user has typed offline is rejected when the first one is
   session.user = 'bob'
   rerender(inRoom('typed-by-bob'))
   fireEvent.change(field, { target: { value: 'by bob' } })
-  session.user = 'ada'
-  rerender(inRoom('typed-by-bob'))
   await goOnline(room)
-  await until(() => !room.saving)
-  expect([field.placeholder, room.get('notes')]).toEqual(['by bob', undefined])
-  expect(errors).toHaveBeenCalledWith(expect.stringContaining('"notes" could not be saved'))
-})
-
-test('writes from before the first token are not saved as the next user', async () => {
-  const { as, outcomes, settled } = appWithLogin('never-online', { optional: true })
-  network.down = true
-  const { rerender } = render(as('ada 1'))
-  await until(() => room.error)
-  rerender(as('bob 1'))
-  await goOnline(room)
-  await settled()
   await until(() => room.self?.user === 'bob')
-  expect([outcomes['ada 1'] === 'saved', page()]).toEqual([false, 'connected: '])
+  expect(room.get('notes')).toBeUndefined()
+  expect(errors).toHaveBeenCalledWith(expect.stringContaining('"notes" could not be saved'))
 })
 
 test('a fresh token opens a room again that an expired one has closed', async () => {

@@ -166,7 +166,7 @@ async function ask(core, body) {
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
     return await core.s.request(body, {
-      $e: {
+      Ae: {
         signal: stop.signal,
         error
       }
@@ -178,18 +178,18 @@ async function ask(core, body) {
 
 async function askInOrder(core, body) {
   return checkOptions(body), await core.o.call(() => {}, {}, {
-    ut: !0
+    dt: !0
   }), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
   checkOptions(body), await core.o.call(() => {}, {}, {
-    dn: () => (response = ask(core, body)).catch(() => {})
+    Xt: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
-var isBlind = call => !(!call.un && !call.fe || call.Yt);
+var isBlind = call => !(!call.ln && !call.ue || call.Yt);
 
 function checkDeadline(deadline) {
   if (null != deadline && !("number" == typeof deadline && deadline >= 0)) throw badRequest("deadline: must be a number of milliseconds");
@@ -211,48 +211,48 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.ft = watched, this.Zt = 0, this.es = 0, this.J = 1 / 0, this.pe = 1 / 0, this.qe = -1 / 0, 
-    this.fn = 0, this.pn = -1 / 0;
+    this.ut = watched, this.Zt = 0, this.es = 0, this.J = 1 / 0, this.fe = 1 / 0, this.$e = -1 / 0, 
+    this.dn = 0, this.un = -1 / 0;
   }
   get ss() {
     return now() - this.es < 1.25 * this.Zt;
   }
-  get mn() {
-    return now() < this.pn + 6e4 ? this.fn : 0;
+  get fn() {
+    return now() < this.un + 6e4 ? this.dn : 0;
   }
   get ns() {
-    return Math.min(3e3, Math.max(400, 4 * this.ft.U()) * 2 ** this.mn);
+    return Math.min(3e3, Math.max(400, 4 * this.ut.U()) * 2 ** this.fn);
   }
   rs(pingEvery) {
-    this.Zt = pingEvery, this.qe = 1 / 0, this.yn();
+    this.Zt = pingEvery, this.$e = 1 / 0, this.pn();
   }
   is() {
-    this.gn(), this.qe = -1 / 0, clearTimeout(this.y);
+    this.mn(), this.$e = -1 / 0, clearTimeout(this.y);
   }
-  gn() {
-    this.es = now(), this.J = this.pe = 1 / 0, this.ts?.(), this.ts = void 0;
+  mn() {
+    this.es = now(), this.J = this.fe = 1 / 0, this.ts?.(), this.ts = void 0;
   }
-  yn() {
-    this.pt(now() + this.ns);
+  pn() {
+    this.ft(now() + this.ns);
   }
-  Le(timeout2) {
-    const leavesAt = now() + this.ft.os();
-    this.J === 1 / 0 && (this.pe = leavesAt + this.ns, this.ft.Tr()), this.J = Math.min(this.J, leavesAt + timeout2), 
-    this.pt(Math.min(this.pe, this.J));
+  qe(timeout2) {
+    const leavesAt = now() + this.ut.os();
+    this.J === 1 / 0 && (this.fe = leavesAt + this.ns, this.ut.Er()), this.J = Math.min(this.J, leavesAt + timeout2), 
+    this.ft(Math.min(this.fe, this.J));
   }
-  Er() {
-    this.fn = this.mn + 1, this.pn = now();
+  _r() {
+    this.dn = this.fn + 1, this.un = now();
   }
-  pt(time) {
-    time >= this.qe || (clearTimeout(this.y), this.qe = time, this.y = setTimeout(() => this.P(), Math.ceil(time - now())));
+  ft(time) {
+    time >= this.$e || (clearTimeout(this.y), this.$e = time, this.y = setTimeout(() => this.P(), Math.ceil(time - now())));
   }
   P() {
-    const {es: heardAt, ft: watched} = this;
+    const {es: heardAt, ut: watched} = this;
     const time = now();
-    if (this.qe = 1 / 0, time >= this.J) return watched._r();
-    if (time >= this.pe && (this.pe = 1 / 0, this.ts = watched.Rr()), this.J < 1 / 0) return this.pt(Math.min(this.pe, this.J));
+    if (this.$e = 1 / 0, time >= this.J) return watched.Rr();
+    if (time >= this.fe && (this.fe = 1 / 0, this.ts = watched.Mr()), this.J < 1 / 0) return this.ft(Math.min(this.fe, this.J));
     const pingAt = Math.min(Math.max(heardAt, watched.as()) + this.ns, heardAt + this.Zt + 1e3);
-    time >= pingAt ? this.Le(5e3) : this.pt(pingAt);
+    time >= pingAt ? this.qe(5e3) : this.ft(pingAt);
   }
 };
 
@@ -354,7 +354,7 @@ async function probe(url, servers, signal) {
 
 var Requests = class {
   constructor(line) {
-    this.q = line, this.cs = 0, this.mt = 8, this.k = /* @__PURE__ */ new Set;
+    this.q = line, this.cs = 0, this.pt = 8, this.k = /* @__PURE__ */ new Set;
   }
   ls() {
     return ++this.cs;
@@ -368,37 +368,37 @@ var Requests = class {
         resolve,
         reject
       };
-      const {$e: stop} = options;
-      this.k.add(r), this.q.gt() && this.Ke(r), stop?.signal.addEventListener("abort", () => {
+      const {Ae: stop} = options;
+      this.k.add(r), this.q.yt() && this.Le(r), stop?.signal.addEventListener("abort", () => {
         this.k.delete(r) && (reject(stop.error), r.c && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.c.id
         }, {
-          vn: !0
+          yn: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Mr() {
-    for (const r of this.k) r.c && "acquire" === r.H.do && this.vt({
+  Ar() {
+    for (const r of this.k) r.c && "acquire" === r.H.do && this.gt({
       do: "cancel",
       request: r.c.id
     });
   }
-  vt(body) {
-    this.q.gt() && this.L(stringify({
+  gt(body) {
+    this.q.yt() && this.L(stringify({
       id: this.ls(),
       ...body
-    }), e => this.q.g(e));
+    }), e => this.q.b(e));
   }
-  Ar() {
-    this.yt = void 0, this.mt = 8;
+  $r() {
+    this.mt = void 0, this.pt = 8;
     const order = r => r.c?.id ?? this.cs + 1;
-    for (const r of [ ...this.k ].sort((a, b) => order(a) - order(b))) this.Ke(r);
+    for (const r of [ ...this.k ].sort((a, b) => order(a) - order(b))) this.Le(r);
   }
-  Ke(r) {
+  Le(r) {
     if (r.c) r.c.repeats++; else {
       const id = this.ls();
       r.c = {
@@ -408,30 +408,30 @@ var Requests = class {
           ...r.H
         }),
         repeats: 0
-      }, r.$r?.(id);
+      }, r.qr?.(id);
     }
     r.O = now(), this.L(r.c.text, e => this.k.delete(r) && r.reject(e));
   }
   L(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.q.send(text);
   }
-  qr(frame) {
+  Lr(frame) {
     const r = [ ...this.k ].find(r2 => r2.c?.id === frame.id);
     if (r) if (frame.waiting) r.O = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.We(r, e), "unavailable" !== e.code || r.once || !this.q.gt()) return;
-      this.yt ?? (this.yt = this.cs), frame.id > this.yt && this.q.bn(e, 0);
-    } else r.once || (this.yt = void 0), "txn" === r.H.do && (this.mt = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
-    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.q.g(fromWire(frame.error));
+      if (this.Ke(r, e), "unavailable" !== e.code || r.once || !this.q.yt()) return;
+      this.mt ?? (this.mt = this.cs), frame.id > this.mt && this.q.gn(e, 0);
+    } else r.once || (this.mt = void 0), "txn" === r.H.do && (this.pt = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
+    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.q.b(fromWire(frame.error));
   }
-  We(r, e) {
+  Ke(r, e) {
     const {repeats} = r.c;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.q.bn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.q.gn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.H.do) {
       r.c = void 0, r.O = 1 / 0;
-      const again = () => this.q.gt() && this.k.has(r) && !r.c && this.Ke(r);
+      const again = () => this.q.yt() && this.k.has(r) && !r.c && this.Le(r);
       return this.q.Ie(again, (50 + wait) * (1 + Math.random()));
     }
     this.k.delete(r);
@@ -441,12 +441,12 @@ var Requests = class {
   as() {
     return [ ...this.k ].reduce((oldest, r) => Math.min(oldest, r.O), 1 / 0);
   }
-  De() {
-    return 2e3 * this.mt;
+  We() {
+    return 2e3 * this.pt;
   }
   os() {
     const length = [ ...this.k ].reduce((sum, r) => sum + (r.c && r.O < 1 / 0 ? r.c.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.mt / 2)));
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.pt / 2)));
   }
   u(which, e) {
     for (const r of this.k) which(r) && this.k.delete(r) && r.reject(e);
@@ -459,31 +459,31 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.ie = source, this.Fe = !0, this.ds = !1, this.wn = !1;
+    this.re = source, this.Fe = !0, this.ds = !1, this.vn = !1;
   }
   async get(resumes) {
-    const {ie: source} = this;
+    const {re: source} = this;
     let token = source;
     if ("function" == typeof source) {
       if (resumes && !this.Fe) return;
       try {
-        token = await (this.re = Promise.race(this.re ? [ this.re, source() ] : [ source() ]));
+        token = await (this.ne = Promise.race(this.ne ? [ this.ne, source() ] : [ source() ]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.re = void 0;
+        this.ne = void 0;
       }
-      if (this.wn || (this.wn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.vn || (this.vn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
-    return this.Ne = tokenUser(token) ?? this.Ne, this.us ?? (this.us = this.Ne), token?.trim();
+    return this.De = tokenUser(token) ?? this.De, this.us ?? (this.us = this.De), token?.trim();
   }
-  Lr() {
-    const isOtherUser = this.us !== this.Ne;
-    return this.us = this.Ne, this.Fe = this.ds = !1, isOtherUser;
+  Kr() {
+    const isOtherUser = this.us !== this.De;
+    return this.us = this.De, this.Fe = this.ds = !1, isOtherUser;
   }
-  We(e) {
-    return "function" != typeof this.ie ? e : this.Fe && this.wn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  Ke(e) {
+    return "function" != typeof this.re ? e : this.Fe && this.vn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
     }) : this.ds ? e : (this.ds = this.Fe, void (this.Fe = !0));
   }
@@ -503,116 +503,118 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.F = handler, this.status = "connecting", this.client = randomId(), 
-    this.Be = 0, this.me = Date.now() - now(), this.U = 1 / 0, this.j = 0, this.fs = 0, 
-    this.wt = 0, this.kn = !0, this.On = now(), this.ps = /* @__PURE__ */ new Set, this.Ot = !1, 
-    this.zr = () => {
-      "connected" === this.status && this.ge(1006, "the browser is offline");
+    this.options = options, this.N = handler, this.status = "connecting", this.client = randomId(), 
+    this.Ve = 0, this.pe = Date.now() - now(), this.U = 1 / 0, this.j = 0, this.fs = 0, 
+    this.bt = 0, this.bn = !0, this.kn = now(), this.ps = /* @__PURE__ */ new Set, this.kt = !1, 
+    this.Jr = () => {
+      "connected" === this.status && this.ye(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.G.Le(2e3) : ("reconnecting" === status ? this.oe || this.bt : "connecting" !== status || !this.Jr) || this.gs();
-    }, this.Ve = new Tokens(options.token), this.b = new Requests({
-      gt: () => "connected" === this.status,
+      "connected" === status ? this.G.qe(2e3) : ("reconnecting" === status ? this.ie || this.vt : "connecting" !== status || !this.Ur) || this.gs();
+    }, this.Ne = new Tokens(options.token), this.w = new Requests({
+      yt: () => "connected" === this.status,
       send: text => this.send(text),
-      bn: (e, pause) => this.Ot || this.retry(e, pause),
+      gn: (e, pause) => this.kt || this.retry(e, pause),
       Ie: (f, ms) => this.Ie(f, ms),
-      g: e => handler.g(e)
+      b: e => handler.b(e)
     }), this.G = new Liveness({
       U: () => this.U,
-      as: () => this.b.as(),
-      os: () => this.b.os(),
-      Tr: () => this.Sn(0),
-      Rr: () => this.race(this.ye + 1, socket => this.Kr(socket)),
-      _r: () => this.ge()
-    }), this.ye = Math.floor(Math.random() * options.servers.length), this.xn = setInterval(() => this.P(), 1e3), 
+      as: () => this.w.as(),
+      os: () => this.w.os(),
+      Er: () => this.xn(0),
+      Mr: () => this.race(this.me + 1, socket => this.Ir(socket)),
+      Rr: () => this.ye()
+    }), this.me = Math.floor(Math.random() * options.servers.length), this.On = setInterval(() => this.P(), 1e3), 
     queueMicrotask(() => {
-      this.xt();
+      this.Ot();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.ae ?? roomLeft) : this.b.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.oe ?? roomLeft) : this.w.add(body, options);
   }
-  vt(body) {
-    this.b.vt(body);
+  gt(body) {
+    this.w.gt(body);
   }
   get ss() {
     return "connected" === this.status && this.G.ss;
   }
   send(text) {
-    const {oe: socket} = this;
-    this.G.yn();
+    const {ie: socket} = this;
+    this.G.pn();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.oe === socket && this.ge());
+      queueMicrotask(() => this.ie === socket && this.ye());
     }
   }
-  Pn(server) {
+  Sn(server) {
     const {Wr: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async xt(opened) {
+  async Ot(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
-    opened ? this.jn(opened) : this.ye++;
-    const url = this.Pn(this.ye);
+    opened ? this.Pn(opened) : this.me++;
+    const url = this.Sn(this.me);
     this.n = new AbortController;
     const {signal} = this.n;
     let found = {
       hs: !0,
       error: unreachable(servers)
     };
-    if (this.wt >= 3) {
+    if (this.bt >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, servers, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.wt;
-    if (!found.hs && this.kn && 7 !== tries && tries % 16) return this.retry(found.error);
+    const tries = ++this.bt;
+    if (!found.hs && this.bn && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.wt--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const failed2 = e => (this.bt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.Ve.get(!!this.resume?.key);
+      token = await this.Ne.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.Cn?.(token)), options.Cn = void 0, opened) return this.Tn(token);
+    if (this.resume ?? (this.resume = options.jn?.(token)), options.jn = void 0, opened) return this.Cn(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.ye, socket => {
-      this.jn(socket), this.Tn(token);
+    const endRace = this.race(this.me, socket => {
+      this.Pn(socket), this.Cn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.bt = endRace);
+    signal.aborted || (this.vt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Pn(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.ye = first + index, won(socket);
+    return race(servers.length, index => new WebSocket(this.Sn(first + index).replace(/^http/, "ws")), (socket, index) => {
+      this.me = first + index, won(socket);
     }, failed2, globalThis.location && this.j % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  Kr(socket) {
-    if (this.Ot) return socket.close(4e3);
-    this.G.Er(), this.u(), this.xt(socket), this.En(unavailable("the server has stopped responding"));
+  Ir(socket) {
+    if (this.kt) return socket.close(4e3);
+    this.G._r(), this.u(), this.Ot(socket), this.Tn(unavailable("the server has stopped responding"));
   }
-  Tn(token) {
+  Cn(token) {
     const {options, client, resume} = this;
-    this.after(this.j ? 1e4 : 5e3, () => this.ge()), this.wt = 0;
-    const rev = this.fs < 2 ? this.F.rev() : void 0;
+    this.after(this.j ? 1e4 : 5e3, () => this.ye()), this.bt = 0;
+    const reason = this.wn?.();
+    if (reason) return this.retry(unavailable(reason));
+    const rev = this.fs < 2 ? this.N.rev() : void 0;
     this.hello ?? (this.hello = {
-      id: this.b.ls(),
+      id: this.w.ls(),
       ...resume && {
         resume: {
           ...resume,
           rev
         }
       }
-    }), this.Be = now(), this.send(JSON.stringify({
+    }), this.Ve = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
       agent: "js/0.11.0",
@@ -622,39 +624,39 @@ var Connection = class {
       token
     }));
   }
-  jn(socket) {
-    this.oe = socket;
-    const isCurrent = () => this.oe === socket;
+  Pn(socket) {
+    this.ie = socket;
+    const isCurrent = () => this.ie === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.F.ms(), this.G.gn();
+        this.N.ms(), this.G.mn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.F.Ir(frame) : frame.id === this.hello?.id ? this.Dr(frame) : this.b.qr(frame), 
+          void 0 === frame.id ? this.N.Fr(frame) : frame.id === this.hello?.id ? this.Dr(frame) : this.w.Lr(frame), 
           frame.rev && (this.fs = 0);
         } catch (e2) {
           this.ys(e2);
         }
       }
     }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.ys(e.error), 
-    socket.onclose = e => isCurrent() && (1009 === e.code ? this.ys(e.reason) : this.ge(e.code, e.reason));
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.ys(e.reason) : this.ye(e.code, e.reason));
   }
   ys(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
     "connected" === this.status && ++this.fs > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
-    clearTimeout(this.kt), this.kt = setTimeout(f, ms);
+    clearTimeout(this.wt), this.wt = setTimeout(f, ms);
   }
   Dr(frame) {
-    if (clearTimeout(this.kt), frame.error) return this.Fr(fromWire(frame.error));
-    if (this.hello = void 0, this.Ve.Lr()) {
+    if (clearTimeout(this.wt), frame.error) return this.Nr(fromWire(frame.error));
+    if (this.hello = void 0, this.Ne.Kr()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.F.Nr(e), this.b.u(() => !0, mayBeApplied(e));
+      this.N.Vr(e), this.w.u(() => !0, mayBeApplied(e));
     }
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.b.u(r => r.vn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.w.u(r => r.yn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -662,36 +664,36 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.G.rs(ok.ping_ms ?? 2e4), this.j = 0, this.ae = void 0, this.status = "connected", 
-    this.b.Ar(), this._n(ok.now, this.Be, 5), this.F.Vr(ok, anew), this.F.status("connected");
+    } : void 0, this.G.rs(ok.ping_ms ?? 2e4), this.j = 0, this.oe = void 0, this.status = "connected", 
+    this.w.$r(), this.En(ok.now, this.Ve, 5), this.N.Br(ok, anew), this.N.status("connected");
   }
-  _n(time, sentAt, more) {
+  En(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.me || most < this.me || took < this.U) && (this.U = took, this.me = most - took / 2), 
-    more && this.U > 250 && this.Sn(more - 1);
+    (most - took > this.pe || most < this.pe || took < this.U) && (this.U = took, this.pe = most - took / 2), 
+    more && this.U > 250 && this.xn(more - 1);
   }
-  Sn(more) {
+  xn(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this._n(ok.now, sentAt, more), () => {});
+    }).then(ok => this.En(ok.now, sentAt, more), () => {});
   }
-  Fr(e) {
+  Nr(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.b.u(() => !0, sessionEnded), this.F.Br(sessionEnded), this.gs();
-    const error = "unauthenticated" === e.code ? this.Ve.We(e) : e;
+    this.w.u(() => !0, sessionEnded), this.N.zr(sessionEnded), this.gs();
+    const error = "unauthenticated" === e.code ? this.Ne.Ke(e) : e;
     if (!error) return this.gs();
     const mayBeBack = "call" === e.details.action && !resume && this.j < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
-  ge(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.Ot) return 4105 === code && this.resume ? (this.resume = {
+  ye(code = 1006, reason = "") {
+    if ("closed" !== this.status && !this.kt) return 4105 === code && this.resume ? (this.resume = {
       session: this.resume.session
     }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
   }
@@ -699,29 +701,29 @@ var Connection = class {
     if (this.u(), "closed" === this.status) return;
     const pause = this.j++ ? Math.min(3300, 50 * 2 ** this.j) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      this.xt();
-    }), this.En(e);
+      this.Ot();
+    }), this.Tn(e);
   }
-  En(e) {
-    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.ae?.message;
-    this.ae = e, "connected" === this.status && (this.status = "reconnecting"), this.b.u(r => r.once, unavailable(e.message)), 
-    isNew && this.F.status(this.status, e);
+  Tn(e) {
+    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.oe?.message;
+    this.oe = e, "connected" === this.status && (this.status = "reconnecting"), this.w.u(r => r.once, unavailable(e.message)), 
+    isNew && this.N.status(this.status, e);
   }
   u(code = 4e3) {
-    const {oe: socket} = this;
-    this.oe = void 0, this.G.is(), this.bt?.(), this.bt = void 0, this.n?.abort(), clearTimeout(this.kt), 
+    const {ie: socket} = this;
+    this.ie = void 0, this.G.is(), this.vt?.(), this.vt = void 0, this.n?.abort(), clearTimeout(this.wt), 
     socket?.close(code);
   }
   gs() {
-    this.u(), this.xt();
+    this.u(), this.Ot();
   }
-  get Jr() {
+  get Ur() {
     return !!this.n?.signal.aborted;
   }
   P() {
     const time = now();
-    const slept2 = time > this.On + 3e3;
-    this.On = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.kn + 3e3;
+    this.kn = time, slept2 && "connected" === this.status && this.wake();
   }
   Ie(f, ms) {
     const timer = setTimeout(() => {
@@ -730,7 +732,7 @@ var Connection = class {
     this.ps.add(timer);
   }
   async leave() {
-    if (this.Ot = !0, "connected" === this.status) {
+    if (this.kt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
@@ -739,8 +741,8 @@ var Connection = class {
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.xn), this.ps.forEach(clearTimeout), 
-    this.u(1e3), this.ae = error, this.b.u(() => !0, error ?? roomLeft), this.F.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.On), this.ps.forEach(clearTimeout), 
+    this.u(1e3), this.oe = error, this.w.u(() => !0, error ?? roomLeft), this.N.status("closed", error));
   }
 };
 
@@ -756,16 +758,16 @@ var randomId = () => [ Date.now(), Math.random(), Math.random() ].join("-");
 
 var Emitter = class {
   constructor() {
-    this.ve = /* @__PURE__ */ new Map;
+    this.ge = /* @__PURE__ */ new Map;
   }
   i(topic, f) {
-    const set = getOrMake(this.ve, topic, () => /* @__PURE__ */ new Set);
+    const set = getOrMake(this.ge, topic, () => /* @__PURE__ */ new Set);
     return set.add(f), () => {
-      set.delete(f), set.size || this.ve.get(topic) !== set || this.ve.delete(topic);
+      set.delete(f), set.size || this.ge.get(topic) !== set || this.ge.delete(topic);
     };
   }
   a(topic, ...args) {
-    for (const f of [ ...this.ve.get(topic) ?? [] ]) callListener(f, args);
+    for (const f of [ ...this.ge.get(topic) ?? [] ]) callListener(f, args);
   }
 };
 
@@ -781,38 +783,38 @@ function callListener(f, args) {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.T = changed, this.Gr = isDetached, this.be = !1, this.grace = 15e3, 
-    this.until = 0, this.St = -1 / 0, this.ze = -1 / 0, this.he = 1 / 0, this.Q = /* @__PURE__ */ new Map, 
+    this.s = connection, this.T = changed, this.Qr = isDetached, this.ve = !1, this.grace = 15e3, 
+    this.until = 0, this.xt = -1 / 0, this.Be = -1 / 0, this.ae = 1 / 0, this.Q = /* @__PURE__ */ new Map, 
     this.C = !1;
   }
-  get Pt() {
+  get St() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get Je() {
-    return this.be || now() >= this.until && !this.Ur;
+  get ze() {
+    return this.ve || now() >= this.until && !this.Hr;
   }
-  get Ur() {
-    return this.ze <= this.St && this.s.ss;
+  get Hr() {
+    return this.Be <= this.xt && this.s.ss;
   }
-  Hr(sentAt) {
-    return now() - sentAt < this.Pt / 2;
+  Gr(sentAt) {
+    return now() - sentAt < this.St / 2;
   }
   get vs() {
-    return this.Pt / 3;
+    return this.St / 3;
   }
-  R(name, probe2) {
-    this.Q.size || (this.ze = Math.max(this.ze, this.St)), this.Q.set(name, probe2), 
+  Pt(name, probe2) {
+    this.Q.size || (this.Be = Math.max(this.Be, this.xt)), this.Q.set(name, probe2), 
     this.P();
   }
   u(name) {
     this.Q.delete(name) && this.P();
   }
   jt(sentAt) {
-    this.C || sentAt <= this.St || this.Gr() || (this.St = sentAt, this.until = Math.max(this.until, sentAt + this.Pt), 
-    this.bs(this.be && now() >= this.until), this.P());
+    this.C || sentAt <= this.xt || this.Qr() || (this.xt = sentAt, this.until = Math.max(this.until, sentAt + this.St), 
+    this.bs(this.ve && now() >= this.until), this.P());
   }
   rs(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.be && this.Q.size || this.jt(helloSentAt), this.Rn(), this.P();
+    this.grace = grace, this.ve && this.Q.size || this.jt(helloSentAt), this._n(), this.P();
   }
   is() {
     this.until = Math.min(this.until, now() + this.grace), this.P();
@@ -821,30 +823,30 @@ var Lease = class {
     this.C || (this.C = forGood), this.until = 0, this.bs(!0), this.P();
   }
   ms() {
-    now() >= this.he && this.P();
+    now() >= this.ae && this.P();
   }
   P() {
-    if (clearTimeout(this.y), this.he = 1 / 0, this.C || !this.Q.size) return;
+    if (clearTimeout(this.y), this.ae = 1 / 0, this.C || !this.Q.size) return;
     const time = now();
-    this.Je ? this.bs(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.Pt));
-    const askAt = () => this.ze + this.vs;
-    time >= askAt() && this.Rn(), this.he = Math.min(this.be ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
+    this.ze ? this.bs(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.St));
+    const askAt = () => this.Be + this.vs;
+    time >= askAt() && this._n(), this.ae = Math.min(this.ve ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.Q.values() ]) {
-      const left = probe2.Ue?.() ?? 1 / 0;
-      left > 0 ? this.he = Math.min(this.he, time + left) : (probe2.Ue = void 0, this.T());
+      const left = probe2.Je?.() ?? 1 / 0;
+      left > 0 ? this.ae = Math.min(this.ae, time + left) : (probe2.Je = void 0, this.T());
     }
-    clearTimeout(this.y), this.he < 1 / 0 && !this.C && (this.y = setTimeout(() => this.P(), this.he - time));
+    clearTimeout(this.y), this.ae < 1 / 0 && !this.C && (this.y = setTimeout(() => this.P(), this.ae - time));
   }
-  Rn() {
+  _n() {
     if ("connected" !== this.s.status || !this.Q.size) return;
-    const sentAt = this.ze = now();
-    for (const probe2 of this.Q.values()) this.Le(probe2.H, {
+    const sentAt = this.Be = now();
+    for (const probe2 of this.Q.values()) this.qe(probe2.H, {
       once: !0
     }).then(valid => {
-      valid || probe2.Qr?.(), this.jt(sentAt);
+      valid || probe2.Xr?.(), this.jt(sentAt);
     }, () => {});
   }
-  async Le(body, options, unreadable) {
+  async qe(body, options, unreadable) {
     try {
       const ok = await this.s.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -863,7 +865,7 @@ var Lease = class {
     }
   }
   bs(lapsed) {
-    lapsed !== this.be && (this.be = lapsed, this.T());
+    lapsed !== this.ve && (this.ve = lapsed, this.T());
   }
 };
 
@@ -896,8 +898,8 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.X = /* @__PURE__ */ new Map, this.ce = /* @__PURE__ */ new Map, 
-    this.Mn = (a, b) => {
+    this.locks = /* @__PURE__ */ new Map, this.X = /* @__PURE__ */ new Map, this.he = /* @__PURE__ */ new Map, 
+    this.Rn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -916,8 +918,8 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  Xr(last2) {
-    for (const [topic, list] of this.X) list.length === last2 && this.ce.set(topic, {
+  Yr(last2) {
+    for (const [topic, list] of this.X) list.length === last2 && this.he.set(topic, {
       before: list[0].id
     });
   }
@@ -925,35 +927,35 @@ var Replica = class {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.Yr(at, e);
+      return this.Zr(at, e);
 
      case "message":
       return void (e.id && this.X.set(e.topic, [ ...this.Ct(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.ce.get(e.topic)?.ks?.add(e.id), void this.X.set(e.topic, this.Ct(e.topic).filter(m => m.id !== e.id));
+      return this.he.get(e.topic)?.ks?.add(e.id), void this.X.set(e.topic, this.Ct(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.Zr(at, e);
+      return this.ei(at, e);
 
      case "session":
-      return this.X.clear(), this.ce.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.X.clear(), this.he.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  Yr(at, e) {
+  Zr(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
   Ct(topic) {
     return this.X.get(topic) ?? none;
   }
-  Zr(at, e) {
+  ei(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -970,19 +972,19 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.A = own, this.name = name, this.value = copy(own, name), this.Os = this.M = copy(own, name);
+    this.M = own, this.name = name, this.value = copy(own, name), this.Os = this.R = copy(own, name);
   }
   Tt() {
     this.Os = copy(this.value);
   }
   Et() {
-    this.value = copy(this.Os), this.A = this.M = 0;
+    this.value = copy(this.Os), this.M = this.R = 0;
   }
   K() {
-    const own = copy(this.A, this.name);
-    const changed = !equal(own, this.M);
-    if (changed && !equal(this.value, this.M)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this.A = this.M = 0;
+    const own = copy(this.M, this.name);
+    const changed = !equal(own, this.R);
+    if (changed && !equal(this.value, this.R)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this.M = this.R = 0;
   }
 };
 
@@ -995,11 +997,11 @@ function checkRead(holder, member) {
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
     this.h = base, this.Ps = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.xs = /* @__PURE__ */ new Set, this.ke = /* @__PURE__ */ new Map, this.Ss = /* @__PURE__ */ new Map, 
-    this.$n = !1;
+    this.xs = /* @__PURE__ */ new Set, this.we = /* @__PURE__ */ new Map, this.Ss = /* @__PURE__ */ new Map, 
+    this.An = !1;
   }
   get proxy() {
-    if (this.we) return this.we.proxy;
+    if (this.be) return this.be.proxy;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.draft.get(k),
       set: (_, k, v) => lent.draft.set(k, v),
@@ -1021,13 +1023,13 @@ var Draft = class _Draft {
       proxy,
       draft: this
     };
-    return this.we = lent, proxy;
+    return this.be = lent, proxy;
   }
   get(k, onlyOwn) {
     if (this.r.has(k)) return this.r.get(k)?.value;
     if (!has(this.h, k)) return this.xs.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.h[k];
-    return isObject(v) ? getOrMake(this.ke, k, () => new _Draft(v, this.Ps)).proxy : (checkRead(this.h, k), 
+    return isObject(v) ? getOrMake(this.we, k, () => new _Draft(v, this.Ps)).proxy : (checkRead(this.h, k), 
     this.read.add(k), Array.isArray(v) ? getOrMake(this.Ss, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
@@ -1040,7 +1042,7 @@ var Draft = class _Draft {
     this.xs.add(k))), !0;
   }
   keys() {
-    this.$n = !0;
+    this.An = !0;
     const all = /* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.r.keys() ]);
     return [ ...all ].filter(k => !this.r.has(k) || this.r.get(k));
   }
@@ -1050,52 +1052,52 @@ var Draft = class _Draft {
     return all;
   }
   get Cs() {
-    return [ ...this.ke.values(), ...this.Ss.values(), ...this.r.values() ];
+    return [ ...this.we.values(), ...this.Ss.values(), ...this.r.values() ];
   }
   Tt() {
-    this.An = new Map(this.r);
+    this.Mn = new Map(this.r);
     for (const part of this.Cs) part?.Tt();
   }
   Et() {
-    this.r = new Map(this.An);
+    this.r = new Map(this.Mn);
     for (const part of this.Cs) part?.Et();
   }
   K() {
     for (const part of this.Cs) part?.K();
-    this.we && (this.we.draft = new _Draft(this.value())), this.we = void 0;
+    this.be && (this.be.draft = new _Draft(this.value())), this.be = void 0;
   }
   get T() {
-    return this.js().size > 0 || [ ...this.ke ].some(([k, d]) => !this.r.has(k) && d.T);
+    return this.js().size > 0 || [ ...this.we ].some(([k, d]) => !this.r.has(k) && d.T);
   }
   value() {
     if (!this.T) return this.h;
     const result = {
       ...this.h
     };
-    for (const [k, d] of this.ke) put(result, k, d.value());
+    for (const [k, d] of this.we) put(result, k, d.value());
     for (const [k, v] of this.js()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  qn(patch, path, tested = !1, isReplaced = !1) {
+  $n(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
-      tested || (isInexact(value) ? patch.He = !0 : patch.tests.push({
+      tested || (isInexact(value) ? patch.Ue = !0 : patch.tests.push({
         op: "test",
         path: path2,
         value
       }));
     };
     const changes = isReplaced ? [] : [ ...this.js() ];
-    const used = [ ...this.read, ...this.ke.keys(), ...changes.map(([k]) => k) ];
+    const used = [ ...this.read, ...this.we.keys(), ...changes.map(([k]) => k) ];
     const missing = [ ...this.xs ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.$n || missing.length > patch.Ln || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.He = !0, 
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.An || missing.length > patch.qn || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ue = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Ln--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.qn--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.h, k));
-    for (const [k, d] of this.ke) d.qn(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
-    for (const [k, value] of changes) patch.Kn.push({
+    for (const [k, d] of this.we) d.$n(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
+    for (const [k, value] of changes) patch.Ln.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1170,38 +1172,38 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
-    this.d = place, this.entry = entry, this.At = fallback, this.ee = tx, this.options = {}, 
-    this.read = !1, this._t = !1, this.Ge = !1, this.Rt = !1, this.Wn = !1, this.le = [], 
-    this.Qe = 0, this.Oe = !1, this.Mt = !1;
+    this.d = place, this.entry = entry, this.At = fallback, this.A = tx, this.options = {}, 
+    this.read = !1, this._t = !1, this.He = !1, this.Rt = !1, this.Kn = !1, this.ce = [], 
+    this.Ge = 0, this.ke = !1, this.Mt = !1;
   }
-  ei() {
-    const {entry, draft, value, r: written, xe: writtenBefore, options, fence} = this;
-    const {Y: predicted, Qe: computations, Oe: expectsRefusal} = this;
+  ti() {
+    const {entry, draft, value, r: written, Oe: writtenBefore, options, fence} = this;
+    const {Y: predicted, Ge: computations, ke: expectsRefusal} = this;
     return draft?.Tt(), value?.Tt(), () => {
       this.entry = entry, this.draft ?? (this.draft = draft), this.value = value, this.r = written, 
-      this.xe = writtenBefore, this.options = options, this.Y = predicted, this.Qe = computations, 
-      this.Oe = expectsRefusal, this.fence = fence, this.le = [], value?.Et(), this.draft?.Et(), 
+      this.Oe = writtenBefore, this.options = options, this.Y = predicted, this.Ge = computations, 
+      this.ke = expectsRefusal, this.fence = fence, this.ce = [], value?.Et(), this.draft?.Et(), 
       this.draft?.K();
     };
   }
   get Ts() {
     return this.entry ? this.entry.value : this.At;
   }
-  Dn(own) {
+  Wn(own) {
     const op = {
       initial: initialFor(own, this.At),
       ...own,
       ...this.d,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.Ts), 1 === this.le.push(op) && (this.In = this.Es()), 
-    this.Qe++, op;
+    return "remove" === own.do && checkRemoval(own, this.Ts), 1 === this.ce.push(op) && (this.In = this.Es()), 
+    this.Ge++, op;
   }
-  get ti() {
-    return this.Qe && this.Qe * byteLength(JSON.stringify([ this.x() ]));
+  get si() {
+    return this.Ge && this.Ge * byteLength(JSON.stringify([ this.x() ]));
   }
   _s() {
-    if (this.le.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
+    if (this.ce.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
   }
   Z() {
     if (this._s(), !this.Y) return;
@@ -1209,7 +1211,7 @@ var KeyDraft = class {
     this.Y = void 0, this.Mt = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.ee.Se = !0, this.Z(), "deleted" === this.r && "deleted" === this.xe && void 0 !== this.At && (this.r = this.xe = this.entry = this.draft = void 0, 
+    this.A.xe = !0, this.Z(), "deleted" === this.r && "deleted" === this.Oe && void 0 !== this.At && (this.r = this.Oe = this.entry = this.draft = void 0, 
     this.Mt = !0);
     const {entry, Ts: old} = this;
     if (this.read || (this.read = "deleted" === this.r && void 0 !== this.At), !this.r) {
@@ -1221,7 +1223,7 @@ var KeyDraft = class {
     }
     return this.value?.value;
   }
-  si() {
+  ni() {
     return this.Z(), this.entry && !this.r && (this.Rt = !0), this.exists;
   }
   set(value, options) {
@@ -1240,11 +1242,11 @@ var KeyDraft = class {
     this.options = {};
   }
   K(hasOperations) {
-    this.Mt || (this.Mt = hasOperations && !this.entry && "set" === this.xe), this.xe = this.r, 
-    this.le.length && !equal(this.In, this.Es()) && this._s(), this.draft?.K(), this.value?.K(), 
-    this.le.length && (this.Y = {
+    this.Mt || (this.Mt = hasOperations && !this.entry && "set" === this.Oe), this.Oe = this.r, 
+    this.ce.length && !equal(this.In, this.Es()) && this._s(), this.draft?.K(), this.value?.K(), 
+    this.ce.length && (this.Y = {
       value: this.x()
-    }), this.le = [];
+    }), this.ce = [];
   }
   get exists() {
     return void 0 !== this.x();
@@ -1253,11 +1255,11 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get ni() {
+  get ri() {
     if ("set" === this.r) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
   Rs(peer, self = peer) {
-    this.Z(), this.read = this.Wn = !0;
+    this.Z(), this.read = this.Kn = !0;
     const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
@@ -1266,9 +1268,9 @@ var KeyDraft = class {
   }
   x() {
     let value = this.Y ? this.Y.value : this.Es();
-    for (const op of this.le) {
+    for (const op of this.ce) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.Oe || (this.Oe = "remove" !== op.do);
+      void 0 !== next ? value = next : this.ke || (this.ke = "remove" !== op.do);
     }
     return value;
   }
@@ -1277,44 +1279,44 @@ var KeyDraft = class {
     const value = this.r || this.Fn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  ri(ifs) {
+  ii(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this._t || this.Wn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this._t || this.Kn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
-  Pe(ifs, then, peeks, absentLeft) {
+  Se(ifs, then, peeks, absentLeft) {
     const {entry, draft, options, fence, r: written, Fn: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.ri(ifs) ? {
+    const unchanged = entry ? this.ii(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
     } : {
       absent: !0
     };
-    const dependsOnRevision = this.read || this.Ge || !(!written || !draft);
+    const dependsOnRevision = this.read || this.He || !(!written || !draft);
     const patch = {
       tests: [],
-      Kn: [],
-      He: dependsOnRevision,
-      Ln: absentLeft
+      Ln: [],
+      Ue: dependsOnRevision,
+      qn: absentLeft
     };
-    if (draft?.qn(patch, "", patch.He), this._t && ifs.push({
+    if (draft?.$n(patch, "", patch.Ue), this._t && ifs.push({
       ...this.d,
       ...unchanged
     }), !written && !changedInPlace) {
       if (this._t) return;
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
-      return void (fits && !patch.He ? ifs.push({
+      return void (fits && !patch.Ue ? ifs.push({
         ...this.d,
         tests
       }) : this.read || draft ? ifs.push({
         ...this.d,
         ...unchanged
-      }) : this.Rt && !this.Ge ? ifs.push({
+      }) : this.Rt && !this.He ? ifs.push({
         ...this.d,
         exists: !0
-      }) : this.Ge && (this.Rt ? ifs : peeks).push({
+      }) : this.He && (this.Rt ? ifs : peeks).push({
         ...this.d,
         ...unchanged
       }));
@@ -1325,12 +1327,12 @@ var KeyDraft = class {
     });
     const rest = {
       ...this.d,
-      if: patch.He ? unchanged : void 0,
+      if: patch.Ue ? unchanged : void 0,
       fence
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Kn ],
+      ops: [ ...patch.tests, ...patch.Ln ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1372,36 +1374,36 @@ function refuseLate() {
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.h = base, this.Se = !1, this.keys = /* @__PURE__ */ new Map, this.N = /* @__PURE__ */ new Set, 
-    this.V = [], this.$t = /* @__PURE__ */ new Map, this.je = /* @__PURE__ */ new Map, 
-    this.M = /* @__PURE__ */ new Map, this.Ms = [], this.Nn = 0, this.ii = /* @__PURE__ */ new Map, 
-    this.Vn = !1, this.As = 0;
+    this.h = base, this.xe = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
+    this.W = [], this.Qe = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
+    this.R = /* @__PURE__ */ new Map, this.Ms = [], this.Dn = 0, this.oi = /* @__PURE__ */ new Map, 
+    this.Nn = !1, this.As = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    const isNew = !this.N.has(id);
-    isNew && this.M.set(id, this.qt(at)), this.N.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.W(at), this.h.Lt(at), this));
-    return isNew && this.Ms.push(k.ei()), k.fence = fence ?? k.fence, k;
+    const isNew = !this.I.has(id);
+    isNew && this.R.set(id, this.$t(at)), this.I.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.F(at), this.h.qt(at), this));
+    return isNew && this.Ms.push(k.ti()), k.fence = fence ?? k.fence, k;
   }
-  qt(at) {
+  $t(at) {
     const id = placeId(at);
-    return this.N.has(id) ? this.M.get(id) : this.Bn(at);
+    return this.I.has(id) ? this.R.get(id) : this.Vn(at);
   }
-  Bn(at) {
+  Vn(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.x() : this.h.W(at)?.value;
+    return key ? key.x() : this.h.F(at)?.value;
   }
   $s(at) {
     const key = this.key(at);
-    return key.Z(), key.Ge = this.Se = !0, freeze(this.qt(at));
+    return key.Z(), key.He = this.xe = !0, freeze(this.$t(at));
   }
-  oi(at) {
-    this.Se = !0;
+  ai(at) {
+    this.xe = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.Z();
-    const entries = this.h.Kt(at);
+    const entries = this.h.Lt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.$t.set(placeId(at), {
+    this.Qe.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1411,63 +1413,66 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.h.Kt(at)) this.key({
+    for (const {key} of this.h.Lt(at)) this.key({
       store: store2,
       key
     });
     for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.d).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.je.set(start, {
+    this.le.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  Wt(call) {
-    this.N.clear(), this.M.clear(), this.Ms = [], this.Se = !1;
-    const cleared = new Map(this.je);
-    const length = this.Nn = this.V.length;
+  qs(call) {
+    this.I.clear(), this.R.clear(), this.Ms = [], this.xe = !1;
+    const cleared = new Map(this.le);
+    const length = this.Dn = this.W.length;
     _Transaction.S = !0;
     try {
       const result = call(this);
-      for (const id of this.N) this.keys.get(id).K(this.V.length > length);
-      return this.ai(), result;
+      for (const id of this.I) this.keys.get(id).K(this.W.length > length);
+      return this.hi(), result;
     } catch (e) {
       for (const undo of this.Ms) undo();
-      throw this.V.length = length, this.je = cleared, e;
+      throw this.W.length = length, this.le = cleared, e;
     } finally {
       _Transaction.S = !1;
     }
   }
-  ai() {
-    const {ii: created} = this;
-    const made = [ ...this.N ].filter(id => void 0 === this.M.get(id)).map(id => this.keys.get(id));
+  hi() {
+    const {oi: created} = this;
+    const made = [ ...this.I ].filter(id => void 0 === this.R.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.Vn || (this.Vn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
+    this.Nn || (this.Nn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
     for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.V.push(op);
+    this.W.push(op);
   }
-  get hi() {
-    return [ ...this.keys.values() ].some(k => k.Mt);
+  Bn(other, places = this.keys.keys()) {
+    return [ this, other ].some(tx => tx.Qe.size + tx.le.size) || [ ...places ].some(id => other.keys.has(id));
   }
   get ci() {
-    return this.V.length === this.Nn && [ ...this.N ].every(id => equal(this.M.get(id), this.keys.get(id).x()));
+    return [ ...this.keys.values() ].some(k => k.Mt);
   }
-  li() {
+  get li() {
+    return this.W.length === this.Dn && [ ...this.I ].every(id => equal(this.R.get(id), this.keys.get(id).x()));
+  }
+  di() {
     const {h: base, keys} = this;
     return {
-      Lt: at => base.Lt(at),
-      B: base.B,
-      Kt: at => base.Kt(at).map(e => ({
+      qt: at => base.qt(at),
+      V: base.V,
+      Lt: at => base.Lt(at).map(e => ({
         ...e,
         rev: 0
       })),
-      W: at => {
+      F: at => {
         const key = keys.get(placeId(at));
-        if (!key) return base.W(at);
+        if (!key) return base.F(at);
         const value = key.x();
         return void 0 === value ? void 0 : {
           value
@@ -1476,29 +1481,29 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.V.length + this.$t.size + this.je.size;
+    return this.keys.size + this.W.length + this.Qe.size + this.le.size;
   }
   get zn() {
-    return this.h.B?.includes("sums_only");
+    return this.h.V?.includes("sums_only");
   }
-  get di() {
-    return (this.zn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.ti, 0);
+  get ui() {
+    return (this.zn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.si, 0);
   }
-  Pe() {
-    const ifs = [ ...this.$t.values() ];
-    const then = [ ...this.je.values() ];
+  Se() {
+    const ifs = [ ...this.Qe.values() ];
+    const then = [ ...this.le.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.$t) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this.Qe) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.Pe(ownIfs, ops, ownPeeks, this.h.B?.includes("absent_fields") ? 100 : 0);
-      for (const op of ops) isUnder(this.je) && (op.if && ownIfs.push({
+      k.Se(ownIfs, ops, ownPeeks, this.h.V?.includes("absent_fields") ? 100 : 0);
+      for (const op of ops) isUnder(this.le) && (op.if && ownIfs.push({
         ...k.d,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.As = peeks.length, then.push(...this.V), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.As = peeks.length, then.push(...this.W), 
     {
       ...ifs.length && {
         if: ifs
@@ -1552,19 +1557,23 @@ var Answer = class _Answer extends Promise {
   }
 };
 
+var areIndependent = (earlier, {A: tx, g: calls}) => !calls[0]?.Xt && tx.W.every(isAtomicOperation) && !earlier.A.Bn(tx);
+
+var isAtomicOperation = op => /^(add|append|remove|update)$/.test(op?.do);
+
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.dn || call.ui;
-  const end = waiting.findIndex((c, i) => c.R?.qs || i > 0 && (c.E !== first.E || staysApart(c) || staysApart(first)));
+  const staysApart = call => call.Xt || call.fi;
+  const end = waiting.findIndex((c, i) => i > 0 && (c.E !== first.E || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
-    const {ee: tx} = flight;
-    const body = tx.Pe();
-    calls = flight.w;
+    const {A: tx} = flight;
+    const body = tx.Se();
+    calls = flight.g;
     const size = Math.max(tx.size, body.if?.length ?? 0) + tx.As + (first?.E?.length ?? 0);
-    const length = 2 * body.then.length > calls.length && packing.De || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.di);
+    const length = 2 * body.then.length > calls.length && packing.We || 1048576;
+    const fits = Math.min(length / JSON.stringify(body).length, tx.ui);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -1572,26 +1581,26 @@ function pack(waiting, packing) {
 
 function runAll(calls, packing) {
   const flight = {
-    w: [],
-    ee: new Transaction(packing.h),
+    g: [],
+    A: new Transaction(packing.h),
     results: [],
-    It: []
+    Kt: []
   };
   for (const call of calls) {
-    const {length} = flight.w;
-    const mayBeFinal = packing.fi && call.Xe > 0 && (!length || flight.Dt);
-    if (flight.ee.size >= 100 || flight.Dt && !mayBeFinal) break;
-    const tx = flight.Dt ? new Transaction(packing.h) : flight.ee;
-    const before2 = tx.V.length;
-    const run = call.z ? {} : packing.n(tx, call);
-    const isFinal = mayBeFinal && !tx.Pe().then.length;
-    if (flight.Dt && !isFinal) break;
-    const mustSplit = tx.hi || tx.Vn && packing.Ls();
-    const mustWait = !isFinal && call.Xe > (packing.pi ? 0 : 1) && tx.ci;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.mi(), runAll(flight.w, packing);
-    if (packing.Ye(tx, call, run), flight.w.push(call), flight.results.push(run.x), 
-    flight.It.push(call.z ? [] : [ ...tx.N, ...tx.V.slice(before2) ]), isFinal && (flight.Dt = !0, 
-    flight.ee = new Transaction(packing.h)), mustSplit) break;
+    const {length} = flight.g;
+    const mayBeFinal = packing.pi && call.Xe > 0 && (!length || flight.It);
+    if (flight.A.size >= 100 || flight.It && !mayBeFinal) break;
+    const tx = flight.It ? new Transaction(packing.h) : flight.A;
+    const before2 = tx.W.length;
+    const run = call.B ? {} : packing.n(tx, call);
+    const isFinal = mayBeFinal && !tx.Se().then.length;
+    if (flight.It && !isFinal) break;
+    const mustSplit = tx.ci || tx.Nn && packing.Ls();
+    const mustWait = !isFinal && call.Xe > (packing.mi ? 0 : 1) && tx.li;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.yi(), runAll(flight.g, packing);
+    if (packing.Ye(tx, call, run), flight.g.push(call), flight.results.push(run.x), 
+    flight.Kt.push(call.B ? [] : [ ...tx.I, ...tx.W.slice(before2) ]), isFinal && (flight.It = !0, 
+    flight.A = new Transaction(packing.h)), mustSplit) break;
   }
   return flight;
 }
@@ -1601,7 +1610,7 @@ var notApplied = () => unavailable("no server has applied the write in time");
 var contentionError = () => new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe");
 
 function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
-  const open = flight.w.filter(c => !c.z);
+  const open = flight.g.filter(c => !c.B);
   const isFinal = isAtomicRefusal(flight, e);
   const isConflict = isOutdated(e) && !isFinal;
   const failAll = error => ({
@@ -1620,21 +1629,21 @@ function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
     };
   }
   if (isConflict) return afterConflict(flight, open, pace, contention);
-  if ("safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.I < 3) return {
+  if ("safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.D < 3) return {
     j: [],
     Ze: open,
     cause: "retry",
     _: {
       ...pace,
-      I: pace.I + 1
+      D: pace.D + 1
     }
   };
   const isOfAll = "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code;
-  return isOfAll || flight.w.length < 2 ? failAll(e) : afterRefusalOfOne(flight, open, e, pace);
+  return isOfAll || flight.g.length < 2 ? failAll(e) : afterRefusalOfOne(flight, open, e, pace);
 }
 
 function afterConflict(flight, open, pace, contention) {
-  const {w: calls, It: uses} = flight;
+  const {g: calls, Kt: uses} = flight;
   const spent = open.filter(c => c.Xe > 1 && c.Hn <= contention);
   const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Ks(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
@@ -1645,14 +1654,14 @@ function afterConflict(flight, open, pace, contention) {
     cause: "conflict",
     Gn: without(spent, bad),
     _: {
-      I: bad.length ? 0 : pace.I + 1,
+      D: bad.length ? 0 : pace.D + 1,
       et: blind > 0 ? blind : pace.et
     }
   };
 }
 
-function afterRefusalOfOne(flight, open, e, {I: retries, et: company}) {
-  const {w: calls} = flight;
+function afterRefusalOfOne(flight, open, e, {D: retries, et: company}) {
+  const {g: calls} = flight;
   const bad = condemned(flight, e);
   const isTooLarge = /^(result|work)_bytes$/.test(e.details.limit);
   const passed = isAtomicRefusal(flight, e) && calls.indexOf(bad[0]);
@@ -1663,9 +1672,9 @@ function afterRefusalOfOne(flight, open, e, {I: retries, et: company}) {
     Ze: repeated,
     cause: "neighbour",
     Gn: bad.length || isTooLarge ? [] : repeated,
-    yi: repeated.filter(c => c.fe && "step" === e.details.reason),
+    gi: repeated.filter(c => c.ue && "step" === e.details.reason),
     _: {
-      I: retries,
+      D: retries,
       et: company
     }
   };
@@ -1678,34 +1687,34 @@ function without(calls, others) {
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({Qn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({Qn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && isAtomicOperation(operations?.[details.index]);
 
 function condemned(flight, e) {
-  const {w: calls, It: uses, Qn: operations} = flight;
+  const {g: calls, Kt: uses, Qn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].fe && calls[end]?.fe && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].ue && calls[end]?.ue && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists|step)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.fe ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.un);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.ue ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.ln);
 }
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.$ = link, this.l = [], this.Ce = [], this.Te = !1, this.de = !1, 
+    this.h = base, this.$ = link, this.l = [], this.Pe = [], this.je = !1, this.de = !1, 
     this._ = {
-      I: 0
-    }, this.Ws = 0, this.st = 0, this.Xn = [], this.Ft = 0, this.Ks = call => {
+      D: 0
+    }, this.Is = 0, this.st = 0, this.Xn = [], this.Wt = 0, this.Ks = call => {
       const tx = new Transaction(this.h);
       this.n(tx, call);
-      const body = tx.Pe();
+      const body = tx.Se();
       const isTest = step => /^(test|absent)$/.test(step.op);
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.f = new Transaction(base);
@@ -1713,17 +1722,13 @@ var Writer = class {
   get Yn() {
     return this.de;
   }
-  get re() {
+  get ne() {
     return this.de || this.l.length > 0;
   }
-  get Is() {
-    const [call] = this.l;
-    return call?.R?.qs ? void 0 : call;
-  }
   get c() {
-    return this.Ce.flatMap(f => f.w);
+    return this.Pe.flatMap(f => f.g);
   }
-  Ds(place) {
+  Ws(place) {
     return this.f.keys.get(place);
   }
   call(run, options = {}, traits) {
@@ -1732,7 +1737,7 @@ var Writer = class {
     return Answer.of((resolve, reject) => {
       if (Transaction.S) throw badRequest("the function that changes the state must not be async, or write elsewhere");
       if (this.C) throw this.C;
-      if (checkDeadline(defaultDeadline), hasDefault && this.Ft >= 1e4) {
+      if (checkDeadline(defaultDeadline), hasDefault && this.Wt >= 1e4) {
         const details = {
           limit: "waiting_writes",
           max: 1e4
@@ -1741,115 +1746,111 @@ var Writer = class {
       }
       const call = {
         ...traits,
-        Wt: run,
-        R: this.R,
+        qs: run,
         Xe: 0,
-        Hn: hasDefault ? this.Ws + 1e4 : void 0,
+        Hn: hasDefault ? this.Is + 1e4 : void 0,
         optimistic,
-        z: !1,
+        B: !1,
         until: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.y = setTimeout(() => this.Fs(), deadline)), this.re || (this.st = 0, 
-      this.tt = void 0), this.l.push(call), call.ut || this.Ns(1), optimistic && this.Vs(call), 
-      call.z || this.ue();
-    }, e => this.$.g(e));
+      deadline < 2 ** 31 && (call.y = setTimeout(() => this.Fs(), deadline)), this.ne || (this.st = 0, 
+      this.tt = void 0), this.l.push(call), call.dt || this.Ds(1), optimistic && this.Ns(call), 
+      call.B || this.Te();
+    }, e => this.$.b(e));
   }
-  holdWrites() {
-    const hold = {
-      qs: !0
-    };
-    return this.R = hold, e => {
-      hold.qs = !1, this.D(this.l.filter(c => e && c.R === hold), e), this.nt(), this.ue();
-    };
-  }
-  Ns(change) {
-    this.Ft += change, this.$.gi?.();
+  Ds(change) {
+    this.Wt += change, this.$.vi?.();
   }
   n(tx, call) {
     this.S = tx;
+    const run = part => tx.qs(() => {
+      const result = part(tx);
+      if (call.Zn?.some(later => tx.Bn(later, tx.I))) throw notApplied();
+      return result;
+    });
     try {
-      return tx.Wt(() => {
-        for (const {_e: loss} of call.E ?? []) if (loss) throw loss;
+      return run(() => {
+        for (const {Ee: loss} of call.E ?? []) if (loss) throw loss;
         call.Yt?.(tx);
       }), {
-        x: tx.Wt(call.Wt)
+        x: run(call.qs)
       };
     } catch (e) {
       return {
-        te: [ e ]
+        ee: [ e ]
       };
     } finally {
       this.S = void 0;
     }
   }
-  Ye(tx, call, {te: thrown}) {
-    if (call.te = thrown, !thrown) return;
+  Ye(tx, call, {ee: thrown}) {
+    if (call.ee = thrown, !thrown) return;
     const [e] = thrown;
-    call.optimistic = !1, (!tx.Se || e instanceof ConclaveError && "bad_request" === e.code) && this.D([ call ], e);
+    call.optimistic = !1, (!tx.xe || e instanceof ConclaveError && "bad_request" === e.code) && this.z([ call ], e);
   }
-  Vs(call) {
-    this.Ye(this.f, call, this.n(this.f, call)), call.te || this.$.T(this.f.N);
+  Ns(call) {
+    this.Ye(this.f, call, this.n(this.f, call)), call.ee || this.$.T(this.f.I);
   }
-  nt() {
+  Ft() {
     const before2 = this.f;
     const tx = new Transaction(this.h);
     for (const call of this.c) call.optimistic && this.n(tx, call);
     for (const call of this.l) call.optimistic && this.Ye(tx, call, this.n(tx, call));
     this.f = tx, this.$.T(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
-  ue() {
-    const isReady = this.$.Bs();
-    if (isReady || (this.tt = void 0), isReady && this.Is) return this.Te ? queueMicrotask(() => this.rt(this.Te)) : void (this.de || this.Ee || (this.de = !0, 
+  Te() {
+    const isReady = this.$.Vs();
+    if (isReady || (this.tt = void 0), isReady && this.l.length) return this.je ? queueMicrotask(() => this.nt(this.je)) : void (this.de || this.Ce || (this.de = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.vi || this._.et && this.Oe(call);
-      for (;this.Ce.length < 32 && isWary(this.Is); ) this.zs(!0);
-      this.Ce.length || this.zs();
+      const isWary = call => call?.bi || this._.et && this.ke(call);
+      for (;this.Pe.length < 32 && isWary(this.l[0]); ) this.Bs(!0);
+      this.Pe.length || this.Bs();
     })));
   }
-  Oe(call) {
+  ke(call) {
     const tx = new Transaction(this.h);
-    return !(!call || this.n(tx, call).te) && [ ...tx.keys.values() ].some(k => k.Oe);
+    return !(!call || this.n(tx, call).ee) && [ ...tx.keys.values() ].some(k => k.ke);
   }
-  rt(on) {
-    for (this.Te = on; on && this.$.Bs() && this.Is; ) this.zs();
-    this.Nt(), this.ue();
+  nt(on) {
+    for (this.je = on; on && this.$.Vs() && this.l.length; ) this.Bs();
+    this.Dt(), this.Te();
   }
-  async zs(expectsRefusal) {
-    const {Ce: flights, _: pace} = this;
+  async Bs(expectsRefusal) {
+    const {Pe: flights, _: pace} = this;
     const flight = pack(this.l.slice(0, expectsRefusal ? 1 : pace.et), {
-      h: !expectsRefusal && flights[flights.length - 1]?.ee.li() || this.h,
-      fi: !flights.length,
-      pi: pace.I > 0,
-      De: this.Te ? void 0 : this.$.De?.(),
+      h: !expectsRefusal && flights[flights.length - 1]?.A.di() || this.h,
+      pi: !flights.length,
+      mi: pace.D > 0,
+      We: this.je ? void 0 : this.$.We?.(),
       n: (tx, call) => this.n(tx, call),
       Ye: (tx, call, run) => this.Ye(tx, call, run),
       Ls: () => this.Ls(),
-      mi: () => {
+      yi: () => {
         this.st++;
       }
     });
-    this.de = !0, this.tt ?? (this.tt = performance.now()), flights.push(flight), this.l = without(this.l, flight.w);
+    this.de = !0, this.tt ?? (this.tt = performance.now()), flights.push(flight), this.l = without(this.l, flight.g);
     try {
-      const response = flight.w[0]?.dn?.() ?? this.send(flight);
+      const response = flight.g[0]?.Xt?.() ?? this.send(flight);
       response && await response;
     } catch (e) {
       flight.error = e;
     }
-    flight.Js = !0, flights.every(f => f.Js) && this.bi();
+    flight.zs = !0, flights.every(f => f.zs) && this.wi();
   }
   Ls() {
     const {st: splits, l: unsent} = this;
-    const isEndless = !unsent[0].y && !this.Te;
+    const isEndless = !unsent[0].y && !this.je;
     return splits < 10 || isEndless && splits < 200 && unsent.every(call => call.until > performance.now() + 5e3);
   }
   send(flight) {
-    const {w: calls, ee: tx, It: uses, results} = flight;
-    const body = tx.Pe();
+    const {g: calls, A: tx, Kt: uses, results} = flight;
+    const body = tx.Se();
     const guards = calls[0]?.E;
     const hasRead = body.if;
-    if (flight.Qn = body.then, calls.every(c => c.z) || !(body.then.length || hasRead || guards)) return;
+    if (flight.Qn = body.then, calls.every(c => c.B) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
@@ -1862,101 +1863,103 @@ var Writer = class {
     }).then(answer => {
       if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
       for (const [i, c] of calls.entries()) {
-        const result = c.fe && answer.results[body.then.indexOf(uses[i][1])];
+        const result = c.ue && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.As && !calls[0].te && this.$.g(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+      tx.As && !calls[0].ee && this.$.b(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
-  bi() {
-    const flights = this.Ce.splice(0);
+  wi() {
+    const flights = this.Pe.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
-    isContended && (this.Ws += time - (this.tt ?? time)), this.tt = isContended ? time : void 0;
-    for (const {w: calls, results} of flights.filter(f => !f.error)) {
+    isContended && (this.Is += time - (this.tt ?? time)), this.tt = isContended ? time : void 0;
+    for (const {g: calls, results} of flights.filter(f => !f.error)) {
       this._ = {
-        I: 0
+        D: 0
       };
       for (const [i, c] of calls.entries()) this.K(c, () => c.resolve(results[i]));
     }
-    let overtaken = !1;
+    const applied = [];
     for (const flight of flights.reverse()) {
       const {error} = flight;
-      error && this.We(flight, error, overtaken), overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
+      error && this.Ke(flight, error, applied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || applied.push(flight);
     }
     this.de = !1;
-    const wentAsShown = flights.every(f => !f.error && f.w.every(c => c.optimistic));
-    this.$.Js(wentAsShown && this.l.length > 1e3), this.l.some(c => c.Zn) && this.Fs(), 
-    this.ue(), this.Nt();
+    const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
+    this.$.zs(wentAsShown && this.l.length > 1e3), this.l.some(c => c.er) && this.Fs(), 
+    this.Te(), this.Dt();
   }
-  We(flight, e, isOvertaken) {
+  Ke(flight, e, later) {
+    const isOvertaken = later.some(other => !areIndependent(flight, other));
     const verdict = judge({
       ...flight,
       Ks: this.Ks
-    }, e, this._, this.Ws, isOvertaken);
+    }, e, this._, this.Is, isOvertaken);
     const {Ze: repeated, cause} = verdict;
     this._ = verdict._, this.l = [ ...repeated, ...this.l ];
-    for (const [calls, error] of verdict.j) this.D(calls, error);
-    flight.er && this.D(repeated, flight.er);
-    for (const c of verdict.Gn ?? []) c.ui = !0;
-    for (const c of verdict.yi ?? []) c.vi = !0;
+    for (const c of repeated) c.Zn = later.map(f => f.A).concat(c.Zn ?? []);
+    for (const [calls, error] of verdict.j) this.z(calls, error);
+    flight.tr && this.z(repeated, flight.tr);
+    for (const c of verdict.Gn ?? []) c.fi = !0;
+    for (const c of verdict.gi ?? []) c.bi = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.Xe++;
-    if (cause && "retry" !== cause) for (const c of this.l) c.Zn = !0;
-    "neighbour" === cause ? this.st = Math.max(this.st, 10) : cause && this.wi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    if (cause && "retry" !== cause) for (const c of this.l) c.er = !0;
+    "neighbour" === cause ? this.st = Math.max(this.st, 10) : cause && this.ki("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  wi(wait) {
-    const {I: retries} = this._;
-    !wait && retries <= 3 || (clearTimeout(this.Ee), this.Ee = setTimeout(() => {
-      this.Ee = void 0, this.ue();
+  ki(wait) {
+    const {D: retries} = this._;
+    !wait && retries <= 3 || (clearTimeout(this.Ce), this.Ce = setTimeout(() => {
+      this.Ce = void 0, this.Te();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
   K(call, how) {
-    call.z || (call.z = !0, clearTimeout(call.y), call.ut || this.Ns(-1), call.te ? call.reject(call.te[0]) : how());
+    call.B || (call.B = !0, clearTimeout(call.y), call.dt || this.Ds(-1), call.ee ? call.reject(call.ee[0]) : how());
   }
-  D(calls, e) {
-    for (const c of calls) c.Yt && "forbidden" === e?.code && (c.te = void 0), this.K(c, () => c.reject(e));
-    this.l = this.l.filter(c => !c.z), this.Nt();
+  z(calls, e) {
+    for (const c of calls) c.Yt && "forbidden" === e?.code && (c.ee = void 0), this.K(c, () => c.reject(e));
+    this.l = this.l.filter(c => !c.B), this.Dt();
   }
   Fs() {
     const due = c => performance.now() + 5 >= c.until;
-    const isHealthy = this.$.Bs();
-    this.D(this.c.filter(due).filter(c => {
+    const isHealthy = this.$.Vs();
+    this.z(this.c.filter(due).filter(c => {
       const left = c.until + 2e3 - performance.now();
-      return !(!c.z && c.Zn && isHealthy && !(left <= 5) && (clearTimeout(c.y), c.y = setTimeout(() => this.Fs(), left), 
+      return !(!c.B && c.er && isHealthy && !(left <= 5) && (clearTimeout(c.y), c.y = setTimeout(() => this.Fs(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.l.filter(due);
-    waiting.length && (this.D(waiting.filter(c => c.Xe > (isHealthy ? 0 : 3)), contentionError()), 
-    this.D(waiting, notApplied()), this.nt());
+    waiting.length && (this.z(waiting.filter(c => c.Xe > (isHealthy ? 0 : 3)), contentionError()), 
+    this.z(waiting, notApplied()), this.Ft());
   }
   u(e, onlyWithDefault) {
-    for (const flight of this.Ce) flight.er = e;
-    this.D(this.l.filter(c => !onlyWithDefault || c.Hn), e), this.nt();
+    for (const flight of this.Pe) flight.tr = e;
+    this.z(this.l.filter(c => !onlyWithDefault || c.Hn), e), this.Ft();
   }
   end(e) {
-    this.C = e, clearTimeout(this.Ee), this.Ee = void 0, this.D(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.D(this.l, e), this.nt();
+    this.C = e, clearTimeout(this.Ce), this.Ce = void 0, this.z(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.z(this.l, e), this.Ft();
   }
-  ki() {
+  Oi() {
     return new Promise(done => {
-      this.Xn.push(done), this.Nt();
+      this.Xn.push(done), this.Dt();
     });
   }
-  Nt() {
-    !this.Te && this.de || this.l.length || this.Xn.splice(0).forEach(done => done());
+  Dt() {
+    !this.je && this.de || this.l.length || this.Xn.splice(0).forEach(done => done());
   }
 };
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
-    super(), this.watch = watch, this.Lt = defaultAt, this.defaultDeadline = defaultDeadline, 
-    this.t = new Replica, this.se = /* @__PURE__ */ new Map, this.Hs = new WeakCache, 
-    this.Gs = /* @__PURE__ */ new Map, this.tr = new WeakCache, this.sr = /* @__PURE__ */ new WeakSet, 
-    this.nr = /* @__PURE__ */ new Set, this.Vt = /* @__PURE__ */ new Set, this.Bt = !1, 
-    this.node = "", this.B = [], this.Oi = /* @__PURE__ */ new Set, this.zt = 0, this.f = /* @__PURE__ */ new Map, 
-    this.it = /* @__PURE__ */ new Map, this.ir = 0, this.ot = [], this.Jt = !1, this.ne = !1, 
-    this.ht = {}, this.o = new Writer(this, {
-      De: () => this.s.b.De(),
+    super(), this.watch = watch, this.qt = defaultAt, this.defaultDeadline = defaultDeadline, 
+    this.t = new Replica, this.te = /* @__PURE__ */ new Map, this.Us = new WeakCache, 
+    this.Hs = /* @__PURE__ */ new Map, this.sr = new WeakCache, this.nr = /* @__PURE__ */ new WeakSet, 
+    this.rr = /* @__PURE__ */ new Set, this.Nt = /* @__PURE__ */ new Set, this.Vt = !1, 
+    this.node = "", this.V = [], this.xi = /* @__PURE__ */ new Set, this.Bt = 0, this.f = /* @__PURE__ */ new Map, 
+    this.rt = /* @__PURE__ */ new Map, this.or = 0, this.it = [], this.zt = !1, this.se = !1, 
+    this.ot = {}, this.o = new Writer(this, {
+      We: () => this.s.w.We(),
       send: async body => {
         try {
           const sentAt = now();
@@ -1964,140 +1967,140 @@ var Core = class extends Emitter {
           const conditions = body.if ?? [];
           session && !this.self && (conditions.length < 128 ? body.if = [ ...conditions, {
             session
-          } ] : this.B.includes("write_session") && (body.session = session));
+          } ] : this.V.includes("write_session") && (body.session = session));
           const ok = await this.s.request(body);
           return this.m.jt(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
-          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Ut(e, "bounds");
-          throw lists ? this.Ut(e, "prefix_conditions") : e;
+          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Jt(e, "bounds");
+          throw lists ? this.Jt(e, "prefix_conditions") : e;
         } finally {
-          this.ne || await new Promise(done => {
+          this.se || await new Promise(done => {
             const stop = this.i("complete", () => done(stop()));
           });
         }
       },
-      Bs: () => "connected" === this.s?.status && this.ne,
-      g: e => this.g(e),
-      gi: () => queueMicrotask(() => {
-        this.Bt !== this.o.Ft > 0 && (this.Bt = !this.Bt, this.a("saving", this.Bt));
+      Vs: () => "connected" === this.s?.status && this.se,
+      b: e => this.b(e),
+      vi: () => queueMicrotask(() => {
+        this.Vt !== this.o.Wt > 0 && (this.Vt = !this.Vt, this.a("saving", this.Vt));
       }),
       T: places => this.update(() => {
-        for (const p of places) this.Vs(p);
+        for (const p of places) this.Ns(p);
       }),
-      Js: keepsShown => this.update(() => {
-        this.Jt = !1;
-        const ignoresOwn = keepsShown && !!this.self && !this.watch.Xs;
-        this.or(!ignoresOwn, ignoresOwn);
+      zs: keepsShown => this.update(() => {
+        this.zt = !1;
+        const ignoresOwn = keepsShown && !!this.self && !this.watch.Qs;
+        this.ar(!ignoresOwn, ignoresOwn);
       })
     }), this.s = new Connection(options, this), this.m = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
-  W(at) {
+  F(at) {
     return this.t.entries.get(placeId(at));
   }
-  Kt({store: store2, key}) {
+  Lt({store: store2, key}) {
     return [ ...this.t.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
     return this.f.has(place) ? this.f.get(place) : this.t.entries.get(place)?.value;
   }
-  ar(peer) {
+  hr(peer) {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  Vs(place) {
-    this.Ys(place);
-    const written = this.o.Ds(place);
+  Ns(place) {
+    this.Xs(place);
+    const written = this.o.Ws(place);
     written ? this.f.set(place, written.x()) : this.f.delete(place);
   }
-  Ys(place) {
-    this.it.has(place) || this.it.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.hr(place);
+  Xs(place) {
+    this.rt.has(place) || this.rt.set(place, [ this.value(place), this.t.entries.get(place) ]), 
+    this.cr(place);
   }
-  hr(place) {
+  cr(place) {
     const store2 = storeOf(place);
-    this.Gs.set(store2, (this.Gs.get(store2) ?? 0) + 1);
-    for (const length of this.nr) this.sr.delete(this.tr.get(place.slice(0, length)));
+    this.Hs.set(store2, (this.Hs.get(store2) ?? 0) + 1);
+    for (const length of this.rr) this.nr.delete(this.sr.get(place.slice(0, length)));
   }
   update(change) {
-    this.ir++;
+    this.or++;
     try {
       change();
     } finally {
-      --this.ir || this.xi();
+      --this.or || this.Si();
     }
   }
-  xi() {
+  Si() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.it) {
+    for (const [place, [old, entry]] of this.rt) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       value !== fresh && (this.f.has(place) ? this.f.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.hr(place);
+      this.cr(place);
     }
-    const touched = [ ...this.it.keys() ];
-    this.it.clear();
+    const touched = [ ...this.rt.keys() ];
+    this.rt.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.Hs.get(p)?.follow();
+    for (const p of touched) this.Us.get(p)?.follow();
     for (const p of changed) this.a(`key ${p}`);
     for (const p of touched) this.a(`entry ${p}`);
     for (const s of stores) this.a(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
   }
-  cr(what) {
+  lr(what) {
     if ("connected" !== this.s.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.i("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
-  Ut(e, feature) {
-    return "bad_request" !== e.code || this.B.includes(feature) ? e : this.Ht(feature);
+  Jt(e, feature) {
+    return "bad_request" !== e.code || this.V.includes(feature) ? e : this.Ut(feature);
   }
-  Ht(feature) {
+  Ut(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  g(e) {
-    this.ve.has("error") ? this.a("error", e) : console.error(e);
+  b(e) {
+    this.ge.has("error") ? this.a("error", e) : console.error(e);
   }
   rev() {
-    return !this.ne || this.self && !this.s.resume?.peer ? void 0 : this.Qs;
+    return !this.se || this.self && !this.s.resume?.peer ? void 0 : this.Gs;
   }
-  Vr(ok, anew) {
+  Br(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.B = ok.features ?? [], this.rr = ok.ignored?.includes("kept_last") ? void 0 : this.watch.Re.messages, 
-    this.zt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.g(this.Ht("kept_messages")), 
-    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.g(this.Ht("lasting, grace and linger")), 
-    anew && before2 && (this.ht.newPeer = !0, this.Si(before2), this.a("locks lost")), 
-    !before2 && ok.peer || !this.ht.newSession || this.o.u(sessionEnded, !0), ok.stream_resumed || (this.ne = !1, 
-    this.ot.push({
+    this.self = ok.peer, this.node = ok.node, this.V = ok.features ?? [], this.ir = ok.ignored?.includes("kept_last") ? void 0 : this.watch._e.messages, 
+    this.Bt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.b(this.Ut("kept_messages")), 
+    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.b(this.Ut("lasting, grace and linger")), 
+    anew && before2 && (this.ot.newPeer = !0, this.Pi(before2), this.a("locks lost")), 
+    !before2 && ok.peer || !this.ot.newSession || this.o.u(sessionEnded, !0), ok.stream_resumed || (this.se = !1, 
+    this.it.push({
       reset: "reconnected"
-    })), this.Jt = this.o.Yn, this.m.rs(this.s.Be, ok.grace_ms), this.lr(ok.rights);
+    })), this.zt = this.o.Yn, this.m.rs(this.s.Ve, ok.grace_ms), this.dr(ok.rights);
   }
-  Si(before2) {
+  Pi(before2) {
     const {peers} = this.t;
     const old = peers.get(before2);
-    old && this.self && (this.Us = before2, peers.delete(before2), peers.set(this.self, {
+    old && this.self && (this.Js = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
       peer: this.self,
       state: "attached"
     }), this.a("peers"));
   }
-  lr(rights) {
+  dr(rights) {
     this.rights = rights, this.a("rights");
   }
   ms() {
     this.m.ms();
   }
-  Br(e) {
-    this.ht.newSession = !0, this.m.end(), this.o.u(e), this.ne = !1, this.ot = [], 
-    this.Jt = !1;
+  zr(e) {
+    this.ot.newSession = !0, this.m.end(), this.o.u(e), this.se = !1, this.it = [], 
+    this.zt = !1;
   }
-  Nr(e) {
+  Vr(e) {
     this.o.u(e);
   }
-  dr() {
+  ur() {
     if (this.self) return;
     const {session} = this.t;
     const before2 = this.s.resume?.session;
@@ -2108,31 +2111,31 @@ var Core = class extends Emitter {
   status(status, error) {
     "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.m.is() : this.m.end("closed" === status), 
     "closed" === status && this.o.end(error ?? roomLeft);
-    const detail = this.ht;
-    "connecting" !== status && (this.ht = {}), this.a("status", status, {
+    const detail = this.ot;
+    "connecting" !== status && (this.ot = {}), this.a("status", status, {
       ...detail,
       ...error && {
         error
       }
-    }), this.o.ue();
+    }), this.o.Te();
   }
-  Ir(frame) {
-    if (frame.rights) return this.lr(frame.rights);
+  Fr(frame) {
+    if (frame.rights) return this.dr(frame.rights);
     if (frame.tally) return this.a("tally", frame);
-    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.g(new ConclaveError("forbidden", "peerCount needs the right peers")), 
+    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.b(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.a("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.ot.push(frame), frame.reset && (this.ne = !1), "number" != typeof frame.rev || frame.more || (this.Qs = frame.rev, 
-    frame.snapshot && (this.ne = !0)), this.update(() => this.or()), frame.snapshot && this.ne && (this.a("complete"), 
-    this.o.ue());
+    this.it.push(frame), frame.reset && (this.se = !1), "number" != typeof frame.rev || frame.more || (this.Gs = frame.rev, 
+    frame.snapshot && (this.se = !0)), this.update(() => this.ar()), frame.snapshot && this.se && (this.a("complete"), 
+    this.o.Te());
   }
-  Pi(frame) {
-    return !!this.o.Yn && (this.Jt || this.watch.Xs || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  ji(frame) {
+    return !!this.o.Yn && (this.zt || this.watch.Qs || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  or(below, ignoresOwn) {
+  ar(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.ot[0]) && !this.Pi(frame); ) this.ot.shift(), below = this.ws(frame, ignoresOwn) || below;
-    below && this.o.nt();
+    for (;(frame = this.it[0]) && !this.ji(frame); ) this.it.shift(), below = this.ws(frame, ignoresOwn) || below;
+    below && this.o.Ft();
   }
   ws(frame, ignoresOwn) {
     if (frame.reset) this.snapshot = void 0; else {
@@ -2140,10 +2143,10 @@ var Core = class extends Emitter {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.Ys(at);
+        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.Xs(at);
         const own = this.t.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.t = next, 
-        this.Us = void 0, next.Xr(this.rr), this.zt++, this.dr(), this.a("replaced", frame.rev), 
+        this.Js = void 0, next.Yr(this.ir), this.Bt++, this.ur(), this.a("replaced", frame.rev), 
         this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2154,14 +2157,14 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.Ys(at), below || (below = !(!this.o.Ds(at) || ignoresOwn && e.by?.peer === this.self));
+        before2 = this.t.entries.get(at), this.Xs(at), below || (below = !(!this.o.Ws(at) || ignoresOwn && e.by?.peer === this.self));
       }
-      "peer" === e.type && this.zt++;
-      const isOwn = "peer" === e.type && (e.peer.peer === this.Us || "left" === e.state && e.peer.peer === this.self);
+      "peer" === e.type && this.Bt++;
+      const isOwn = "peer" === e.type && (e.peer.peer === this.Js || "left" === e.state && e.peer.peer === this.self);
       return isOwn || this.t.ws(e), before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && (this.dr(), 
+    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && (this.ur(), 
     this.a("session")), "peer" === e.type && this.a("peers", e.state), "lock" === e.type && this.a("locks", e), 
     "message_deleted" !== e.type && this.a("event", e, entriesBefore[i]);
     return below;
@@ -2175,8 +2178,8 @@ var Core = class extends Emitter {
         data: peer.data
       }
     };
-    const early = this.Vt;
-    if (early && !m.id && !this.ve.has(`message ${m.topic}`)) {
+    const early = this.Nt;
+    if (early && !m.id && !this.ge.has(`message ${m.topic}`)) {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
     }
@@ -2196,37 +2199,37 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.Me = /* @__PURE__ */ new Map, this.Ae = /* @__PURE__ */ new Map, 
-    this.ur = 0, this.Zs = 0, core.i("locks lost", () => this.fr(notInRoom)), core.i("freeze", () => {
-      this.Me.size && (this.Zs++, core.s.b.Mr(), core.s.ge());
+    this.e = core, this.Re = /* @__PURE__ */ new Map, this.Me = /* @__PURE__ */ new Map, 
+    this.fr = 0, this.Ys = 0, core.i("locks lost", () => this.pr(notInRoom)), core.i("freeze", () => {
+      this.Re.size && (this.Ys++, core.s.w.Ar(), core.s.ye());
     }), core.i("lease", () => {
       const {status} = core.s;
-      core.m.Je && this.fr("closed" === status || core.o.C ? notInRoom : unconfirmed);
+      core.m.ze && this.pr("closed" === status || core.o.C ? notInRoom : unconfirmed);
     }), core.i("lock received", e => {
-      const held = this.Ae.get(placeId(e));
+      const held = this.Me.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
     }), core.i("replaced", rev => {
-      this.ur = rev;
-      for (const [place, held] of this.Ae) this.pr(place, held) && held.lose(gone);
-      for (const place of core.t.locks.keys()) this.en(place);
-    }), core.i("locks", e => e && this.en(placeId(e)));
+      this.fr = rev;
+      for (const [place, held] of this.Me) this.mr(place, held) && held.lose(gone);
+      for (const place of core.t.locks.keys()) this.Zs(place);
+    }), core.i("locks", e => e && this.Zs(placeId(e)));
   }
-  mr(place, fence) {
+  yr(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  pr(place, grant) {
-    return grant.ji && grant.fence <= this.ur && !this.mr(place, grant.fence);
+  mr(place, grant) {
+    return grant.Ci && grant.fence <= this.fr && !this.yr(place, grant.fence);
   }
-  fr(why) {
-    for (const h of this.Ae.values()) h.lose(why);
+  pr(why) {
+    for (const h of this.Me.values()) h.lose(why);
   }
-  en(place) {
+  Zs(place) {
     const {t: replica, self} = this.e;
-    const stray = !this.Me.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.yr(place, this.release(place, stray.fence));
+    const stray = !this.Re.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
+    stray && this.gr(place, this.release(place, stray.fence));
   }
-  async yr(place, turn) {
-    this.Me.set(place, turn), await turn, this.Me.get(place) === turn && this.Me.delete(place);
+  async gr(place, turn) {
+    this.Re.set(place, turn), await turn, this.Re.get(place) === turn && this.Re.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
@@ -2239,18 +2242,18 @@ var Locks = class {
     }), {
       deadline: 1 / 0
     }, {
-      ut: !0
+      dt: !0
     }).catch(e => {
       ("not_holder" === e.code || writer.C && e !== roomLeft) && wasLost?.();
     });
   }
-  async gr(at, work, {wait = 1 / 0, signal}, lends) {
+  async vr(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Me.get(place);
+    const before2 = this.Re.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.yr(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.gr(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2266,45 +2269,45 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Ie(() => queued && this.Ci(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Ie(() => queued && this.Ti(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
-      if (clearTimeout(timer), writer.re && !signal?.aborted) {
+      if (clearTimeout(timer), writer.ne && !signal?.aborted) {
         const written = writer.call(() => {}, {
           deadline: wait + 1e3
         }, {
-          ut: !0
+          dt: !0
         });
         await Promise.race([ written.catch(() => {}), aborted ]);
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.pr(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.mr(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
-        const {Zs: freezes} = this;
+        const {Ys: freezes} = this;
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.Zs || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.Ys || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.en(place)), e;
+      throw release(), turnOver.then(() => this.Zs(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.R(at, grant, stop, work, release, lends);
+    return this.Pt(at, grant, stop, work, release, lends);
   }
-  Ci(at) {
-    this.Ae.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+  Ti(at) {
+    this.Me.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {s: connection, m: lease} = this.e;
     const options = {
-      vn: !0,
-      $e: {
+      yn: !0,
+      Ae: {
         signal,
         error: timeout
       }
@@ -2313,7 +2316,7 @@ var Locks = class {
     let visible = !0;
     let probes;
     let aliveAt = sentAt;
-    const {Be: helloSentAt} = connection;
+    const {Ve: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -2339,11 +2342,11 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.Be || now() - sentAt > lease.vs);
-    let unsure = isOldWait || !this.mr(placeId(at), fence);
-    for (;unsure || !lease.Hr(sentAt); ) {
+    const isOldWait = !!probes && (helloSentAt !== connection.Ve || now() - sentAt > lease.vs);
+    let unsure = isOldWait || !this.yr(placeId(at), fence);
+    for (;unsure || !lease.Gr(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.Le({
+      if (sentAt = now(), !await lease.qe({
         do: "validate",
         ...at,
         fence
@@ -2352,10 +2355,10 @@ var Locks = class {
     }
     return lease.jt(sentAt), {
       fence,
-      ji: visible
+      Ci: visible
     };
   }
-  async R(at, grant, stop, work, endTurn, lends) {
+  async Pt(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2364,47 +2367,47 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.Ae.delete(place), core.m.u(place), released ?? (released = this.release(place, fence, () => guard._e ?? (guard._e = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Me.delete(place), core.m.u(place), released ?? (released = this.release(place, fence, () => guard.Ee ?? (guard.Ee = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard._e = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.Ee = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
-    this.Ae.set(place, {
+    this.Me.set(place, {
       ...grant,
       lose
-    }), lends && core.se.set(place, fence), core.m.R(place, {
+    }), lends && core.te.set(place, fence), core.m.Pt(place, {
       H: {
         do: "validate",
         ...at,
         fence
       },
-      Qr: () => lose(gone)
-    }), core.m.Je && lose(unconfirmed);
+      Xr: () => lose(gone)
+    }), core.m.ze && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), !lends && core.m.Je && lose(unconfirmed);
+      }, guard), !lends && core.m.ze && lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard._e || e;
+      throw !lends && guard.Ee || e;
     } finally {
-      guard.Ti = !0, core.se.delete(place), await core.cr(release().then(endTurn));
+      guard.Ei = !0, core.te.delete(place), await core.lr(release().then(endTurn));
     }
-    if (!lends && guard._e) throw guard._e;
+    if (!lends && guard.Ee) throw guard.Ee;
     return result;
   }
 };
 
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
-async function loadOlder(core, topic, limit = core.watch.Re.messages) {
-  const older = core.t.ce.get(topic);
-  older && await (older.vr ?? (older.vr = loadPage(core, topic, older, limit)));
+async function loadOlder(core, topic, limit = core.watch._e.messages) {
+  const older = core.t.he.get(topic);
+  older && await (older.br ?? (older.br = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
@@ -2416,13 +2419,13 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.vr = older.ks = void 0, e;
+    throw older.br = older.ks = void 0, e;
   });
-  older.vr = older.ks = void 0;
+  older.br = older.ks = void 0;
   const {t: replica} = core;
-  if (replica.ce.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.he.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.X.set(topic, [ ...page, ...replica.Ct(topic) ]), next ? older.before = next : replica.ce.delete(topic), 
+  replica.X.set(topic, [ ...page, ...replica.Ct(topic) ]), next ? older.before = next : replica.he.delete(topic), 
   core.a(`kept ${topic}`);
 }
 
@@ -2504,27 +2507,27 @@ function watchPage(room, core, self) {
   const stop = new AbortController;
   const {signal} = stop;
   return /Gecko\//.test(globalThis.navigator?.userAgent) && addEventListener("beforeunload", () => {
-    writer.rt(!0), setTimeout(() => writer.rt(!1));
+    writer.nt(!0), setTimeout(() => writer.nt(!1));
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    writer.rt(!0), save();
+    writer.nt(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.rt(!1), takeStored(room), connection.wake();
+    writer.nt(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.zr, {
+  }), addEventListener("offline", connection.Jr, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("freeze", () => core.a("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.kn = !1);
+    "connect-src" === e.effectiveDirective && (connection.bn = !1);
   }, {
     signal
   }), () => {
@@ -2534,8 +2537,8 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.ct = [], 
-    this.Gt = !1, core.i("message ~presence", (data, {peer}) => {
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.ht = [], 
+    this.Ht = !1, core.i("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
       this.T());
     }), core.i("peers", () => {
@@ -2543,54 +2546,54 @@ var Presence = class {
       const {list} = this;
       const shown = this.f();
       (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.T();
-    }), core.i("status", status => "connected" === status ? this.send("all") : "closed" === status && this.$e()), 
+    }), core.i("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Ae()), 
     core.i("snapshot", () => this.retry()), core.i("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.B.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
+      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.V.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
   get others() {
     return this.list ?? (this.list = this.f());
   }
   f() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.ar(this.e.t.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.hr(this.e.t.peers.get(peer))));
   }
   T() {
     this.list = void 0, this.e.a("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    equal(own, this.A) || (this.A = own, this.send("all"));
+    equal(own, this.M) || (this.M = own, this.send("all"));
   }
   retry() {
-    this.Gt && this.send("all");
+    this.Ht && this.send("all");
   }
   send(to, pause = this.O + 50 - now()) {
-    void 0 !== this.A && "connected" === this.e.s.status && (this.ct = "all" === to || "all" === this.ct ? "all" : [ ...this.ct, ...to ], 
-    this.y ?? (this.y = setTimeout(() => this.Ke(), Math.max(0, pause))));
+    void 0 !== this.M && "connected" === this.e.s.status && (this.ht = "all" === to || "all" === this.ht ? "all" : [ ...this.ht, ...to ], 
+    this.y ?? (this.y = setTimeout(() => this.Le(), Math.max(0, pause))));
   }
-  Ke() {
-    const {ct: audience, e: core} = this;
-    this.$e(), this.O = now();
+  Le() {
+    const {ht: audience, e: core} = this;
+    this.Ae(), this.O = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
     };
     const body = {
       do: "send",
       topic: "~presence",
-      data: this.A,
+      data: this.M,
       to,
       ephemeral: !0
     };
     core.s.request(body, {
       once: !0
-    }).then(() => this.Gt = !1, e => {
+    }).then(() => this.Ht = !1, e => {
       if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.s.status && ("forbidden" === e.code && this.Gt || core.g(e), 
-      this.Gt || (this.Gt = "forbidden" === e.code));
+      "connected" === core.s.status && ("forbidden" === e.code && this.Ht || core.b(e), 
+      this.Ht || (this.Ht = "forbidden" === e.code));
     });
   }
-  $e() {
-    clearTimeout(this.y), this.y = void 0, this.ct = [];
+  Ae() {
+    clearTimeout(this.y), this.y = void 0, this.ht = [];
   }
 };
 
@@ -2602,7 +2605,7 @@ function precondition(values, placeOf2, base) {
     for (const [at, value] of wanted) {
       const {key} = at;
       const found = tx.$s(at);
-      if (tx.key(at)._t = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Lt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+      if (tx.key(at)._t = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.qt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
       });
@@ -2623,26 +2626,26 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.n = attempt, this.tn = free, this.br = !1, this.follow = () => {
+    this.e = core, this.at = at, this.n = attempt, this.en = free, this.wr = !1, this.follow = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.W(at)?.bound_to === core.self ? core.m.R(name, {
+      core.self && core.F(at)?.bound_to === core.self ? core.m.Pt(name, {
         H: {
           do: "locks",
           ...at
         },
-        Ue: () => this.Ue,
-        Ai: this
+        Je: () => this.Je,
+        $i: this
       }) : core.m.u(name);
     }, this.getState = () => {
-      const holder = this.wr(this.e.W(this.at));
+      const holder = this.kr(this.e.F(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.m.Je || this.Ue <= 0) ? free : {
+      const now2 = mine && (this.e.m.ze || this.Je <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.tn) || (this.tn = now2), this.tn;
+      return equal(now2, this.en) || (this.en = now2), this.en;
     }, this.take = (value, options) => this.n(async () => {
       const isEvent = "function" == typeof value?.preventDefault;
       const own = void 0 === value || isEvent ? void 0 : copy(value, this.at.key);
@@ -2654,8 +2657,8 @@ var Claim = class {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Rs(self.peer);
-        const holder = this.wr(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.nn) && sending(this.bind(key, key.exists ? key.x() : self.user ?? !0, ttl)), 
+        const holder = this.kr(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.sn) && sending(this.bind(key, key.exists ? key.x() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2678,7 +2681,7 @@ var Claim = class {
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Ri(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Mi(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.i(topic, tell));
@@ -2687,37 +2690,37 @@ var Claim = class {
       };
     }, queueMicrotask(this.follow);
   }
-  get Ue() {
+  get Je() {
     const {c: sent} = this;
     const unanswered = sent ? sent.O + .999 * (sent.endsAt - sent.O) - now() : 1 / 0;
-    return Math.min(this.sn, unanswered);
+    return Math.min(this.tn, unanswered);
   }
-  get sn() {
-    const expiry = this.e.W(this.at)?.expires_at;
+  get tn() {
+    const expiry = this.e.F(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {me: ahead, U: roundTrip} = this.e.s;
-    const counted = this.lt?.expiry === expiry ? this.lt.until : 1 / 0;
+    const {pe: ahead, U: roundTrip} = this.e.s;
+    const counted = this.ct?.expiry === expiry ? this.ct.until : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, c: sent} = this;
-    const {at, by, rev, expires_at: expiry} = core.W(this.at) ?? {};
-    sent && sent.Ei !== rev && (this.c = void 0, expiry && expiry !== this.lt?.expiry && by?.peer === core.self && (this.lt = {
+    const {at, by, rev, expires_at: expiry} = core.F(this.at) ?? {};
+    sent && sent._i !== rev && (this.c = void 0, expiry && expiry !== this.ct?.expiry && by?.peer === core.self && (this.ct = {
       expiry,
       until: sent.O + .999 * (Date.parse(expiry) - Date.parse(at)),
       endsAt: sent.endsAt
     }));
   }
-  get nn() {
-    return this.sn < this.e.s.U + 250;
+  get sn() {
+    return this.tn < this.e.s.U + 250;
   }
-  get _i() {
-    const {lt: counted} = this;
-    const isCurrent = counted && counted.expiry === this.e.W(this.at)?.expires_at;
-    return isCurrent ? counted.endsAt - now() : this.sn;
+  get Ri() {
+    const {ct: counted} = this;
+    const isCurrent = counted && counted.expiry === this.e.F(this.at)?.expires_at;
+    return isCurrent ? counted.endsAt - now() : this.tn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.ni ?? (key.exists && !this.nn ? this._i : 1 / 0);
+    const kept = key.ri ?? (key.exists && !this.sn ? this.Ri : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2732,19 +2735,19 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Ri() {
-    if (this.br || !this.self) return;
-    this.br = !0;
+  Mi() {
+    if (this.wr || !this.self) return;
+    this.wr = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.L(key => key.Rs(holder.peer, this.e.self) && !this.nn && this.bind(key, key.x()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.L(key => key.Rs(holder.peer, this.e.self) && !this.sn && this.bind(key, key.x()));
   }
   L(run) {
     const {e: core, at} = this;
-    const fence = core.se.get(placeId(at));
+    const fence = core.te.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
-      key.entry === core.W(at) && (this.c = sent = {
-        Ei: key.entry?.rev,
+      key.entry === core.F(at) && (this.c = sent = {
+        _i: key.entry?.rev,
         O: now(),
         endsAt: now() + ttl
       }, queueMicrotask(this.follow));
@@ -2759,7 +2762,7 @@ var Claim = class {
   get self() {
     return this.e.t.peers.get(this.e.self ?? "");
   }
-  wr(entry) {
+  kr(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2773,8 +2776,8 @@ var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.sta
 
 var Watch = class {
   constructor(options = {}) {
-    this.Re = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.Re;
+    this._e = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this._e;
     const lists = [ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ];
     const valid = lists.every(Array.isArray) && "count" === (peers ?? "count") && "own" === (locks ?? "own");
     if (!valid || Object.keys(unknown).length) {
@@ -2800,7 +2803,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.rn = patterns, this.Xs = !!interval2, this.hello = {
+    }), this.nn = patterns, this.Qs = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -2812,21 +2815,21 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.rn || !!matches(this.rn[at.store], at.key);
+    return !this.nn || !!matches(this.nn[at.store], at.key);
   }
-  on(at) {
+  rn(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  Qt(topic) {
-    if (!matches(this.Re.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  Gt(topic) {
+    if (!matches(this._e.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  kr() {
-    if (this.Re.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  Or() {
+    if (this._e.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Mi() {
-    this.kr(), this.Qt("~presence");
+  Ai() {
+    this.Or(), this.Gt("~presence");
   }
 };
 
@@ -2853,7 +2856,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Oi: warned2} = core;
+  const {xi: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -2876,13 +2879,13 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      $r: given => id = given
+      qr: given => id = given
     };
     connection.request({
       ...scope,
       do: "tally"
     }, options).catch(e => {
-      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.g("item" === scope.by ? core.Ut(e, "app_rules") : e), 
+      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.b("item" === scope.by ? core.Jt(e, "app_rules") : e), 
       isShown && stops.length && show()) : timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
     });
   };
@@ -2923,7 +2926,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.on(draft.d), draft;
+    return core.watch.rn(draft.d), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -2932,8 +2935,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.oi(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Dn(operation(verb, operand, options)));
+  const entries = prefix => (tx.ai(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Wn(operation(verb, operand, options)));
   const state = new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -2945,7 +2948,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.Ge = tx.Se = !0;
+      draft.He = tx.xe = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -2979,7 +2982,7 @@ var Store = class _Store {
     this.E = guards;
   }
   at(key) {
-    return this.e.watch.on(placeOf(this.p, key));
+    return this.e.watch.rn(placeOf(this.p, key));
   }
   get(key) {
     const {S: running} = this.e.o;
@@ -3007,14 +3010,14 @@ var Store = class _Store {
   }
   getState() {
     const {S: running} = this.e.o;
-    const version = this.e.Gs.get(this.p) ?? 0;
+    const version = this.e.Hs.get(this.p) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.xr(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Sr(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3030,14 +3033,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.o.S) return this.list(prefix).map(item2 => this.xr(item2, "value", item2.key));
-    const {tr: lists, sr: freshLists, nr: prefixLengths} = this.e;
+    if (this.e.o.S) return this.list(prefix).map(item2 => this.Sr(item2, "value", item2.key));
+    const {sr: lists, nr: freshLists, rr: prefixLengths} = this.e;
     const start = placeId({
       store: this.p,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Or = !0, freshLists.has(old)) return old;
+    if (this.xr = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3050,11 +3053,11 @@ var Store = class _Store {
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, p: store2} = this;
-    core.watch.on({
+    core.watch.rn({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Mn: byAge} = core.t;
+    const {entries, Rn: byAge} = core.t;
     const {S: running} = core.o;
     const start = placeId({
       store: store2,
@@ -3070,12 +3073,12 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.o.Ds(place);
-      const expires_at = draft ? draft.expiry(now() + core.s.me) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.Bn({
+      const draft = running ? running.keys.get(place) : core.o.Ws(place);
+      const expires_at = draft ? draft.expiry(now() + core.s.pe) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.Vn({
         store: store2,
         key
-      }) : running?.qt({
+      }) : running?.$t({
         store: store2,
         key
       });
@@ -3090,14 +3093,14 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  xr(holder, field, key) {
+  Sr(holder, field, key) {
     const {o: writer} = this.e;
     const tx = writer.S;
     const at = {
       store: this.p,
       key
     };
-    const value = tx.qt(at);
+    const value = tx.$t(at);
     return Object.defineProperty(holder, field, {
       get: () => (writer.S === tx && tx.$s(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
@@ -3106,10 +3109,10 @@ var Store = class _Store {
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Sr(`key ${place}`, () => listener(this.get(key)));
+    return this.Pr(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Sr(`store ${this.p}`, listener), this.e.i(`metadata ${this.p}`, () => this.Or && listener()) ];
+    const stops = [ this.Pr(`store ${this.p}`, listener), this.e.i(`metadata ${this.p}`, () => this.xr && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -3119,7 +3122,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Sr(topic, listener) {
+  Pr(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3137,7 +3140,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      const taken = await this.L(key, tx => options.absent && tx.si() || tx.set(own, how), options, !options.absent);
+      const taken = await this.L(key, tx => options.absent && tx.ni() || tx.set(own, how), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
@@ -3159,27 +3162,27 @@ var Store = class _Store {
     }, options);
   }
   add(key, by, options) {
-    return this.Xt("add", key, by, options);
+    return this.Qt("add", key, by, options);
   }
   append(key, items, options) {
-    return this.Xt("append", key, items, options);
+    return this.Qt("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.Xt("remove", key, items, options);
+    return this.Qt("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.Xt("update", key, fields, options);
+    return this.Qt("update", key, fields, options);
   }
-  Xt(verb, key, operand, options) {
+  Qt(verb, key, operand, options) {
     return this.n(async () => {
       const at = placeOf(this.p, key);
       const op = operation(verb, operand, {
         ...options,
         while: void 0
       });
-      const fence = this.se().get(placeId(at));
-      const value = await this.dt(tx => tx.add(tx.key(at, fence).Dn(op)), options, {
-        fe: !0
+      const fence = this.te().get(placeId(at));
+      const value = await this.lt(tx => tx.add(tx.key(at, fence).Wn(op)), options, {
+        ue: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
@@ -3188,13 +3191,13 @@ var Store = class _Store {
     return this.n(() => {
       const at = placeOf(this.p, key);
       const place = placeId(at);
-      const fence = this.se().get(place);
-      return this.dt(tx => run(tx.key(at, fence)), options, {
-        un: isBlind2 ? place : void 0
+      const fence = this.te().get(place);
+      return this.lt(tx => run(tx.key(at, fence)), options, {
+        ln: isBlind2 ? place : void 0
       });
     });
   }
-  dt(run, options, traits) {
+  lt(run, options, traits) {
     const how = {
       ...options,
       defaultDeadline: options?.defaultDeadline ?? this.e.defaultDeadline
@@ -3205,9 +3208,9 @@ var Store = class _Store {
       Yt: precondition(options?.while, key => this.at(key), this.e)
     });
   }
-  se() {
-    const fences = new Map(this.e.se);
-    for (const {at, fence, _e: loss, Ti: hasEnded} of this.E ?? []) {
+  te() {
+    const fences = new Map(this.e.te);
+    for (const {at, fence, Ee: loss, Ei: hasEnded} of this.E ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3216,12 +3219,12 @@ var Store = class _Store {
   n(make) {
     return Answer.of((resolve, reject) => {
       make().then(resolve, reject);
-    }, e => this.e.g(e));
+    }, e => this.e.b(e));
   }
   transact(change, options) {
     return this.n(() => {
-      const fences = this.se();
-      return this.dt(tx => {
+      const fences = this.te();
+      return this.lt(tx => {
         const [state, more] = txArguments(this.e, tx, this.p, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
@@ -3232,7 +3235,7 @@ var Store = class _Store {
     if (this.E) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.Hs.get(placeId(at)) ?? core.Hs.set(placeId(at), new Claim(core, at, make => this.n(make)));
+    return core.Us.get(placeId(at)) ?? core.Us.set(placeId(at), new Claim(core, at, make => this.n(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, p: storeName, defaults} = this;
@@ -3245,10 +3248,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.n(() => locks.gr(this.Pr(key), run, options, !1));
+    return this.n(() => locks.vr(this.jr(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.n(() => this.locks.gr(this.Pr(key), lock => work(lock), options, !0));
+    return this.n(() => this.locks.vr(this.jr(key), lock => work(lock), options, !0));
   }
   breakLock(key, options) {
     return this.n(async () => {
@@ -3267,7 +3270,7 @@ var Store = class _Store {
       }
     });
   }
-  Pr(key) {
+  jr(key) {
     const at = this.at(key);
     const isHeld = this.E?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -3320,39 +3323,39 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      Cn: token => {
+      jn: token => {
         const saved = savedFor(token);
         return saved && !equal(saved.self, self) && core.a("self differs"), saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.A = self, this.ln = copy({
+    this.M = self, this.cn = copy({
       name: options.name,
       ref,
       data
-    }), this.hn = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.an = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.i("complete", () => resolve(this)), core.i("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Vt = void 0)), 
-    this.cn = watchPage(name, core, self), core.i("self differs", () => this.jr({
+    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Nt = void 0)), 
+    this.hn = watchPage(name, core, self), core.i("self differs", () => this.Cr({
       name: "",
       data: null,
-      ...this.ln
+      ...this.cn
     }).catch(() => {}));
   }
   get status() {
     return this.e.s.status;
   }
   get error() {
-    return this.e.s.ae;
+    return this.e.s.oe;
   }
   get saving() {
-    return this.e.o.Ft > 0;
+    return this.e.o.Wt > 0;
   }
   countDraft(change) {
-    this.e.o.Ns(change);
+    this.e.o.Ds(change);
   }
-  holdWrites() {
-    return this.e.o.holdWrites();
+  setConnectCheck(check) {
+    this.e.s.wn = check;
   }
   onSaving(listener) {
     return this.e.i("saving", listener);
@@ -3361,10 +3364,10 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.Qs ?? 0;
+    return this.e.Gs ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.s.me);
+    return Math.round(now() + this.e.s.pe);
   }
   onStatus(listener) {
     return this.e.i("status", listener);
@@ -3379,25 +3382,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Cr().peers;
+    return this.Tr().peers;
   }
   get others() {
-    return this.e.watch.kr(), this.Cr().others;
+    return this.e.watch.Or(), this.Tr().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.t.peers.size;
   }
-  Cr() {
-    const {zt: version, t: replica} = this.e;
-    if (this.an?.version !== version) {
+  Tr() {
+    const {Bt: version, t: replica} = this.e;
+    if (this.on?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.an = {
+      this.on = {
         version,
         peers,
-        others: peers.filter(p => this.e.ar(p))
+        others: peers.filter(p => this.e.hr(p))
       };
     }
-    return this.an;
+    return this.on;
   }
   get self() {
     return this.e.t.peers.get(this.e.self);
@@ -3412,7 +3415,7 @@ var Room = class extends Store {
     return this.e.t.session;
   }
   allEntries() {
-    const {entries, Mn: byAge} = this.e.t;
+    const {entries, Rn: byAge} = this.e.t;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3422,29 +3425,29 @@ var Room = class extends Store {
     return this.e.i("snapshot", listener);
   }
   setSelf(self) {
-    return this.n(() => this.jr(self));
+    return this.n(() => this.Cr(self));
   }
-  async jr(self) {
+  async Cr(self) {
     const own = copy(self, "self");
-    Object.assign(this.ln, own), await ask(this.e, {
+    Object.assign(this.cn, own), await ask(this.e, {
       ...own,
       do: "set_self"
-    }), Object.assign(this.A, own);
+    }), Object.assign(this.M, own);
   }
   auth(token) {
     return this.n(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
-      const {Ve: tokens2} = this.e.s;
-      const before2 = tokens2.ie;
+      const {Ne: tokens2} = this.e.s;
+      const before2 = tokens2.re;
       const user = tokenUser(token);
-      "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.ie = token);
+      "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.re = token);
       const {role} = await ask(this.e, {
         do: "auth",
         token: token.trim()
       }).catch(e => {
-        throw "never" === e.retry && tokens2.ie === token && (tokens2.ie = before2), e;
+        throw "never" === e.retry && tokens2.re === token && (tokens2.re = before2), e;
       });
-      return "string" == typeof before2 && (tokens2.ie = token), role;
+      return "string" == typeof before2 && (tokens2.re = token), role;
     });
   }
   end() {
@@ -3486,8 +3489,8 @@ var Room = class extends Store {
         to,
         echo
       };
-      if (!ephemeral) return this.dt(tx => tx.add(op), rest);
-      refuseWhile(rest), this.e.s.vt({
+      if (!ephemeral) return this.lt(tx => tx.add(op), rest);
+      refuseWhile(rest), this.e.s.gt({
         ...op,
         ephemeral
       });
@@ -3495,10 +3498,10 @@ var Room = class extends Store {
   }
   onMessage(topic, listener) {
     const {e: core} = this;
-    core.watch.Qt(topic);
-    const missed = [ ...core.Vt ?? [] ].filter(m => m[0] === topic);
+    core.watch.Gt(topic);
+    const missed = [ ...core.Nt ?? [] ].filter(m => m[0] === topic);
     const catchUp = () => {
-      for (;missed.length; ) core.Vt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
+      for (;missed.length; ) core.Nt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
     };
     queueMicrotask(catchUp);
     const stops = [ catchUp, listener ].map(f => core.i(`message ${topic}`, f));
@@ -3507,22 +3510,22 @@ var Room = class extends Store {
     };
   }
   messages(topic) {
-    return this.e.watch.Qt(topic), this.e.t.Ct(topic);
+    return this.e.watch.Gt(topic), this.e.t.Ct(topic);
   }
   keptTopics() {
     return [ ...this.e.t.X ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.t.ce.has(topic);
+    return this.e.t.he.has(topic);
   }
   loadOlder(topic, limit) {
     return this.n(() => loadOlder(this.e, topic, limit));
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.Qt(topic);
+    core.watch.Gt(topic);
     const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.i(event, listener));
-    return this.ready.then(() => core.B.includes("kept_messages") || core.g(core.Ht("kept_messages")), () => {}), 
+    return this.ready.then(() => core.V.includes("kept_messages") || core.b(core.Ut("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
@@ -3532,27 +3535,27 @@ var Room = class extends Store {
         topic,
         message: id
       });
-      await this.dt(tx => tx.add(op), options).catch(e => {
-        throw this.e.Ut(e, "kept_messages");
+      await this.lt(tx => tx.add(op), options).catch(e => {
+        throw this.e.Jt(e, "kept_messages");
       });
     });
   }
   setPresence(value) {
-    this.hn.set(value);
+    this.an.set(value);
   }
   get presence() {
-    return this.e.watch.Mi(), this.hn.others;
+    return this.e.watch.Ai(), this.an.others;
   }
   onPresence(listener) {
     return this.e.i("presence", listener);
   }
   giveUp() {
     const {s: connection} = this.e;
-    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.ae ?? unreachable(connection.options.servers)), 
-    this.cn();
+    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.oe ?? unreachable(connection.options.servers)), 
+    this.hn();
   }
   async leave() {
-    this.e.o.C = roomLeft, await this.e.cr(this.e.o.ki()), this.e.m.end(!0), this.cn(), 
+    this.e.o.C = roomLeft, await this.e.lr(this.e.o.Oi()), this.e.m.end(!0), this.hn(), 
     await this.e.s.leave();
   }
 };

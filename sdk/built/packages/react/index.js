@@ -41,54 +41,8 @@ function createClockHooks(useRoom) {
 var timeLeft = (room, endsAt) => Math.max(0, (endsAt ?? 0) - room.time) || 0;
 
 // src/lock-hooks.ts
-import { ConclaveError as ConclaveError2 } from "../client/index.js";
-import { useCallback as useCallback3, useEffect as useEffect2, useMemo as useMemo2, useRef, useState, useSyncExternalStore as useSyncExternalStore3 } from "react";
-
-// src/write-hold.ts
 import { ConclaveError } from "../client/index.js";
-
-// src/unload-warning.ts
-function warnBeforeUnload(room) {
-  const warn = (e) => {
-    if (!room.saving) return;
-    e.preventDefault();
-    e.returnValue = true;
-  };
-  if (typeof document !== "undefined") globalThis.addEventListener?.("beforeunload", warn);
-  return () => globalThis.removeEventListener?.("beforeunload", warn);
-}
-
-// src/write-hold.ts
-var latest = /* @__PURE__ */ new WeakMap();
-var WriteHold = class {
-  constructor(room, tokenKey) {
-    this.room = room;
-    this.tokenKey = tokenKey;
-    /** The result of the latest call of the token function under this key. */
-    __publicField(this, "response");
-    __publicField(this, "finish");
-    __publicField(this, "stopWarning");
-    __publicField(this, "drafts", /* @__PURE__ */ new Set());
-    this.finish = room.holdWrites();
-    this.stopWarning = warnBeforeUnload(room);
-    latest.set(room, this);
-  }
-  /**
-   * Ties a draft, which becomes a write only later, to the room's latest hold. `reject` is called if the hold ends
-   * without confirming the user.
-   */
-  static addDraft(room, reject) {
-    latest.get(room)?.drafts.add(reject);
-  }
-  /** Sends the writes if they are known to be those of the room's user, and fails them otherwise. */
-  end(isSameUser) {
-    const message = "tokenKey has changed, and no token has shown that the user is still the same";
-    this.finish(isSameUser ? void 0 : new ConclaveError("unauthenticated", message));
-    this.stopWarning();
-    if (latest.get(this.room) === this) latest.delete(this.room);
-    if (!isSameUser) for (const reject of this.drafts) reject();
-  }
-};
+import { useCallback as useCallback3, useEffect as useEffect2, useMemo as useMemo2, useRef, useState, useSyncExternalStore as useSyncExternalStore3 } from "react";
 
 // src/editor.ts
 var idleTimeout = 6e4;
@@ -130,12 +84,10 @@ var Editor = class {
       this.held?.releaseIfDone();
     });
     __publicField(this, "dismiss", () => this.set({ rejected: void 0 }));
-    __publicField(this, "rejectForOtherUser", () => this.reject(true));
   }
   type(text) {
     if (this.state.draft === void 0) this.replaceable = /* @__PURE__ */ new Set([asText(this.store.get(this.key))]);
     this.set({ draft: text });
-    WriteHold.addDraft(this.room, this.rejectForOtherUser);
     this.held?.write(text);
     this.focus();
   }
@@ -147,7 +99,8 @@ var Editor = class {
     for (const listener of this.listeners) listener();
   }
   /** If the field has gone, or goes with its room, nobody sees `rejected`. The console then reports the loss. */
-  reject(mayBeUnseen = !this.listeners.size || this.room.status === "closed" && !this.room.error) {
+  reject() {
+    const mayBeUnseen = !this.listeners.size || this.room.status === "closed" && !this.room.error;
     const { draft, rejected } = this.state;
     if (draft !== void 0 && mayBeUnseen) {
       console.error(`Conclave: what was typed for the key ${JSON.stringify(this.key)} could not be saved`);
@@ -324,23 +277,23 @@ function createLockHooks(useRoom) {
       },
       [room, key, method]
     );
-    const latest2 = useCallback3(
+    const latest = useCallback3(
       () => current.current?.room === room && current.current.key === key ? current.current.handle : void 0,
       [room, key]
     );
     const held = useCallback3(() => {
-      if (method !== "fenced") throw new ConclaveError2("bad_request", "held() needs useLock(key, { fenced: true })");
-      const handle = latest2();
-      if (!handle) throw new ConclaveError2("stale_fence", `the lock of ${key} is not held`);
+      if (method !== "fenced") throw new ConclaveError("bad_request", "held() needs useLock(key, { fenced: true })");
+      const handle = latest();
+      if (!handle) throw new ConclaveError("stale_fence", `the lock of ${key} is not held`);
       return handle;
-    }, [latest2, key, method]);
+    }, [latest, key, method]);
     useEffect2(() => release, [release, room, key]);
     return {
       mine: state === "mine",
       waiting: state === "waiting",
       holder,
       get handle() {
-        const handle = state === "mine" ? taken?.handle : latest2();
+        const handle = state === "mine" ? taken?.handle : latest();
         if (!handle) emptyHandle.current ?? (emptyHandle.current = "read");
         return handle;
       },
@@ -396,11 +349,11 @@ import { useCallback as useCallback4, useEffect as useEffect3, useRef as useRef2
 function createMessageHooks(useRoom) {
   function useMessage(topic, listener) {
     const room = useRoom();
-    const latest2 = useRef2(listener);
+    const latest = useRef2(listener);
     useEffect3(() => {
-      latest2.current = listener;
+      latest.current = listener;
     });
-    useEffect3(() => room.onMessage(topic, (data, from) => latest2.current(data, from)), [room, topic]);
+    useEffect3(() => room.onMessage(topic, (data, from) => latest.current(data, from)), [room, topic]);
   }
   function useMessages(topic) {
     const room = useRoom();
@@ -512,7 +465,7 @@ function createPeerHooks(useRoom) {
 }
 
 // src/provider.tsx
-import { ConclaveError as ConclaveError4, openRoom as openRoom2 } from "../client/index.js";
+import { ConclaveError as ConclaveError3, openRoom as openRoom2 } from "../client/index.js";
 import {
   createContext,
   useContext,
@@ -525,7 +478,7 @@ import {
 } from "react";
 
 // src/managed-room.ts
-import { ConclaveError as ConclaveError3, openRoom } from "../client/index.js";
+import { ConclaveError as ConclaveError2, openRoom } from "../client/index.js";
 
 // src/claims.ts
 import { tokenUser } from "../client/index.js";
@@ -547,9 +500,12 @@ function sameGrants(a, b) {
 }
 
 // src/request.ts
-function samePlace(a, b) {
+function sameRoom(a, b) {
   const servers = ({ options }) => String(options.servers).split(",").sort().join();
-  return a.room === b.room && servers(a) === servers(b) && a.options.ref === b.options.ref && !a.options.observe === !b.options.observe && sameJSON(a.options.watch, b.options.watch);
+  return a.room === b.room && servers(a) === servers(b);
+}
+function samePlace(a, b) {
+  return sameRoom(a, b) && a.options.ref === b.options.ref && !a.options.observe === !b.options.observe && sameJSON(a.options.watch, b.options.watch);
 }
 function sameSettings(a, b) {
   const fixed = ["defaults", "profile", "lasting", "grace", "linger", "keep", "deadline", "heartbeatTimeout"];
@@ -558,7 +514,6 @@ function sameSettings(a, b) {
 function sameJSON(a, b) {
   return a === b || JSON.stringify(a) === JSON.stringify(b);
 }
-var isEmptyKey = (key) => /^(undefined|null|false|[ ,./:_|-])*$/.test(String(key));
 var awaitsToken = ({ options }) => "token" in options && !options.token;
 
 // src/managed-room.ts
@@ -578,11 +533,10 @@ var ManagedRoom = class {
     __publicField(this, "unverified", false);
     /** No provider uses the room now. It may stay open for its waiting writes, but only as the same user. */
     __publicField(this, "released", false);
-    /**
-     * The provider has unmounted, or has moved on to another `tokenKey`. Anybody may be logged in now, so a new call of
-     * the token function cannot show whose the waiting writes are.
-     */
-    __publicField(this, "orphaned", false);
+    /** For a released room: reports whether the person who has used it is known to be still logged in. */
+    __publicField(this, "hasSameLogin", () => true);
+    /** Released rooms of the same name. This room connects only when their waiting writes have ended. */
+    __publicField(this, "predecessors", []);
     /** While the token is loading: an observer without a token, which finds out whether the servers need one. */
     __publicField(this, "probe");
     /** Called when one of the fields above changes. */
@@ -604,12 +558,6 @@ var ManagedRoom = class {
     __publicField(this, "syncing", false);
     __publicField(this, "tokenChecks", 0);
     __publicField(this, "checkingToken", false);
-    /** Set from a change of `tokenKey` until the token function has shown who the user is. */
-    __publicField(this, "hold");
-    /** During a hold: the last `tokenKey` whose writes were not held. An empty key does not replace it. */
-    __publicField(this, "keyBeforeHold");
-    /** Writes were made under an earlier `tokenKey` before the room had any token, so their user is unknown. */
-    __publicField(this, "hasUnownedWrites", false);
     /** Resumes the latest call of the room's token function, which waits for `update`. Earlier calls have timed out. */
     __publicField(this, "resume");
     const { options } = request;
@@ -617,11 +565,11 @@ var ManagedRoom = class {
     if (typeof options.token === "string") this.token = options.token || void 0;
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() });
     Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
+    const internal = this.room;
+    internal.setConnectCheck(() => this.reasonToWait());
     this.room.ready.then(
       () => {
         this.ready = true;
-        this.hasUnownedWrites = false;
-        if (!this.token) this.endHold(true);
         void this.sync();
         this.onChange();
       },
@@ -632,7 +580,7 @@ var ManagedRoom = class {
       const isNoToken = error?.code === "unauthenticated" && /^(missing|malformed)$/.test(String(error.details.reason));
       const { token } = this.request.options;
       if (!isNoToken || !token || typeof token === "function" || this.ready) return;
-      this.refuse(new ConclaveError3("unauthenticated", "token: this is not a JSON Web Token", "never", error.details));
+      this.refuse(new ConclaveError2("unauthenticated", "token: this is not a JSON Web Token", "never", error.details));
       void this.room.leave();
     });
   }
@@ -645,66 +593,37 @@ var ManagedRoom = class {
   /** Reports whether this room and the other one are known to belong to different users. */
   hasOtherUserThan(other) {
     if (this.request.options.ref !== other.request.options.ref) return true;
-    if (!this.token) return !Object.is(this.request.tokenKey, other.request.tokenKey);
-    return !!other.token && !sameUser(this.token, other.token);
+    if (this.lacksUser) return !Object.is(this.request.tokenKey, other.request.tokenKey);
+    return !!other.token && !this.isOwnUser(other.token);
   }
   /** The room has no token yet, and connects when it gets one. */
   get waitsForToken() {
     return awaitsToken(this.request) && !this.joinsWithoutToken;
   }
-  /** Holds back new writes if `tokenKey` has changed. Call it before the effects of the children, which may write. */
-  holdWritesFor({ options, tokenKey }) {
-    const before = (this.hold ?? this.request).tokenKey;
-    if (!this.started || this.left || Object.is(tokenKey, before)) return;
-    const isUnowned = !this.token && !this.hold && !!before && !isEmptyKey(before) && this.room.saving;
-    if (!this.hold && (this.keyBeforeHold === void 0 || !isEmptyKey(before))) this.keyBeforeHold = before;
-    if (!this.hold && isEmptyKey(tokenKey) && this.room.status === "connected") return;
-    if (this.hold && this.token && Object.is(tokenKey, this.keyBeforeHold)) this.hold.response = void 0;
-    this.abandonHold();
-    const joinedWithoutToken = this.ready && !this.token;
-    if (typeof options.token !== "function" || joinedWithoutToken) return;
-    this.hasUnownedWrites || (this.hasUnownedWrites = isUnowned && !this.waitsForToken);
-    this.tokenChecks++;
-    this.hold = new WriteHold(this.room, tokenKey);
-    if (this.orphaned) void this.checkToken();
-  }
-  /**
-   * Called when the app has moved on to another `tokenKey`. From now on, the token function says nothing about the
-   * user of the held writes, so they fail unless a call that is already running confirms the user.
-   */
-  abandonHold() {
-    const { hold } = this;
-    if (!hold) return;
-    this.hold = void 0;
-    void Promise.resolve(hold.response).then((token) => {
-      if (!this.hasUnownedWrites) this.token ?? (this.token = token);
-      hold.end(!!token && this.isOwnUser(token));
-    });
+  /** The room needs a token to know its user, and has never had one. */
+  get lacksUser() {
+    return !!this.request.options.token && !this.token && !this.ready;
   }
   /** Applies the props of a committed render, which `serves` has accepted. */
   update(request) {
     const { token } = request.options;
-    const isNewHold = this.hold && !this.hold.response;
-    const recheck = isNewHold || this.started && !Object.is(request.tokenKey, this.request.tokenKey);
+    const recheck = this.started && !Object.is(request.tokenKey, this.request.tokenKey);
     this.request = request;
     if (this.waitsForToken && !this.probed) this.probeServers();
     this.started = true;
-    this.released = this.orphaned = false;
+    this.released = false;
     if (typeof token === "function") {
       if (recheck) void this.checkToken();
     } else {
       this.tokenChecks++;
       this.unverified = this.checkingToken = false;
       this.token = token || void 0;
-      this.endHold(!!token);
     }
     this.unblock();
     void this.sync();
   }
   /** Applies the props of a provider that takes this room over. Its token function may be for another user. */
   takeOver(request) {
-    this.orphaned = false;
-    this.holdWritesFor(request);
     this.request = request;
     this.unverified = typeof request.options.token === "function";
     if (this.unverified) void this.checkToken();
@@ -712,19 +631,32 @@ var ManagedRoom = class {
   leave() {
     if (this.left) return;
     this.left = true;
-    this.endHold(false);
     void this.probe?.leave();
     void this.room.leave();
     this.onChange();
   }
-  endHold(isSameUser) {
-    const { hold } = this;
-    this.hold = void 0;
-    hold?.end(isSameUser);
+  /** Says why the room must not connect yet, which would send its waiting writes. */
+  reasonToWait() {
+    if (this.token && this.checkingToken && !this.unverified && this.room.saving) {
+      return "tokenKey has changed, and the token function has not yet confirmed the user";
+    }
+    this.predecessors = this.predecessors.filter((old) => old.released && old.room.saving);
+    for (const old of this.predecessors) old.connectWith(this.request);
+    return this.predecessors.length ? "earlier writes to this room are being saved" : void 0;
+  }
+  /** Connects now with the `token` prop of a later provider, because the room's own may no longer work. */
+  connectWith({ options: { token } }) {
+    const source = typeof token === "string" ? () => token : token;
+    if (token) this.request = { ...this.request, options: { ...this.request.options, token: source } };
+    this.room.wake();
   }
   /** Reports whether a token may send the writes that are waiting. */
   isOwnUser(token) {
-    return !this.hasUnownedWrites && (!this.token || sameUser(this.token, token));
+    return !this.token || sameUser(this.token, token);
+  }
+  /** A call of the token function could now name anybody, and there is no earlier token to compare it with. */
+  get mayGetStranger() {
+    return this.released && this.lacksUser && !this.hasSameLogin();
   }
   refuse(error) {
     if (this.left) return;
@@ -745,21 +677,16 @@ var ManagedRoom = class {
   async nextToken() {
     if (!this.started || this.waitsForToken) await new Promise((resume) => this.resume = resume);
     const { token } = this.request.options;
-    if (this.orphaned && typeof token === "function" && !this.token && !this.ready) {
-      this.leave();
-      throw new Error("the provider has gone before a token has shown who the user is");
-    }
     const checks = this.tokenChecks;
-    const isForFirstKey = !this.hasUnownedWrites;
+    const mayBeStranger = this.mayGetStranger;
     const next = typeof token === "function" ? await token() : token || void 0;
     if (typeof token === "function" && typeof this.request.options.token !== "function") return this.nextToken();
     if (next && typeof next === "string") {
       const isCurrent = checks === this.tokenChecks;
-      if (isForFirstKey) this.hasUnownedWrites = false;
-      const mayChangeUser = isCurrent && !this.released && !this.unverified && !this.hold;
-      if (this.hasUnownedWrites || !mayChangeUser && !this.isOwnUser(next)) {
+      const mayChangeUser = isCurrent && !this.released && !this.checkingToken;
+      if (mayBeStranger && !this.token || !mayChangeUser && !this.isOwnUser(next)) {
         this.leave();
-        throw new Error("the token is that of another user");
+        throw new Error("the token may be that of another user");
       }
       this.tried = next;
       this.presented = this.presented && !sameGrants(this.presented, next) ? "uncertain" : next;
@@ -799,26 +726,20 @@ var ManagedRoom = class {
     let late;
     const call = () => callWithTimeout(this.request.options.token, (token) => late ?? (late = token));
     while (isCurrent()) {
-      const response = this.orphaned ? void 0 : late ? Promise.resolve(late) : call();
-      if (this.hold) this.hold.response = response;
-      const token = await response;
+      if (this.mayGetStranger) return void (this.checkingToken = false);
+      const token = late ?? await call();
       if (!isCurrent()) return;
-      if (token && !this.isOwnUser(token)) return this.leave();
-      if (token) this.endHold(true);
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave();
       if (token) {
         this.token = token;
         this.unverified = this.checkingToken = false;
+        if (this.room.status !== "connected") this.room.wake();
         void this.sync();
         return this.onChange();
       }
       this.retired = this.unverified && !!this.request.optional;
       if (this.retired) return this.onChange();
       await new Promise((resolve) => setTimeout(resolve, tokenRetryDelay));
-      if (!isCurrent() || !this.orphaned || !this.hold) continue;
-      const { hold } = this;
-      this.hold = new WriteHold(this.room, hold.tokenKey);
-      hold.end(false);
     }
   }
   /** Sends what has changed in the props. The token goes first, because it may determine the name. */
@@ -872,11 +793,23 @@ function callWithTimeout(getToken, onToken) {
   });
 }
 
+// src/unload-warning.ts
+function warnBeforeUnload(room) {
+  const warn = (e) => {
+    if (!room.saving) return;
+    e.preventDefault();
+    e.returnValue = true;
+  };
+  if (typeof document !== "undefined") globalThis.addEventListener?.("beforeunload", warn);
+  return () => globalThis.removeEventListener?.("beforeunload", warn);
+}
+
 // src/room-slot.ts
 var leaveDelay = 1e3;
 var commitTimeout = 1e4;
 var idle = /* @__PURE__ */ new Map();
 var owners = /* @__PURE__ */ new WeakMap();
+var tokenKeys = /* @__PURE__ */ new Map();
 function keep(managed) {
   idle.get(managed)?.();
   idle.delete(managed);
@@ -970,6 +903,9 @@ var RoomSlot = class {
       if (before) this.earlier.add(before);
       this.earlier.delete(managed);
       this.current = managed;
+      if (!owners.has(managed)) {
+        managed.predecessors = [...idle.keys()].filter((old) => old.released && sameRoom(old.request, request));
+      }
       if (managed === this.prepared) this.prepared = void 0;
     }
     this.stopWatching?.();
@@ -977,19 +913,19 @@ var RoomSlot = class {
     keep(managed);
     managed.onChange = this.rerender;
     owners.set(managed, this);
+    tokenKeys.set(this, request.tokenKey);
     managed.update(request);
     for (const old of this.earlier) {
-      old.orphaned = !Object.is(old.request.tokenKey, request.tokenKey);
       if (!old.left && !isLogout && !old.hasOtherUserThan(managed)) continue;
       this.earlier.delete(old);
-      old.orphaned = true;
+      old.hasSameLogin = () => false;
       if (!old.left) leaveAfter(leaveDelay, old);
     }
     if (managed !== before) this.rerender();
   }
   /** Called when the provider is unmounted or hidden. From then on, it notices no change of user. */
   unmount() {
-    for (const managed of [this.current, ...this.earlier]) if (managed) managed.orphaned = true;
+    tokenKeys.delete(this);
     this.release();
   }
   /** Lets go of the room. It is left once its writes have ended, unless this provider or another one acquires it. */
@@ -997,6 +933,8 @@ var RoomSlot = class {
     const managed = this.current;
     if (!managed || managed.left) return;
     managed.released = true;
+    const { tokenKey } = managed.request;
+    managed.hasSameLogin = () => [...tokenKeys].some(([slot, key]) => key === tokenKey && (slot === this || key != null));
     if (managed.waitsForToken) leaveAfter(leaveDelay, managed);
     else leaveWhenSaved(managed);
     const leaveIfClosed = () => managed.room.status === "closed" && !managed.refusal && managed.leave();
@@ -1004,7 +942,7 @@ var RoomSlot = class {
     leaveIfClosed();
   }
   takeOver(request) {
-    const managed = [...idle.keys()].find((managed2) => canTakeOver(managed2, request));
+    const managed = [...idle.keys()].find((managed2) => !managed2.lacksUser && canTakeOver(managed2, request));
     if (!managed) return void 0;
     owners.get(managed)?.lose(managed);
     managed.takeOver(request);
@@ -1037,7 +975,6 @@ function createProvider() {
     useSyncExternalStore5(subscribeToNothing, find, find);
     useInsertionEffect(() => slot.enterTree(), [slot]);
     useInsertionEffect(() => slot.retain(managed), [slot, managed]);
-    useInsertionEffect(() => managed?.holdWritesFor(request));
     useCommitEffect(() => slot.cancelLeave(managed), [slot, managed]);
     useEffect4(() => slot.acquire(request));
     useEffect4(() => () => slot.unmount(), [slot]);
@@ -1052,7 +989,7 @@ function createProvider() {
   }
   function useRoom() {
     const room = useContext(Context);
-    if (!room) throw new ConclaveError4("bad_request", "this component is not inside of a RoomProvider");
+    if (!room) throw new ConclaveError3("bad_request", "this component is not inside of a RoomProvider");
     return room;
   }
   return { RoomProvider, useRoom };
