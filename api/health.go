@@ -56,8 +56,21 @@ func (s *Server) getLive(c *gin.Context, _ *web.Input) error {
 
 // getReady answers /readyz: whether this node can serve clients, and if not, why. Only operators are told why.
 func (s *Server) getReady(c *gin.Context, _ *web.Input) error {
+	s.awaitNextLeader()
 	s.answerReady(c, s.whyNotReady())
 	return nil
+}
+
+// handOverTime is how long a node may be without a leader before a probe says so. Probes often time out after a second.
+const handOverTime = 500 * time.Millisecond
+
+// awaitNextLeader waits if the node has only just lost its leader. A leader that lacks CPU time hands over, and some
+// proxies take a node out of service after a single failed probe.
+func (s *Server) awaitNextLeader() {
+	since := s.node.NoLeaderSince()
+	for time.Since(since) < handOverTime && !s.node.NoLeaderSince().IsZero() {
+		time.Sleep(handOverTime / 20)
+	}
 }
 
 // getStatus answers /statusz, for uptime checkers: like /readyz, but it also fails while service or data is at risk.

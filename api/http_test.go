@@ -229,6 +229,28 @@ func testServer_health(t *testing.T) {
 	}
 }
 
+func TestServer_staysReadyWhileLeadershipChangesHands(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, Config{})
+		setLeaderless := func(since time.Time, reasons ...string) {
+			s.store.mu.Lock()
+			defer s.store.mu.Unlock()
+			s.store.leader, s.store.reasons = since, reasons
+		}
+		setLeaderless(time.Now(), "no leader")
+		time.AfterFunc(handOverTime/2, func() { setLeaderless(time.Time{}) })
+		s.do("GET", "/readyz", "").want(200)
+
+		lost := time.Now()
+		setLeaderless(lost, "no leader")
+		s.do("GET", "/readyz", "").want(503)
+		s.do("GET", "/readyz", "").want(503)
+		if took := time.Since(lost); took != handOverTime {
+			t.Errorf("two probes took %v", took)
+		}
+	})
+}
+
 func TestServer_readyUntilItCloses(t *testing.T) { memnet.Bubble(t, testServer_readyUntilItCloses) }
 
 func testServer_readyUntilItCloses(t *testing.T) {
