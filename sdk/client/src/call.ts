@@ -1,4 +1,5 @@
 import { badRequest } from './errors.js'
+import type { Flight } from './flight.js'
 import type { Guard } from './lock.js'
 import type { Transaction } from './transaction.js'
 
@@ -46,8 +47,8 @@ export interface Call extends Traits {
   isStep?: boolean
   /** What its last run has thrown. The local copy may be outdated, so the error is final only after a response. */
   thrown?: [unknown]
-  /** Later transactions that may have been applied before it. If its next run uses one of their keys, it fails. */
-  overtakenBy?: Transaction[]
+  /** Later flights that may have been applied while this call was refused. See `mustPrecede`. */
+  overtakenBy?: Flight[]
   optimistic: boolean
   settled: boolean
   resolve(value: unknown): void

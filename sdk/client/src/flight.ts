@@ -44,9 +44,15 @@ export interface Packing {
   didSplit(): void
 }
 
-/** Reports whether a flight may still be applied after a later one: that one has only used keys, and different ones. */
-export const areIndependent = (earlier: Flight, { tx, calls }: Flight): boolean =>
-  !calls[0]?.sendAlone && tx.laterOps.every(isAtomicOperation) && !earlier.tx.overlaps(tx)
+/**
+ * Reports whether the function that has just run in `earlier` must not be applied after a later flight. Their order is
+ * irrelevant only if they use different keys, and the flight does nothing else, such as releasing a lock.
+ */
+export const mustPrecede = (earlier: Transaction, { tx, calls }: Flight): boolean =>
+  earlier.prefixCount + tx.prefixCount > 0 ||
+  [...earlier.touched].some(id => tx.keys.has(id)) ||
+  !tx.laterOps.every(isAtomicOperation) ||
+  calls.some(c => c.sendAlone)
 
 export const isAtomicOperation = (op?: Obj): boolean => /^(add|append|remove|update)$/.test(op?.do as string)
 

@@ -57,28 +57,17 @@ export const contentionError = (): ConclaveError =>
  * Decides which calls of a refused flight fail, which are repeated, and how those are grouped. It changes nothing.
  *
  * @param contention - The reading of the queue's contention clock.
- * @param isOvertaken - A later flight may have been applied, which a repeat of this one could undo.
  */
-export function judge(flight: Refused, e: ConclaveError, pace: Pace, contention = 0, isOvertaken = false): Verdict {
+export function judge(flight: Refused, e: ConclaveError, pace: Pace, contention = 0): Verdict {
   const open = flight.calls.filter(c => !c.settled)
   const isFinal = isAtomicRefusal(flight, e)
-  const isConflict = isOutdated(e) && !isFinal
-  const failAll = (error: ConclaveError): Verdict => ({ failures: [[open, error]], repeated: [], pace })
-  if (isOvertaken) {
-    if (!isFinal) return failAll(isConflict ? new ConclaveError(e.code, e.message, 'safe', e.details) : e)
-    const bad = condemned(flight, e)
-    const failures: Verdict['failures'] = [
-      [bad, e],
-      [without(open, bad), notApplied()],
-    ]
-    return { failures, repeated: [], pace }
-  }
-  if (isConflict) return afterConflict(flight, open, pace, contention)
+  if (isOutdated(e) && !isFinal) return afterConflict(flight, open, pace, contention)
   // A patch that was made on an outdated value can have the wrong type.
   if (e.retry === 'safe' || (e.code === 'wrong_type' && !isFinal && pace.retries < 3))
     return { failures: [], repeated: open, cause: 'retry', pace: { ...pace, retries: pace.retries + 1 } }
   const isOfAll = e.retry !== 'never' || e.code === 'session_ended' || e.code === 'unknown_outcome'
-  return isOfAll || flight.calls.length < 2 ? failAll(e) : afterRefusalOfOne(flight, open, e, pace)
+  if (isOfAll || flight.calls.length < 2) return { failures: [[open, e]], repeated: [], pace }
+  return afterRefusalOfOne(flight, open, e, pace)
 }
 
 function afterConflict(flight: Refused, open: Call[], pace: Pace, contention: number): Verdict {

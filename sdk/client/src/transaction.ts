@@ -160,9 +160,9 @@ export class Transaction {
     this.laterOps.push(op)
   }
 
-  /** Reports whether the other transaction may use one of these places. A prefix on either side counts as all keys. */
-  overlaps(other: Transaction, places: Iterable<string> = this.keys.keys()): boolean {
-    return [this, other].some(tx => tx.listed.size + tx.cleared.size) || [...places].some(id => other.keys.has(id))
+  /** How many prefixes the functions have listed or deleted. */
+  get prefixCount(): number {
+    return this.listed.size + this.cleared.size
   }
 
   /** A function needs the outcome of an earlier one, so they cannot be sent together. */
@@ -194,7 +194,7 @@ export class Transaction {
   }
 
   get size() {
-    return this.keys.size + this.laterOps.length + this.listed.size + this.cleared.size
+    return this.keys.size + this.laterOps.length + this.prefixCount
   }
 
   /** Whether the servers can leave out the computed values, which nobody needs. */

@@ -2,7 +2,7 @@ import { Answer } from './answer.js'
 import { type Call, type CallOptions, checkDeadline, isBlind, type Traits } from './call.js'
 import type { PatchOp } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
-import { areIndependent, type Flight, pack, type Run } from './flight.js'
+import { type Flight, mustPrecede, pack, type Run } from './flight.js'
 import { isRounded, type Obj, unsafe } from './json.js'
 import { contentionError, isOutdated, judge, notApplied, type Pace, waryCompany, without } from './refusal.js'
 import { mayBeApplied } from './requests.js'
@@ -41,6 +41,7 @@ const maxContention = 10_000
 const maxWaiting = 10_000
 /** Running all waiting writes again after each response takes quadratic time, so a longer queue avoids it. */
 const longQueue = 1000
+const changedByOthers = 'others have changed what this write depends on'
 
 /**
  * The queue of a room's writes. One transaction is under way at a time. What waits is run in order on the newest state,
@@ -145,7 +146,8 @@ export class Writer {
     const run = (part: Call['run']) =>
       tx.run(() => {
         const result = part(tx)
-        if (call.overtakenBy?.some(later => tx.overlaps(later, tx.touched))) throw notApplied()
+        if (call.overtakenBy?.some(later => mustPrecede(tx, later)))
+          throw new ConclaveError('conflict', changedByOthers, 'safe')
         return result
       })
     try {
@@ -271,7 +273,7 @@ export class Writer {
       if (answer.applied === false) {
         throw guards && !hasRead
           ? new ConclaveError('stale_fence', 'the servers have refused the fence of the lock')
-          : new ConclaveError('conflict', 'others have changed what this write depends on')
+          : new ConclaveError('conflict', changedByOthers)
       }
       for (const [i, c] of calls.entries()) {
         const result = c.isAtomic && (answer.results as Obj[])[body.then.indexOf(uses[i]![1] as Obj)]
@@ -309,12 +311,11 @@ export class Writer {
 
   /** Carries out what `judge` decides. `later` has the flights after this one that may have been applied. */
   private refused(flight: Flight, e: ConclaveError, later: Flight[]) {
-    const isOvertaken = later.some(other => !areIndependent(flight, other))
-    const verdict = judge({ ...flight, conditionsOf: this.conditionsOf }, e, this.pace, this.contention, isOvertaken)
+    const verdict = judge({ ...flight, conditionsOf: this.conditionsOf }, e, this.pace, this.contention)
     const { repeated, cause } = verdict
     this.pace = verdict.pace
     this.unsent = [...repeated, ...this.unsent]
-    for (const c of repeated) c.overtakenBy = later.map(f => f.tx).concat(c.overtakenBy ?? [])
+    for (const c of repeated) c.overtakenBy = later.concat(c.overtakenBy ?? [])
     for (const [calls, error] of verdict.failures) this.fail(calls, error)
     if (flight.dropped) this.fail(repeated, flight.dropped)
     for (const c of verdict.isolated ?? []) c.goesAlone = true

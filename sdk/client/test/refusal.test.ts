@@ -38,7 +38,6 @@ interface Row {
   calls: string
   error: ConclaveError
   pace?: Pace
-  isOvertaken?: boolean
   /** Calls are named by their positions. Whatever a row leaves out must be empty. */
   want: { fail?: Record<string, number[]>; repeat?: number[]; isolated?: number[]; steps?: number[] } & Partial<Pace>
 }
@@ -144,26 +143,12 @@ const rows: Row[] = [
     error: refusal('limit_exceeded', { limit: 'work_bytes' }),
     want: { repeat: [0, 1, 2, 3], company: 2 },
   },
-  {
-    name: 'an overtaken conflict is not repeated',
-    calls: 'change a, set b',
-    error: conflict,
-    isOvertaken: true,
-    want: { fail: { 'conflict safe': [0, 1] } },
-  },
-  {
-    name: 'the neighbours of an overtaken bound are not applied',
-    calls: 'add n, set b',
-    error: bound(0),
-    isOvertaken: true,
-    want: { fail: { 'conflict never': [0], 'unavailable safe': [1] } },
-  },
 ]
 
-test.each(rows)('$name', ({ calls, error, pace = { retries: 0 }, isOvertaken, want }) => {
+test.each(rows)('$name', ({ calls, error, pace = { retries: 0 }, want }) => {
   const flight = flightOf(calls)
   for (const part of [pace, ...flight.calls]) Object.freeze(part)
-  const verdict = judge(flight, error, pace, 10_000, isOvertaken)
+  const verdict = judge(flight, error, pace, 10_000)
   const positions = (some: Call[] = []) => some.map(call => flight.calls.indexOf(call))
   expect({
     fail: Object.fromEntries(verdict.failures.map(([failed, e]) => [`${e.code} ${e.retry}`, positions(failed)])),

@@ -178,7 +178,7 @@ async function ask(core, body) {
 
 async function askInOrder(core, body) {
   return checkOptions(body), await core.o.call(() => {}, {}, {
-    dt: !0
+    ct: !0
   }), ask(core, body);
 }
 
@@ -189,7 +189,7 @@ async function askAsWrite(core, body) {
   }), await response;
 }
 
-var isBlind = call => !(!call.ln && !call.ue || call.Yt);
+var isBlind = call => !(!call.dn && !call.de || call.Yt);
 
 function checkDeadline(deadline) {
   if (null != deadline && !("number" == typeof deadline && deadline >= 0)) throw badRequest("deadline: must be a number of milliseconds");
@@ -211,48 +211,48 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.ut = watched, this.Zt = 0, this.es = 0, this.J = 1 / 0, this.fe = 1 / 0, this.$e = -1 / 0, 
-    this.dn = 0, this.un = -1 / 0;
+    this.lt = watched, this.Zt = 0, this.es = 0, this.J = 1 / 0, this.ue = 1 / 0, this.$e = -1 / 0, 
+    this.un = 0, this.fn = -1 / 0;
   }
   get ss() {
     return now() - this.es < 1.25 * this.Zt;
   }
-  get fn() {
-    return now() < this.un + 6e4 ? this.dn : 0;
+  get pn() {
+    return now() < this.fn + 6e4 ? this.un : 0;
   }
   get ns() {
-    return Math.min(3e3, Math.max(400, 4 * this.ut.U()) * 2 ** this.fn);
+    return Math.min(3e3, Math.max(400, 4 * this.lt.U()) * 2 ** this.pn);
   }
   rs(pingEvery) {
-    this.Zt = pingEvery, this.$e = 1 / 0, this.pn();
+    this.Zt = pingEvery, this.$e = 1 / 0, this.mn();
   }
   is() {
-    this.mn(), this.$e = -1 / 0, clearTimeout(this.y);
+    this.yn(), this.$e = -1 / 0, clearTimeout(this.y);
+  }
+  yn() {
+    this.es = now(), this.J = this.ue = 1 / 0, this.ts?.(), this.ts = void 0;
   }
   mn() {
-    this.es = now(), this.J = this.fe = 1 / 0, this.ts?.(), this.ts = void 0;
-  }
-  pn() {
-    this.ft(now() + this.ns);
+    this.dt(now() + this.ns);
   }
   qe(timeout2) {
-    const leavesAt = now() + this.ut.os();
-    this.J === 1 / 0 && (this.fe = leavesAt + this.ns, this.ut.Er()), this.J = Math.min(this.J, leavesAt + timeout2), 
-    this.ft(Math.min(this.fe, this.J));
+    const leavesAt = now() + this.lt.os();
+    this.J === 1 / 0 && (this.ue = leavesAt + this.ns, this.lt.Er()), this.J = Math.min(this.J, leavesAt + timeout2), 
+    this.dt(Math.min(this.ue, this.J));
   }
   _r() {
-    this.dn = this.fn + 1, this.un = now();
+    this.un = this.pn + 1, this.fn = now();
   }
-  ft(time) {
+  dt(time) {
     time >= this.$e || (clearTimeout(this.y), this.$e = time, this.y = setTimeout(() => this.P(), Math.ceil(time - now())));
   }
   P() {
-    const {es: heardAt, ut: watched} = this;
+    const {es: heardAt, lt: watched} = this;
     const time = now();
     if (this.$e = 1 / 0, time >= this.J) return watched.Rr();
-    if (time >= this.fe && (this.fe = 1 / 0, this.ts = watched.Mr()), this.J < 1 / 0) return this.ft(Math.min(this.fe, this.J));
+    if (time >= this.ue && (this.ue = 1 / 0, this.ts = watched.Mr()), this.J < 1 / 0) return this.dt(Math.min(this.ue, this.J));
     const pingAt = Math.min(Math.max(heardAt, watched.as()) + this.ns, heardAt + this.Zt + 1e3);
-    time >= pingAt ? this.qe(5e3) : this.ft(pingAt);
+    time >= pingAt ? this.qe(5e3) : this.dt(pingAt);
   }
 };
 
@@ -354,7 +354,7 @@ async function probe(url, servers, signal) {
 
 var Requests = class {
   constructor(line) {
-    this.q = line, this.cs = 0, this.pt = 8, this.k = /* @__PURE__ */ new Set;
+    this.$ = line, this.cs = 0, this.ut = 8, this.k = /* @__PURE__ */ new Set;
   }
   ls() {
     return ++this.cs;
@@ -369,12 +369,12 @@ var Requests = class {
         reject
       };
       const {Ae: stop} = options;
-      this.k.add(r), this.q.yt() && this.Le(r), stop?.signal.addEventListener("abort", () => {
+      this.k.add(r), this.$.pt() && this.Le(r), stop?.signal.addEventListener("abort", () => {
         this.k.delete(r) && (reject(stop.error), r.c && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.c.id
         }, {
-          yn: !0
+          gn: !0
         }).catch(() => {}));
       }, {
         once: !0
@@ -382,19 +382,19 @@ var Requests = class {
     });
   }
   Ar() {
-    for (const r of this.k) r.c && "acquire" === r.H.do && this.gt({
+    for (const r of this.k) r.c && "acquire" === r.H.do && this.mt({
       do: "cancel",
       request: r.c.id
     });
   }
-  gt(body) {
-    this.q.yt() && this.L(stringify({
+  mt(body) {
+    this.$.pt() && this.q(stringify({
       id: this.ls(),
       ...body
-    }), e => this.q.b(e));
+    }), e => this.$.b(e));
   }
   $r() {
-    this.mt = void 0, this.pt = 8;
+    this.ft = void 0, this.ut = 8;
     const order = r => r.c?.id ?? this.cs + 1;
     for (const r of [ ...this.k ].sort((a, b) => order(a) - order(b))) this.Le(r);
   }
@@ -410,29 +410,29 @@ var Requests = class {
         repeats: 0
       }, r.qr?.(id);
     }
-    r.O = now(), this.L(r.c.text, e => this.k.delete(r) && r.reject(e));
+    r.O = now(), this.q(r.c.text, e => this.k.delete(r) && r.reject(e));
   }
-  L(text, refuse) {
-    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.q.send(text);
+  q(text, refuse) {
+    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.$.send(text);
   }
   Lr(frame) {
     const r = [ ...this.k ].find(r2 => r2.c?.id === frame.id);
     if (r) if (frame.waiting) r.O = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.Ke(r, e), "unavailable" !== e.code || r.once || !this.q.yt()) return;
-      this.mt ?? (this.mt = this.cs), frame.id > this.mt && this.q.gn(e, 0);
-    } else r.once || (this.mt = void 0), "txn" === r.H.do && (this.pt = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
-    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.q.b(fromWire(frame.error));
+      if (this.Ke(r, e), "unavailable" !== e.code || r.once || !this.$.pt()) return;
+      this.ft ?? (this.ft = this.cs), frame.id > this.ft && this.$.vn(e, 0);
+    } else r.once || (this.ft = void 0), "txn" === r.H.do && (this.ut = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
+    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.$.b(fromWire(frame.error));
   }
   Ke(r, e) {
     const {repeats} = r.c;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.q.gn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.$.vn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.H.do) {
       r.c = void 0, r.O = 1 / 0;
-      const again = () => this.q.yt() && this.k.has(r) && !r.c && this.Le(r);
-      return this.q.Ie(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.$.pt() && this.k.has(r) && !r.c && this.Le(r);
+      return this.$.We(again, (50 + wait) * (1 + Math.random()));
     }
     this.k.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
@@ -441,12 +441,12 @@ var Requests = class {
   as() {
     return [ ...this.k ].reduce((oldest, r) => Math.min(oldest, r.O), 1 / 0);
   }
-  We() {
-    return 2e3 * this.pt;
+  Ie() {
+    return 2e3 * this.ut;
   }
   os() {
     const length = [ ...this.k ].reduce((sum, r) => sum + (r.c && r.O < 1 / 0 ? r.c.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.pt / 2)));
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.ut / 2)));
   }
   u(which, e) {
     for (const r of this.k) which(r) && this.k.delete(r) && r.reject(e);
@@ -459,7 +459,7 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.re = source, this.Fe = !0, this.ds = !1, this.vn = !1;
+    this.re = source, this.Fe = !0, this.ds = !1, this.bn = !1;
   }
   async get(resumes) {
     const {re: source} = this;
@@ -473,7 +473,7 @@ var Tokens = class {
       } finally {
         this.ne = void 0;
       }
-      if (this.vn || (this.vn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.bn || (this.bn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return this.De = tokenUser(token) ?? this.De, this.us ?? (this.us = this.De), token?.trim();
@@ -483,7 +483,7 @@ var Tokens = class {
     return this.us = this.De, this.Fe = this.ds = !1, isOtherUser;
   }
   Ke(e) {
-    return "function" != typeof this.re ? e : this.Fe && this.vn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+    return "function" != typeof this.re ? e : this.Fe && this.bn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
     }) : this.ds ? e : (this.ds = this.Fe, void (this.Fe = !0));
   }
@@ -503,76 +503,76 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.N = handler, this.status = "connecting", this.client = randomId(), 
-    this.Ve = 0, this.pe = Date.now() - now(), this.U = 1 / 0, this.j = 0, this.fs = 0, 
-    this.bt = 0, this.bn = !0, this.kn = now(), this.ps = /* @__PURE__ */ new Set, this.kt = !1, 
+    this.options = options, this.D = handler, this.status = "connecting", this.client = randomId(), 
+    this.Ve = 0, this.fe = Date.now() - now(), this.U = 1 / 0, this.E = 0, this.fs = 0, 
+    this.gt = 0, this.wn = !0, this.On = now(), this.ps = /* @__PURE__ */ new Set, this.bt = !1, 
     this.Jr = () => {
-      "connected" === this.status && this.ye(1006, "the browser is offline");
+      "connected" === this.status && this.me(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.G.qe(2e3) : ("reconnecting" === status ? this.ie || this.vt : "connecting" !== status || !this.Ur) || this.gs();
+      "connected" === status ? this.G.qe(2e3) : ("reconnecting" === status ? this.ie || this.yt : "connecting" !== status || !this.Ur) || this.gs();
     }, this.Ne = new Tokens(options.token), this.w = new Requests({
-      yt: () => "connected" === this.status,
+      pt: () => "connected" === this.status,
       send: text => this.send(text),
-      gn: (e, pause) => this.kt || this.retry(e, pause),
-      Ie: (f, ms) => this.Ie(f, ms),
+      vn: (e, pause) => this.bt || this.retry(e, pause),
+      We: (f, ms) => this.We(f, ms),
       b: e => handler.b(e)
     }), this.G = new Liveness({
       U: () => this.U,
       as: () => this.w.as(),
       os: () => this.w.os(),
-      Er: () => this.xn(0),
-      Mr: () => this.race(this.me + 1, socket => this.Ir(socket)),
-      Rr: () => this.ye()
-    }), this.me = Math.floor(Math.random() * options.servers.length), this.On = setInterval(() => this.P(), 1e3), 
+      Er: () => this.Sn(0),
+      Mr: () => this.race(this.pe + 1, socket => this.Wr(socket)),
+      Rr: () => this.me()
+    }), this.pe = Math.floor(Math.random() * options.servers.length), this.xn = setInterval(() => this.P(), 1e3), 
     queueMicrotask(() => {
-      this.Ot();
+      this.wt();
     });
   }
   request(body, options = {}) {
     return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.oe ?? roomLeft) : this.w.add(body, options);
   }
-  gt(body) {
-    this.w.gt(body);
+  mt(body) {
+    this.w.mt(body);
   }
   get ss() {
     return "connected" === this.status && this.G.ss;
   }
   send(text) {
     const {ie: socket} = this;
-    this.G.pn();
+    this.G.mn();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.ie === socket && this.ye());
+      queueMicrotask(() => this.ie === socket && this.me());
     }
   }
-  Sn(server) {
-    const {Wr: room, servers} = this.options;
+  Pn(server) {
+    const {Ir: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async Ot(opened) {
+  async wt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
-    opened ? this.Pn(opened) : this.me++;
-    const url = this.Sn(this.me);
+    opened ? this.jn(opened) : this.pe++;
+    const url = this.Pn(this.pe);
     this.n = new AbortController;
     const {signal} = this.n;
     let found = {
       hs: !0,
       error: unreachable(servers)
     };
-    if (this.bt >= 3) {
+    if (this.gt >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, servers, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.bt;
-    if (!found.hs && this.bn && 7 !== tries && tries % 16) return this.retry(found.error);
+    const tries = ++this.gt;
+    if (!found.hs && this.wn && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.bt--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const failed2 = e => (this.gt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
       token = await this.Ne.get(!!this.resume?.key);
@@ -580,32 +580,32 @@ var Connection = class {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.jn?.(token)), options.jn = void 0, opened) return this.Cn(token);
+    if (this.resume ?? (this.resume = options.Cn?.(token)), options.Cn = void 0, opened) return this.Tn(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.me, socket => {
-      this.Pn(socket), this.Cn(token);
+    const endRace = this.race(this.pe, socket => {
+      this.jn(socket), this.Tn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.vt = endRace);
+    signal.aborted || (this.yt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Sn(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.me = first + index, won(socket);
-    }, failed2, globalThis.location && this.j % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
+    return race(servers.length, index => new WebSocket(this.Pn(first + index).replace(/^http/, "ws")), (socket, index) => {
+      this.pe = first + index, won(socket);
+    }, failed2, globalThis.location && this.E % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  Ir(socket) {
-    if (this.kt) return socket.close(4e3);
-    this.G._r(), this.u(), this.Ot(socket), this.Tn(unavailable("the server has stopped responding"));
+  Wr(socket) {
+    if (this.bt) return socket.close(4e3);
+    this.G._r(), this.u(), this.wt(socket), this.En(unavailable("the server has stopped responding"));
   }
-  Cn(token) {
+  Tn(token) {
     const {options, client, resume} = this;
-    this.after(this.j ? 1e4 : 5e3, () => this.ye()), this.bt = 0;
-    const reason = this.wn?.();
+    this.after(this.E ? 1e4 : 5e3, () => this.me()), this.gt = 0;
+    const reason = this.kn?.();
     if (reason) return this.retry(unavailable(reason));
-    const rev = this.fs < 2 ? this.N.rev() : void 0;
+    const rev = this.fs < 2 ? this.D.rev() : void 0;
     this.hello ?? (this.hello = {
       id: this.w.ls(),
       ...resume && {
@@ -624,39 +624,39 @@ var Connection = class {
       token
     }));
   }
-  Pn(socket) {
+  jn(socket) {
     this.ie = socket;
     const isCurrent = () => this.ie === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.N.ms(), this.G.mn();
+        this.D.ms(), this.G.yn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.N.Fr(frame) : frame.id === this.hello?.id ? this.Dr(frame) : this.w.Lr(frame), 
+          void 0 === frame.id ? this.D.Fr(frame) : frame.id === this.hello?.id ? this.Dr(frame) : this.w.Lr(frame), 
           frame.rev && (this.fs = 0);
         } catch (e2) {
           this.ys(e2);
         }
       }
     }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.ys(e.error), 
-    socket.onclose = e => isCurrent() && (1009 === e.code ? this.ys(e.reason) : this.ye(e.code, e.reason));
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.ys(e.reason) : this.me(e.code, e.reason));
   }
   ys(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
     "connected" === this.status && ++this.fs > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
-    clearTimeout(this.wt), this.wt = setTimeout(f, ms);
+    clearTimeout(this.vt), this.vt = setTimeout(f, ms);
   }
   Dr(frame) {
-    if (clearTimeout(this.wt), frame.error) return this.Nr(fromWire(frame.error));
+    if (clearTimeout(this.vt), frame.error) return this.Nr(fromWire(frame.error));
     if (this.hello = void 0, this.Ne.Kr()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.N.Vr(e), this.w.u(() => !0, mayBeApplied(e));
+      this.D.Vr(e), this.w.u(() => !0, mayBeApplied(e));
     }
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.w.u(r => r.yn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.w.u(r => r.gn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -664,85 +664,85 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.G.rs(ok.ping_ms ?? 2e4), this.j = 0, this.oe = void 0, this.status = "connected", 
-    this.w.$r(), this.En(ok.now, this.Ve, 5), this.N.Br(ok, anew), this.N.status("connected");
+    } : void 0, this.G.rs(ok.ping_ms ?? 2e4), this.E = 0, this.oe = void 0, this.status = "connected", 
+    this.w.$r(), this._n(ok.now, this.Ve, 5), this.D.Br(ok, anew), this.D.status("connected");
   }
-  En(time, sentAt, more) {
+  _n(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.pe || most < this.pe || took < this.U) && (this.U = took, this.pe = most - took / 2), 
-    more && this.U > 250 && this.xn(more - 1);
+    (most - took > this.fe || most < this.fe || took < this.U) && (this.U = took, this.fe = most - took / 2), 
+    more && this.U > 250 && this.Sn(more - 1);
   }
-  xn(more) {
+  Sn(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.En(ok.now, sentAt, more), () => {});
+    }).then(ok => this._n(ok.now, sentAt, more), () => {});
   }
   Nr(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.u(() => !0, sessionEnded), this.N.zr(sessionEnded), this.gs();
+    this.w.u(() => !0, sessionEnded), this.D.zr(sessionEnded), this.gs();
     const error = "unauthenticated" === e.code ? this.Ne.Ke(e) : e;
     if (!error) return this.gs();
-    const mayBeBack = "call" === e.details.action && !resume && this.j < 7;
+    const mayBeBack = "call" === e.details.action && !resume && this.E < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
-  ye(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.kt) return 4105 === code && this.resume ? (this.resume = {
+  me(code = 1006, reason = "") {
+    if ("closed" !== this.status && !this.bt) return 4105 === code && this.resume ? (this.resume = {
       session: this.resume.session
     }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
     if (this.u(), "closed" === this.status) return;
-    const pause = this.j++ ? Math.min(3300, 50 * 2 ** this.j) * (.5 + Math.random()) : 50 * Math.random();
+    const pause = this.E++ ? Math.min(3300, 50 * 2 ** this.E) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      this.Ot();
-    }), this.Tn(e);
+      this.wt();
+    }), this.En(e);
   }
-  Tn(e) {
+  En(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.oe?.message;
     this.oe = e, "connected" === this.status && (this.status = "reconnecting"), this.w.u(r => r.once, unavailable(e.message)), 
-    isNew && this.N.status(this.status, e);
+    isNew && this.D.status(this.status, e);
   }
   u(code = 4e3) {
     const {ie: socket} = this;
-    this.ie = void 0, this.G.is(), this.vt?.(), this.vt = void 0, this.n?.abort(), clearTimeout(this.wt), 
+    this.ie = void 0, this.G.is(), this.yt?.(), this.yt = void 0, this.n?.abort(), clearTimeout(this.vt), 
     socket?.close(code);
   }
   gs() {
-    this.u(), this.Ot();
+    this.u(), this.wt();
   }
   get Ur() {
     return !!this.n?.signal.aborted;
   }
   P() {
     const time = now();
-    const slept2 = time > this.kn + 3e3;
-    this.kn = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.On + 3e3;
+    this.On = time, slept2 && "connected" === this.status && this.wake();
   }
-  Ie(f, ms) {
+  We(f, ms) {
     const timer = setTimeout(() => {
       this.ps.delete(timer), f();
     }, ms);
     this.ps.add(timer);
   }
   async leave() {
-    if (this.kt = !0, "connected" === this.status) {
+    if (this.bt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.Ie(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.We(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.On), this.ps.forEach(clearTimeout), 
-    this.u(1e3), this.oe = error, this.w.u(() => !0, error ?? roomLeft), this.N.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.xn), this.ps.forEach(clearTimeout), 
+    this.u(1e3), this.oe = error, this.w.u(() => !0, error ?? roomLeft), this.D.status("closed", error));
   }
 };
 
@@ -758,16 +758,16 @@ var randomId = () => [ Date.now(), Math.random(), Math.random() ].join("-");
 
 var Emitter = class {
   constructor() {
-    this.ge = /* @__PURE__ */ new Map;
+    this.ye = /* @__PURE__ */ new Map;
   }
   i(topic, f) {
-    const set = getOrMake(this.ge, topic, () => /* @__PURE__ */ new Set);
+    const set = getOrMake(this.ye, topic, () => /* @__PURE__ */ new Set);
     return set.add(f), () => {
-      set.delete(f), set.size || this.ge.get(topic) !== set || this.ge.delete(topic);
+      set.delete(f), set.size || this.ye.get(topic) !== set || this.ye.delete(topic);
     };
   }
   a(topic, ...args) {
-    for (const f of [ ...this.ge.get(topic) ?? [] ]) callListener(f, args);
+    for (const f of [ ...this.ye.get(topic) ?? [] ]) callListener(f, args);
   }
 };
 
@@ -783,67 +783,67 @@ function callListener(f, args) {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.T = changed, this.Qr = isDetached, this.ve = !1, this.grace = 15e3, 
-    this.until = 0, this.xt = -1 / 0, this.Be = -1 / 0, this.ae = 1 / 0, this.Q = /* @__PURE__ */ new Map, 
-    this.C = !1;
+    this.s = connection, this.C = changed, this.Qr = isDetached, this.ge = !1, this.grace = 15e3, 
+    this.until = 0, this.kt = -1 / 0, this.Be = -1 / 0, this.ae = 1 / 0, this.Q = /* @__PURE__ */ new Map, 
+    this.j = !1;
   }
-  get St() {
+  get Ot() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get ze() {
-    return this.ve || now() >= this.until && !this.Hr;
+    return this.ge || now() >= this.until && !this.Hr;
   }
   get Hr() {
-    return this.Be <= this.xt && this.s.ss;
+    return this.Be <= this.kt && this.s.ss;
   }
   Gr(sentAt) {
-    return now() - sentAt < this.St / 2;
+    return now() - sentAt < this.Ot / 2;
   }
   get vs() {
-    return this.St / 3;
+    return this.Ot / 3;
   }
-  Pt(name, probe2) {
-    this.Q.size || (this.Be = Math.max(this.Be, this.xt)), this.Q.set(name, probe2), 
+  xt(name, probe2) {
+    this.Q.size || (this.Be = Math.max(this.Be, this.kt)), this.Q.set(name, probe2), 
     this.P();
   }
   u(name) {
     this.Q.delete(name) && this.P();
   }
-  jt(sentAt) {
-    this.C || sentAt <= this.xt || this.Qr() || (this.xt = sentAt, this.until = Math.max(this.until, sentAt + this.St), 
-    this.bs(this.ve && now() >= this.until), this.P());
+  St(sentAt) {
+    this.j || sentAt <= this.kt || this.Qr() || (this.kt = sentAt, this.until = Math.max(this.until, sentAt + this.Ot), 
+    this.bs(this.ge && now() >= this.until), this.P());
   }
   rs(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ve && this.Q.size || this.jt(helloSentAt), this._n(), this.P();
+    this.grace = grace, this.ge && this.Q.size || this.St(helloSentAt), this.Rn(), this.P();
   }
   is() {
     this.until = Math.min(this.until, now() + this.grace), this.P();
   }
   end(forGood = !1) {
-    this.C || (this.C = forGood), this.until = 0, this.bs(!0), this.P();
+    this.j || (this.j = forGood), this.until = 0, this.bs(!0), this.P();
   }
   ms() {
     now() >= this.ae && this.P();
   }
   P() {
-    if (clearTimeout(this.y), this.ae = 1 / 0, this.C || !this.Q.size) return;
+    if (clearTimeout(this.y), this.ae = 1 / 0, this.j || !this.Q.size) return;
     const time = now();
-    this.ze ? this.bs(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.St));
+    this.ze ? this.bs(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.Ot));
     const askAt = () => this.Be + this.vs;
-    time >= askAt() && this._n(), this.ae = Math.min(this.ve ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
+    time >= askAt() && this.Rn(), this.ae = Math.min(this.ge ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.Q.values() ]) {
       const left = probe2.Je?.() ?? 1 / 0;
-      left > 0 ? this.ae = Math.min(this.ae, time + left) : (probe2.Je = void 0, this.T());
+      left > 0 ? this.ae = Math.min(this.ae, time + left) : (probe2.Je = void 0, this.C());
     }
-    clearTimeout(this.y), this.ae < 1 / 0 && !this.C && (this.y = setTimeout(() => this.P(), this.ae - time));
+    clearTimeout(this.y), this.ae < 1 / 0 && !this.j && (this.y = setTimeout(() => this.P(), this.ae - time));
   }
-  _n() {
+  Rn() {
     if ("connected" !== this.s.status || !this.Q.size) return;
     const sentAt = this.Be = now();
     for (const probe2 of this.Q.values()) this.qe(probe2.H, {
       once: !0
     }).then(valid => {
-      valid || probe2.Xr?.(), this.jt(sentAt);
+      valid || probe2.Xr?.(), this.St(sentAt);
     }, () => {});
   }
   async qe(body, options, unreadable) {
@@ -865,7 +865,7 @@ var Lease = class {
     }
   }
   bs(lapsed) {
-    lapsed !== this.ve && (this.ve = lapsed, this.T());
+    lapsed !== this.ge && (this.ge = lapsed, this.C());
   }
 };
 
@@ -899,7 +899,7 @@ var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
     this.locks = /* @__PURE__ */ new Map, this.X = /* @__PURE__ */ new Map, this.he = /* @__PURE__ */ new Map, 
-    this.Rn = (a, b) => {
+    this.Mn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -930,10 +930,10 @@ var Replica = class {
       return this.Zr(at, e);
 
      case "message":
-      return void (e.id && this.X.set(e.topic, [ ...this.Ct(e.topic), keptMessage(e) ]));
+      return void (e.id && this.X.set(e.topic, [ ...this.Pt(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.he.get(e.topic)?.ks?.add(e.id), void this.X.set(e.topic, this.Ct(e.topic).filter(m => m.id !== e.id));
+      return this.he.get(e.topic)?.ks?.add(e.id), void this.X.set(e.topic, this.Pt(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
@@ -952,7 +952,7 @@ var Replica = class {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
-  Ct(topic) {
+  Pt(topic) {
     return this.X.get(topic) ?? none;
   }
   ei(at, e) {
@@ -972,19 +972,19 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.M = own, this.name = name, this.value = copy(own, name), this.Os = this.R = copy(own, name);
+    this.R = own, this.name = name, this.value = copy(own, name), this.Os = this._ = copy(own, name);
   }
-  Tt() {
+  jt() {
     this.Os = copy(this.value);
   }
-  Et() {
-    this.value = copy(this.Os), this.M = this.R = 0;
+  Ct() {
+    this.value = copy(this.Os), this.R = this._ = 0;
   }
-  K() {
-    const own = copy(this.M, this.name);
-    const changed = !equal(own, this.R);
-    if (changed && !equal(this.value, this.R)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this.M = this.R = 0;
+  L() {
+    const own = copy(this.R, this.name);
+    const changed = !equal(own, this._);
+    if (changed && !equal(this.value, this._)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this.R = this._ = 0;
   }
 };
 
@@ -997,11 +997,11 @@ function checkRead(holder, member) {
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
     this.h = base, this.Ps = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.xs = /* @__PURE__ */ new Set, this.we = /* @__PURE__ */ new Map, this.Ss = /* @__PURE__ */ new Map, 
-    this.An = !1;
+    this.xs = /* @__PURE__ */ new Set, this.be = /* @__PURE__ */ new Map, this.Ss = /* @__PURE__ */ new Map, 
+    this.$n = !1;
   }
   get proxy() {
-    if (this.be) return this.be.proxy;
+    if (this.ve) return this.ve.proxy;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.draft.get(k),
       set: (_, k, v) => lent.draft.set(k, v),
@@ -1023,13 +1023,13 @@ var Draft = class _Draft {
       proxy,
       draft: this
     };
-    return this.be = lent, proxy;
+    return this.ve = lent, proxy;
   }
   get(k, onlyOwn) {
     if (this.r.has(k)) return this.r.get(k)?.value;
     if (!has(this.h, k)) return this.xs.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.h[k];
-    return isObject(v) ? getOrMake(this.we, k, () => new _Draft(v, this.Ps)).proxy : (checkRead(this.h, k), 
+    return isObject(v) ? getOrMake(this.be, k, () => new _Draft(v, this.Ps)).proxy : (checkRead(this.h, k), 
     this.read.add(k), Array.isArray(v) ? getOrMake(this.Ss, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
@@ -1042,7 +1042,7 @@ var Draft = class _Draft {
     this.xs.add(k))), !0;
   }
   keys() {
-    this.An = !0;
+    this.$n = !0;
     const all = /* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.r.keys() ]);
     return [ ...all ].filter(k => !this.r.has(k) || this.r.get(k));
   }
@@ -1052,33 +1052,33 @@ var Draft = class _Draft {
     return all;
   }
   get Cs() {
-    return [ ...this.we.values(), ...this.Ss.values(), ...this.r.values() ];
+    return [ ...this.be.values(), ...this.Ss.values(), ...this.r.values() ];
   }
-  Tt() {
-    this.Mn = new Map(this.r);
-    for (const part of this.Cs) part?.Tt();
+  jt() {
+    this.An = new Map(this.r);
+    for (const part of this.Cs) part?.jt();
   }
-  Et() {
-    this.r = new Map(this.Mn);
-    for (const part of this.Cs) part?.Et();
+  Ct() {
+    this.r = new Map(this.An);
+    for (const part of this.Cs) part?.Ct();
   }
-  K() {
-    for (const part of this.Cs) part?.K();
-    this.be && (this.be.draft = new _Draft(this.value())), this.be = void 0;
+  L() {
+    for (const part of this.Cs) part?.L();
+    this.ve && (this.ve.draft = new _Draft(this.value())), this.ve = void 0;
   }
-  get T() {
-    return this.js().size > 0 || [ ...this.we ].some(([k, d]) => !this.r.has(k) && d.T);
+  get C() {
+    return this.js().size > 0 || [ ...this.be ].some(([k, d]) => !this.r.has(k) && d.C);
   }
   value() {
-    if (!this.T) return this.h;
+    if (!this.C) return this.h;
     const result = {
       ...this.h
     };
-    for (const [k, d] of this.we) put(result, k, d.value());
+    for (const [k, d] of this.be) put(result, k, d.value());
     for (const [k, v] of this.js()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  $n(patch, path, tested = !1, isReplaced = !1) {
+  qn(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
       tested || (isInexact(value) ? patch.Ue = !0 : patch.tests.push({
         op: "test",
@@ -1087,17 +1087,17 @@ var Draft = class _Draft {
       }));
     };
     const changes = isReplaced ? [] : [ ...this.js() ];
-    const used = [ ...this.read, ...this.we.keys(), ...changes.map(([k]) => k) ];
+    const used = [ ...this.read, ...this.be.keys(), ...changes.map(([k]) => k) ];
     const missing = [ ...this.xs ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.An || missing.length > patch.qn || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ue = !0, 
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.$n || missing.length > patch.Ln || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ue = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.qn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Ln--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.h, k));
-    for (const [k, d] of this.we) d.$n(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
-    for (const [k, value] of changes) patch.Ln.push({
+    for (const [k, d] of this.be) d.qn(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
+    for (const [k, value] of changes) patch.Kn.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1172,26 +1172,26 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
-    this.d = place, this.entry = entry, this.At = fallback, this.A = tx, this.options = {}, 
-    this.read = !1, this._t = !1, this.He = !1, this.Rt = !1, this.Kn = !1, this.ce = [], 
-    this.Ge = 0, this.ke = !1, this.Mt = !1;
+    this.d = place, this.entry = entry, this.Rt = fallback, this.N = tx, this.options = {}, 
+    this.read = !1, this.Tt = !1, this.He = !1, this.Et = !1, this.Wn = !1, this.ce = [], 
+    this.Ge = 0, this.we = !1, this._t = !1;
   }
   ti() {
-    const {entry, draft, value, r: written, Oe: writtenBefore, options, fence} = this;
-    const {Y: predicted, Ge: computations, ke: expectsRefusal} = this;
-    return draft?.Tt(), value?.Tt(), () => {
+    const {entry, draft, value, r: written, ke: writtenBefore, options, fence} = this;
+    const {Y: predicted, Ge: computations, we: expectsRefusal} = this;
+    return draft?.jt(), value?.jt(), () => {
       this.entry = entry, this.draft ?? (this.draft = draft), this.value = value, this.r = written, 
-      this.Oe = writtenBefore, this.options = options, this.Y = predicted, this.Ge = computations, 
-      this.ke = expectsRefusal, this.fence = fence, this.ce = [], value?.Et(), this.draft?.Et(), 
-      this.draft?.K();
+      this.ke = writtenBefore, this.options = options, this.Y = predicted, this.Ge = computations, 
+      this.we = expectsRefusal, this.fence = fence, this.ce = [], value?.Ct(), this.draft?.Ct(), 
+      this.draft?.L();
     };
   }
   get Ts() {
-    return this.entry ? this.entry.value : this.At;
+    return this.entry ? this.entry.value : this.Rt;
   }
-  Wn(own) {
+  Fn(own) {
     const op = {
-      initial: initialFor(own, this.At),
+      initial: initialFor(own, this.Rt),
       ...own,
       ...this.d,
       fence: this.fence
@@ -1208,13 +1208,13 @@ var KeyDraft = class {
   Z() {
     if (this._s(), !this.Y) return;
     const {value} = this.Y;
-    this.Y = void 0, this.Mt = !0, void 0 !== value && this.assign(value);
+    this.Y = void 0, this._t = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.A.xe = !0, this.Z(), "deleted" === this.r && "deleted" === this.Oe && void 0 !== this.At && (this.r = this.Oe = this.entry = this.draft = void 0, 
-    this.Mt = !0);
+    this.N.Oe = !0, this.Z(), "deleted" === this.r && "deleted" === this.ke && void 0 !== this.Rt && (this.r = this.ke = this.entry = this.draft = void 0, 
+    this._t = !0);
     const {entry, Ts: old} = this;
-    if (this.read || (this.read = "deleted" === this.r && void 0 !== this.At), !this.r) {
+    if (this.read || (this.read = "deleted" === this.r && void 0 !== this.Rt), !this.r) {
       const beforeWrite = () => {
         refuseLate(), this._s();
       };
@@ -1224,7 +1224,7 @@ var KeyDraft = class {
     return this.value?.value;
   }
   ni() {
-    return this.Z(), this.entry && !this.r && (this.Rt = !0), this.exists;
+    return this.Z(), this.entry && !this.r && (this.Et = !0), this.exists;
   }
   set(value, options) {
     if (this.Z(), options.absent) {
@@ -1241,9 +1241,9 @@ var KeyDraft = class {
     this.Z(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
     this.options = {};
   }
-  K(hasOperations) {
-    this.Mt || (this.Mt = hasOperations && !this.entry && "set" === this.Oe), this.Oe = this.r, 
-    this.ce.length && !equal(this.In, this.Es()) && this._s(), this.draft?.K(), this.value?.K(), 
+  L(hasOperations) {
+    this._t || (this._t = hasOperations && !this.entry && "set" === this.ke), this.ke = this.r, 
+    this.ce.length && !equal(this.In, this.Es()) && this._s(), this.draft?.L(), this.value?.L(), 
     this.ce.length && (this.Y = {
       value: this.x()
     }), this.ce = [];
@@ -1259,32 +1259,32 @@ var KeyDraft = class {
     if ("set" === this.r) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
   Rs(peer, self = peer) {
-    this.Z(), this.read = this.Kn = !0;
+    this.Z(), this.read = this.Wn = !0;
     const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get Fn() {
-    return !this.r && (this.draft ? this.draft.T : !!this.value && !equal(this.value.value, this.Ts));
+  get Dn() {
+    return !this.r && (this.draft ? this.draft.C : !!this.value && !equal(this.value.value, this.Ts));
   }
   x() {
     let value = this.Y ? this.Y.value : this.Es();
     for (const op of this.ce) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.ke || (this.ke = "remove" !== op.do);
+      void 0 !== next ? value = next : this.we || (this.we = "remove" !== op.do);
     }
     return value;
   }
   Es() {
     if (this.draft && !this.r) return this.draft.value();
-    const value = this.r || this.Fn ? this.value?.value : this.entry?.value;
+    const value = this.r || this.Dn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   ii(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this._t || this.Kn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.Tt || this.Wn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
-  Se(ifs, then, peeks, absentLeft) {
-    const {entry, draft, options, fence, r: written, Fn: changedInPlace} = this;
+  xe(ifs, then, peeks, absentLeft) {
+    const {entry, draft, options, fence, r: written, Dn: changedInPlace} = this;
     const value = this.value?.value;
     const unchanged = entry ? this.ii(ifs) ? {
       value: entry.value
@@ -1296,15 +1296,15 @@ var KeyDraft = class {
     const dependsOnRevision = this.read || this.He || !(!written || !draft);
     const patch = {
       tests: [],
-      Ln: [],
+      Kn: [],
       Ue: dependsOnRevision,
-      qn: absentLeft
+      Ln: absentLeft
     };
-    if (draft?.$n(patch, "", patch.Ue), this._t && ifs.push({
+    if (draft?.qn(patch, "", patch.Ue), this.Tt && ifs.push({
       ...this.d,
       ...unchanged
     }), !written && !changedInPlace) {
-      if (this._t) return;
+      if (this.Tt) return;
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
       return void (fits && !patch.Ue ? ifs.push({
@@ -1313,15 +1313,15 @@ var KeyDraft = class {
       }) : this.read || draft ? ifs.push({
         ...this.d,
         ...unchanged
-      }) : this.Rt && !this.He ? ifs.push({
+      }) : this.Et && !this.He ? ifs.push({
         ...this.d,
         exists: !0
-      }) : this.He && (this.Rt ? ifs : peeks).push({
+      }) : this.He && (this.Et ? ifs : peeks).push({
         ...this.d,
         ...unchanged
       }));
     }
-    this.Rt && ifs.push({
+    this.Et && ifs.push({
       ...this.d,
       exists: !0
     });
@@ -1332,7 +1332,7 @@ var KeyDraft = class {
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Ln ],
+      ops: [ ...patch.tests, ...patch.Kn ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1374,36 +1374,36 @@ function refuseLate() {
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.h = base, this.xe = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
-    this.W = [], this.Qe = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
-    this.R = /* @__PURE__ */ new Map, this.Ms = [], this.Dn = 0, this.oi = /* @__PURE__ */ new Map, 
-    this.Nn = !1, this.As = 0;
+    this.h = base, this.Oe = !1, this.keys = /* @__PURE__ */ new Map, this.K = /* @__PURE__ */ new Set, 
+    this.W = [], this.Mt = /* @__PURE__ */ new Map, this.Se = /* @__PURE__ */ new Map, 
+    this._ = /* @__PURE__ */ new Map, this.Ms = [], this.Nn = 0, this.oi = /* @__PURE__ */ new Map, 
+    this.Vn = !1, this.As = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    const isNew = !this.I.has(id);
-    isNew && this.R.set(id, this.$t(at)), this.I.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.F(at), this.h.qt(at), this));
+    const isNew = !this.K.has(id);
+    isNew && this._.set(id, this.At(at)), this.K.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.I(at), this.h.$t(at), this));
     return isNew && this.Ms.push(k.ti()), k.fence = fence ?? k.fence, k;
   }
-  $t(at) {
+  At(at) {
     const id = placeId(at);
-    return this.I.has(id) ? this.R.get(id) : this.Vn(at);
+    return this.K.has(id) ? this._.get(id) : this.Bn(at);
   }
-  Vn(at) {
+  Bn(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.x() : this.h.F(at)?.value;
+    return key ? key.x() : this.h.I(at)?.value;
   }
   $s(at) {
     const key = this.key(at);
-    return key.Z(), key.He = this.xe = !0, freeze(this.$t(at));
+    return key.Z(), key.He = this.Oe = !0, freeze(this.At(at));
   }
   ai(at) {
-    this.xe = !0;
+    this.Oe = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.Z();
-    const entries = this.h.Lt(at);
+    const entries = this.h.qt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Qe.set(placeId(at), {
+    this.Mt.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1413,13 +1413,13 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.h.Lt(at)) this.key({
+    for (const {key} of this.h.qt(at)) this.key({
       store: store2,
       key
     });
     for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.d).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.le.set(start, {
+    this.Se.set(start, {
       do: "delete",
       store: store2,
       prefix,
@@ -1427,52 +1427,52 @@ var _Transaction = class _Transaction {
     });
   }
   qs(call) {
-    this.I.clear(), this.R.clear(), this.Ms = [], this.xe = !1;
-    const cleared = new Map(this.le);
-    const length = this.Dn = this.W.length;
+    this.K.clear(), this._.clear(), this.Ms = [], this.Oe = !1;
+    const cleared = new Map(this.Se);
+    const length = this.Nn = this.W.length;
     _Transaction.S = !0;
     try {
       const result = call(this);
-      for (const id of this.I) this.keys.get(id).K(this.W.length > length);
+      for (const id of this.K) this.keys.get(id).L(this.W.length > length);
       return this.hi(), result;
     } catch (e) {
       for (const undo of this.Ms) undo();
-      throw this.W.length = length, this.le = cleared, e;
+      throw this.W.length = length, this.Se = cleared, e;
     } finally {
       _Transaction.S = !1;
     }
   }
   hi() {
     const {oi: created} = this;
-    const made = [ ...this.I ].filter(id => void 0 === this.R.get(id)).map(id => this.keys.get(id));
+    const made = [ ...this.K ].filter(id => void 0 === this._.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.Nn || (this.Nn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
+    this.Vn || (this.Vn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
     for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
     this.W.push(op);
   }
-  Bn(other, places = this.keys.keys()) {
-    return [ this, other ].some(tx => tx.Qe.size + tx.le.size) || [ ...places ].some(id => other.keys.has(id));
+  get Ls() {
+    return this.Mt.size + this.Se.size;
   }
   get ci() {
-    return [ ...this.keys.values() ].some(k => k.Mt);
+    return [ ...this.keys.values() ].some(k => k._t);
   }
   get li() {
-    return this.W.length === this.Dn && [ ...this.I ].every(id => equal(this.R.get(id), this.keys.get(id).x()));
+    return this.W.length === this.Nn && [ ...this.K ].every(id => equal(this._.get(id), this.keys.get(id).x()));
   }
   di() {
     const {h: base, keys} = this;
     return {
-      qt: at => base.qt(at),
+      $t: at => base.$t(at),
       V: base.V,
-      Lt: at => base.Lt(at).map(e => ({
+      qt: at => base.qt(at).map(e => ({
         ...e,
         rev: 0
       })),
-      F: at => {
+      I: at => {
         const key = keys.get(placeId(at));
-        if (!key) return base.F(at);
+        if (!key) return base.I(at);
         const value = key.x();
         return void 0 === value ? void 0 : {
           value
@@ -1481,7 +1481,7 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.W.length + this.Qe.size + this.le.size;
+    return this.keys.size + this.W.length + this.Ls;
   }
   get zn() {
     return this.h.V?.includes("sums_only");
@@ -1489,16 +1489,16 @@ var _Transaction = class _Transaction {
   get ui() {
     return (this.zn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.si, 0);
   }
-  Se() {
-    const ifs = [ ...this.Qe.values() ];
-    const then = [ ...this.le.values() ];
+  xe() {
+    const ifs = [ ...this.Mt.values() ];
+    const then = [ ...this.Se.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Qe) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this.Mt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.Se(ownIfs, ops, ownPeeks, this.h.V?.includes("absent_fields") ? 100 : 0);
-      for (const op of ops) isUnder(this.le) && (op.if && ownIfs.push({
+      k.xe(ownIfs, ops, ownPeeks, this.h.V?.includes("absent_fields") ? 100 : 0);
+      for (const op of ops) isUnder(this.Se) && (op.if && ownIfs.push({
         ...k.d,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
@@ -1557,22 +1557,22 @@ var Answer = class _Answer extends Promise {
   }
 };
 
-var areIndependent = (earlier, {A: tx, g: calls}) => !calls[0]?.Xt && tx.W.every(isAtomicOperation) && !earlier.A.Bn(tx);
+var mustPrecede = (earlier, {N: tx, g: calls}) => earlier.Ls + tx.Ls > 0 || [ ...earlier.K ].some(id => tx.keys.has(id)) || !tx.W.every(isAtomicOperation) || calls.some(c => c.Xt);
 
 var isAtomicOperation = op => /^(add|append|remove|update)$/.test(op?.do);
 
 function pack(waiting, packing) {
   const first = waiting[0];
   const staysApart = call => call.Xt || call.fi;
-  const end = waiting.findIndex((c, i) => i > 0 && (c.E !== first.E || staysApart(c) || staysApart(first)));
+  const end = waiting.findIndex((c, i) => i > 0 && (c.T !== first.T || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
-    const {A: tx} = flight;
-    const body = tx.Se();
+    const {N: tx} = flight;
+    const body = tx.xe();
     calls = flight.g;
-    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.As + (first?.E?.length ?? 0);
-    const length = 2 * body.then.length > calls.length && packing.We || 1048576;
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.As + (first?.T?.length ?? 0);
+    const length = 2 * body.then.length > calls.length && packing.Ie || 1048576;
     const fits = Math.min(length / JSON.stringify(body).length, tx.ui);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
@@ -1582,25 +1582,25 @@ function pack(waiting, packing) {
 function runAll(calls, packing) {
   const flight = {
     g: [],
-    A: new Transaction(packing.h),
+    N: new Transaction(packing.h),
     results: [],
-    Kt: []
+    Lt: []
   };
   for (const call of calls) {
     const {length} = flight.g;
-    const mayBeFinal = packing.pi && call.Xe > 0 && (!length || flight.It);
-    if (flight.A.size >= 100 || flight.It && !mayBeFinal) break;
-    const tx = flight.It ? new Transaction(packing.h) : flight.A;
+    const mayBeFinal = packing.pi && call.Qe > 0 && (!length || flight.Kt);
+    if (flight.N.size >= 100 || flight.Kt && !mayBeFinal) break;
+    const tx = flight.Kt ? new Transaction(packing.h) : flight.N;
     const before2 = tx.W.length;
     const run = call.B ? {} : packing.n(tx, call);
-    const isFinal = mayBeFinal && !tx.Se().then.length;
-    if (flight.It && !isFinal) break;
-    const mustSplit = tx.ci || tx.Nn && packing.Ls();
-    const mustWait = !isFinal && call.Xe > (packing.mi ? 0 : 1) && tx.li;
+    const isFinal = mayBeFinal && !tx.xe().then.length;
+    if (flight.Kt && !isFinal) break;
+    const mustSplit = tx.ci || tx.Vn && packing.Ks();
+    const mustWait = !isFinal && call.Qe > (packing.mi ? 0 : 1) && tx.li;
     if (length && (mustSplit || mustWait)) return mustSplit && packing.yi(), runAll(flight.g, packing);
-    if (packing.Ye(tx, call, run), flight.g.push(call), flight.results.push(run.x), 
-    flight.Kt.push(call.B ? [] : [ ...tx.I, ...tx.W.slice(before2) ]), isFinal && (flight.It = !0, 
-    flight.A = new Transaction(packing.h)), mustSplit) break;
+    if (packing.Xe(tx, call, run), flight.g.push(call), flight.results.push(run.x), 
+    flight.Lt.push(call.B ? [] : [ ...tx.K, ...tx.W.slice(before2) ]), isFinal && (flight.Kt = !0, 
+    flight.N = new Transaction(packing.h)), mustSplit) break;
   }
   return flight;
 }
@@ -1609,58 +1609,46 @@ var notApplied = () => unavailable("no server has applied the write in time");
 
 var contentionError = () => new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe");
 
-function judge(flight, e, pace, contention = 0, isOvertaken = !1) {
+function judge(flight, e, pace, contention = 0) {
   const open = flight.g.filter(c => !c.B);
   const isFinal = isAtomicRefusal(flight, e);
-  const isConflict = isOutdated(e) && !isFinal;
-  const failAll = error => ({
-    j: [ [ open, error ] ],
-    Ze: [],
-    _: pace
-  });
-  if (isOvertaken) {
-    if (!isFinal) return failAll(isConflict ? new ConclaveError(e.code, e.message, "safe", e.details) : e);
-    const bad = condemned(flight, e);
-    const failures = [ [ bad, e ], [ without(open, bad), notApplied() ] ];
-    return {
-      j: failures,
-      Ze: [],
-      _: pace
-    };
-  }
-  if (isConflict) return afterConflict(flight, open, pace, contention);
-  if ("safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.D < 3) return {
-    j: [],
-    Ze: open,
+  if (isOutdated(e) && !isFinal) return afterConflict(flight, open, pace, contention);
+  if ("safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.F < 3) return {
+    E: [],
+    Wt: open,
     cause: "retry",
-    _: {
+    M: {
       ...pace,
-      D: pace.D + 1
+      F: pace.F + 1
     }
   };
   const isOfAll = "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code;
-  return isOfAll || flight.g.length < 2 ? failAll(e) : afterRefusalOfOne(flight, open, e, pace);
+  return isOfAll || flight.g.length < 2 ? {
+    E: [ [ open, e ] ],
+    Wt: [],
+    M: pace
+  } : afterRefusalOfOne(flight, open, e, pace);
 }
 
 function afterConflict(flight, open, pace, contention) {
-  const {g: calls, Kt: uses} = flight;
-  const spent = open.filter(c => c.Xe > 1 && c.Hn <= contention);
-  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Ks(c) ]))).size < 2 ? spent : [];
+  const {g: calls, Lt: uses} = flight;
+  const spent = open.filter(c => c.Qe > 1 && c.Hn <= contention);
+  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Ws(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
   return {
-    j: bad.length ? [ [ bad, contentionError() ] ] : [],
-    Ze: repeated,
+    E: bad.length ? [ [ bad, contentionError() ] ] : [],
+    Wt: repeated,
     cause: "conflict",
     Gn: without(spent, bad),
-    _: {
-      D: bad.length ? 0 : pace.D + 1,
-      et: blind > 0 ? blind : pace.et
+    M: {
+      F: bad.length ? 0 : pace.F + 1,
+      Ye: blind > 0 ? blind : pace.Ye
     }
   };
 }
 
-function afterRefusalOfOne(flight, open, e, {D: retries, et: company}) {
+function afterRefusalOfOne(flight, open, e, {F: retries, Ye: company}) {
   const {g: calls} = flight;
   const bad = condemned(flight, e);
   const isTooLarge = /^(result|work)_bytes$/.test(e.details.limit);
@@ -1668,14 +1656,14 @@ function afterRefusalOfOne(flight, open, e, {D: retries, et: company}) {
   bad.length ? company = passed || Math.min(calls.length - bad.length, 32) || void 0 : isTooLarge && (company = calls.length >> 1);
   const repeated = without(open, bad);
   return {
-    j: bad.length ? [ [ bad, e ] ] : [],
-    Ze: repeated,
+    E: bad.length ? [ [ bad, e ] ] : [],
+    Wt: repeated,
     cause: "neighbour",
     Gn: bad.length || isTooLarge ? [] : repeated,
-    gi: repeated.filter(c => c.ue && "step" === e.details.reason),
-    _: {
-      D: retries,
-      et: company
+    gi: repeated.filter(c => c.de && "step" === e.details.reason),
+    M: {
+      F: retries,
+      Ye: company
     }
   };
 }
@@ -1690,45 +1678,47 @@ var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 var isAtomicRefusal = ({Qn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && isAtomicOperation(operations?.[details.index]);
 
 function condemned(flight, e) {
-  const {g: calls, Kt: uses, Qn: operations} = flight;
+  const {g: calls, Lt: uses, Qn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].ue && calls[end]?.ue && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].de && calls[end]?.de && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists|step)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.ue ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.ln);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.de ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.dn);
 }
+
+var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.$ = link, this.l = [], this.Pe = [], this.je = !1, this.de = !1, 
-    this._ = {
-      D: 0
-    }, this.Is = 0, this.st = 0, this.Xn = [], this.Wt = 0, this.Ks = call => {
+    this.h = base, this.A = link, this.l = [], this.Pe = [], this.je = !1, this.le = !1, 
+    this.M = {
+      F: 0
+    }, this.Is = 0, this.et = 0, this.Xn = [], this.It = 0, this.Ws = call => {
       const tx = new Transaction(this.h);
       this.n(tx, call);
-      const body = tx.Se();
+      const body = tx.xe();
       const isTest = step => /^(test|absent)$/.test(step.op);
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.f = new Transaction(base);
   }
   get Yn() {
-    return this.de;
+    return this.le;
   }
   get ne() {
-    return this.de || this.l.length > 0;
+    return this.le || this.l.length > 0;
   }
   get c() {
     return this.Pe.flatMap(f => f.g);
   }
-  Ws(place) {
+  Fs(place) {
     return this.f.keys.get(place);
   }
   call(run, options = {}, traits) {
@@ -1736,8 +1726,8 @@ var Writer = class {
     const hasDefault = void 0 !== defaultDeadline && void 0 === options.deadline;
     return Answer.of((resolve, reject) => {
       if (Transaction.S) throw badRequest("the function that changes the state must not be async, or write elsewhere");
-      if (this.C) throw this.C;
-      if (checkDeadline(defaultDeadline), hasDefault && this.Wt >= 1e4) {
+      if (this.j) throw this.j;
+      if (checkDeadline(defaultDeadline), hasDefault && this.It >= 1e4) {
         const details = {
           limit: "waiting_writes",
           max: 1e4
@@ -1747,7 +1737,7 @@ var Writer = class {
       const call = {
         ...traits,
         qs: run,
-        Xe: 0,
+        Qe: 0,
         Hn: hasDefault ? this.Is + 1e4 : void 0,
         optimistic,
         B: !1,
@@ -1755,24 +1745,24 @@ var Writer = class {
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.y = setTimeout(() => this.Fs(), deadline)), this.ne || (this.st = 0, 
-      this.tt = void 0), this.l.push(call), call.dt || this.Ds(1), optimistic && this.Ns(call), 
+      deadline < 2 ** 31 && (call.y = setTimeout(() => this.Ds(), deadline)), this.ne || (this.et = 0, 
+      this.Ze = void 0), this.l.push(call), call.ct || this.Ns(1), optimistic && this.Vs(call), 
       call.B || this.Te();
-    }, e => this.$.b(e));
+    }, e => this.A.b(e));
   }
-  Ds(change) {
-    this.Wt += change, this.$.vi?.();
+  Ns(change) {
+    this.It += change, this.A.vi?.();
   }
   n(tx, call) {
     this.S = tx;
     const run = part => tx.qs(() => {
       const result = part(tx);
-      if (call.Zn?.some(later => tx.Bn(later, tx.I))) throw notApplied();
+      if (call.Zn?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
       return run(() => {
-        for (const {Ee: loss} of call.E ?? []) if (loss) throw loss;
+        for (const {Ee: loss} of call.T ?? []) if (loss) throw loss;
         call.Yt?.(tx);
       }), {
         x: run(call.qs)
@@ -1785,70 +1775,70 @@ var Writer = class {
       this.S = void 0;
     }
   }
-  Ye(tx, call, {ee: thrown}) {
+  Xe(tx, call, {ee: thrown}) {
     if (call.ee = thrown, !thrown) return;
     const [e] = thrown;
-    call.optimistic = !1, (!tx.xe || e instanceof ConclaveError && "bad_request" === e.code) && this.z([ call ], e);
+    call.optimistic = !1, (!tx.Oe || e instanceof ConclaveError && "bad_request" === e.code) && this.z([ call ], e);
   }
-  Ns(call) {
-    this.Ye(this.f, call, this.n(this.f, call)), call.ee || this.$.T(this.f.I);
+  Vs(call) {
+    this.Xe(this.f, call, this.n(this.f, call)), call.ee || this.A.C(this.f.K);
   }
   Ft() {
     const before2 = this.f;
     const tx = new Transaction(this.h);
     for (const call of this.c) call.optimistic && this.n(tx, call);
-    for (const call of this.l) call.optimistic && this.Ye(tx, call, this.n(tx, call));
-    this.f = tx, this.$.T(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    for (const call of this.l) call.optimistic && this.Xe(tx, call, this.n(tx, call));
+    this.f = tx, this.A.C(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   Te() {
-    const isReady = this.$.Vs();
-    if (isReady || (this.tt = void 0), isReady && this.l.length) return this.je ? queueMicrotask(() => this.nt(this.je)) : void (this.de || this.Ce || (this.de = !0, 
+    const isReady = this.A.Bs();
+    if (isReady || (this.Ze = void 0), isReady && this.l.length) return this.je ? queueMicrotask(() => this.tt(this.je)) : void (this.le || this.Ce || (this.le = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.bi || this._.et && this.ke(call);
-      for (;this.Pe.length < 32 && isWary(this.l[0]); ) this.Bs(!0);
-      this.Pe.length || this.Bs();
+      const isWary = call => call?.bi || this.M.Ye && this.we(call);
+      for (;this.Pe.length < 32 && isWary(this.l[0]); ) this.zs(!0);
+      this.Pe.length || this.zs();
     })));
   }
-  ke(call) {
+  we(call) {
     const tx = new Transaction(this.h);
-    return !(!call || this.n(tx, call).ee) && [ ...tx.keys.values() ].some(k => k.ke);
+    return !(!call || this.n(tx, call).ee) && [ ...tx.keys.values() ].some(k => k.we);
   }
-  nt(on) {
-    for (this.je = on; on && this.$.Vs() && this.l.length; ) this.Bs();
+  tt(on) {
+    for (this.je = on; on && this.A.Bs() && this.l.length; ) this.zs();
     this.Dt(), this.Te();
   }
-  async Bs(expectsRefusal) {
-    const {Pe: flights, _: pace} = this;
-    const flight = pack(this.l.slice(0, expectsRefusal ? 1 : pace.et), {
-      h: !expectsRefusal && flights[flights.length - 1]?.A.di() || this.h,
+  async zs(expectsRefusal) {
+    const {Pe: flights, M: pace} = this;
+    const flight = pack(this.l.slice(0, expectsRefusal ? 1 : pace.Ye), {
+      h: !expectsRefusal && flights[flights.length - 1]?.N.di() || this.h,
       pi: !flights.length,
-      mi: pace.D > 0,
-      We: this.je ? void 0 : this.$.We?.(),
+      mi: pace.F > 0,
+      Ie: this.je ? void 0 : this.A.Ie?.(),
       n: (tx, call) => this.n(tx, call),
-      Ye: (tx, call, run) => this.Ye(tx, call, run),
-      Ls: () => this.Ls(),
+      Xe: (tx, call, run) => this.Xe(tx, call, run),
+      Ks: () => this.Ks(),
       yi: () => {
-        this.st++;
+        this.et++;
       }
     });
-    this.de = !0, this.tt ?? (this.tt = performance.now()), flights.push(flight), this.l = without(this.l, flight.g);
+    this.le = !0, this.Ze ?? (this.Ze = performance.now()), flights.push(flight), this.l = without(this.l, flight.g);
     try {
       const response = flight.g[0]?.Xt?.() ?? this.send(flight);
       response && await response;
     } catch (e) {
       flight.error = e;
     }
-    flight.zs = !0, flights.every(f => f.zs) && this.wi();
+    flight.Js = !0, flights.every(f => f.Js) && this.wi();
   }
-  Ls() {
-    const {st: splits, l: unsent} = this;
+  Ks() {
+    const {et: splits, l: unsent} = this;
     const isEndless = !unsent[0].y && !this.je;
     return splits < 10 || isEndless && splits < 200 && unsent.every(call => call.until > performance.now() + 5e3);
   }
   send(flight) {
-    const {g: calls, A: tx, Kt: uses, results} = flight;
-    const body = tx.Se();
-    const guards = calls[0]?.E;
+    const {g: calls, N: tx, Lt: uses, results} = flight;
+    const body = tx.xe();
+    const guards = calls[0]?.T;
     const hasRead = body.if;
     if (flight.Qn = body.then, calls.every(c => c.B) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
@@ -1857,79 +1847,78 @@ var Writer = class {
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    return this.$.send({
+    return this.A.send({
       do: "txn",
       ...body
     }).then(answer => {
-      if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
+      if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", changedByOthers);
       for (const [i, c] of calls.entries()) {
-        const result = c.ue && answer.results[body.then.indexOf(uses[i][1])];
+        const result = c.de && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.As && !calls[0].ee && this.$.b(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+      tx.As && !calls[0].ee && this.A.b(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
   wi() {
     const flights = this.Pe.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
-    isContended && (this.Is += time - (this.tt ?? time)), this.tt = isContended ? time : void 0;
+    isContended && (this.Is += time - (this.Ze ?? time)), this.Ze = isContended ? time : void 0;
     for (const {g: calls, results} of flights.filter(f => !f.error)) {
-      this._ = {
-        D: 0
+      this.M = {
+        F: 0
       };
-      for (const [i, c] of calls.entries()) this.K(c, () => c.resolve(results[i]));
+      for (const [i, c] of calls.entries()) this.L(c, () => c.resolve(results[i]));
     }
     const applied = [];
     for (const flight of flights.reverse()) {
       const {error} = flight;
       error && this.Ke(flight, error, applied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || applied.push(flight);
     }
-    this.de = !1;
+    this.le = !1;
     const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
-    this.$.zs(wentAsShown && this.l.length > 1e3), this.l.some(c => c.er) && this.Fs(), 
+    this.A.Js(wentAsShown && this.l.length > 1e3), this.l.some(c => c.er) && this.Ds(), 
     this.Te(), this.Dt();
   }
   Ke(flight, e, later) {
-    const isOvertaken = later.some(other => !areIndependent(flight, other));
     const verdict = judge({
       ...flight,
-      Ks: this.Ks
-    }, e, this._, this.Is, isOvertaken);
-    const {Ze: repeated, cause} = verdict;
-    this._ = verdict._, this.l = [ ...repeated, ...this.l ];
-    for (const c of repeated) c.Zn = later.map(f => f.A).concat(c.Zn ?? []);
-    for (const [calls, error] of verdict.j) this.z(calls, error);
+      Ws: this.Ws
+    }, e, this.M, this.Is);
+    const {Wt: repeated, cause} = verdict;
+    this.M = verdict.M, this.l = [ ...repeated, ...this.l ];
+    for (const c of repeated) c.Zn = later.concat(c.Zn ?? []);
+    for (const [calls, error] of verdict.E) this.z(calls, error);
     flight.tr && this.z(repeated, flight.tr);
     for (const c of verdict.Gn ?? []) c.fi = !0;
     for (const c of verdict.gi ?? []) c.bi = !0;
-    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.Xe++;
+    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.Qe++;
     if (cause && "retry" !== cause) for (const c of this.l) c.er = !0;
-    "neighbour" === cause ? this.st = Math.max(this.st, 10) : cause && this.ki("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    "neighbour" === cause ? this.et = Math.max(this.et, 10) : cause && this.ki("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
   ki(wait) {
-    const {D: retries} = this._;
+    const {F: retries} = this.M;
     !wait && retries <= 3 || (clearTimeout(this.Ce), this.Ce = setTimeout(() => {
       this.Ce = void 0, this.Te();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
-  K(call, how) {
-    call.B || (call.B = !0, clearTimeout(call.y), call.dt || this.Ds(-1), call.ee ? call.reject(call.ee[0]) : how());
+  L(call, how) {
+    call.B || (call.B = !0, clearTimeout(call.y), call.ct || this.Ns(-1), call.ee ? call.reject(call.ee[0]) : how());
   }
   z(calls, e) {
-    for (const c of calls) c.Yt && "forbidden" === e?.code && (c.ee = void 0), this.K(c, () => c.reject(e));
+    for (const c of calls) c.Yt && "forbidden" === e?.code && (c.ee = void 0), this.L(c, () => c.reject(e));
     this.l = this.l.filter(c => !c.B), this.Dt();
   }
-  Fs() {
+  Ds() {
     const due = c => performance.now() + 5 >= c.until;
-    const isHealthy = this.$.Vs();
+    const isHealthy = this.A.Bs();
     this.z(this.c.filter(due).filter(c => {
       const left = c.until + 2e3 - performance.now();
-      return !(!c.B && c.er && isHealthy && !(left <= 5) && (clearTimeout(c.y), c.y = setTimeout(() => this.Fs(), left), 
+      return !(!c.B && c.er && isHealthy && !(left <= 5) && (clearTimeout(c.y), c.y = setTimeout(() => this.Ds(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.l.filter(due);
-    waiting.length && (this.z(waiting.filter(c => c.Xe > (isHealthy ? 0 : 3)), contentionError()), 
+    waiting.length && (this.z(waiting.filter(c => c.Qe > (isHealthy ? 0 : 3)), contentionError()), 
     this.z(waiting, notApplied()), this.Ft());
   }
   u(e, onlyWithDefault) {
@@ -1937,7 +1926,7 @@ var Writer = class {
     this.z(this.l.filter(c => !onlyWithDefault || c.Hn), e), this.Ft();
   }
   end(e) {
-    this.C = e, clearTimeout(this.Ce), this.Ce = void 0, this.z(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.j = e, clearTimeout(this.Ce), this.Ce = void 0, this.z(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
     this.z(this.l, e), this.Ft();
   }
   Oi() {
@@ -1946,20 +1935,20 @@ var Writer = class {
     });
   }
   Dt() {
-    !this.je && this.de || this.l.length || this.Xn.splice(0).forEach(done => done());
+    !this.je && this.le || this.l.length || this.Xn.splice(0).forEach(done => done());
   }
 };
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
-    super(), this.watch = watch, this.qt = defaultAt, this.defaultDeadline = defaultDeadline, 
-    this.t = new Replica, this.te = /* @__PURE__ */ new Map, this.Us = new WeakCache, 
-    this.Hs = /* @__PURE__ */ new Map, this.sr = new WeakCache, this.nr = /* @__PURE__ */ new WeakSet, 
+    super(), this.watch = watch, this.$t = defaultAt, this.defaultDeadline = defaultDeadline, 
+    this.t = new Replica, this.te = /* @__PURE__ */ new Map, this.Hs = new WeakCache, 
+    this.Gs = /* @__PURE__ */ new Map, this.sr = new WeakCache, this.nr = /* @__PURE__ */ new WeakSet, 
     this.rr = /* @__PURE__ */ new Set, this.Nt = /* @__PURE__ */ new Set, this.Vt = !1, 
     this.node = "", this.V = [], this.xi = /* @__PURE__ */ new Set, this.Bt = 0, this.f = /* @__PURE__ */ new Map, 
-    this.rt = /* @__PURE__ */ new Map, this.or = 0, this.it = [], this.zt = !1, this.se = !1, 
-    this.ot = {}, this.o = new Writer(this, {
-      We: () => this.s.w.We(),
+    this.st = /* @__PURE__ */ new Map, this.or = 0, this.nt = [], this.zt = !1, this.se = !1, 
+    this.rt = {}, this.o = new Writer(this, {
+      Ie: () => this.s.w.Ie(),
       send: async body => {
         try {
           const sentAt = now();
@@ -1969,7 +1958,7 @@ var Core = class extends Emitter {
             session
           } ] : this.V.includes("write_session") && (body.session = session));
           const ok = await this.s.request(body);
-          return this.m.jt(sentAt), ok;
+          return this.m.St(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
           if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Jt(e, "bounds");
@@ -1980,25 +1969,25 @@ var Core = class extends Emitter {
           });
         }
       },
-      Vs: () => "connected" === this.s?.status && this.se,
+      Bs: () => "connected" === this.s?.status && this.se,
       b: e => this.b(e),
       vi: () => queueMicrotask(() => {
-        this.Vt !== this.o.Wt > 0 && (this.Vt = !this.Vt, this.a("saving", this.Vt));
+        this.Vt !== this.o.It > 0 && (this.Vt = !this.Vt, this.a("saving", this.Vt));
       }),
-      T: places => this.update(() => {
-        for (const p of places) this.Ns(p);
+      C: places => this.update(() => {
+        for (const p of places) this.Vs(p);
       }),
-      zs: keepsShown => this.update(() => {
+      Js: keepsShown => this.update(() => {
         this.zt = !1;
-        const ignoresOwn = keepsShown && !!this.self && !this.watch.Qs;
+        const ignoresOwn = keepsShown && !!this.self && !this.watch.Xs;
         this.ar(!ignoresOwn, ignoresOwn);
       })
     }), this.s = new Connection(options, this), this.m = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
-  F(at) {
+  I(at) {
     return this.t.entries.get(placeId(at));
   }
-  Lt({store: store2, key}) {
+  qt({store: store2, key}) {
     return [ ...this.t.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
@@ -2008,18 +1997,18 @@ var Core = class extends Emitter {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  Ns(place) {
-    this.Xs(place);
-    const written = this.o.Ws(place);
+  Vs(place) {
+    this.Ys(place);
+    const written = this.o.Fs(place);
     written ? this.f.set(place, written.x()) : this.f.delete(place);
   }
-  Xs(place) {
-    this.rt.has(place) || this.rt.set(place, [ this.value(place), this.t.entries.get(place) ]), 
+  Ys(place) {
+    this.st.has(place) || this.st.set(place, [ this.value(place), this.t.entries.get(place) ]), 
     this.cr(place);
   }
   cr(place) {
     const store2 = storeOf(place);
-    this.Hs.set(store2, (this.Hs.get(store2) ?? 0) + 1);
+    this.Gs.set(store2, (this.Gs.get(store2) ?? 0) + 1);
     for (const length of this.rr) this.nr.delete(this.sr.get(place.slice(0, length)));
   }
   update(change) {
@@ -2033,17 +2022,17 @@ var Core = class extends Emitter {
   Si() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.rt) {
+    for (const [place, [old, entry]] of this.st) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       value !== fresh && (this.f.has(place) ? this.f.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
       this.cr(place);
     }
-    const touched = [ ...this.rt.keys() ];
-    this.rt.clear();
+    const touched = [ ...this.st.keys() ];
+    this.st.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.Us.get(p)?.follow();
+    for (const p of touched) this.Hs.get(p)?.follow();
     for (const p of changed) this.a(`key ${p}`);
     for (const p of touched) this.a(`entry ${p}`);
     for (const s of stores) this.a(`store ${s}`);
@@ -2062,26 +2051,26 @@ var Core = class extends Emitter {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   b(e) {
-    this.ge.has("error") ? this.a("error", e) : console.error(e);
+    this.ye.has("error") ? this.a("error", e) : console.error(e);
   }
   rev() {
-    return !this.se || this.self && !this.s.resume?.peer ? void 0 : this.Gs;
+    return !this.se || this.self && !this.s.resume?.peer ? void 0 : this.Qs;
   }
   Br(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer, this.node = ok.node, this.V = ok.features ?? [], this.ir = ok.ignored?.includes("kept_last") ? void 0 : this.watch._e.messages, 
     this.Bt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.b(this.Ut("kept_messages")), 
     ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.b(this.Ut("lasting, grace and linger")), 
-    anew && before2 && (this.ot.newPeer = !0, this.Pi(before2), this.a("locks lost")), 
-    !before2 && ok.peer || !this.ot.newSession || this.o.u(sessionEnded, !0), ok.stream_resumed || (this.se = !1, 
-    this.it.push({
+    anew && before2 && (this.rt.newPeer = !0, this.Pi(before2), this.a("locks lost")), 
+    !before2 && ok.peer || !this.rt.newSession || this.o.u(sessionEnded, !0), ok.stream_resumed || (this.se = !1, 
+    this.nt.push({
       reset: "reconnected"
     })), this.zt = this.o.Yn, this.m.rs(this.s.Ve, ok.grace_ms), this.dr(ok.rights);
   }
   Pi(before2) {
     const {peers} = this.t;
     const old = peers.get(before2);
-    old && this.self && (this.Js = before2, peers.delete(before2), peers.set(this.self, {
+    old && this.self && (this.Us = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
       peer: this.self,
       state: "attached"
@@ -2094,7 +2083,7 @@ var Core = class extends Emitter {
     this.m.ms();
   }
   zr(e) {
-    this.ot.newSession = !0, this.m.end(), this.o.u(e), this.se = !1, this.it = [], 
+    this.rt.newSession = !0, this.m.end(), this.o.u(e), this.se = !1, this.nt = [], 
     this.zt = !1;
   }
   Vr(e) {
@@ -2111,8 +2100,8 @@ var Core = class extends Emitter {
   status(status, error) {
     "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.m.is() : this.m.end("closed" === status), 
     "closed" === status && this.o.end(error ?? roomLeft);
-    const detail = this.ot;
-    "connecting" !== status && (this.ot = {}), this.a("status", status, {
+    const detail = this.rt;
+    "connecting" !== status && (this.rt = {}), this.a("status", status, {
       ...detail,
       ...error && {
         error
@@ -2125,16 +2114,16 @@ var Core = class extends Emitter {
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.b(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.a("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.it.push(frame), frame.reset && (this.se = !1), "number" != typeof frame.rev || frame.more || (this.Gs = frame.rev, 
+    this.nt.push(frame), frame.reset && (this.se = !1), "number" != typeof frame.rev || frame.more || (this.Qs = frame.rev, 
     frame.snapshot && (this.se = !0)), this.update(() => this.ar()), frame.snapshot && this.se && (this.a("complete"), 
     this.o.Te());
   }
   ji(frame) {
-    return !!this.o.Yn && (this.zt || this.watch.Qs || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+    return !!this.o.Yn && (this.zt || this.watch.Xs || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
   ar(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.it[0]) && !this.ji(frame); ) this.it.shift(), below = this.ws(frame, ignoresOwn) || below;
+    for (;(frame = this.nt[0]) && !this.ji(frame); ) this.nt.shift(), below = this.ws(frame, ignoresOwn) || below;
     below && this.o.Ft();
   }
   ws(frame, ignoresOwn) {
@@ -2143,10 +2132,10 @@ var Core = class extends Emitter {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.Xs(at);
+        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.Ys(at);
         const own = this.t.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.t = next, 
-        this.Js = void 0, next.Yr(this.ir), this.Bt++, this.ur(), this.a("replaced", frame.rev), 
+        this.Us = void 0, next.Yr(this.ir), this.Bt++, this.ur(), this.a("replaced", frame.rev), 
         this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2157,10 +2146,10 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.Xs(at), below || (below = !(!this.o.Ws(at) || ignoresOwn && e.by?.peer === this.self));
+        before2 = this.t.entries.get(at), this.Ys(at), below || (below = !(!this.o.Fs(at) || ignoresOwn && e.by?.peer === this.self));
       }
       "peer" === e.type && this.Bt++;
-      const isOwn = "peer" === e.type && (e.peer.peer === this.Js || "left" === e.state && e.peer.peer === this.self);
+      const isOwn = "peer" === e.type && (e.peer.peer === this.Us || "left" === e.state && e.peer.peer === this.self);
       return isOwn || this.t.ws(e), before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
@@ -2179,7 +2168,7 @@ var Core = class extends Emitter {
       }
     };
     const early = this.Nt;
-    if (early && !m.id && !this.ge.has(`message ${m.topic}`)) {
+    if (early && !m.id && !this.ye.has(`message ${m.topic}`)) {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
     }
@@ -2200,19 +2189,19 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.Re = /* @__PURE__ */ new Map, this.Me = /* @__PURE__ */ new Map, 
-    this.fr = 0, this.Ys = 0, core.i("locks lost", () => this.pr(notInRoom)), core.i("freeze", () => {
-      this.Re.size && (this.Ys++, core.s.w.Ar(), core.s.ye());
+    this.fr = 0, this.Zs = 0, core.i("locks lost", () => this.pr(notInRoom)), core.i("freeze", () => {
+      this.Re.size && (this.Zs++, core.s.w.Ar(), core.s.me());
     }), core.i("lease", () => {
       const {status} = core.s;
-      core.m.ze && this.pr("closed" === status || core.o.C ? notInRoom : unconfirmed);
+      core.m.ze && this.pr("closed" === status || core.o.j ? notInRoom : unconfirmed);
     }), core.i("lock received", e => {
       const held = this.Me.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
     }), core.i("replaced", rev => {
       this.fr = rev;
       for (const [place, held] of this.Me) this.mr(place, held) && held.lose(gone);
-      for (const place of core.t.locks.keys()) this.Zs(place);
-    }), core.i("locks", e => e && this.Zs(placeId(e)));
+      for (const place of core.t.locks.keys()) this.en(place);
+    }), core.i("locks", e => e && this.en(placeId(e)));
   }
   yr(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
@@ -2223,7 +2212,7 @@ var Locks = class {
   pr(why) {
     for (const h of this.Me.values()) h.lose(why);
   }
-  Zs(place) {
+  en(place) {
     const {t: replica, self} = this.e;
     const stray = !this.Re.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
     stray && this.gr(place, this.release(place, stray.fence));
@@ -2242,9 +2231,9 @@ var Locks = class {
     }), {
       deadline: 1 / 0
     }, {
-      dt: !0
+      ct: !0
     }).catch(e => {
-      ("not_holder" === e.code || writer.C && e !== roomLeft) && wasLost?.();
+      ("not_holder" === e.code || writer.j && e !== roomLeft) && wasLost?.();
     });
   }
   async vr(at, work, {wait = 1 / 0, signal}, lends) {
@@ -2269,14 +2258,14 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Ie(() => queued && this.Ti(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.We(() => queued && this.Ti(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.ne && !signal?.aborted) {
         const written = writer.call(() => {}, {
           deadline: wait + 1e3
         }, {
-          dt: !0
+          ct: !0
         });
         await Promise.race([ written.catch(() => {}), aborted ]);
       }
@@ -2286,19 +2275,19 @@ var Locks = class {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
-        const {Ys: freezes} = this;
+        const {Zs: freezes} = this;
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.Ys || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.Zs || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.Zs(place)), e;
+      throw release(), turnOver.then(() => this.en(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.Pt(at, grant, stop, work, release, lends);
+    return this.xt(at, grant, stop, work, release, lends);
   }
   Ti(at) {
     this.Me.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
@@ -2306,7 +2295,7 @@ var Locks = class {
   async acquire(at, wait_ms, signal) {
     const {s: connection, m: lease} = this.e;
     const options = {
-      yn: !0,
+      gn: !0,
       Ae: {
         signal,
         error: timeout
@@ -2353,12 +2342,12 @@ var Locks = class {
       }, options, () => visible = !1)) return;
       unsure = !1;
     }
-    return lease.jt(sentAt), {
+    return lease.St(sentAt), {
       fence,
       Ci: visible
     };
   }
-  async Pt(at, grant, stop, work, endTurn, lends) {
+  async xt(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2379,7 +2368,7 @@ var Locks = class {
     this.Me.set(place, {
       ...grant,
       lose
-    }), lends && core.te.set(place, fence), core.m.Pt(place, {
+    }), lends && core.te.set(place, fence), core.m.xt(place, {
       H: {
         do: "validate",
         ...at,
@@ -2425,7 +2414,7 @@ async function loadPage(core, topic, older, limit = 50) {
   const {t: replica} = core;
   if (replica.he.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.X.set(topic, [ ...page, ...replica.Ct(topic) ]), next ? older.before = next : replica.he.delete(topic), 
+  replica.X.set(topic, [ ...page, ...replica.Pt(topic) ]), next ? older.before = next : replica.he.delete(topic), 
   core.a(`kept ${topic}`);
 }
 
@@ -2502,20 +2491,20 @@ function watchPage(room, core, self) {
       self,
       joinedAs,
       user
-    }, !writer.C);
+    }, !writer.j);
   };
   const stop = new AbortController;
   const {signal} = stop;
   return /Gecko\//.test(globalThis.navigator?.userAgent) && addEventListener("beforeunload", () => {
-    writer.nt(!0), setTimeout(() => writer.nt(!1));
+    writer.tt(!0), setTimeout(() => writer.tt(!1));
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    writer.nt(!0), save();
+    writer.tt(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.nt(!1), takeStored(room), connection.wake();
+    writer.tt(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
@@ -2527,7 +2516,7 @@ function watchPage(room, core, self) {
   }), document.addEventListener("freeze", () => core.a("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.bn = !1);
+    "connect-src" === e.effectiveDirective && (connection.wn = !1);
   }, {
     signal
   }), () => {
@@ -2537,15 +2526,15 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.ht = [], 
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.it = [], 
     this.Ht = !1, core.i("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this.T());
+      this.C());
     }), core.i("peers", () => {
       for (const peer of this.values.keys()) core.t.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
       const shown = this.f();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.T();
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.C();
     }), core.i("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Ae()), 
     core.i("snapshot", () => this.retry()), core.i("event", e => {
       "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.V.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
@@ -2557,22 +2546,22 @@ var Presence = class {
   f() {
     return new Map([ ...this.values ].filter(([peer]) => this.e.hr(this.e.t.peers.get(peer))));
   }
-  T() {
+  C() {
     this.list = void 0, this.e.a("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    equal(own, this.M) || (this.M = own, this.send("all"));
+    equal(own, this.R) || (this.R = own, this.send("all"));
   }
   retry() {
     this.Ht && this.send("all");
   }
   send(to, pause = this.O + 50 - now()) {
-    void 0 !== this.M && "connected" === this.e.s.status && (this.ht = "all" === to || "all" === this.ht ? "all" : [ ...this.ht, ...to ], 
+    void 0 !== this.R && "connected" === this.e.s.status && (this.it = "all" === to || "all" === this.it ? "all" : [ ...this.it, ...to ], 
     this.y ?? (this.y = setTimeout(() => this.Le(), Math.max(0, pause))));
   }
   Le() {
-    const {ht: audience, e: core} = this;
+    const {it: audience, e: core} = this;
     this.Ae(), this.O = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
@@ -2580,7 +2569,7 @@ var Presence = class {
     const body = {
       do: "send",
       topic: "~presence",
-      data: this.M,
+      data: this.R,
       to,
       ephemeral: !0
     };
@@ -2593,7 +2582,7 @@ var Presence = class {
     });
   }
   Ae() {
-    clearTimeout(this.y), this.y = void 0, this.ht = [];
+    clearTimeout(this.y), this.y = void 0, this.it = [];
   }
 };
 
@@ -2605,7 +2594,7 @@ function precondition(values, placeOf2, base) {
     for (const [at, value] of wanted) {
       const {key} = at;
       const found = tx.$s(at);
-      if (tx.key(at)._t = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.qt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+      if (tx.key(at).Tt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.$t(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
       });
@@ -2626,11 +2615,11 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.n = attempt, this.en = free, this.wr = !1, this.follow = () => {
+    this.e = core, this.at = at, this.n = attempt, this.tn = free, this.wr = !1, this.follow = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.F(at)?.bound_to === core.self ? core.m.Pt(name, {
+      core.self && core.I(at)?.bound_to === core.self ? core.m.xt(name, {
         H: {
           do: "locks",
           ...at
@@ -2639,13 +2628,13 @@ var Claim = class {
         $i: this
       }) : core.m.u(name);
     }, this.getState = () => {
-      const holder = this.kr(this.e.F(this.at));
+      const holder = this.kr(this.e.I(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
       const now2 = mine && (this.e.m.ze || this.Je <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.en) || (this.en = now2), this.en;
+      return equal(now2, this.tn) || (this.tn = now2), this.tn;
     }, this.take = (value, options) => this.n(async () => {
       const isEvent = "function" == typeof value?.preventDefault;
       const own = void 0 === value || isEvent ? void 0 : copy(value, this.at.key);
@@ -2653,12 +2642,12 @@ var Claim = class {
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
-      const taken = await this.L((key, sending) => {
+      const taken = await this.q((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Rs(self.peer);
         const holder = this.kr(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.sn) && sending(this.bind(key, key.exists ? key.x() : self.user ?? !0, ttl)), 
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.nn) && sending(this.bind(key, key.exists ? key.x() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2674,7 +2663,7 @@ var Claim = class {
         };
       });
       return taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.n(() => this.L((key, sending) => {
+    }), this.release = () => this.n(() => this.q((key, sending) => {
       key.Rs(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
@@ -2693,34 +2682,34 @@ var Claim = class {
   get Je() {
     const {c: sent} = this;
     const unanswered = sent ? sent.O + .999 * (sent.endsAt - sent.O) - now() : 1 / 0;
-    return Math.min(this.tn, unanswered);
+    return Math.min(this.sn, unanswered);
   }
-  get tn() {
-    const expiry = this.e.F(this.at)?.expires_at;
+  get sn() {
+    const expiry = this.e.I(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {pe: ahead, U: roundTrip} = this.e.s;
-    const counted = this.ct?.expiry === expiry ? this.ct.until : 1 / 0;
+    const {fe: ahead, U: roundTrip} = this.e.s;
+    const counted = this.ot?.expiry === expiry ? this.ot.until : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, c: sent} = this;
-    const {at, by, rev, expires_at: expiry} = core.F(this.at) ?? {};
-    sent && sent._i !== rev && (this.c = void 0, expiry && expiry !== this.ct?.expiry && by?.peer === core.self && (this.ct = {
+    const {at, by, rev, expires_at: expiry} = core.I(this.at) ?? {};
+    sent && sent._i !== rev && (this.c = void 0, expiry && expiry !== this.ot?.expiry && by?.peer === core.self && (this.ot = {
       expiry,
       until: sent.O + .999 * (Date.parse(expiry) - Date.parse(at)),
       endsAt: sent.endsAt
     }));
   }
-  get sn() {
-    return this.tn < this.e.s.U + 250;
+  get nn() {
+    return this.sn < this.e.s.U + 250;
   }
   get Ri() {
-    const {ct: counted} = this;
-    const isCurrent = counted && counted.expiry === this.e.F(this.at)?.expires_at;
-    return isCurrent ? counted.endsAt - now() : this.tn;
+    const {ot: counted} = this;
+    const isCurrent = counted && counted.expiry === this.e.I(this.at)?.expires_at;
+    return isCurrent ? counted.endsAt - now() : this.sn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.ri ?? (key.exists && !this.sn ? this.Ri : 1 / 0);
+    const kept = key.ri ?? (key.exists && !this.nn ? this.Ri : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2739,14 +2728,14 @@ var Claim = class {
     if (this.wr || !this.self) return;
     this.wr = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.L(key => key.Rs(holder.peer, this.e.self) && !this.sn && this.bind(key, key.x()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.q(key => key.Rs(holder.peer, this.e.self) && !this.nn && this.bind(key, key.x()));
   }
-  L(run) {
+  q(run) {
     const {e: core, at} = this;
     const fence = core.te.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
-      key.entry === core.F(at) && (this.c = sent = {
+      key.entry === core.I(at) && (this.c = sent = {
         _i: key.entry?.rev,
         O: now(),
         endsAt: now() + ttl
@@ -2803,7 +2792,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.nn = patterns, this.Qs = !!interval2, this.hello = {
+    }), this.rn = patterns, this.Xs = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -2815,9 +2804,9 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.nn || !!matches(this.nn[at.store], at.key);
+    return !this.rn || !!matches(this.rn[at.store], at.key);
   }
-  rn(at) {
+  on(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
@@ -2926,7 +2915,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.rn(draft.d), draft;
+    return core.watch.on(draft.d), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -2936,7 +2925,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     };
   };
   const entries = prefix => (tx.ai(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Wn(operation(verb, operand, options)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Fn(operation(verb, operand, options)));
   const state = new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -2948,7 +2937,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.He = tx.xe = !0;
+      draft.He = tx.Oe = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -2979,10 +2968,10 @@ var DELETE = Symbol.for("conclave.delete");
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.e = core, this.locks = locks, this.p = storeName, this.defaults = defaults, 
-    this.E = guards;
+    this.T = guards;
   }
   at(key) {
-    return this.e.watch.rn(placeOf(this.p, key));
+    return this.e.watch.on(placeOf(this.p, key));
   }
   get(key) {
     const {S: running} = this.e.o;
@@ -3010,7 +2999,7 @@ var Store = class _Store {
   }
   getState() {
     const {S: running} = this.e.o;
-    const version = this.e.Hs.get(this.p) ?? 0;
+    const version = this.e.Gs.get(this.p) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
@@ -3053,11 +3042,11 @@ var Store = class _Store {
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, p: store2} = this;
-    core.watch.rn({
+    core.watch.on({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Rn: byAge} = core.t;
+    const {entries, Mn: byAge} = core.t;
     const {S: running} = core.o;
     const start = placeId({
       store: store2,
@@ -3073,12 +3062,12 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.o.Ws(place);
-      const expires_at = draft ? draft.expiry(now() + core.s.pe) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.Vn({
+      const draft = running ? running.keys.get(place) : core.o.Fs(place);
+      const expires_at = draft ? draft.expiry(now() + core.s.fe) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.Bn({
         store: store2,
         key
-      }) : running?.$t({
+      }) : running?.At({
         store: store2,
         key
       });
@@ -3100,7 +3089,7 @@ var Store = class _Store {
       store: this.p,
       key
     };
-    const value = tx.$t(at);
+    const value = tx.At(at);
     return Object.defineProperty(holder, field, {
       get: () => (writer.S === tx && tx.$s(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
@@ -3140,15 +3129,15 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      const taken = await this.L(key, tx => options.absent && tx.ni() || tx.set(own, how), options, !options.absent);
+      const taken = await this.q(key, tx => options.absent && tx.ni() || tx.set(own, how), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.L(key, tx => tx.delete(), options, !0);
+    return this.q(key, tx => tx.delete(), options, !0);
   }
   change(key, change, options) {
-    return this.L(key, tx => {
+    return this.q(key, tx => {
       this.at(key);
       const before2 = tx.x();
       const old = tx.get();
@@ -3181,36 +3170,36 @@ var Store = class _Store {
         while: void 0
       });
       const fence = this.te().get(placeId(at));
-      const value = await this.lt(tx => tx.add(tx.key(at, fence).Wn(op)), options, {
-        ue: !0
+      const value = await this.ht(tx => tx.add(tx.key(at, fence).Fn(op)), options, {
+        de: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  L(key, run, options, isBlind2) {
+  q(key, run, options, isBlind2) {
     return this.n(() => {
       const at = placeOf(this.p, key);
       const place = placeId(at);
       const fence = this.te().get(place);
-      return this.lt(tx => run(tx.key(at, fence)), options, {
-        ln: isBlind2 ? place : void 0
+      return this.ht(tx => run(tx.key(at, fence)), options, {
+        dn: isBlind2 ? place : void 0
       });
     });
   }
-  lt(run, options, traits) {
+  ht(run, options, traits) {
     const how = {
       ...options,
       defaultDeadline: options?.defaultDeadline ?? this.e.defaultDeadline
     };
     return this.e.o.call(run, how, {
       ...traits,
-      E: this.E,
+      T: this.T,
       Yt: precondition(options?.while, key => this.at(key), this.e)
     });
   }
   te() {
     const fences = new Map(this.e.te);
-    for (const {at, fence, Ee: loss, Ei: hasEnded} of this.E ?? []) {
+    for (const {at, fence, Ee: loss, Ei: hasEnded} of this.T ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3224,7 +3213,7 @@ var Store = class _Store {
   transact(change, options) {
     return this.n(() => {
       const fences = this.te();
-      return this.lt(tx => {
+      return this.ht(tx => {
         const [state, more] = txArguments(this.e, tx, this.p, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
@@ -3232,15 +3221,15 @@ var Store = class _Store {
     });
   }
   claim(key) {
-    if (this.E) throw badRequest("the handle of a lock has no claims; use the room");
+    if (this.T) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.Us.get(placeId(at)) ?? core.Us.set(placeId(at), new Claim(core, at, make => this.n(make)));
+    return core.Hs.get(placeId(at)) ?? core.Hs.set(placeId(at), new Claim(core, at, make => this.n(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, p: storeName, defaults} = this;
     const run = (lock, guard) => {
-      const guards = [ ...this.E ?? [], guard ];
+      const guards = [ ...this.T ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       return work({
         ...lock,
@@ -3255,7 +3244,7 @@ var Store = class _Store {
   }
   breakLock(key, options) {
     return this.n(async () => {
-      if (this.E) throw badRequest("the handle of a lock cannot break locks; use the room");
+      if (this.T) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         const at = placeOf(this.p, key);
         return await askAsWrite(this.e, {
@@ -3272,7 +3261,7 @@ var Store = class _Store {
   }
   jr(key) {
     const at = this.at(key);
-    const isHeld = this.E?.some(g => placeId(g.at) === placeId(at));
+    const isHeld = this.T?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
@@ -3314,7 +3303,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      Wr: name,
+      Ir: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3323,23 +3312,23 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      jn: token => {
+      Cn: token => {
         const saved = savedFor(token);
         return saved && !equal(saved.self, self) && core.a("self differs"), saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.M = self, this.cn = copy({
+    this.R = self, this.ln = copy({
       name: options.name,
       ref,
       data
-    }), this.an = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.hn = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.i("complete", () => resolve(this)), core.i("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
     }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Nt = void 0)), 
-    this.hn = watchPage(name, core, self), core.i("self differs", () => this.Cr({
+    this.cn = watchPage(name, core, self), core.i("self differs", () => this.Cr({
       name: "",
       data: null,
-      ...this.cn
+      ...this.ln
     }).catch(() => {}));
   }
   get status() {
@@ -3349,13 +3338,13 @@ var Room = class extends Store {
     return this.e.s.oe;
   }
   get saving() {
-    return this.e.o.Wt > 0;
+    return this.e.o.It > 0;
   }
   countDraft(change) {
-    this.e.o.Ds(change);
+    this.e.o.Ns(change);
   }
   setConnectCheck(check) {
-    this.e.s.wn = check;
+    this.e.s.kn = check;
   }
   onSaving(listener) {
     return this.e.i("saving", listener);
@@ -3364,10 +3353,10 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.Gs ?? 0;
+    return this.e.Qs ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.s.pe);
+    return Math.round(now() + this.e.s.fe);
   }
   onStatus(listener) {
     return this.e.i("status", listener);
@@ -3392,15 +3381,15 @@ var Room = class extends Store {
   }
   Tr() {
     const {Bt: version, t: replica} = this.e;
-    if (this.on?.version !== version) {
+    if (this.an?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.on = {
+      this.an = {
         version,
         peers,
         others: peers.filter(p => this.e.hr(p))
       };
     }
-    return this.on;
+    return this.an;
   }
   get self() {
     return this.e.t.peers.get(this.e.self);
@@ -3415,7 +3404,7 @@ var Room = class extends Store {
     return this.e.t.session;
   }
   allEntries() {
-    const {entries, Rn: byAge} = this.e.t;
+    const {entries, Mn: byAge} = this.e.t;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3429,10 +3418,10 @@ var Room = class extends Store {
   }
   async Cr(self) {
     const own = copy(self, "self");
-    Object.assign(this.cn, own), await ask(this.e, {
+    Object.assign(this.ln, own), await ask(this.e, {
       ...own,
       do: "set_self"
-    }), Object.assign(this.M, own);
+    }), Object.assign(this.R, own);
   }
   auth(token) {
     return this.n(async () => {
@@ -3489,8 +3478,8 @@ var Room = class extends Store {
         to,
         echo
       };
-      if (!ephemeral) return this.lt(tx => tx.add(op), rest);
-      refuseWhile(rest), this.e.s.gt({
+      if (!ephemeral) return this.ht(tx => tx.add(op), rest);
+      refuseWhile(rest), this.e.s.mt({
         ...op,
         ephemeral
       });
@@ -3510,7 +3499,7 @@ var Room = class extends Store {
     };
   }
   messages(topic) {
-    return this.e.watch.Gt(topic), this.e.t.Ct(topic);
+    return this.e.watch.Gt(topic), this.e.t.Pt(topic);
   }
   keptTopics() {
     return [ ...this.e.t.X ].filter(([, list]) => list.length).map(([topic]) => topic);
@@ -3535,16 +3524,16 @@ var Room = class extends Store {
         topic,
         message: id
       });
-      await this.lt(tx => tx.add(op), options).catch(e => {
+      await this.ht(tx => tx.add(op), options).catch(e => {
         throw this.e.Jt(e, "kept_messages");
       });
     });
   }
   setPresence(value) {
-    this.an.set(value);
+    this.hn.set(value);
   }
   get presence() {
-    return this.e.watch.Ai(), this.an.others;
+    return this.e.watch.Ai(), this.hn.others;
   }
   onPresence(listener) {
     return this.e.i("presence", listener);
@@ -3552,10 +3541,10 @@ var Room = class extends Store {
   giveUp() {
     const {s: connection} = this.e;
     connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.oe ?? unreachable(connection.options.servers)), 
-    this.hn();
+    this.cn();
   }
   async leave() {
-    this.e.o.C = roomLeft, await this.e.lr(this.e.o.Oi()), this.e.m.end(!0), this.hn(), 
+    this.e.o.j = roomLeft, await this.e.lr(this.e.o.Oi()), this.e.m.end(!0), this.cn(), 
     await this.e.s.leave();
   }
 };
