@@ -45,16 +45,14 @@ export interface Packing {
 }
 
 /**
- * Reports whether the function that has just run in `earlier` must not be applied after a later flight. Their order is
- * irrelevant only if they use different keys, and the flight does nothing else, such as releasing a lock.
+ * Reports whether the function that has just run in `earlier` must not be applied after a later flight. That is so
+ * if they may share a key or may both send messages, or if the flight releases a lock or is no transaction.
  */
 export const mustPrecede = (earlier: Transaction, { tx, calls }: Flight): boolean =>
   earlier.prefixCount + tx.prefixCount > 0 ||
   [...earlier.touched].some(id => tx.keys.has(id)) ||
-  !tx.laterOps.every(isAtomicOperation) ||
+  tx.laterOps.some(op => (op.topic ? earlier.laterOps.length : op.do === 'release')) ||
   calls.some(c => c.sendAlone)
-
-export const isAtomicOperation = (op?: Obj): boolean => /^(add|append|remove|update)$/.test(op?.do as string)
 
 const maxOperations = 100
 const maxBytes = 1 << 20

@@ -37,7 +37,7 @@ export function watchPage(room: string, core: Core, self: Obj): () => void {
   }
   const stop = new AbortController()
   const { signal } = stop
-  // Other browsers wait for `pagehide`, because writes that are sent all at once cannot be retried after a conflict.
+  // Other browsers wait for `pagehide`, because writes that are sent all at once cannot always be retried.
   if (/Gecko\//.test(globalThis.navigator?.userAgent)) addEventListener('beforeunload', mayHide, { signal })
   addEventListener('pagehide', hide, { signal })
   addEventListener('pageshow', back, { signal })

@@ -2,7 +2,7 @@
 // outcome that it would have had alone. This file only decides; the queue in writer.ts carries the decision out.
 import { type Call, isBlind } from './call.js'
 import { ConclaveError, isHiddenConflict } from './errors.js'
-import { type Flight, isAtomicOperation } from './flight.js'
+import type { Flight } from './flight.js'
 import { equal, type Obj } from './json.js'
 import { unavailable } from './reach.js'
 import { type Place, placeId } from './transaction.js'
@@ -119,7 +119,8 @@ export const isOutdated = (e: ConclaveError): boolean => e.code === 'conflict' &
 
 /** Reports whether an atomic operation cannot be applied to the stored value. A newer local copy would not help. */
 const isAtomicRefusal = ({ operations }: Refused, { code, details }: ConclaveError) =>
-  /^(conflict|wrong_type)$/.test(code) && isAtomicOperation(operations?.[details.index as number])
+  /^(conflict|wrong_type)$/.test(code) &&
+  /^(add|append|remove|update)$/.test(operations?.[details.index as number]?.do as string)
 
 /**
  * Returns the calls that would certainly have had this refusal alone. The servers run the operations in order, so a

@@ -31,7 +31,7 @@ export interface Link {
 const maxSplits = 10
 /** The limit that replaces `maxSplits` for writes with an infinite deadline, such as a list that was made offline. */
 const maxEndlessSplits = 200
-/** Beyond `maxSplits`, no round trip is spent if a waiting write has fewer milliseconds left than this. */
+/** After `maxSplits`, splitting stops once a waiting write is within so many milliseconds of its deadline. */
 const splitReserve = 5_000
 /** How long after its deadline a write that conflicts have held up waits for the response to its last attempt. */
 const overtime = 2_000
@@ -295,11 +295,11 @@ export class Writer {
       this.pace = { retries: 0 }
       for (const [i, c] of calls.entries()) this.settle(c, () => c.resolve(results[i]))
     }
-    const applied: Flight[] = []
+    const maybeApplied: Flight[] = []
     for (const flight of flights.reverse()) {
       const { error } = flight
-      if (error) this.refused(flight, error, applied)
-      if (!error || error.retry === 'unknown' || error.code === 'unknown_outcome') applied.push(flight)
+      if (error) this.refused(flight, error, maybeApplied)
+      if (!error || error.retry === 'unknown' || error.code === 'unknown_outcome') maybeApplied.push(flight)
     }
     this.busy = false
     const wentAsShown = flights.every(f => !f.error && f.calls.every(c => c.optimistic))

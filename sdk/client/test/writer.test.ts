@@ -64,6 +64,7 @@ const set = (tx: Transaction, key: string) => tx.key({ store: 'default', key }).
 
 test.each<[string, string, (tx: Transaction) => void, string]>([
   ['is retried after a write to another key', 'a', tx => set(tx, 'b'), 'fulfilled'],
+  ['is retried after a message', 'a', tx => tx.add({ do: 'send', topic: 'chat' }), 'fulfilled'],
   ['fails if its retry turns to that key', 'b', tx => set(tx, 'b'), 'rejected'],
   ['fails after a prefix was deleted', 'a', tx => tx.clear({ store: 'default', key: '' }, new Map()), 'rejected'],
   ['fails after a lock was released', 'a', tx => tx.add({ do: 'release', key: 'b' }), 'rejected'],

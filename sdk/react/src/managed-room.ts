@@ -1,5 +1,5 @@
 import { ConclaveError, openRoom, type Room, type RoomOptions } from '@conclave/client'
-import { sameGrants, sameUser } from './claims.js'
+import { namesUser, sameGrants, sameUser } from './claims.js'
 import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js'
 
 /** An internal method of the client's rooms. */
@@ -27,10 +27,8 @@ export class ManagedRoom {
   unverified = false
   /** No provider uses the room now. It may stay open for its waiting writes, but only as the same user. */
   released = false
-  /** For a released room: reports whether the person who has used it is known to be still logged in. */
-  hasSameLogin: () => boolean = () => true
-  /** Released rooms of the same name. This room connects only when their waiting writes have ended. */
-  predecessors: ManagedRoom[] = []
+  /** Its provider has unmounted or has another `tokenKey`, so anybody may be logged in now. */
+  orphaned = false
   /** While the token is loading: an observer without a token, which finds out whether the servers need one. */
   probe?: Room
   /** Called when one of the fields above changes. */
@@ -40,8 +38,14 @@ export class ManagedRoom {
 
   private started = false
   private probed = false
-  /** A new provider could not confirm the user, and has opened another room. This one only sends its waiting writes. */
+  /** Another room of the same name has replaced this one, which only sends its waiting writes. */
   private retired = false
+  /** The retired rooms that this one has replaced. */
+  private predecessors: ManagedRoom[] = []
+  /** The room has been without a connection since it was retired. */
+  private wasOffline = false
+  /** Children may write, although no token has been returned for their `tokenKey` yet. */
+  private keyUnconfirmed = false
   private joinsWithoutToken = false
   /** The newest token of the app, and the newest that the servers were given. */
   private token?: string
@@ -63,7 +67,7 @@ export class ManagedRoom {
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
     const internal = this.room as Room & ConnectCheck
-    internal.setConnectCheck(() => this.reasonToWait())
+    internal.setConnectCheck(() => this.waitForUser() ?? this.letPredecessorsGoFirst())
     this.room.ready.then(
       () => {
         this.ready = true
@@ -73,7 +77,8 @@ export class ManagedRoom {
       error => this.refuse(error),
     )
     // The room sees only a token function, and retries if its result is no token. A prop would stay the same.
-    this.room.onStatus((_, { error }) => {
+    this.room.onStatus((status, { error }) => {
+      this.wasOffline ||= status !== 'connected'
       this.leaveIfTokenIsNewer()
       const isNoToken = error?.code === 'unauthenticated' && /^(missing|malformed)$/.test(String(error.details.reason))
       const { token } = this.request.options
@@ -93,8 +98,6 @@ export class ManagedRoom {
   /** Reports whether this room and the other one are known to belong to different users. */
   hasOtherUserThan(other: ManagedRoom): boolean {
     if (this.request.options.ref !== other.request.options.ref) return true
-    // Before the token function has returned anything, only its key tells users apart.
-    if (this.lacksUser) return !Object.is(this.request.tokenKey, other.request.tokenKey)
     return !!other.token && !this.isOwnUser(other.token)
   }
 
@@ -108,6 +111,17 @@ export class ManagedRoom {
     return !!this.request.options.token && !this.token && !this.ready
   }
 
+  /** The app has cleared its `tokenKey`, and has returned no token since. */
+  get isLoggedOut(): boolean {
+    return this.keyUnconfirmed && this.request.tokenKey == null
+  }
+
+  /** Retires rooms of the same name that have waiting writes. After an outage, those are sent before this room's. */
+  replace(rooms: ManagedRoom[]): void {
+    this.predecessors = rooms
+    for (const old of rooms) old.retire()
+  }
+
   /** Applies the props of a committed render, which `serves` has accepted. */
   update(request: RoomRequest) {
     const { token } = request.options
@@ -115,12 +129,13 @@ export class ManagedRoom {
     this.request = request
     if (this.waitsForToken && !this.probed) this.probeServers()
     this.started = true
-    this.released = false
+    this.released = this.orphaned = false
     if (typeof token === 'function') {
+      this.keyUnconfirmed ||= recheck
       if (recheck) void this.checkToken()
     } else {
       this.tokenChecks++
-      this.unverified = this.checkingToken = false
+      this.unverified = this.checkingToken = this.keyUnconfirmed = false
       this.token = token || undefined
     }
     this.unblock()
@@ -130,8 +145,12 @@ export class ManagedRoom {
   /** Applies the props of a provider that takes this room over. Its token function may be for another user. */
   takeOver(request: RoomRequest) {
     this.request = request
-    this.unverified = typeof request.options.token === 'function'
-    if (this.unverified) void this.checkToken()
+    if (typeof request.options.token !== 'function') return
+    // Offline, the function cannot confirm the user. Children get the room anyway if `tokenKey` names its user.
+    const trustsKey = this.room.status !== 'connected' && this.room.saving && namesUser(request.tokenKey, this.token)
+    this.unverified = !trustsKey
+    this.keyUnconfirmed ||= trustsKey
+    void this.checkToken()
   }
 
   leave() {
@@ -142,13 +161,20 @@ export class ManagedRoom {
     this.onChange()
   }
 
-  /** Says why the room must not connect yet, which would send its waiting writes. */
-  private reasonToWait(): string | undefined {
-    // A peer resumes without a token, so the writes of a new user would go out as the previous one.
-    if (this.token && this.checkingToken && !this.unverified && this.room.saving) {
-      return 'tokenKey has changed, and the token function has not yet confirmed the user'
-    }
-    this.predecessors = this.predecessors.filter(old => old.released && old.room.saving)
+  private retire() {
+    if (!this.retired) this.wasOffline = this.room.status !== 'connected'
+    this.retired = true
+  }
+
+  /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
+  private waitForUser(): string | undefined {
+    const mustWait = this.token && this.keyUnconfirmed && this.room.saving
+    return mustWait ? 'the token function has not yet confirmed the user for this tokenKey' : undefined
+  }
+
+  /** Wakes the predecessors that an outage has held up, and returns a reason not to connect while there are any. */
+  private letPredecessorsGoFirst(): string | undefined {
+    this.predecessors = this.predecessors.filter(old => old.wasOffline && old.room.saving)
     for (const old of this.predecessors) old.connectWith(this.request)
     return this.predecessors.length ? 'earlier writes to this room are being saved' : undefined
   }
@@ -165,9 +191,9 @@ export class ManagedRoom {
     return !this.token || sameUser(this.token, token)
   }
 
-  /** A call of the token function could now name anybody, and there is no earlier token to compare it with. */
+  /** The room never had a token, and its user may have logged out, so the next token may be somebody else's. */
   private get mayGetStranger(): boolean {
-    return this.released && this.lacksUser && !this.hasSameLogin()
+    return this.orphaned && this.lacksUser
   }
 
   private refuse(error: unknown) {
@@ -202,7 +228,8 @@ export class ManagedRoom {
       // The app may have logged in as somebody else in the meantime. Only a mounted provider's room follows that.
       const isCurrent = checks === this.tokenChecks
       const mayChangeUser = isCurrent && !this.released && !this.checkingToken
-      if ((mayBeStranger && !this.token) || (!mayChangeUser && !this.isOwnUser(next))) {
+      const isUnknown = mayBeStranger && !this.token && !namesUser(this.request.tokenKey, next)
+      if (isUnknown || (!mayChangeUser && !this.isOwnUser(next))) {
         this.leave()
         throw new Error('the token may be that of another user')
       }
@@ -248,21 +275,23 @@ export class ManagedRoom {
     let late: string | undefined
     const call = () => callWithTimeout(this.request.options.token as () => unknown, token => (late ??= token))
     while (isCurrent()) {
-      // `nextToken` decides about such a room.
-      if (this.mayGetStranger) return void (this.checkingToken = false)
+      // Stop checking, because `nextToken` judges the first token of such a room.
+      if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false)
       const token = late ?? (await call())
       if (!isCurrent()) return
       // Offline, the function fails. That is no reason to give up waiting writes.
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave()
       if (token) {
         this.token = token
-        this.unverified = this.checkingToken = false
+        this.unverified = this.checkingToken = this.keyUnconfirmed = false
         if (this.room.status !== 'connected') this.room.wake()
         void this.sync()
         return this.onChange()
       }
-      this.retired = this.unverified && !!this.request.optional // its children must not wait for the network
-      if (this.retired) return this.onChange()
+      if (this.unverified && this.request.optional && !this.retired) {
+        this.retire() // the children must not wait for the network, so they get another room
+        this.onChange()
+      }
       await new Promise(resolve => setTimeout(resolve, tokenRetryDelay))
     }
   }

@@ -11,8 +11,6 @@ const commitTimeout = 10_000
 const idle = new Map<ManagedRoom, () => void>()
 /** The provider that has acquired each room last. */
 const owners = new WeakMap<ManagedRoom, RoomSlot>()
-/** The `tokenKey` of each provider that is mounted and visible. */
-const tokenKeys = new Map<RoomSlot, unknown>()
 
 function keep(managed: ManagedRoom) {
   idle.get(managed)?.()
@@ -123,9 +121,8 @@ export class RoomSlot {
       if (before) this.earlier.add(before)
       this.earlier.delete(managed)
       this.current = managed
-      if (!owners.has(managed)) {
-        managed.predecessors = [...idle.keys()].filter(old => old.released && sameRoom(old.request, request))
-      }
+      const kept = [...idle.keys()].filter(old => old !== managed && old.released && old.room.saving)
+      managed.replace(kept.filter(old => sameRoom(old.request, request)))
       if (managed === this.prepared) this.prepared = undefined
     }
     this.stopWatching?.()
@@ -133,12 +130,12 @@ export class RoomSlot {
     keep(managed)
     managed.onChange = this.rerender
     owners.set(managed, this)
-    tokenKeys.set(this, request.tokenKey)
     managed.update(request)
     for (const old of this.earlier) {
+      old.orphaned = !Object.is(old.request.tokenKey, request.tokenKey)
       if (!old.left && !isLogout && !old.hasOtherUserThan(managed)) continue
       this.earlier.delete(old)
-      old.hasSameLogin = () => false
+      old.orphaned = true
       if (!old.left) leaveAfter(leaveDelay, old)
     }
     if (managed !== before) this.rerender()
@@ -146,7 +143,7 @@ export class RoomSlot {
 
   /** Called when the provider is unmounted or hidden. From then on, it notices no change of user. */
   unmount() {
-    tokenKeys.delete(this)
+    for (const managed of [this.current, ...this.earlier]) if (managed) managed.orphaned = true
     this.release()
   }
 
@@ -155,11 +152,8 @@ export class RoomSlot {
     const managed = this.current
     if (!managed || managed.left) return
     managed.released = true
-    const { tokenKey } = managed.request
-    managed.hasSameLogin = () =>
-      [...tokenKeys].some(([slot, key]) => key === tokenKey && (slot === this || key != null))
     // Without a token, the room could never send its writes.
-    if (managed.waitsForToken) leaveAfter(leaveDelay, managed)
+    if (managed.waitsForToken || managed.isLoggedOut) leaveAfter(leaveDelay, managed)
     else leaveWhenSaved(managed)
     // A provider that is shown again joins anew if its room has closed. Its children must not see the closed one.
     const leaveIfClosed = () => managed.room.status === 'closed' && !managed.refusal && managed.leave()

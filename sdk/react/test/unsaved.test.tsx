@@ -224,7 +224,7 @@ test.each([
   rerender(as(`${user} 3`))
   const respond = delayTokens()
   network.down = false
-  await until(() => room.error?.message.includes('tokenKey has changed'))
+  await until(() => room.error?.message.includes('not yet confirmed'))
   respond()
   await settled()
   expect(Object.values(outcomes)).toEqual(['saved', want, want])
@@ -284,21 +284,68 @@ test("with React's key, the writes of a user who has come and gone offline are n
 })
 
 test.each([
-  ['ada', 'saved'],
-  ['bob', 'unavailable'],
-])("writes from before the first token need the same tokenKey on the next page (%s's)", async (user, want) => {
-  const { session, inRoom } = appWithSession({ optional: true })
+  ['ada host', 'ada', 'saved'],
+  ['ada host', 'bob', 'unavailable'],
+  ['adam', 'ada', 'unavailable'],
+  ['host', 'bob', 'unavailable'],
+])("writes under the tokenKey '%s' whose first token is %s's, after a remount: %s", async (tokenKey, user, want) => {
+  const token = () => (network.down ? Promise.reject(new Error('offline')) : host(user))
+  const props = { room: `first-${tokenKey}-${user}`, token, tokenKey, optional: true }
   network.down = true
-  const { rerender } = render(inRoom(`first-page-${user}`, 'first'))
+  const { rerender } = render(app(props))
   await until(() => room.error)
   const first = room
-  const outcome = outcomeOf(first.set('item/ada', 'ada'))
-  rerender(null)
-  await outlastLeaveDelay()
-  session.user = user
-  rerender(inRoom(`first-page-${user}`, 'second'))
+  const outcome = outcomeOf(first.set('item/a', 'a'))
+  rerender(app({ ...props, key: 'next page' }))
   await goOnline(first)
   expect(await outcome).toBe(want)
+})
+
+test("a remount shows the waiting writes offline if tokenKey names the room's user", async () => {
+  const token = () => (network.down ? Promise.reject(new Error('offline')) : host('ada'))
+  const props = { room: 'named', token, tokenKey: 'ada host' }
+  const { rerender, old, outcomes } = await addOffline(props)
+  rerender(app({ ...props, key: 'next page' }))
+  expect(page()).toBe('reconnecting: milk,tea')
+  await goOnline(old)
+  expect(await outcomes).toBe('fulfilled,fulfilled')
+})
+
+test.each([false, true])("a remount does not send the next user's writes (optional: %s)", async optional => {
+  const { session, inRoom } = appWithSession({ optional, grace: 60_000 })
+  const name = `remount-as-bob-${optional}`
+  const { rerender } = render(inRoom(name))
+  await until(() => page() === 'connected: ')
+  network.down = true
+  network.cut()
+  await until(() => room.status === 'reconnecting')
+  session.user = 'bob'
+  rerender(inRoom(name))
+  const old = room
+  const outcome = outcomeOf(old.set('item/bob', 'bob'))
+  rerender(inRoom(name, 'next page'))
+  await act(() => sleep(10))
+  await goOnline(old)
+  expect(await outcome).toBe('unavailable')
+})
+
+test('offline writes keep their order through changes of watch', async () => {
+  const props = { room: 'watch-order', token: host('ada'), optional: true }
+  const { rerender } = await addOffline(props)
+  const writes = [{ keys: ['item/*'] }, undefined].map((watch, i) => {
+    rerender(app({ ...props, watch }))
+    return outcomeOf(room.set('item/milk', i))
+  })
+  await goOnline(room)
+  expect(await Promise.all(writes)).toEqual(['saved', 'saved'])
+  await until(() => page() === 'connected: 1,tea')
+})
+
+test('an unmount after tokenKey was cleared leaves the room', async () => {
+  const { rerender, unmount, outcomes } = await addOffline({ room: 'out', token: () => host('ada'), tokenKey: 'ada' })
+  rerender(app({ room: 'out', token: () => Promise.reject(new Error('logged out')), tokenKey: null }))
+  unmount()
+  expect(await outcomes).toBe('rejected,rejected')
 })
 
 test.each(['unmount', 'another room and user'])('after %s, a room without a token takes no later one', async how => {

@@ -354,7 +354,7 @@ async function probe(url, servers, signal) {
 
 var Requests = class {
   constructor(line) {
-    this.$ = line, this.cs = 0, this.ut = 8, this.k = /* @__PURE__ */ new Set;
+    this.q = line, this.cs = 0, this.ut = 8, this.k = /* @__PURE__ */ new Set;
   }
   ls() {
     return ++this.cs;
@@ -369,7 +369,7 @@ var Requests = class {
         reject
       };
       const {Ae: stop} = options;
-      this.k.add(r), this.$.pt() && this.Le(r), stop?.signal.addEventListener("abort", () => {
+      this.k.add(r), this.q.pt() && this.Le(r), stop?.signal.addEventListener("abort", () => {
         this.k.delete(r) && (reject(stop.error), r.c && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.c.id
@@ -388,10 +388,10 @@ var Requests = class {
     });
   }
   mt(body) {
-    this.$.pt() && this.q(stringify({
+    this.q.pt() && this.L(stringify({
       id: this.ls(),
       ...body
-    }), e => this.$.b(e));
+    }), e => this.q.b(e));
   }
   $r() {
     this.ft = void 0, this.ut = 8;
@@ -410,29 +410,29 @@ var Requests = class {
         repeats: 0
       }, r.qr?.(id);
     }
-    r.O = now(), this.q(r.c.text, e => this.k.delete(r) && r.reject(e));
+    r.O = now(), this.L(r.c.text, e => this.k.delete(r) && r.reject(e));
   }
-  q(text, refuse) {
-    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.$.send(text);
+  L(text, refuse) {
+    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.q.send(text);
   }
   Lr(frame) {
     const r = [ ...this.k ].find(r2 => r2.c?.id === frame.id);
     if (r) if (frame.waiting) r.O = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.Ke(r, e), "unavailable" !== e.code || r.once || !this.$.pt()) return;
-      this.ft ?? (this.ft = this.cs), frame.id > this.ft && this.$.vn(e, 0);
+      if (this.Ke(r, e), "unavailable" !== e.code || r.once || !this.q.pt()) return;
+      this.ft ?? (this.ft = this.cs), frame.id > this.ft && this.q.vn(e, 0);
     } else r.once || (this.ft = void 0), "txn" === r.H.do && (this.ut = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
-    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.$.b(fromWire(frame.error));
+    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.q.b(fromWire(frame.error));
   }
   Ke(r, e) {
     const {repeats} = r.c;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.$.vn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.q.vn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.H.do) {
       r.c = void 0, r.O = 1 / 0;
-      const again = () => this.$.pt() && this.k.has(r) && !r.c && this.Le(r);
-      return this.$.We(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.q.pt() && this.k.has(r) && !r.c && this.Le(r);
+      return this.q.We(again, (50 + wait) * (1 + Math.random()));
     }
     this.k.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
@@ -980,7 +980,7 @@ var Assigned = class {
   Ct() {
     this.value = copy(this.Os), this.R = this._ = 0;
   }
-  L() {
+  K() {
     const own = copy(this.R, this.name);
     const changed = !equal(own, this._);
     if (changed && !equal(this.value, this._)) throw badRequest(`${this.name} was changed both in the draft and outside`);
@@ -1062,8 +1062,8 @@ var Draft = class _Draft {
     this.r = new Map(this.An);
     for (const part of this.Cs) part?.Ct();
   }
-  L() {
-    for (const part of this.Cs) part?.L();
+  K() {
+    for (const part of this.Cs) part?.K();
     this.ve && (this.ve.draft = new _Draft(this.value())), this.ve = void 0;
   }
   get C() {
@@ -1183,7 +1183,7 @@ var KeyDraft = class {
       this.entry = entry, this.draft ?? (this.draft = draft), this.value = value, this.r = written, 
       this.ke = writtenBefore, this.options = options, this.Y = predicted, this.Ge = computations, 
       this.we = expectsRefusal, this.fence = fence, this.ce = [], value?.Ct(), this.draft?.Ct(), 
-      this.draft?.L();
+      this.draft?.K();
     };
   }
   get Ts() {
@@ -1241,9 +1241,9 @@ var KeyDraft = class {
     this.Z(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
     this.options = {};
   }
-  L(hasOperations) {
+  K(hasOperations) {
     this._t || (this._t = hasOperations && !this.entry && "set" === this.ke), this.ke = this.r, 
-    this.ce.length && !equal(this.In, this.Es()) && this._s(), this.draft?.L(), this.value?.L(), 
+    this.ce.length && !equal(this.In, this.Es()) && this._s(), this.draft?.K(), this.value?.K(), 
     this.ce.length && (this.Y = {
       value: this.x()
     }), this.ce = [];
@@ -1374,21 +1374,21 @@ function refuseLate() {
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.h = base, this.Oe = !1, this.keys = /* @__PURE__ */ new Map, this.K = /* @__PURE__ */ new Set, 
-    this.W = [], this.Mt = /* @__PURE__ */ new Map, this.Se = /* @__PURE__ */ new Map, 
+    this.h = base, this.Oe = !1, this.keys = /* @__PURE__ */ new Map, this.W = /* @__PURE__ */ new Set, 
+    this.M = [], this.Mt = /* @__PURE__ */ new Map, this.Se = /* @__PURE__ */ new Map, 
     this._ = /* @__PURE__ */ new Map, this.Ms = [], this.Nn = 0, this.oi = /* @__PURE__ */ new Map, 
     this.Vn = !1, this.As = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    const isNew = !this.K.has(id);
-    isNew && this._.set(id, this.At(at)), this.K.add(id);
+    const isNew = !this.W.has(id);
+    isNew && this._.set(id, this.At(at)), this.W.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.I(at), this.h.$t(at), this));
     return isNew && this.Ms.push(k.ti()), k.fence = fence ?? k.fence, k;
   }
   At(at) {
     const id = placeId(at);
-    return this.K.has(id) ? this._.get(id) : this.Bn(at);
+    return this.W.has(id) ? this._.get(id) : this.Bn(at);
   }
   Bn(at) {
     const key = this.keys.get(placeId(at));
@@ -1427,30 +1427,30 @@ var _Transaction = class _Transaction {
     });
   }
   qs(call) {
-    this.K.clear(), this._.clear(), this.Ms = [], this.Oe = !1;
+    this.W.clear(), this._.clear(), this.Ms = [], this.Oe = !1;
     const cleared = new Map(this.Se);
-    const length = this.Nn = this.W.length;
+    const length = this.Nn = this.M.length;
     _Transaction.S = !0;
     try {
       const result = call(this);
-      for (const id of this.K) this.keys.get(id).L(this.W.length > length);
+      for (const id of this.W) this.keys.get(id).K(this.M.length > length);
       return this.hi(), result;
     } catch (e) {
       for (const undo of this.Ms) undo();
-      throw this.W.length = length, this.Se = cleared, e;
+      throw this.M.length = length, this.Se = cleared, e;
     } finally {
       _Transaction.S = !1;
     }
   }
   hi() {
     const {oi: created} = this;
-    const made = [ ...this.K ].filter(id => void 0 === this._.get(id)).map(id => this.keys.get(id));
+    const made = [ ...this.W ].filter(id => void 0 === this._.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
     this.Vn || (this.Vn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
     for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.W.push(op);
+    this.M.push(op);
   }
   get Ls() {
     return this.Mt.size + this.Se.size;
@@ -1459,7 +1459,7 @@ var _Transaction = class _Transaction {
     return [ ...this.keys.values() ].some(k => k._t);
   }
   get li() {
-    return this.W.length === this.Nn && [ ...this.K ].every(id => equal(this._.get(id), this.keys.get(id).x()));
+    return this.M.length === this.Nn && [ ...this.W ].every(id => equal(this._.get(id), this.keys.get(id).x()));
   }
   di() {
     const {h: base, keys} = this;
@@ -1481,7 +1481,7 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.W.length + this.Ls;
+    return this.keys.size + this.M.length + this.Ls;
   }
   get zn() {
     return this.h.V?.includes("sums_only");
@@ -1503,7 +1503,7 @@ var _Transaction = class _Transaction {
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.As = peeks.length, then.push(...this.W), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.As = peeks.length, then.push(...this.M), 
     {
       ...ifs.length && {
         if: ifs
@@ -1557,9 +1557,7 @@ var Answer = class _Answer extends Promise {
   }
 };
 
-var mustPrecede = (earlier, {N: tx, g: calls}) => earlier.Ls + tx.Ls > 0 || [ ...earlier.K ].some(id => tx.keys.has(id)) || !tx.W.every(isAtomicOperation) || calls.some(c => c.Xt);
-
-var isAtomicOperation = op => /^(add|append|remove|update)$/.test(op?.do);
+var mustPrecede = (earlier, {N: tx, g: calls}) => earlier.Ls + tx.Ls > 0 || [ ...earlier.W ].some(id => tx.keys.has(id)) || tx.M.some(op => op.topic ? earlier.M.length : "release" === op.do) || calls.some(c => c.Xt);
 
 function pack(waiting, packing) {
   const first = waiting[0];
@@ -1591,7 +1589,7 @@ function runAll(calls, packing) {
     const mayBeFinal = packing.pi && call.Qe > 0 && (!length || flight.Kt);
     if (flight.N.size >= 100 || flight.Kt && !mayBeFinal) break;
     const tx = flight.Kt ? new Transaction(packing.h) : flight.N;
-    const before2 = tx.W.length;
+    const before2 = tx.M.length;
     const run = call.B ? {} : packing.n(tx, call);
     const isFinal = mayBeFinal && !tx.xe().then.length;
     if (flight.Kt && !isFinal) break;
@@ -1599,7 +1597,7 @@ function runAll(calls, packing) {
     const mustWait = !isFinal && call.Qe > (packing.mi ? 0 : 1) && tx.li;
     if (length && (mustSplit || mustWait)) return mustSplit && packing.yi(), runAll(flight.g, packing);
     if (packing.Xe(tx, call, run), flight.g.push(call), flight.results.push(run.x), 
-    flight.Lt.push(call.B ? [] : [ ...tx.K, ...tx.W.slice(before2) ]), isFinal && (flight.Kt = !0, 
+    flight.Lt.push(call.B ? [] : [ ...tx.W, ...tx.M.slice(before2) ]), isFinal && (flight.Kt = !0, 
     flight.N = new Transaction(packing.h)), mustSplit) break;
   }
   return flight;
@@ -1617,7 +1615,7 @@ function judge(flight, e, pace, contention = 0) {
     E: [],
     Wt: open,
     cause: "retry",
-    M: {
+    A: {
       ...pace,
       F: pace.F + 1
     }
@@ -1626,7 +1624,7 @@ function judge(flight, e, pace, contention = 0) {
   return isOfAll || flight.g.length < 2 ? {
     E: [ [ open, e ] ],
     Wt: [],
-    M: pace
+    A: pace
   } : afterRefusalOfOne(flight, open, e, pace);
 }
 
@@ -1641,7 +1639,7 @@ function afterConflict(flight, open, pace, contention) {
     Wt: repeated,
     cause: "conflict",
     Gn: without(spent, bad),
-    M: {
+    A: {
       F: bad.length ? 0 : pace.F + 1,
       Ye: blind > 0 ? blind : pace.Ye
     }
@@ -1661,7 +1659,7 @@ function afterRefusalOfOne(flight, open, e, {F: retries, Ye: company}) {
     cause: "neighbour",
     Gn: bad.length || isTooLarge ? [] : repeated,
     gi: repeated.filter(c => c.de && "step" === e.details.reason),
-    M: {
+    A: {
       F: retries,
       Ye: company
     }
@@ -1675,7 +1673,7 @@ function without(calls, others) {
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({Qn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && isAtomicOperation(operations?.[details.index]);
+var isAtomicRefusal = ({Qn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
   const {g: calls, Lt: uses, Qn: operations} = flight;
@@ -1698,8 +1696,8 @@ var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.A = link, this.l = [], this.Pe = [], this.je = !1, this.le = !1, 
-    this.M = {
+    this.h = base, this.$ = link, this.l = [], this.Pe = [], this.je = !1, this.le = !1, 
+    this.A = {
       F: 0
     }, this.Is = 0, this.et = 0, this.Xn = [], this.It = 0, this.Ws = call => {
       const tx = new Transaction(this.h);
@@ -1748,10 +1746,10 @@ var Writer = class {
       deadline < 2 ** 31 && (call.y = setTimeout(() => this.Ds(), deadline)), this.ne || (this.et = 0, 
       this.Ze = void 0), this.l.push(call), call.ct || this.Ns(1), optimistic && this.Vs(call), 
       call.B || this.Te();
-    }, e => this.A.b(e));
+    }, e => this.$.b(e));
   }
   Ns(change) {
-    this.It += change, this.A.vi?.();
+    this.It += change, this.$.vi?.();
   }
   n(tx, call) {
     this.S = tx;
@@ -1781,20 +1779,20 @@ var Writer = class {
     call.optimistic = !1, (!tx.Oe || e instanceof ConclaveError && "bad_request" === e.code) && this.z([ call ], e);
   }
   Vs(call) {
-    this.Xe(this.f, call, this.n(this.f, call)), call.ee || this.A.C(this.f.K);
+    this.Xe(this.f, call, this.n(this.f, call)), call.ee || this.$.C(this.f.W);
   }
   Ft() {
     const before2 = this.f;
     const tx = new Transaction(this.h);
     for (const call of this.c) call.optimistic && this.n(tx, call);
     for (const call of this.l) call.optimistic && this.Xe(tx, call, this.n(tx, call));
-    this.f = tx, this.A.C(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    this.f = tx, this.$.C(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   Te() {
-    const isReady = this.A.Bs();
+    const isReady = this.$.Bs();
     if (isReady || (this.Ze = void 0), isReady && this.l.length) return this.je ? queueMicrotask(() => this.tt(this.je)) : void (this.le || this.Ce || (this.le = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.bi || this.M.Ye && this.we(call);
+      const isWary = call => call?.bi || this.A.Ye && this.we(call);
       for (;this.Pe.length < 32 && isWary(this.l[0]); ) this.zs(!0);
       this.Pe.length || this.zs();
     })));
@@ -1804,16 +1802,16 @@ var Writer = class {
     return !(!call || this.n(tx, call).ee) && [ ...tx.keys.values() ].some(k => k.we);
   }
   tt(on) {
-    for (this.je = on; on && this.A.Bs() && this.l.length; ) this.zs();
+    for (this.je = on; on && this.$.Bs() && this.l.length; ) this.zs();
     this.Dt(), this.Te();
   }
   async zs(expectsRefusal) {
-    const {Pe: flights, M: pace} = this;
+    const {Pe: flights, A: pace} = this;
     const flight = pack(this.l.slice(0, expectsRefusal ? 1 : pace.Ye), {
       h: !expectsRefusal && flights[flights.length - 1]?.N.di() || this.h,
       pi: !flights.length,
       mi: pace.F > 0,
-      Ie: this.je ? void 0 : this.A.Ie?.(),
+      Ie: this.je ? void 0 : this.$.Ie?.(),
       n: (tx, call) => this.n(tx, call),
       Xe: (tx, call, run) => this.Xe(tx, call, run),
       Ks: () => this.Ks(),
@@ -1847,7 +1845,7 @@ var Writer = class {
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    return this.A.send({
+    return this.$.send({
       do: "txn",
       ...body
     }).then(answer => {
@@ -1856,7 +1854,7 @@ var Writer = class {
         const result = c.de && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.As && !calls[0].ee && this.A.b(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+      tx.As && !calls[0].ee && this.$.b(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
   wi() {
@@ -1865,28 +1863,28 @@ var Writer = class {
     const isContended = flights.some(f => f.error && isOutdated(f.error));
     isContended && (this.Is += time - (this.Ze ?? time)), this.Ze = isContended ? time : void 0;
     for (const {g: calls, results} of flights.filter(f => !f.error)) {
-      this.M = {
+      this.A = {
         F: 0
       };
-      for (const [i, c] of calls.entries()) this.L(c, () => c.resolve(results[i]));
+      for (const [i, c] of calls.entries()) this.K(c, () => c.resolve(results[i]));
     }
-    const applied = [];
+    const maybeApplied = [];
     for (const flight of flights.reverse()) {
       const {error} = flight;
-      error && this.Ke(flight, error, applied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || applied.push(flight);
+      error && this.Ke(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
     }
     this.le = !1;
     const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
-    this.A.Js(wentAsShown && this.l.length > 1e3), this.l.some(c => c.er) && this.Ds(), 
+    this.$.Js(wentAsShown && this.l.length > 1e3), this.l.some(c => c.er) && this.Ds(), 
     this.Te(), this.Dt();
   }
   Ke(flight, e, later) {
     const verdict = judge({
       ...flight,
       Ws: this.Ws
-    }, e, this.M, this.Is);
+    }, e, this.A, this.Is);
     const {Wt: repeated, cause} = verdict;
-    this.M = verdict.M, this.l = [ ...repeated, ...this.l ];
+    this.A = verdict.A, this.l = [ ...repeated, ...this.l ];
     for (const c of repeated) c.Zn = later.concat(c.Zn ?? []);
     for (const [calls, error] of verdict.E) this.z(calls, error);
     flight.tr && this.z(repeated, flight.tr);
@@ -1897,21 +1895,21 @@ var Writer = class {
     "neighbour" === cause ? this.et = Math.max(this.et, 10) : cause && this.ki("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
   ki(wait) {
-    const {F: retries} = this.M;
+    const {F: retries} = this.A;
     !wait && retries <= 3 || (clearTimeout(this.Ce), this.Ce = setTimeout(() => {
       this.Ce = void 0, this.Te();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
-  L(call, how) {
+  K(call, how) {
     call.B || (call.B = !0, clearTimeout(call.y), call.ct || this.Ns(-1), call.ee ? call.reject(call.ee[0]) : how());
   }
   z(calls, e) {
-    for (const c of calls) c.Yt && "forbidden" === e?.code && (c.ee = void 0), this.L(c, () => c.reject(e));
+    for (const c of calls) c.Yt && "forbidden" === e?.code && (c.ee = void 0), this.K(c, () => c.reject(e));
     this.l = this.l.filter(c => !c.B), this.Dt();
   }
   Ds() {
     const due = c => performance.now() + 5 >= c.until;
-    const isHealthy = this.A.Bs();
+    const isHealthy = this.$.Bs();
     this.z(this.c.filter(due).filter(c => {
       const left = c.until + 2e3 - performance.now();
       return !(!c.B && c.er && isHealthy && !(left <= 5) && (clearTimeout(c.y), c.y = setTimeout(() => this.Ds(), left), 
@@ -2642,7 +2640,7 @@ var Claim = class {
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
-      const taken = await this.q((key, sending) => {
+      const taken = await this.L((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Rs(self.peer);
@@ -2663,7 +2661,7 @@ var Claim = class {
         };
       });
       return taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.n(() => this.q((key, sending) => {
+    }), this.release = () => this.n(() => this.L((key, sending) => {
       key.Rs(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
@@ -2728,9 +2726,9 @@ var Claim = class {
     if (this.wr || !this.self) return;
     this.wr = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.q(key => key.Rs(holder.peer, this.e.self) && !this.nn && this.bind(key, key.x()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.L(key => key.Rs(holder.peer, this.e.self) && !this.nn && this.bind(key, key.x()));
   }
-  q(run) {
+  L(run) {
     const {e: core, at} = this;
     const fence = core.te.get(placeId(at));
     let sent;
@@ -3129,15 +3127,15 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      const taken = await this.q(key, tx => options.absent && tx.ni() || tx.set(own, how), options, !options.absent);
+      const taken = await this.L(key, tx => options.absent && tx.ni() || tx.set(own, how), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.q(key, tx => tx.delete(), options, !0);
+    return this.L(key, tx => tx.delete(), options, !0);
   }
   change(key, change, options) {
-    return this.q(key, tx => {
+    return this.L(key, tx => {
       this.at(key);
       const before2 = tx.x();
       const old = tx.get();
@@ -3176,7 +3174,7 @@ var Store = class _Store {
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  q(key, run, options, isBlind2) {
+  L(key, run, options, isBlind2) {
     return this.n(() => {
       const at = placeOf(this.p, key);
       const place = placeId(at);

@@ -491,6 +491,10 @@ function decode(token) {
   }
 }
 var sameUser = (a, b) => tokenUser(a) === tokenUser(b);
+function namesUser(tokenKey, token) {
+  const user = tokenUser(token);
+  return !!user && `${tokenKey} `.startsWith(`${user} `);
+}
 function sameGrants(a, b) {
   const [first, second] = [a, b].map((token) => {
     const claims = decode(token);
@@ -533,10 +537,8 @@ var ManagedRoom = class {
     __publicField(this, "unverified", false);
     /** No provider uses the room now. It may stay open for its waiting writes, but only as the same user. */
     __publicField(this, "released", false);
-    /** For a released room: reports whether the person who has used it is known to be still logged in. */
-    __publicField(this, "hasSameLogin", () => true);
-    /** Released rooms of the same name. This room connects only when their waiting writes have ended. */
-    __publicField(this, "predecessors", []);
+    /** Its provider has unmounted or has another `tokenKey`, so anybody may be logged in now. */
+    __publicField(this, "orphaned", false);
     /** While the token is loading: an observer without a token, which finds out whether the servers need one. */
     __publicField(this, "probe");
     /** Called when one of the fields above changes. */
@@ -545,8 +547,14 @@ var ManagedRoom = class {
     __publicField(this, "markRendered", () => void 0);
     __publicField(this, "started", false);
     __publicField(this, "probed", false);
-    /** A new provider could not confirm the user, and has opened another room. This one only sends its waiting writes. */
+    /** Another room of the same name has replaced this one, which only sends its waiting writes. */
     __publicField(this, "retired", false);
+    /** The retired rooms that this one has replaced. */
+    __publicField(this, "predecessors", []);
+    /** The room has been without a connection since it was retired. */
+    __publicField(this, "wasOffline", false);
+    /** Children may write, although no token has been returned for their `tokenKey` yet. */
+    __publicField(this, "keyUnconfirmed", false);
     __publicField(this, "joinsWithoutToken", false);
     /** The newest token of the app, and the newest that the servers were given. */
     __publicField(this, "token");
@@ -566,7 +574,7 @@ var ManagedRoom = class {
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() });
     Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
     const internal = this.room;
-    internal.setConnectCheck(() => this.reasonToWait());
+    internal.setConnectCheck(() => this.waitForUser() ?? this.letPredecessorsGoFirst());
     this.room.ready.then(
       () => {
         this.ready = true;
@@ -575,7 +583,8 @@ var ManagedRoom = class {
       },
       (error) => this.refuse(error)
     );
-    this.room.onStatus((_, { error }) => {
+    this.room.onStatus((status, { error }) => {
+      this.wasOffline || (this.wasOffline = status !== "connected");
       this.leaveIfTokenIsNewer();
       const isNoToken = error?.code === "unauthenticated" && /^(missing|malformed)$/.test(String(error.details.reason));
       const { token } = this.request.options;
@@ -593,7 +602,6 @@ var ManagedRoom = class {
   /** Reports whether this room and the other one are known to belong to different users. */
   hasOtherUserThan(other) {
     if (this.request.options.ref !== other.request.options.ref) return true;
-    if (this.lacksUser) return !Object.is(this.request.tokenKey, other.request.tokenKey);
     return !!other.token && !this.isOwnUser(other.token);
   }
   /** The room has no token yet, and connects when it gets one. */
@@ -604,6 +612,15 @@ var ManagedRoom = class {
   get lacksUser() {
     return !!this.request.options.token && !this.token && !this.ready;
   }
+  /** The app has cleared its `tokenKey`, and has returned no token since. */
+  get isLoggedOut() {
+    return this.keyUnconfirmed && this.request.tokenKey == null;
+  }
+  /** Retires rooms of the same name that have waiting writes. After an outage, those are sent before this room's. */
+  replace(rooms) {
+    this.predecessors = rooms;
+    for (const old of rooms) old.retire();
+  }
   /** Applies the props of a committed render, which `serves` has accepted. */
   update(request) {
     const { token } = request.options;
@@ -611,12 +628,13 @@ var ManagedRoom = class {
     this.request = request;
     if (this.waitsForToken && !this.probed) this.probeServers();
     this.started = true;
-    this.released = false;
+    this.released = this.orphaned = false;
     if (typeof token === "function") {
+      this.keyUnconfirmed || (this.keyUnconfirmed = recheck);
       if (recheck) void this.checkToken();
     } else {
       this.tokenChecks++;
-      this.unverified = this.checkingToken = false;
+      this.unverified = this.checkingToken = this.keyUnconfirmed = false;
       this.token = token || void 0;
     }
     this.unblock();
@@ -625,8 +643,11 @@ var ManagedRoom = class {
   /** Applies the props of a provider that takes this room over. Its token function may be for another user. */
   takeOver(request) {
     this.request = request;
-    this.unverified = typeof request.options.token === "function";
-    if (this.unverified) void this.checkToken();
+    if (typeof request.options.token !== "function") return;
+    const trustsKey = this.room.status !== "connected" && this.room.saving && namesUser(request.tokenKey, this.token);
+    this.unverified = !trustsKey;
+    this.keyUnconfirmed || (this.keyUnconfirmed = trustsKey);
+    void this.checkToken();
   }
   leave() {
     if (this.left) return;
@@ -635,12 +656,18 @@ var ManagedRoom = class {
     void this.room.leave();
     this.onChange();
   }
-  /** Says why the room must not connect yet, which would send its waiting writes. */
-  reasonToWait() {
-    if (this.token && this.checkingToken && !this.unverified && this.room.saving) {
-      return "tokenKey has changed, and the token function has not yet confirmed the user";
-    }
-    this.predecessors = this.predecessors.filter((old) => old.released && old.room.saving);
+  retire() {
+    if (!this.retired) this.wasOffline = this.room.status !== "connected";
+    this.retired = true;
+  }
+  /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
+  waitForUser() {
+    const mustWait = this.token && this.keyUnconfirmed && this.room.saving;
+    return mustWait ? "the token function has not yet confirmed the user for this tokenKey" : void 0;
+  }
+  /** Wakes the predecessors that an outage has held up, and returns a reason not to connect while there are any. */
+  letPredecessorsGoFirst() {
+    this.predecessors = this.predecessors.filter((old) => old.wasOffline && old.room.saving);
     for (const old of this.predecessors) old.connectWith(this.request);
     return this.predecessors.length ? "earlier writes to this room are being saved" : void 0;
   }
@@ -654,9 +681,9 @@ var ManagedRoom = class {
   isOwnUser(token) {
     return !this.token || sameUser(this.token, token);
   }
-  /** A call of the token function could now name anybody, and there is no earlier token to compare it with. */
+  /** The room never had a token, and its user may have logged out, so the next token may be somebody else's. */
   get mayGetStranger() {
-    return this.released && this.lacksUser && !this.hasSameLogin();
+    return this.orphaned && this.lacksUser;
   }
   refuse(error) {
     if (this.left) return;
@@ -684,7 +711,8 @@ var ManagedRoom = class {
     if (next && typeof next === "string") {
       const isCurrent = checks === this.tokenChecks;
       const mayChangeUser = isCurrent && !this.released && !this.checkingToken;
-      if (mayBeStranger && !this.token || !mayChangeUser && !this.isOwnUser(next)) {
+      const isUnknown = mayBeStranger && !this.token && !namesUser(this.request.tokenKey, next);
+      if (isUnknown || !mayChangeUser && !this.isOwnUser(next)) {
         this.leave();
         throw new Error("the token may be that of another user");
       }
@@ -726,19 +754,21 @@ var ManagedRoom = class {
     let late;
     const call = () => callWithTimeout(this.request.options.token, (token) => late ?? (late = token));
     while (isCurrent()) {
-      if (this.mayGetStranger) return void (this.checkingToken = false);
+      if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false);
       const token = late ?? await call();
       if (!isCurrent()) return;
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave();
       if (token) {
         this.token = token;
-        this.unverified = this.checkingToken = false;
+        this.unverified = this.checkingToken = this.keyUnconfirmed = false;
         if (this.room.status !== "connected") this.room.wake();
         void this.sync();
         return this.onChange();
       }
-      this.retired = this.unverified && !!this.request.optional;
-      if (this.retired) return this.onChange();
+      if (this.unverified && this.request.optional && !this.retired) {
+        this.retire();
+        this.onChange();
+      }
       await new Promise((resolve) => setTimeout(resolve, tokenRetryDelay));
     }
   }
@@ -809,7 +839,6 @@ var leaveDelay = 1e3;
 var commitTimeout = 1e4;
 var idle = /* @__PURE__ */ new Map();
 var owners = /* @__PURE__ */ new WeakMap();
-var tokenKeys = /* @__PURE__ */ new Map();
 function keep(managed) {
   idle.get(managed)?.();
   idle.delete(managed);
@@ -903,9 +932,8 @@ var RoomSlot = class {
       if (before) this.earlier.add(before);
       this.earlier.delete(managed);
       this.current = managed;
-      if (!owners.has(managed)) {
-        managed.predecessors = [...idle.keys()].filter((old) => old.released && sameRoom(old.request, request));
-      }
+      const kept = [...idle.keys()].filter((old) => old !== managed && old.released && old.room.saving);
+      managed.replace(kept.filter((old) => sameRoom(old.request, request)));
       if (managed === this.prepared) this.prepared = void 0;
     }
     this.stopWatching?.();
@@ -913,19 +941,19 @@ var RoomSlot = class {
     keep(managed);
     managed.onChange = this.rerender;
     owners.set(managed, this);
-    tokenKeys.set(this, request.tokenKey);
     managed.update(request);
     for (const old of this.earlier) {
+      old.orphaned = !Object.is(old.request.tokenKey, request.tokenKey);
       if (!old.left && !isLogout && !old.hasOtherUserThan(managed)) continue;
       this.earlier.delete(old);
-      old.hasSameLogin = () => false;
+      old.orphaned = true;
       if (!old.left) leaveAfter(leaveDelay, old);
     }
     if (managed !== before) this.rerender();
   }
   /** Called when the provider is unmounted or hidden. From then on, it notices no change of user. */
   unmount() {
-    tokenKeys.delete(this);
+    for (const managed of [this.current, ...this.earlier]) if (managed) managed.orphaned = true;
     this.release();
   }
   /** Lets go of the room. It is left once its writes have ended, unless this provider or another one acquires it. */
@@ -933,9 +961,7 @@ var RoomSlot = class {
     const managed = this.current;
     if (!managed || managed.left) return;
     managed.released = true;
-    const { tokenKey } = managed.request;
-    managed.hasSameLogin = () => [...tokenKeys].some(([slot, key]) => key === tokenKey && (slot === this || key != null));
-    if (managed.waitsForToken) leaveAfter(leaveDelay, managed);
+    if (managed.waitsForToken || managed.isLoggedOut) leaveAfter(leaveDelay, managed);
     else leaveWhenSaved(managed);
     const leaveIfClosed = () => managed.room.status === "closed" && !managed.refusal && managed.leave();
     this.stopWatching = managed.room.onStatus(leaveIfClosed);
