@@ -29,6 +29,8 @@ export class ManagedRoom {
   released = false
   /** Its provider has unmounted or has another `tokenKey`, so anybody may be logged in now. */
   orphaned = false
+  /** It was released less than a second ago, and no provider has had another `tokenKey` since. */
+  justReleased = false
   /** While the token is loading: an observer without a token, which finds out whether the servers need one. */
   probe?: Room
   /** Called when one of the fields above changes. */
@@ -55,6 +57,7 @@ export class ManagedRoom {
   /** The `name` and `data` props that the servers were given. */
   private self: { name?: string; data?: unknown }
   private syncing = false
+  private tokenCalls = 0
   private tokenChecks = 0
   private checkingToken = false
   /** Resumes the latest call of the room's token function, which waits for `update`. Earlier calls have timed out. */
@@ -172,10 +175,14 @@ export class ManagedRoom {
     return mustWait ? 'the token function has not yet confirmed the user for this tokenKey' : undefined
   }
 
-  /** Wakes the predecessors that an outage has held up, and returns a reason not to connect while there are any. */
+  /** Makes the predecessors finish, and returns a reason not to connect while an outage has left them with writes. */
   private letPredecessorsGoFirst(): string | undefined {
+    for (const old of this.predecessors) {
+      // A room that leaves accepts no more writes, and sends the waiting ones only over its present connection.
+      if (old.room.status === 'connected') old.leave()
+      else old.connectWith(this.request)
+    }
     this.predecessors = this.predecessors.filter(old => old.wasOffline && old.room.saving)
-    for (const old of this.predecessors) old.connectWith(this.request)
     return this.predecessors.length ? 'earlier writes to this room are being saved' : undefined
   }
 
@@ -219,7 +226,7 @@ export class ManagedRoom {
     if (!this.started || this.waitsForToken) await new Promise<void>(resume => (this.resume = resume))
     const { token } = this.request.options
     const checks = this.tokenChecks
-    const mayBeStranger = this.mayGetStranger
+    const isFirstCall = !this.tokenCalls++
     const next = typeof token === 'function' ? await token() : token || undefined
     // The app may have logged out while its function was running.
     if (typeof token === 'function' && typeof this.request.options.token !== 'function') return this.nextToken()
@@ -228,7 +235,9 @@ export class ManagedRoom {
       // The app may have logged in as somebody else in the meantime. Only a mounted provider's room follows that.
       const isCurrent = checks === this.tokenChecks
       const mayChangeUser = isCurrent && !this.released && !this.checkingToken
-      const isUnknown = mayBeStranger && !this.token && !namesUser(this.request.tokenKey, next)
+      // A page that writes and redirects at once unmounts its provider during the first call.
+      const isRedirect = isFirstCall && this.justReleased
+      const isUnknown = this.mayGetStranger && !isRedirect && !namesUser(this.request.tokenKey, next)
       if (isUnknown || (!mayChangeUser && !this.isOwnUser(next))) {
         this.leave()
         throw new Error('the token may be that of another user')
@@ -275,10 +284,10 @@ export class ManagedRoom {
     let late: string | undefined
     const call = () => callWithTimeout(this.request.options.token as () => unknown, token => (late ??= token))
     while (isCurrent()) {
-      // Stop checking, because `nextToken` judges the first token of such a room.
-      if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false)
       const token = late ?? (await call())
       if (!isCurrent()) return
+      // Stop checking, because `nextToken` judges the first token of such a room.
+      if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false)
       // Offline, the function fails. That is no reason to give up waiting writes.
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave()
       if (token) {

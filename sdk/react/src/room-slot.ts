@@ -39,6 +39,7 @@ function leaveWhenSaved(managed: ManagedRoom) {
   }
   const timer = setTimeout(() => {
     isDue = true
+    managed.justReleased = false
     leaveIfSaved()
   }, leaveDelay)
   const stopListening = room.onSaving(leaveIfSaved)
@@ -131,6 +132,7 @@ export class RoomSlot {
     managed.onChange = this.rerender
     owners.set(managed, this)
     managed.update(request)
+    for (const old of idle.keys()) old.justReleased &&= Object.is(old.request.tokenKey, request.tokenKey)
     for (const old of this.earlier) {
       old.orphaned = !Object.is(old.request.tokenKey, request.tokenKey)
       if (!old.left && !isLogout && !old.hasOtherUserThan(managed)) continue
@@ -151,7 +153,7 @@ export class RoomSlot {
   private release() {
     const managed = this.current
     if (!managed || managed.left) return
-    managed.released = true
+    managed.released = managed.justReleased = true
     // Without a token, the room could never send its writes.
     if (managed.waitsForToken || managed.isLoggedOut) leaveAfter(leaveDelay, managed)
     else leaveWhenSaved(managed)

@@ -341,6 +341,33 @@ test('offline writes keep their order through changes of watch', async () => {
   await until(() => page() === 'connected: 1,tea')
 })
 
+test.each([
+  ['ada', 'saved'],
+  ['bob', 'unavailable'],
+])("a first token that arrives on %s's next page: %s", async (user, want) => {
+  let respond!: (token: string) => void
+  const response = new Promise<string>(resolve => (respond = resolve))
+  const props = { room: `late-${user}`, token: () => response, optional: true }
+  const { rerender } = render(app({ ...props, tokenKey: 'login of ada' }))
+  const outcome = outcomeOf(room.set('item/ada', 'ada'))
+  const token = host(user)
+  await act(() => sleep(0))
+  rerender(app({ ...props, key: 'next page', room: 'next', tokenKey: `login of ${user}` }))
+  respond(token)
+  expect(await outcome).toBe(want)
+})
+
+test('endless writes to a replaced room do not keep its successor from connecting', async () => {
+  const props = { room: 'endless', token: host('ada') }
+  const { rerender, old, outcomes } = await addOffline(props)
+  const write = (): Promise<void> => old.add('count', 1).then(write)
+  const writing = outcomeOf(write())
+  rerender(app({ ...props, watch: { keys: ['item/*'] } }))
+  network.down = false
+  await until(() => page() === 'connected: milk,tea')
+  expect([await outcomes, await writing]).toEqual(['fulfilled,fulfilled', 'unavailable'])
+})
+
 test('an unmount after tokenKey was cleared leaves the room', async () => {
   const { rerender, unmount, outcomes } = await addOffline({ room: 'out', token: () => host('ada'), tokenKey: 'ada' })
   rerender(app({ room: 'out', token: () => Promise.reject(new Error('logged out')), tokenKey: null }))

@@ -539,6 +539,8 @@ var ManagedRoom = class {
     __publicField(this, "released", false);
     /** Its provider has unmounted or has another `tokenKey`, so anybody may be logged in now. */
     __publicField(this, "orphaned", false);
+    /** It was released less than a second ago, and no provider has had another `tokenKey` since. */
+    __publicField(this, "justReleased", false);
     /** While the token is loading: an observer without a token, which finds out whether the servers need one. */
     __publicField(this, "probe");
     /** Called when one of the fields above changes. */
@@ -564,6 +566,7 @@ var ManagedRoom = class {
     /** The `name` and `data` props that the servers were given. */
     __publicField(this, "self");
     __publicField(this, "syncing", false);
+    __publicField(this, "tokenCalls", 0);
     __publicField(this, "tokenChecks", 0);
     __publicField(this, "checkingToken", false);
     /** Resumes the latest call of the room's token function, which waits for `update`. Earlier calls have timed out. */
@@ -665,10 +668,13 @@ var ManagedRoom = class {
     const mustWait = this.token && this.keyUnconfirmed && this.room.saving;
     return mustWait ? "the token function has not yet confirmed the user for this tokenKey" : void 0;
   }
-  /** Wakes the predecessors that an outage has held up, and returns a reason not to connect while there are any. */
+  /** Makes the predecessors finish, and returns a reason not to connect while an outage has left them with writes. */
   letPredecessorsGoFirst() {
+    for (const old of this.predecessors) {
+      if (old.room.status === "connected") old.leave();
+      else old.connectWith(this.request);
+    }
     this.predecessors = this.predecessors.filter((old) => old.wasOffline && old.room.saving);
-    for (const old of this.predecessors) old.connectWith(this.request);
     return this.predecessors.length ? "earlier writes to this room are being saved" : void 0;
   }
   /** Connects now with the `token` prop of a later provider, because the room's own may no longer work. */
@@ -705,13 +711,14 @@ var ManagedRoom = class {
     if (!this.started || this.waitsForToken) await new Promise((resume) => this.resume = resume);
     const { token } = this.request.options;
     const checks = this.tokenChecks;
-    const mayBeStranger = this.mayGetStranger;
+    const isFirstCall = !this.tokenCalls++;
     const next = typeof token === "function" ? await token() : token || void 0;
     if (typeof token === "function" && typeof this.request.options.token !== "function") return this.nextToken();
     if (next && typeof next === "string") {
       const isCurrent = checks === this.tokenChecks;
       const mayChangeUser = isCurrent && !this.released && !this.checkingToken;
-      const isUnknown = mayBeStranger && !this.token && !namesUser(this.request.tokenKey, next);
+      const isRedirect = isFirstCall && this.justReleased;
+      const isUnknown = this.mayGetStranger && !isRedirect && !namesUser(this.request.tokenKey, next);
       if (isUnknown || !mayChangeUser && !this.isOwnUser(next)) {
         this.leave();
         throw new Error("the token may be that of another user");
@@ -754,9 +761,9 @@ var ManagedRoom = class {
     let late;
     const call = () => callWithTimeout(this.request.options.token, (token) => late ?? (late = token));
     while (isCurrent()) {
-      if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false);
       const token = late ?? await call();
       if (!isCurrent()) return;
+      if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false);
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave();
       if (token) {
         this.token = token;
@@ -863,6 +870,7 @@ function leaveWhenSaved(managed) {
   };
   const timer = setTimeout(() => {
     isDue = true;
+    managed.justReleased = false;
     leaveIfSaved();
   }, leaveDelay);
   const stopListening = room.onSaving(leaveIfSaved);
@@ -942,6 +950,7 @@ var RoomSlot = class {
     managed.onChange = this.rerender;
     owners.set(managed, this);
     managed.update(request);
+    for (const old of idle.keys()) old.justReleased && (old.justReleased = Object.is(old.request.tokenKey, request.tokenKey));
     for (const old of this.earlier) {
       old.orphaned = !Object.is(old.request.tokenKey, request.tokenKey);
       if (!old.left && !isLogout && !old.hasOtherUserThan(managed)) continue;
@@ -960,7 +969,7 @@ var RoomSlot = class {
   release() {
     const managed = this.current;
     if (!managed || managed.left) return;
-    managed.released = true;
+    managed.released = managed.justReleased = true;
     if (managed.waitsForToken || managed.isLoggedOut) leaveAfter(leaveDelay, managed);
     else leaveWhenSaved(managed);
     const leaveIfClosed = () => managed.room.status === "closed" && !managed.refusal && managed.leave();
