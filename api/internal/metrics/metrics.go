@@ -84,7 +84,7 @@ func New(certificates map[string]func() time.Time) *Set {
 			"Connections (http) and sockets (socket) refused, because the "+
 				"node or the client's address has too many.", "kind", "limit"),
 		Dropped: counter("conclave_connections_dropped_total",
-			"Attempts to connect that the node has dropped for lack of CPU time. Clients repeat them.").WithLabelValues(),
+			"Attempts to connect that the node has dropped for lack of CPU time, including TCP's repeats.").WithLabelValues(),
 		Watchers: gauge("conclave_watchers", "Connections that watch a room."),
 		Frames:   counter("conclave_watch_frames_total", "Frames of events sent to watchers.").WithLabelValues(),
 		Resets: counter("conclave_watch_resets_total",
