@@ -121,6 +121,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     this.core.connection.reasonToWait = check
   }
 
+  /** @internal Refuses new writes. Those that are waiting are still sent. */
+  endWrites(): void {
+    this.core.writer.ended = roomLeft
+  }
+
   /** Calls the listener when `saving` changes. Returns a function that ends this. */
   onSaving(listener: (saving: boolean) => void): () => void {
     return this.core.on('saving', listener)
@@ -418,7 +423,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave(): Promise<void> {
-    this.core.writer.ended = roomLeft
+    this.endWrites()
     await this.core.whileConnected(this.core.writer.idle())
     this.core.lease.end(true) // before the servers can grant this peer's locks to others
     this.stopPage()

@@ -2,8 +2,9 @@ import { ConclaveError, openRoom, type Room, type RoomOptions } from '@conclave/
 import { namesUser, sameGrants, sameUser } from './claims.js'
 import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js'
 
-/** An internal method of the client's rooms. */
-interface ConnectCheck {
+/** Internal methods of the client's rooms. */
+interface Internals {
+  endWrites(): void
   setConnectCheck(check: () => string | undefined): void
 }
 
@@ -69,7 +70,7 @@ export class ManagedRoom {
     if (typeof options.token === 'string') this.token = options.token || undefined
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
-    const internal = this.room as Room & ConnectCheck
+    const internal = this.room as Room & Internals
     internal.setConnectCheck(() => this.waitForUser() ?? this.letPredecessorsGoFirst())
     this.room.ready.then(
       () => {
@@ -178,9 +179,9 @@ export class ManagedRoom {
   /** Makes the predecessors finish, and returns a reason not to connect while an outage has left them with writes. */
   private letPredecessorsGoFirst(): string | undefined {
     for (const old of this.predecessors) {
-      // A room that leaves accepts no more writes, and sends the waiting ones only over its present connection.
-      if (old.room.status === 'connected') old.leave()
-      else old.connectWith(this.request)
+      if (old.room.status !== 'connected') old.connectWith(this.request)
+      else if (old.wasOffline) (old.room as Room & Internals).endWrites() // so that the wait has an end
+      else old.leave() // it still sends its writes, but does not reconnect later and overwrite newer ones
     }
     this.predecessors = this.predecessors.filter(old => old.wasOffline && old.room.saving)
     return this.predecessors.length ? 'earlier writes to this room are being saved' : undefined

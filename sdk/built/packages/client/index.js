@@ -3344,6 +3344,9 @@ var Room = class extends Store {
   setConnectCheck(check) {
     this.e.s.kn = check;
   }
+  endWrites() {
+    this.e.o.j = roomLeft;
+  }
   onSaving(listener) {
     return this.e.i("saving", listener);
   }
@@ -3542,8 +3545,7 @@ var Room = class extends Store {
     this.cn();
   }
   async leave() {
-    this.e.o.j = roomLeft, await this.e.lr(this.e.o.Oi()), this.e.m.end(!0), this.cn(), 
-    await this.e.s.leave();
+    this.endWrites(), await this.e.lr(this.e.o.Oi()), this.e.m.end(!0), this.cn(), await this.e.s.leave();
   }
 };
 

@@ -671,8 +671,9 @@ var ManagedRoom = class {
   /** Makes the predecessors finish, and returns a reason not to connect while an outage has left them with writes. */
   letPredecessorsGoFirst() {
     for (const old of this.predecessors) {
-      if (old.room.status === "connected") old.leave();
-      else old.connectWith(this.request);
+      if (old.room.status !== "connected") old.connectWith(this.request);
+      else if (old.wasOffline) old.room.endWrites();
+      else old.leave();
     }
     this.predecessors = this.predecessors.filter((old) => old.wasOffline && old.room.saving);
     return this.predecessors.length ? "earlier writes to this room are being saved" : void 0;
