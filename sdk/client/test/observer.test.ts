@@ -68,13 +68,14 @@ test('a transaction with 128 conditions stays in its session too', async () => {
 test('a write that is slow on its way does not land in the next session, nor does the one behind it', async () => {
   await nextSession()
   const [room, proxy] = await observe()
-  proxy.beforeWrite = () => {
-    proxy.beforeWrite = undefined
-    return nextSession()
-  }
-  const slow = room.set('slow', true)
-  await until(() => !proxy.beforeWrite)
-  const outcomes = await Promise.allSettled([slow, room.set('behind', true)])
+  const behind = new Promise(resolve => {
+    proxy.beforeWrite = () => {
+      proxy.beforeWrite = undefined
+      resolve(room.set('behind', true))
+      return nextSession()
+    }
+  })
+  const outcomes = await Promise.allSettled([room.set('slow', true), behind])
   expect(outcomes).toMatchObject([{ reason: ended }, { reason: ended }])
   await until(() => room.session)
   await room.set('new', true)
