@@ -92,8 +92,8 @@ export class Connection {
   private attempt?: AbortController
   /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
   trustsProbe = true
-  /** Called before each `hello`. If it returns a reason, the attempt fails with that message, and is retried. */
-  reasonToWait?: () => string | undefined
+  /** Called before each `hello`. If it returns an error, the attempt fails with it, and is retried. */
+  reasonToWait?: () => ConclaveError | undefined
   private checkedAt = now()
   private readonly timers = new Set<ReturnType<typeof setTimeout>>()
   private stepTimer?: ReturnType<typeof setTimeout>
@@ -237,7 +237,7 @@ export class Connection {
     this.after(this.failures ? helloTimeout : firstHelloTimeout, () => this.lost())
     this.unopened = 0
     const reason = this.reasonToWait?.()
-    if (reason) return this.retry(unavailable(reason))
+    if (reason) return this.retry(reason)
     const rev = this.unreadable < 2 ? this.handler.rev() : undefined // a resume would bring the same frame again
     this.hello ??= { id: this.requests.nextId(), ...(resume && { resume: { ...resume, rev } }) }
     this.helloSentAt = now()

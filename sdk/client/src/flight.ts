@@ -46,13 +46,13 @@ export interface Packing {
 
 /**
  * Reports whether the function that has just run in `earlier` must not be applied after a later flight. That is so
- * if they may share a key or may both send messages, or if the flight releases a lock or is no transaction.
+ * if they may share a key, if `earlier` has a message or an atomic operation, or if the flight releases a lock or is no
+ * transaction.
  */
 export const mustPrecede = (earlier: Transaction, { tx, calls }: Flight): boolean =>
-  earlier.prefixCount + tx.prefixCount > 0 ||
+  earlier.laterOps.length + earlier.prefixCount + tx.prefixCount > 0 ||
   [...earlier.touched].some(id => tx.keys.has(id)) ||
-  tx.laterOps.some(op => (op.topic ? earlier.laterOps.length : op.do === 'release')) ||
-  calls.some(c => c.sendAlone)
+  calls.some(c => c.sendAlone || c.isInternal)
 
 const maxOperations = 100
 const maxBytes = 1 << 20

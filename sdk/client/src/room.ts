@@ -117,7 +117,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /** @internal Lets `@conclave/react` keep the room from connecting for as long as `check` returns a reason. */
-  setConnectCheck(check: () => string | undefined): void {
+  setGate(check: () => ConclaveError | undefined): void {
     this.core.connection.reasonToWait = check
   }
 

@@ -311,6 +311,8 @@ export class Writer {
 
   /** Carries out what `judge` decides. `later` has the flights after this one that may have been applied. */
   private refused(flight: Flight, e: ConclaveError, later: Flight[]) {
+    // A refusal such as `rate_limited` must not change the order of the writes (rule W1).
+    if (later.length && e.retry === 'safe') return this.fail(flight.calls, e)
     const verdict = judge({ ...flight, conditionsOf: this.conditionsOf }, e, this.pace, this.contention)
     const { repeated, cause } = verdict
     this.pace = verdict.pace

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ConclaveError } from '../src/errors.js'
 import type { Obj } from '../src/json.js'
 import type { Entry } from '../src/replica.js'
 import type { Transaction } from '../src/transaction.js'
@@ -68,7 +69,7 @@ test.each<[string, string, (tx: Transaction) => void, string]>([
   ['fails if its retry turns to that key', 'b', tx => set(tx, 'b'), 'rejected'],
   ['fails after a prefix was deleted', 'a', tx => tx.clear({ store: 'default', key: '' }, new Map()), 'rejected'],
   ['fails after a lock was released', 'a', tx => tx.add({ do: 'release', key: 'b' }), 'rejected'],
-])('a refused write of a page that stays %s', async (_, keyOfRetry, later, want) => {
+])('a refused write of a page that stays %s', async (name, keyOfRetry, later, want) => {
   let sent = 0
   const writer = new Writer(
     { entryAt: () => undefined, defaultAt: () => undefined, entriesUnder: () => [] },
@@ -81,13 +82,34 @@ test.each<[string, string, (tx: Transaction) => void, string]>([
     },
   )
   const writes = [(tx: Transaction) => set(tx, sent ? keyOfRetry : 'a'), later].map(run => {
-    const write = writer.call(run)
+    const write = writer.call(run, {}, { isInternal: run === later && name.includes('lock') })
     writer.hurry(true)
     return write
   })
   writer.hurry(false)
   const outcomes = await Promise.allSettled(writes)
   expect([outcomes.map(w => w.status), sent]).toEqual([[want, 'fulfilled'], want === 'fulfilled' ? 3 : 2])
+})
+
+test('a rate-limited write is not retried after a later one was applied', async () => {
+  let sent = 0
+  const writer = new Writer(
+    { entryAt: () => undefined, defaultAt: () => undefined, entriesUnder: () => [] },
+    {
+      send: () => (sent++ ? Promise.resolve({}) : Promise.reject(new ConclaveError('rate_limited', 'wait', 'safe'))),
+      isReady: () => true,
+      report: () => undefined,
+      changed: () => undefined,
+      answered: () => undefined,
+    },
+  )
+  const writes = ['a', 'b'].map(key => {
+    const write = writer.call(tx => void set(tx, key))
+    writer.hurry(true)
+    return write.catch(e => e.code)
+  })
+  writer.hurry(false)
+  expect([await Promise.all(writes), sent]).toEqual([['rate_limited', undefined], 2])
 })
 
 test('without the feature sums_only, a transaction ends before its results get too large', async () => {

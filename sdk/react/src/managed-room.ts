@@ -5,7 +5,7 @@ import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js
 /** Internal methods of the client's rooms. */
 interface Internals {
   endWrites(): void
-  setConnectCheck(check: () => string | undefined): void
+  setGate(check: () => ConclaveError | undefined): void
 }
 
 /** How long the token function may take when it is asked who the user is. */
@@ -71,7 +71,10 @@ export class ManagedRoom {
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
     const internal = this.room as Room & Internals
-    internal.setConnectCheck(() => this.waitForUser() ?? this.letPredecessorsGoFirst())
+    internal.setGate(() => {
+      const reason = this.waitForUser() ?? this.letPredecessorsGoFirst()
+      return reason ? new ConclaveError('unavailable', reason, 'safe') : undefined
+    })
     this.room.ready.then(
       () => {
         this.ready = true

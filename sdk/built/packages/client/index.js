@@ -178,7 +178,7 @@ async function ask(core, body) {
 
 async function askInOrder(core, body) {
   return checkOptions(body), await core.o.call(() => {}, {}, {
-    ct: !0
+    $e: !0
   }), ask(core, body);
 }
 
@@ -211,7 +211,7 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.lt = watched, this.Zt = 0, this.es = 0, this.J = 1 / 0, this.ue = 1 / 0, this.$e = -1 / 0, 
+    this.lt = watched, this.Zt = 0, this.es = 0, this.J = 1 / 0, this.ue = 1 / 0, this.qe = -1 / 0, 
     this.un = 0, this.fn = -1 / 0;
   }
   get ss() {
@@ -224,10 +224,10 @@ var Liveness = class {
     return Math.min(3e3, Math.max(400, 4 * this.lt.U()) * 2 ** this.pn);
   }
   rs(pingEvery) {
-    this.Zt = pingEvery, this.$e = 1 / 0, this.mn();
+    this.Zt = pingEvery, this.qe = 1 / 0, this.mn();
   }
   is() {
-    this.yn(), this.$e = -1 / 0, clearTimeout(this.y);
+    this.yn(), this.qe = -1 / 0, clearTimeout(this.g);
   }
   yn() {
     this.es = now(), this.J = this.ue = 1 / 0, this.ts?.(), this.ts = void 0;
@@ -235,7 +235,7 @@ var Liveness = class {
   mn() {
     this.dt(now() + this.ns);
   }
-  qe(timeout2) {
+  Le(timeout2) {
     const leavesAt = now() + this.lt.os();
     this.J === 1 / 0 && (this.ue = leavesAt + this.ns, this.lt.Er()), this.J = Math.min(this.J, leavesAt + timeout2), 
     this.dt(Math.min(this.ue, this.J));
@@ -244,15 +244,15 @@ var Liveness = class {
     this.un = this.pn + 1, this.fn = now();
   }
   dt(time) {
-    time >= this.$e || (clearTimeout(this.y), this.$e = time, this.y = setTimeout(() => this.P(), Math.ceil(time - now())));
+    time >= this.qe || (clearTimeout(this.g), this.qe = time, this.g = setTimeout(() => this.P(), Math.ceil(time - now())));
   }
   P() {
     const {es: heardAt, lt: watched} = this;
     const time = now();
-    if (this.$e = 1 / 0, time >= this.J) return watched.Rr();
+    if (this.qe = 1 / 0, time >= this.J) return watched.Rr();
     if (time >= this.ue && (this.ue = 1 / 0, this.ts = watched.Mr()), this.J < 1 / 0) return this.dt(Math.min(this.ue, this.J));
     const pingAt = Math.min(Math.max(heardAt, watched.as()) + this.ns, heardAt + this.Zt + 1e3);
-    time >= pingAt ? this.qe(5e3) : this.dt(pingAt);
+    time >= pingAt ? this.Le(5e3) : this.dt(pingAt);
   }
 };
 
@@ -354,7 +354,7 @@ async function probe(url, servers, signal) {
 
 var Requests = class {
   constructor(line) {
-    this.q = line, this.cs = 0, this.ut = 8, this.k = /* @__PURE__ */ new Set;
+    this.$ = line, this.cs = 0, this.ut = 8, this.k = /* @__PURE__ */ new Set;
   }
   ls() {
     return ++this.cs;
@@ -369,7 +369,7 @@ var Requests = class {
         reject
       };
       const {Ae: stop} = options;
-      this.k.add(r), this.q.pt() && this.Le(r), stop?.signal.addEventListener("abort", () => {
+      this.k.add(r), this.$.pt() && this.Ke(r), stop?.signal.addEventListener("abort", () => {
         this.k.delete(r) && (reject(stop.error), r.c && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.c.id
@@ -388,17 +388,17 @@ var Requests = class {
     });
   }
   mt(body) {
-    this.q.pt() && this.L(stringify({
+    this.$.pt() && this.q(stringify({
       id: this.ls(),
       ...body
-    }), e => this.q.b(e));
+    }), e => this.$.b(e));
   }
   $r() {
     this.ft = void 0, this.ut = 8;
     const order = r => r.c?.id ?? this.cs + 1;
-    for (const r of [ ...this.k ].sort((a, b) => order(a) - order(b))) this.Le(r);
+    for (const r of [ ...this.k ].sort((a, b) => order(a) - order(b))) this.Ke(r);
   }
-  Le(r) {
+  Ke(r) {
     if (r.c) r.c.repeats++; else {
       const id = this.ls();
       r.c = {
@@ -410,29 +410,29 @@ var Requests = class {
         repeats: 0
       }, r.qr?.(id);
     }
-    r.O = now(), this.L(r.c.text, e => this.k.delete(r) && r.reject(e));
+    r.O = now(), this.q(r.c.text, e => this.k.delete(r) && r.reject(e));
   }
-  L(text, refuse) {
-    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.q.send(text);
+  q(text, refuse) {
+    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.$.send(text);
   }
   Lr(frame) {
     const r = [ ...this.k ].find(r2 => r2.c?.id === frame.id);
     if (r) if (frame.waiting) r.O = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.Ke(r, e), "unavailable" !== e.code || r.once || !this.q.pt()) return;
-      this.ft ?? (this.ft = this.cs), frame.id > this.ft && this.q.vn(e, 0);
+      if (this.We(r, e), "unavailable" !== e.code || r.once || !this.$.pt()) return;
+      this.ft ?? (this.ft = this.cs), frame.id > this.ft && this.$.vn(e, 0);
     } else r.once || (this.ft = void 0), "txn" === r.H.do && (this.ut = Math.min(512, Math.max(8, r.c.text.length / (now() - r.O + 1)))), 
-    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.q.b(fromWire(frame.error));
+    this.k.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.$.b(fromWire(frame.error));
   }
-  Ke(r, e) {
+  We(r, e) {
     const {repeats} = r.c;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.q.vn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.$.vn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.H.do) {
       r.c = void 0, r.O = 1 / 0;
-      const again = () => this.q.pt() && this.k.has(r) && !r.c && this.Le(r);
-      return this.q.We(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.$.pt() && this.k.has(r) && !r.c && this.Ke(r);
+      return this.$.Ie(again, (50 + wait) * (1 + Math.random()));
     }
     this.k.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
@@ -441,7 +441,7 @@ var Requests = class {
   as() {
     return [ ...this.k ].reduce((oldest, r) => Math.min(oldest, r.O), 1 / 0);
   }
-  Ie() {
+  Fe() {
     return 2e3 * this.ut;
   }
   os() {
@@ -459,13 +459,13 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.re = source, this.Fe = !0, this.ds = !1, this.bn = !1;
+    this.re = source, this.De = !0, this.ds = !1, this.bn = !1;
   }
   async get(resumes) {
     const {re: source} = this;
     let token = source;
     if ("function" == typeof source) {
-      if (resumes && !this.Fe) return;
+      if (resumes && !this.De) return;
       try {
         token = await (this.ne = Promise.race(this.ne ? [ this.ne, source() ] : [ source() ]));
       } catch (e) {
@@ -476,16 +476,16 @@ var Tokens = class {
       if (this.bn || (this.bn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
-    return this.De = tokenUser(token) ?? this.De, this.us ?? (this.us = this.De), token?.trim();
+    return this.Ne = tokenUser(token) ?? this.Ne, this.us ?? (this.us = this.Ne), token?.trim();
   }
   Kr() {
-    const isOtherUser = this.us !== this.De;
-    return this.us = this.De, this.Fe = this.ds = !1, isOtherUser;
+    const isOtherUser = this.us !== this.Ne;
+    return this.us = this.Ne, this.De = this.ds = !1, isOtherUser;
   }
-  Ke(e) {
-    return "function" != typeof this.re ? e : this.Fe && this.bn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  We(e) {
+    return "function" != typeof this.re ? e : this.De && this.bn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.ds ? e : (this.ds = this.Fe, void (this.Fe = !0));
+    }) : this.ds ? e : (this.ds = this.De, void (this.De = !0));
   }
 };
 
@@ -503,19 +503,19 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.D = handler, this.status = "connecting", this.client = randomId(), 
-    this.Ve = 0, this.fe = Date.now() - now(), this.U = 1 / 0, this.E = 0, this.fs = 0, 
+    this.options = options, this.N = handler, this.status = "connecting", this.client = randomId(), 
+    this.Be = 0, this.fe = Date.now() - now(), this.U = 1 / 0, this.E = 0, this.fs = 0, 
     this.gt = 0, this.wn = !0, this.On = now(), this.ps = /* @__PURE__ */ new Set, this.bt = !1, 
     this.Jr = () => {
       "connected" === this.status && this.me(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.G.qe(2e3) : ("reconnecting" === status ? this.ie || this.yt : "connecting" !== status || !this.Ur) || this.gs();
-    }, this.Ne = new Tokens(options.token), this.w = new Requests({
+      "connected" === status ? this.G.Le(2e3) : ("reconnecting" === status ? this.ie || this.yt : "connecting" !== status || !this.Ur) || this.gs();
+    }, this.Ve = new Tokens(options.token), this.w = new Requests({
       pt: () => "connected" === this.status,
       send: text => this.send(text),
       vn: (e, pause) => this.bt || this.retry(e, pause),
-      We: (f, ms) => this.We(f, ms),
+      Ie: (f, ms) => this.Ie(f, ms),
       b: e => handler.b(e)
     }), this.G = new Liveness({
       U: () => this.U,
@@ -575,7 +575,7 @@ var Connection = class {
     const failed2 = e => (this.gt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.Ne.get(!!this.resume?.key);
+      token = await this.Ve.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
@@ -604,8 +604,8 @@ var Connection = class {
     const {options, client, resume} = this;
     this.after(this.E ? 1e4 : 5e3, () => this.me()), this.gt = 0;
     const reason = this.kn?.();
-    if (reason) return this.retry(unavailable(reason));
-    const rev = this.fs < 2 ? this.D.rev() : void 0;
+    if (reason) return this.retry(reason);
+    const rev = this.fs < 2 ? this.N.rev() : void 0;
     this.hello ?? (this.hello = {
       id: this.w.ls(),
       ...resume && {
@@ -614,7 +614,7 @@ var Connection = class {
           rev
         }
       }
-    }), this.Ve = now(), this.send(JSON.stringify({
+    }), this.Be = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
       agent: "js/0.11.0",
@@ -629,10 +629,10 @@ var Connection = class {
     const isCurrent = () => this.ie === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.D.ms(), this.G.yn();
+        this.N.ms(), this.G.yn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.D.Fr(frame) : frame.id === this.hello?.id ? this.Dr(frame) : this.w.Lr(frame), 
+          void 0 === frame.id ? this.N.Fr(frame) : frame.id === this.hello?.id ? this.Dr(frame) : this.w.Lr(frame), 
           frame.rev && (this.fs = 0);
         } catch (e2) {
           this.ys(e2);
@@ -650,9 +650,9 @@ var Connection = class {
   }
   Dr(frame) {
     if (clearTimeout(this.vt), frame.error) return this.Nr(fromWire(frame.error));
-    if (this.hello = void 0, this.Ne.Kr()) {
+    if (this.hello = void 0, this.Ve.Kr()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.D.Vr(e), this.w.u(() => !0, mayBeApplied(e));
+      this.N.Vr(e), this.w.u(() => !0, mayBeApplied(e));
     }
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
@@ -665,7 +665,7 @@ var Connection = class {
       session: ok.session,
       ...asPeer
     } : void 0, this.G.rs(ok.ping_ms ?? 2e4), this.E = 0, this.oe = void 0, this.status = "connected", 
-    this.w.$r(), this._n(ok.now, this.Ve, 5), this.D.Br(ok, anew), this.D.status("connected");
+    this.w.$r(), this._n(ok.now, this.Be, 5), this.N.Br(ok, anew), this.N.status("connected");
   }
   _n(time, sentAt, more) {
     if (!time) return;
@@ -686,8 +686,8 @@ var Connection = class {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.u(() => !0, sessionEnded), this.D.zr(sessionEnded), this.gs();
-    const error = "unauthenticated" === e.code ? this.Ne.Ke(e) : e;
+    this.w.u(() => !0, sessionEnded), this.N.zr(sessionEnded), this.gs();
+    const error = "unauthenticated" === e.code ? this.Ve.We(e) : e;
     if (!error) return this.gs();
     const mayBeBack = "call" === e.details.action && !resume && this.E < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
@@ -707,7 +707,7 @@ var Connection = class {
   En(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.oe?.message;
     this.oe = e, "connected" === this.status && (this.status = "reconnecting"), this.w.u(r => r.once, unavailable(e.message)), 
-    isNew && this.D.status(this.status, e);
+    isNew && this.N.status(this.status, e);
   }
   u(code = 4e3) {
     const {ie: socket} = this;
@@ -725,7 +725,7 @@ var Connection = class {
     const slept2 = time > this.On + 3e3;
     this.On = time, slept2 && "connected" === this.status && this.wake();
   }
-  We(f, ms) {
+  Ie(f, ms) {
     const timer = setTimeout(() => {
       this.ps.delete(timer), f();
     }, ms);
@@ -736,13 +736,13 @@ var Connection = class {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.We(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.Ie(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
     "closed" !== this.status && (this.status = "closed", clearInterval(this.xn), this.ps.forEach(clearTimeout), 
-    this.u(1e3), this.oe = error, this.w.u(() => !0, error ?? roomLeft), this.D.status("closed", error));
+    this.u(1e3), this.oe = error, this.w.u(() => !0, error ?? roomLeft), this.N.status("closed", error));
   }
 };
 
@@ -784,17 +784,17 @@ function callListener(f, args) {
 var Lease = class {
   constructor(connection, changed, isDetached) {
     this.s = connection, this.C = changed, this.Qr = isDetached, this.ge = !1, this.grace = 15e3, 
-    this.until = 0, this.kt = -1 / 0, this.Be = -1 / 0, this.ae = 1 / 0, this.Q = /* @__PURE__ */ new Map, 
+    this.until = 0, this.kt = -1 / 0, this.ze = -1 / 0, this.ae = 1 / 0, this.Q = /* @__PURE__ */ new Map, 
     this.j = !1;
   }
   get Ot() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get ze() {
+  get Je() {
     return this.ge || now() >= this.until && !this.Hr;
   }
   get Hr() {
-    return this.Be <= this.kt && this.s.ss;
+    return this.ze <= this.kt && this.s.ss;
   }
   Gr(sentAt) {
     return now() - sentAt < this.Ot / 2;
@@ -803,7 +803,7 @@ var Lease = class {
     return this.Ot / 3;
   }
   xt(name, probe2) {
-    this.Q.size || (this.Be = Math.max(this.Be, this.kt)), this.Q.set(name, probe2), 
+    this.Q.size || (this.ze = Math.max(this.ze, this.kt)), this.Q.set(name, probe2), 
     this.P();
   }
   u(name) {
@@ -826,27 +826,27 @@ var Lease = class {
     now() >= this.ae && this.P();
   }
   P() {
-    if (clearTimeout(this.y), this.ae = 1 / 0, this.j || !this.Q.size) return;
+    if (clearTimeout(this.g), this.ae = 1 / 0, this.j || !this.Q.size) return;
     const time = now();
-    this.ze ? this.bs(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.Ot));
-    const askAt = () => this.Be + this.vs;
+    this.Je ? this.bs(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.Ot));
+    const askAt = () => this.ze + this.vs;
     time >= askAt() && this.Rn(), this.ae = Math.min(this.ge ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.Q.values() ]) {
-      const left = probe2.Je?.() ?? 1 / 0;
-      left > 0 ? this.ae = Math.min(this.ae, time + left) : (probe2.Je = void 0, this.C());
+      const left = probe2.Ue?.() ?? 1 / 0;
+      left > 0 ? this.ae = Math.min(this.ae, time + left) : (probe2.Ue = void 0, this.C());
     }
-    clearTimeout(this.y), this.ae < 1 / 0 && !this.j && (this.y = setTimeout(() => this.P(), this.ae - time));
+    clearTimeout(this.g), this.ae < 1 / 0 && !this.j && (this.g = setTimeout(() => this.P(), this.ae - time));
   }
   Rn() {
     if ("connected" !== this.s.status || !this.Q.size) return;
-    const sentAt = this.Be = now();
-    for (const probe2 of this.Q.values()) this.qe(probe2.H, {
+    const sentAt = this.ze = now();
+    for (const probe2 of this.Q.values()) this.Le(probe2.H, {
       once: !0
     }).then(valid => {
       valid || probe2.Xr?.(), this.St(sentAt);
     }, () => {});
   }
-  async qe(body, options, unreadable) {
+  async Le(body, options, unreadable) {
     try {
       const ok = await this.s.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -980,7 +980,7 @@ var Assigned = class {
   Ct() {
     this.value = copy(this.Os), this.R = this._ = 0;
   }
-  K() {
+  L() {
     const own = copy(this.R, this.name);
     const changed = !equal(own, this._);
     if (changed && !equal(this.value, this._)) throw badRequest(`${this.name} was changed both in the draft and outside`);
@@ -1062,8 +1062,8 @@ var Draft = class _Draft {
     this.r = new Map(this.An);
     for (const part of this.Cs) part?.Ct();
   }
-  K() {
-    for (const part of this.Cs) part?.K();
+  L() {
+    for (const part of this.Cs) part?.L();
     this.ve && (this.ve.draft = new _Draft(this.value())), this.ve = void 0;
   }
   get C() {
@@ -1080,7 +1080,7 @@ var Draft = class _Draft {
   }
   qn(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
-      tested || (isInexact(value) ? patch.Ue = !0 : patch.tests.push({
+      tested || (isInexact(value) ? patch.He = !0 : patch.tests.push({
         op: "test",
         path: path2,
         value
@@ -1089,7 +1089,7 @@ var Draft = class _Draft {
     const changes = isReplaced ? [] : [ ...this.js() ];
     const used = [ ...this.read, ...this.be.keys(), ...changes.map(([k]) => k) ];
     const missing = [ ...this.xs ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.$n || missing.length > patch.Ln || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ue = !0, 
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.$n || missing.length > patch.Ln || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.He = !0, 
     tested = !0);
     for (const k of tested ? [] : missing) patch.Ln--, patch.tests.push({
       op: "absent",
@@ -1172,18 +1172,18 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
-    this.d = place, this.entry = entry, this.Rt = fallback, this.N = tx, this.options = {}, 
-    this.read = !1, this.Tt = !1, this.He = !1, this.Et = !1, this.Wn = !1, this.ce = [], 
-    this.Ge = 0, this.we = !1, this._t = !1;
+    this.d = place, this.entry = entry, this.Rt = fallback, this.V = tx, this.options = {}, 
+    this.read = !1, this.Tt = !1, this.Ge = !1, this.Et = !1, this.Wn = !1, this.ce = [], 
+    this.Qe = 0, this.we = !1, this._t = !1;
   }
   ti() {
     const {entry, draft, value, r: written, ke: writtenBefore, options, fence} = this;
-    const {Y: predicted, Ge: computations, we: expectsRefusal} = this;
+    const {Y: predicted, Qe: computations, we: expectsRefusal} = this;
     return draft?.jt(), value?.jt(), () => {
       this.entry = entry, this.draft ?? (this.draft = draft), this.value = value, this.r = written, 
-      this.ke = writtenBefore, this.options = options, this.Y = predicted, this.Ge = computations, 
+      this.ke = writtenBefore, this.options = options, this.Y = predicted, this.Qe = computations, 
       this.we = expectsRefusal, this.fence = fence, this.ce = [], value?.Ct(), this.draft?.Ct(), 
-      this.draft?.K();
+      this.draft?.L();
     };
   }
   get Ts() {
@@ -1197,10 +1197,10 @@ var KeyDraft = class {
       fence: this.fence
     };
     return "remove" === own.do && checkRemoval(own, this.Ts), 1 === this.ce.push(op) && (this.In = this.Es()), 
-    this.Ge++, op;
+    this.Qe++, op;
   }
   get si() {
-    return this.Ge && this.Ge * byteLength(JSON.stringify([ this.x() ]));
+    return this.Qe && this.Qe * byteLength(JSON.stringify([ this.x() ]));
   }
   _s() {
     if (this.ce.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
@@ -1211,7 +1211,7 @@ var KeyDraft = class {
     this.Y = void 0, this._t = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.N.Oe = !0, this.Z(), "deleted" === this.r && "deleted" === this.ke && void 0 !== this.Rt && (this.r = this.ke = this.entry = this.draft = void 0, 
+    this.V.Oe = !0, this.Z(), "deleted" === this.r && "deleted" === this.ke && void 0 !== this.Rt && (this.r = this.ke = this.entry = this.draft = void 0, 
     this._t = !0);
     const {entry, Ts: old} = this;
     if (this.read || (this.read = "deleted" === this.r && void 0 !== this.Rt), !this.r) {
@@ -1241,9 +1241,9 @@ var KeyDraft = class {
     this.Z(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
     this.options = {};
   }
-  K(hasOperations) {
+  L(hasOperations) {
     this._t || (this._t = hasOperations && !this.entry && "set" === this.ke), this.ke = this.r, 
-    this.ce.length && !equal(this.In, this.Es()) && this._s(), this.draft?.K(), this.value?.K(), 
+    this.ce.length && !equal(this.In, this.Es()) && this._s(), this.draft?.L(), this.value?.L(), 
     this.ce.length && (this.Y = {
       value: this.x()
     }), this.ce = [];
@@ -1293,30 +1293,30 @@ var KeyDraft = class {
     } : {
       absent: !0
     };
-    const dependsOnRevision = this.read || this.He || !(!written || !draft);
+    const dependsOnRevision = this.read || this.Ge || !(!written || !draft);
     const patch = {
       tests: [],
       Kn: [],
-      Ue: dependsOnRevision,
+      He: dependsOnRevision,
       Ln: absentLeft
     };
-    if (draft?.qn(patch, "", patch.Ue), this.Tt && ifs.push({
+    if (draft?.qn(patch, "", patch.He), this.Tt && ifs.push({
       ...this.d,
       ...unchanged
     }), !written && !changedInPlace) {
       if (this.Tt) return;
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
-      return void (fits && !patch.Ue ? ifs.push({
+      return void (fits && !patch.He ? ifs.push({
         ...this.d,
         tests
       }) : this.read || draft ? ifs.push({
         ...this.d,
         ...unchanged
-      }) : this.Et && !this.He ? ifs.push({
+      }) : this.Et && !this.Ge ? ifs.push({
         ...this.d,
         exists: !0
-      }) : this.He && (this.Et ? ifs : peeks).push({
+      }) : this.Ge && (this.Et ? ifs : peeks).push({
         ...this.d,
         ...unchanged
       }));
@@ -1327,7 +1327,7 @@ var KeyDraft = class {
     });
     const rest = {
       ...this.d,
-      if: patch.Ue ? unchanged : void 0,
+      if: patch.He ? unchanged : void 0,
       fence
     };
     if (!written && draft) then.push({
@@ -1374,21 +1374,21 @@ function refuseLate() {
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.h = base, this.Oe = !1, this.keys = /* @__PURE__ */ new Map, this.W = /* @__PURE__ */ new Set, 
-    this.M = [], this.Mt = /* @__PURE__ */ new Map, this.Se = /* @__PURE__ */ new Map, 
+    this.h = base, this.Oe = !1, this.keys = /* @__PURE__ */ new Map, this.K = /* @__PURE__ */ new Set, 
+    this.W = [], this.Mt = /* @__PURE__ */ new Map, this.Se = /* @__PURE__ */ new Map, 
     this._ = /* @__PURE__ */ new Map, this.Ms = [], this.Nn = 0, this.oi = /* @__PURE__ */ new Map, 
     this.Vn = !1, this.As = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    const isNew = !this.W.has(id);
-    isNew && this._.set(id, this.At(at)), this.W.add(id);
+    const isNew = !this.K.has(id);
+    isNew && this._.set(id, this.At(at)), this.K.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.I(at), this.h.$t(at), this));
     return isNew && this.Ms.push(k.ti()), k.fence = fence ?? k.fence, k;
   }
   At(at) {
     const id = placeId(at);
-    return this.W.has(id) ? this._.get(id) : this.Bn(at);
+    return this.K.has(id) ? this._.get(id) : this.Bn(at);
   }
   Bn(at) {
     const key = this.keys.get(placeId(at));
@@ -1396,7 +1396,7 @@ var _Transaction = class _Transaction {
   }
   $s(at) {
     const key = this.key(at);
-    return key.Z(), key.He = this.Oe = !0, freeze(this.At(at));
+    return key.Z(), key.Ge = this.Oe = !0, freeze(this.At(at));
   }
   ai(at) {
     this.Oe = !0;
@@ -1427,30 +1427,30 @@ var _Transaction = class _Transaction {
     });
   }
   qs(call) {
-    this.W.clear(), this._.clear(), this.Ms = [], this.Oe = !1;
+    this.K.clear(), this._.clear(), this.Ms = [], this.Oe = !1;
     const cleared = new Map(this.Se);
-    const length = this.Nn = this.M.length;
+    const length = this.Nn = this.W.length;
     _Transaction.S = !0;
     try {
       const result = call(this);
-      for (const id of this.W) this.keys.get(id).K(this.M.length > length);
+      for (const id of this.K) this.keys.get(id).L(this.W.length > length);
       return this.hi(), result;
     } catch (e) {
       for (const undo of this.Ms) undo();
-      throw this.M.length = length, this.Se = cleared, e;
+      throw this.W.length = length, this.Se = cleared, e;
     } finally {
       _Transaction.S = !1;
     }
   }
   hi() {
     const {oi: created} = this;
-    const made = [ ...this.W ].filter(id => void 0 === this._.get(id)).map(id => this.keys.get(id));
+    const made = [ ...this.K ].filter(id => void 0 === this._.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
     this.Vn || (this.Vn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
     for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.M.push(op);
+    this.W.push(op);
   }
   get Ls() {
     return this.Mt.size + this.Se.size;
@@ -1459,13 +1459,13 @@ var _Transaction = class _Transaction {
     return [ ...this.keys.values() ].some(k => k._t);
   }
   get li() {
-    return this.M.length === this.Nn && [ ...this.W ].every(id => equal(this._.get(id), this.keys.get(id).x()));
+    return this.W.length === this.Nn && [ ...this.K ].every(id => equal(this._.get(id), this.keys.get(id).x()));
   }
   di() {
     const {h: base, keys} = this;
     return {
       $t: at => base.$t(at),
-      V: base.V,
+      B: base.B,
       qt: at => base.qt(at).map(e => ({
         ...e,
         rev: 0
@@ -1481,10 +1481,10 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.M.length + this.Ls;
+    return this.keys.size + this.W.length + this.Ls;
   }
   get zn() {
-    return this.h.V?.includes("sums_only");
+    return this.h.B?.includes("sums_only");
   }
   get ui() {
     return (this.zn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.si, 0);
@@ -1497,13 +1497,13 @@ var _Transaction = class _Transaction {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
       const [ownIfs, ownPeeks] = isUnder(this.Mt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.xe(ownIfs, ops, ownPeeks, this.h.V?.includes("absent_fields") ? 100 : 0);
+      k.xe(ownIfs, ops, ownPeeks, this.h.B?.includes("absent_fields") ? 100 : 0);
       for (const op of ops) isUnder(this.Se) && (op.if && ownIfs.push({
         ...k.d,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.As = peeks.length, then.push(...this.M), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.As = peeks.length, then.push(...this.W), 
     {
       ...ifs.length && {
         if: ifs
@@ -1557,7 +1557,7 @@ var Answer = class _Answer extends Promise {
   }
 };
 
-var mustPrecede = (earlier, {N: tx, g: calls}) => earlier.Ls + tx.Ls > 0 || [ ...earlier.W ].some(id => tx.keys.has(id)) || tx.M.some(op => op.topic ? earlier.M.length : "release" === op.do) || calls.some(c => c.Xt);
+var mustPrecede = (earlier, {V: tx, m: calls}) => earlier.W.length + earlier.Ls + tx.Ls > 0 || [ ...earlier.K ].some(id => tx.keys.has(id)) || calls.some(c => c.Xt || c.$e);
 
 function pack(waiting, packing) {
   const first = waiting[0];
@@ -1566,11 +1566,11 @@ function pack(waiting, packing) {
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
-    const {N: tx} = flight;
+    const {V: tx} = flight;
     const body = tx.xe();
-    calls = flight.g;
+    calls = flight.m;
     const size = Math.max(tx.size, body.if?.length ?? 0) + tx.As + (first?.T?.length ?? 0);
-    const length = 2 * body.then.length > calls.length && packing.Ie || 1048576;
+    const length = 2 * body.then.length > calls.length && packing.Fe || 1048576;
     const fits = Math.min(length / JSON.stringify(body).length, tx.ui);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
@@ -1579,26 +1579,26 @@ function pack(waiting, packing) {
 
 function runAll(calls, packing) {
   const flight = {
-    g: [],
-    N: new Transaction(packing.h),
+    m: [],
+    V: new Transaction(packing.h),
     results: [],
     Lt: []
   };
   for (const call of calls) {
-    const {length} = flight.g;
-    const mayBeFinal = packing.pi && call.Qe > 0 && (!length || flight.Kt);
-    if (flight.N.size >= 100 || flight.Kt && !mayBeFinal) break;
-    const tx = flight.Kt ? new Transaction(packing.h) : flight.N;
-    const before2 = tx.M.length;
-    const run = call.B ? {} : packing.n(tx, call);
+    const {length} = flight.m;
+    const mayBeFinal = packing.pi && call.Xe > 0 && (!length || flight.Kt);
+    if (flight.V.size >= 100 || flight.Kt && !mayBeFinal) break;
+    const tx = flight.Kt ? new Transaction(packing.h) : flight.V;
+    const before2 = tx.W.length;
+    const run = call.z ? {} : packing.n(tx, call);
     const isFinal = mayBeFinal && !tx.xe().then.length;
     if (flight.Kt && !isFinal) break;
     const mustSplit = tx.ci || tx.Vn && packing.Ks();
-    const mustWait = !isFinal && call.Qe > (packing.mi ? 0 : 1) && tx.li;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.yi(), runAll(flight.g, packing);
-    if (packing.Xe(tx, call, run), flight.g.push(call), flight.results.push(run.x), 
-    flight.Lt.push(call.B ? [] : [ ...tx.W, ...tx.M.slice(before2) ]), isFinal && (flight.Kt = !0, 
-    flight.N = new Transaction(packing.h)), mustSplit) break;
+    const mustWait = !isFinal && call.Xe > (packing.mi ? 0 : 1) && tx.li;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.yi(), runAll(flight.m, packing);
+    if (packing.Ye(tx, call, run), flight.m.push(call), flight.results.push(run.x), 
+    flight.Lt.push(call.z ? [] : [ ...tx.K, ...tx.W.slice(before2) ]), isFinal && (flight.Kt = !0, 
+    flight.V = new Transaction(packing.h)), mustSplit) break;
   }
   return flight;
 }
@@ -1608,29 +1608,29 @@ var notApplied = () => unavailable("no server has applied the write in time");
 var contentionError = () => new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe");
 
 function judge(flight, e, pace, contention = 0) {
-  const open = flight.g.filter(c => !c.B);
+  const open = flight.m.filter(c => !c.z);
   const isFinal = isAtomicRefusal(flight, e);
   if (isOutdated(e) && !isFinal) return afterConflict(flight, open, pace, contention);
   if ("safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.F < 3) return {
     E: [],
     Wt: open,
     cause: "retry",
-    A: {
+    M: {
       ...pace,
       F: pace.F + 1
     }
   };
   const isOfAll = "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code;
-  return isOfAll || flight.g.length < 2 ? {
+  return isOfAll || flight.m.length < 2 ? {
     E: [ [ open, e ] ],
     Wt: [],
-    A: pace
+    M: pace
   } : afterRefusalOfOne(flight, open, e, pace);
 }
 
 function afterConflict(flight, open, pace, contention) {
-  const {g: calls, Lt: uses} = flight;
-  const spent = open.filter(c => c.Qe > 1 && c.Hn <= contention);
+  const {m: calls, Lt: uses} = flight;
+  const spent = open.filter(c => c.Xe > 1 && c.Hn <= contention);
   const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Ws(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
@@ -1639,15 +1639,15 @@ function afterConflict(flight, open, pace, contention) {
     Wt: repeated,
     cause: "conflict",
     Gn: without(spent, bad),
-    A: {
+    M: {
       F: bad.length ? 0 : pace.F + 1,
-      Ye: blind > 0 ? blind : pace.Ye
+      Ze: blind > 0 ? blind : pace.Ze
     }
   };
 }
 
-function afterRefusalOfOne(flight, open, e, {F: retries, Ye: company}) {
-  const {g: calls} = flight;
+function afterRefusalOfOne(flight, open, e, {F: retries, Ze: company}) {
+  const {m: calls} = flight;
   const bad = condemned(flight, e);
   const isTooLarge = /^(result|work)_bytes$/.test(e.details.limit);
   const passed = isAtomicRefusal(flight, e) && calls.indexOf(bad[0]);
@@ -1659,9 +1659,9 @@ function afterRefusalOfOne(flight, open, e, {F: retries, Ye: company}) {
     cause: "neighbour",
     Gn: bad.length || isTooLarge ? [] : repeated,
     gi: repeated.filter(c => c.de && "step" === e.details.reason),
-    A: {
+    M: {
       F: retries,
-      Ye: company
+      Ze: company
     }
   };
 }
@@ -1676,7 +1676,7 @@ var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 var isAtomicRefusal = ({Qn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {g: calls, Lt: uses, Qn: operations} = flight;
+  const {m: calls, Lt: uses, Qn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -1696,10 +1696,10 @@ var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.$ = link, this.l = [], this.Pe = [], this.je = !1, this.le = !1, 
-    this.A = {
+    this.h = base, this.A = link, this.l = [], this.Pe = [], this.je = !1, this.le = !1, 
+    this.M = {
       F: 0
-    }, this.Is = 0, this.et = 0, this.Xn = [], this.It = 0, this.Ws = call => {
+    }, this.Is = 0, this.tt = 0, this.Xn = [], this.It = 0, this.Ws = call => {
       const tx = new Transaction(this.h);
       this.n(tx, call);
       const body = tx.xe();
@@ -1714,7 +1714,7 @@ var Writer = class {
     return this.le || this.l.length > 0;
   }
   get c() {
-    return this.Pe.flatMap(f => f.g);
+    return this.Pe.flatMap(f => f.m);
   }
   Fs(place) {
     return this.f.keys.get(place);
@@ -1735,21 +1735,21 @@ var Writer = class {
       const call = {
         ...traits,
         qs: run,
-        Qe: 0,
+        Xe: 0,
         Hn: hasDefault ? this.Is + 1e4 : void 0,
         optimistic,
-        B: !1,
+        z: !1,
         until: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.y = setTimeout(() => this.Ds(), deadline)), this.ne || (this.et = 0, 
-      this.Ze = void 0), this.l.push(call), call.ct || this.Ns(1), optimistic && this.Vs(call), 
-      call.B || this.Te();
-    }, e => this.$.b(e));
+      deadline < 2 ** 31 && (call.g = setTimeout(() => this.Ds(), deadline)), this.ne || (this.tt = 0, 
+      this.et = void 0), this.l.push(call), call.$e || this.Ns(1), optimistic && this.Vs(call), 
+      call.z || this.Te();
+    }, e => this.A.b(e));
   }
   Ns(change) {
-    this.It += change, this.$.vi?.();
+    this.It += change, this.A.vi?.();
   }
   n(tx, call) {
     this.S = tx;
@@ -1773,26 +1773,26 @@ var Writer = class {
       this.S = void 0;
     }
   }
-  Xe(tx, call, {ee: thrown}) {
+  Ye(tx, call, {ee: thrown}) {
     if (call.ee = thrown, !thrown) return;
     const [e] = thrown;
-    call.optimistic = !1, (!tx.Oe || e instanceof ConclaveError && "bad_request" === e.code) && this.z([ call ], e);
+    call.optimistic = !1, (!tx.Oe || e instanceof ConclaveError && "bad_request" === e.code) && this.D([ call ], e);
   }
   Vs(call) {
-    this.Xe(this.f, call, this.n(this.f, call)), call.ee || this.$.C(this.f.W);
+    this.Ye(this.f, call, this.n(this.f, call)), call.ee || this.A.C(this.f.K);
   }
   Ft() {
     const before2 = this.f;
     const tx = new Transaction(this.h);
     for (const call of this.c) call.optimistic && this.n(tx, call);
-    for (const call of this.l) call.optimistic && this.Xe(tx, call, this.n(tx, call));
-    this.f = tx, this.$.C(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    for (const call of this.l) call.optimistic && this.Ye(tx, call, this.n(tx, call));
+    this.f = tx, this.A.C(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   Te() {
-    const isReady = this.$.Bs();
-    if (isReady || (this.Ze = void 0), isReady && this.l.length) return this.je ? queueMicrotask(() => this.tt(this.je)) : void (this.le || this.Ce || (this.le = !0, 
+    const isReady = this.A.Bs();
+    if (isReady || (this.et = void 0), isReady && this.l.length) return this.je ? queueMicrotask(() => this.st(this.je)) : void (this.le || this.Ce || (this.le = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.bi || this.A.Ye && this.we(call);
+      const isWary = call => call?.bi || this.M.Ze && this.we(call);
       for (;this.Pe.length < 32 && isWary(this.l[0]); ) this.zs(!0);
       this.Pe.length || this.zs();
     })));
@@ -1801,27 +1801,27 @@ var Writer = class {
     const tx = new Transaction(this.h);
     return !(!call || this.n(tx, call).ee) && [ ...tx.keys.values() ].some(k => k.we);
   }
-  tt(on) {
-    for (this.je = on; on && this.$.Bs() && this.l.length; ) this.zs();
+  st(on) {
+    for (this.je = on; on && this.A.Bs() && this.l.length; ) this.zs();
     this.Dt(), this.Te();
   }
   async zs(expectsRefusal) {
-    const {Pe: flights, A: pace} = this;
-    const flight = pack(this.l.slice(0, expectsRefusal ? 1 : pace.Ye), {
-      h: !expectsRefusal && flights[flights.length - 1]?.N.di() || this.h,
+    const {Pe: flights, M: pace} = this;
+    const flight = pack(this.l.slice(0, expectsRefusal ? 1 : pace.Ze), {
+      h: !expectsRefusal && flights[flights.length - 1]?.V.di() || this.h,
       pi: !flights.length,
       mi: pace.F > 0,
-      Ie: this.je ? void 0 : this.$.Ie?.(),
+      Fe: this.je ? void 0 : this.A.Fe?.(),
       n: (tx, call) => this.n(tx, call),
-      Xe: (tx, call, run) => this.Xe(tx, call, run),
+      Ye: (tx, call, run) => this.Ye(tx, call, run),
       Ks: () => this.Ks(),
       yi: () => {
-        this.et++;
+        this.tt++;
       }
     });
-    this.le = !0, this.Ze ?? (this.Ze = performance.now()), flights.push(flight), this.l = without(this.l, flight.g);
+    this.le = !0, this.et ?? (this.et = performance.now()), flights.push(flight), this.l = without(this.l, flight.m);
     try {
-      const response = flight.g[0]?.Xt?.() ?? this.send(flight);
+      const response = flight.m[0]?.Xt?.() ?? this.send(flight);
       response && await response;
     } catch (e) {
       flight.error = e;
@@ -1829,23 +1829,23 @@ var Writer = class {
     flight.Js = !0, flights.every(f => f.Js) && this.wi();
   }
   Ks() {
-    const {et: splits, l: unsent} = this;
-    const isEndless = !unsent[0].y && !this.je;
+    const {tt: splits, l: unsent} = this;
+    const isEndless = !unsent[0].g && !this.je;
     return splits < 10 || isEndless && splits < 200 && unsent.every(call => call.until > performance.now() + 5e3);
   }
   send(flight) {
-    const {g: calls, N: tx, Lt: uses, results} = flight;
+    const {m: calls, V: tx, Lt: uses, results} = flight;
     const body = tx.xe();
     const guards = calls[0]?.T;
     const hasRead = body.if;
-    if (flight.Qn = body.then, calls.every(c => c.B) || !(body.then.length || hasRead || guards)) return;
+    if (flight.Qn = body.then, calls.every(c => c.z) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    return this.$.send({
+    return this.A.send({
       do: "txn",
       ...body
     }).then(answer => {
@@ -1854,78 +1854,79 @@ var Writer = class {
         const result = c.de && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.As && !calls[0].ee && this.$.b(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+      tx.As && !calls[0].ee && this.A.b(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
   wi() {
     const flights = this.Pe.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
-    isContended && (this.Is += time - (this.Ze ?? time)), this.Ze = isContended ? time : void 0;
-    for (const {g: calls, results} of flights.filter(f => !f.error)) {
-      this.A = {
+    isContended && (this.Is += time - (this.et ?? time)), this.et = isContended ? time : void 0;
+    for (const {m: calls, results} of flights.filter(f => !f.error)) {
+      this.M = {
         F: 0
       };
-      for (const [i, c] of calls.entries()) this.K(c, () => c.resolve(results[i]));
+      for (const [i, c] of calls.entries()) this.L(c, () => c.resolve(results[i]));
     }
     const maybeApplied = [];
     for (const flight of flights.reverse()) {
       const {error} = flight;
-      error && this.Ke(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
+      error && this.We(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
     }
     this.le = !1;
-    const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
-    this.$.Js(wentAsShown && this.l.length > 1e3), this.l.some(c => c.er) && this.Ds(), 
+    const wentAsShown = flights.every(f => !f.error && f.m.every(c => c.optimistic));
+    this.A.Js(wentAsShown && this.l.length > 1e3), this.l.some(c => c.er) && this.Ds(), 
     this.Te(), this.Dt();
   }
-  Ke(flight, e, later) {
+  We(flight, e, later) {
+    if (later.length && "safe" === e.retry) return this.D(flight.m, e);
     const verdict = judge({
       ...flight,
       Ws: this.Ws
-    }, e, this.A, this.Is);
+    }, e, this.M, this.Is);
     const {Wt: repeated, cause} = verdict;
-    this.A = verdict.A, this.l = [ ...repeated, ...this.l ];
+    this.M = verdict.M, this.l = [ ...repeated, ...this.l ];
     for (const c of repeated) c.Zn = later.concat(c.Zn ?? []);
-    for (const [calls, error] of verdict.E) this.z(calls, error);
-    flight.tr && this.z(repeated, flight.tr);
+    for (const [calls, error] of verdict.E) this.D(calls, error);
+    flight.tr && this.D(repeated, flight.tr);
     for (const c of verdict.Gn ?? []) c.fi = !0;
     for (const c of verdict.gi ?? []) c.bi = !0;
-    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.Qe++;
+    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.Xe++;
     if (cause && "retry" !== cause) for (const c of this.l) c.er = !0;
-    "neighbour" === cause ? this.et = Math.max(this.et, 10) : cause && this.ki("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    "neighbour" === cause ? this.tt = Math.max(this.tt, 10) : cause && this.ki("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
   ki(wait) {
-    const {F: retries} = this.A;
+    const {F: retries} = this.M;
     !wait && retries <= 3 || (clearTimeout(this.Ce), this.Ce = setTimeout(() => {
       this.Ce = void 0, this.Te();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
-  K(call, how) {
-    call.B || (call.B = !0, clearTimeout(call.y), call.ct || this.Ns(-1), call.ee ? call.reject(call.ee[0]) : how());
+  L(call, how) {
+    call.z || (call.z = !0, clearTimeout(call.g), call.$e || this.Ns(-1), call.ee ? call.reject(call.ee[0]) : how());
   }
-  z(calls, e) {
-    for (const c of calls) c.Yt && "forbidden" === e?.code && (c.ee = void 0), this.K(c, () => c.reject(e));
-    this.l = this.l.filter(c => !c.B), this.Dt();
+  D(calls, e) {
+    for (const c of calls) c.Yt && "forbidden" === e?.code && (c.ee = void 0), this.L(c, () => c.reject(e));
+    this.l = this.l.filter(c => !c.z), this.Dt();
   }
   Ds() {
     const due = c => performance.now() + 5 >= c.until;
-    const isHealthy = this.$.Bs();
-    this.z(this.c.filter(due).filter(c => {
+    const isHealthy = this.A.Bs();
+    this.D(this.c.filter(due).filter(c => {
       const left = c.until + 2e3 - performance.now();
-      return !(!c.B && c.er && isHealthy && !(left <= 5) && (clearTimeout(c.y), c.y = setTimeout(() => this.Ds(), left), 
+      return !(!c.z && c.er && isHealthy && !(left <= 5) && (clearTimeout(c.g), c.g = setTimeout(() => this.Ds(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.l.filter(due);
-    waiting.length && (this.z(waiting.filter(c => c.Qe > (isHealthy ? 0 : 3)), contentionError()), 
-    this.z(waiting, notApplied()), this.Ft());
+    waiting.length && (this.D(waiting.filter(c => c.Xe > (isHealthy ? 0 : 3)), contentionError()), 
+    this.D(waiting, notApplied()), this.Ft());
   }
   u(e, onlyWithDefault) {
     for (const flight of this.Pe) flight.tr = e;
-    this.z(this.l.filter(c => !onlyWithDefault || c.Hn), e), this.Ft();
+    this.D(this.l.filter(c => !onlyWithDefault || c.Hn), e), this.Ft();
   }
   end(e) {
-    this.j = e, clearTimeout(this.Ce), this.Ce = void 0, this.z(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.z(this.l, e), this.Ft();
+    this.j = e, clearTimeout(this.Ce), this.Ce = void 0, this.D(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.D(this.l, e), this.Ft();
   }
   Oi() {
     return new Promise(done => {
@@ -1943,10 +1944,10 @@ var Core = class extends Emitter {
     this.t = new Replica, this.te = /* @__PURE__ */ new Map, this.Hs = new WeakCache, 
     this.Gs = /* @__PURE__ */ new Map, this.sr = new WeakCache, this.nr = /* @__PURE__ */ new WeakSet, 
     this.rr = /* @__PURE__ */ new Set, this.Nt = /* @__PURE__ */ new Set, this.Vt = !1, 
-    this.node = "", this.V = [], this.xi = /* @__PURE__ */ new Set, this.Bt = 0, this.f = /* @__PURE__ */ new Map, 
-    this.st = /* @__PURE__ */ new Map, this.or = 0, this.nt = [], this.zt = !1, this.se = !1, 
-    this.rt = {}, this.o = new Writer(this, {
-      Ie: () => this.s.w.Ie(),
+    this.node = "", this.B = [], this.xi = /* @__PURE__ */ new Set, this.Bt = 0, this.f = /* @__PURE__ */ new Map, 
+    this.nt = /* @__PURE__ */ new Map, this.or = 0, this.rt = [], this.zt = !1, this.se = !1, 
+    this.it = {}, this.o = new Writer(this, {
+      Fe: () => this.s.w.Fe(),
       send: async body => {
         try {
           const sentAt = now();
@@ -1954,9 +1955,9 @@ var Core = class extends Emitter {
           const conditions = body.if ?? [];
           session && !this.self && (conditions.length < 128 ? body.if = [ ...conditions, {
             session
-          } ] : this.V.includes("write_session") && (body.session = session));
+          } ] : this.B.includes("write_session") && (body.session = session));
           const ok = await this.s.request(body);
-          return this.m.St(sentAt), ok;
+          return this.y.St(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
           if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Jt(e, "bounds");
@@ -1980,7 +1981,7 @@ var Core = class extends Emitter {
         const ignoresOwn = keepsShown && !!this.self && !this.watch.Xs;
         this.ar(!ignoresOwn, ignoresOwn);
       })
-    }), this.s = new Connection(options, this), this.m = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
+    }), this.s = new Connection(options, this), this.y = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
   I(at) {
     return this.t.entries.get(placeId(at));
@@ -2001,7 +2002,7 @@ var Core = class extends Emitter {
     written ? this.f.set(place, written.x()) : this.f.delete(place);
   }
   Ys(place) {
-    this.st.has(place) || this.st.set(place, [ this.value(place), this.t.entries.get(place) ]), 
+    this.nt.has(place) || this.nt.set(place, [ this.value(place), this.t.entries.get(place) ]), 
     this.cr(place);
   }
   cr(place) {
@@ -2020,15 +2021,15 @@ var Core = class extends Emitter {
   Si() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.st) {
+    for (const [place, [old, entry]] of this.nt) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       value !== fresh && (this.f.has(place) ? this.f.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
       this.cr(place);
     }
-    const touched = [ ...this.st.keys() ];
-    this.st.clear();
+    const touched = [ ...this.nt.keys() ];
+    this.nt.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of touched) this.Hs.get(p)?.follow();
     for (const p of changed) this.a(`key ${p}`);
@@ -2043,7 +2044,7 @@ var Core = class extends Emitter {
     return Promise.race([ what, disconnected ]).then(stop);
   }
   Jt(e, feature) {
-    return "bad_request" !== e.code || this.V.includes(feature) ? e : this.Ut(feature);
+    return "bad_request" !== e.code || this.B.includes(feature) ? e : this.Ut(feature);
   }
   Ut(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
@@ -2056,14 +2057,14 @@ var Core = class extends Emitter {
   }
   Br(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.V = ok.features ?? [], this.ir = ok.ignored?.includes("kept_last") ? void 0 : this.watch._e.messages, 
+    this.self = ok.peer, this.node = ok.node, this.B = ok.features ?? [], this.ir = ok.ignored?.includes("kept_last") ? void 0 : this.watch._e.messages, 
     this.Bt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.b(this.Ut("kept_messages")), 
     ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.b(this.Ut("lasting, grace and linger")), 
-    anew && before2 && (this.rt.newPeer = !0, this.Pi(before2), this.a("locks lost")), 
-    !before2 && ok.peer || !this.rt.newSession || this.o.u(sessionEnded, !0), ok.stream_resumed || (this.se = !1, 
-    this.nt.push({
+    anew && before2 && (this.it.newPeer = !0, this.Pi(before2), this.a("locks lost")), 
+    !before2 && ok.peer || !this.it.newSession || this.o.u(sessionEnded, !0), ok.stream_resumed || (this.se = !1, 
+    this.rt.push({
       reset: "reconnected"
-    })), this.zt = this.o.Yn, this.m.rs(this.s.Ve, ok.grace_ms), this.dr(ok.rights);
+    })), this.zt = this.o.Yn, this.y.rs(this.s.Be, ok.grace_ms), this.dr(ok.rights);
   }
   Pi(before2) {
     const {peers} = this.t;
@@ -2078,10 +2079,10 @@ var Core = class extends Emitter {
     this.rights = rights, this.a("rights");
   }
   ms() {
-    this.m.ms();
+    this.y.ms();
   }
   zr(e) {
-    this.rt.newSession = !0, this.m.end(), this.o.u(e), this.se = !1, this.nt = [], 
+    this.it.newSession = !0, this.y.end(), this.o.u(e), this.se = !1, this.rt = [], 
     this.zt = !1;
   }
   Vr(e) {
@@ -2096,10 +2097,10 @@ var Core = class extends Emitter {
     } : void 0, before2 && before2 !== session && this.o.u(sessionEnded);
   }
   status(status, error) {
-    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.m.is() : this.m.end("closed" === status), 
+    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.y.is() : this.y.end("closed" === status), 
     "closed" === status && this.o.end(error ?? roomLeft);
-    const detail = this.rt;
-    "connecting" !== status && (this.rt = {}), this.a("status", status, {
+    const detail = this.it;
+    "connecting" !== status && (this.it = {}), this.a("status", status, {
       ...detail,
       ...error && {
         error
@@ -2112,7 +2113,7 @@ var Core = class extends Emitter {
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.b(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.a("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.nt.push(frame), frame.reset && (this.se = !1), "number" != typeof frame.rev || frame.more || (this.Qs = frame.rev, 
+    this.rt.push(frame), frame.reset && (this.se = !1), "number" != typeof frame.rev || frame.more || (this.Qs = frame.rev, 
     frame.snapshot && (this.se = !0)), this.update(() => this.ar()), frame.snapshot && this.se && (this.a("complete"), 
     this.o.Te());
   }
@@ -2121,7 +2122,7 @@ var Core = class extends Emitter {
   }
   ar(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.nt[0]) && !this.ji(frame); ) this.nt.shift(), below = this.ws(frame, ignoresOwn) || below;
+    for (;(frame = this.rt[0]) && !this.ji(frame); ) this.rt.shift(), below = this.ws(frame, ignoresOwn) || below;
     below && this.o.Ft();
   }
   ws(frame, ignoresOwn) {
@@ -2191,7 +2192,7 @@ var Locks = class {
       this.Re.size && (this.Zs++, core.s.w.Ar(), core.s.me());
     }), core.i("lease", () => {
       const {status} = core.s;
-      core.m.ze && this.pr("closed" === status || core.o.j ? notInRoom : unconfirmed);
+      core.y.Je && this.pr("closed" === status || core.o.j ? notInRoom : unconfirmed);
     }), core.i("lock received", e => {
       const held = this.Me.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
@@ -2229,7 +2230,7 @@ var Locks = class {
     }), {
       deadline: 1 / 0
     }, {
-      ct: !0
+      $e: !0
     }).catch(e => {
       ("not_holder" === e.code || writer.j && e !== roomLeft) && wasLost?.();
     });
@@ -2256,14 +2257,14 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.We(() => queued && this.Ti(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Ie(() => queued && this.Ti(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.ne && !signal?.aborted) {
         const written = writer.call(() => {}, {
           deadline: wait + 1e3
         }, {
-          ct: !0
+          $e: !0
         });
         await Promise.race([ written.catch(() => {}), aborted ]);
       }
@@ -2291,7 +2292,7 @@ var Locks = class {
     this.Me.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
-    const {s: connection, m: lease} = this.e;
+    const {s: connection, y: lease} = this.e;
     const options = {
       gn: !0,
       Ae: {
@@ -2303,7 +2304,7 @@ var Locks = class {
     let visible = !0;
     let probes;
     let aliveAt = sentAt;
-    const {Ve: helloSentAt} = connection;
+    const {Be: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -2329,11 +2330,11 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.Ve || now() - sentAt > lease.vs);
+    const isOldWait = !!probes && (helloSentAt !== connection.Be || now() - sentAt > lease.vs);
     let unsure = isOldWait || !this.yr(placeId(at), fence);
     for (;unsure || !lease.Gr(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.qe({
+      if (sentAt = now(), !await lease.Le({
         do: "validate",
         ...at,
         fence
@@ -2354,7 +2355,7 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.Me.delete(place), core.m.u(place), released ?? (released = this.release(place, fence, () => guard.Ee ?? (guard.Ee = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Me.delete(place), core.y.u(place), released ?? (released = this.release(place, fence, () => guard.Ee ?? (guard.Ee = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
@@ -2366,20 +2367,20 @@ var Locks = class {
     this.Me.set(place, {
       ...grant,
       lose
-    }), lends && core.te.set(place, fence), core.m.xt(place, {
+    }), lends && core.te.set(place, fence), core.y.xt(place, {
       H: {
         do: "validate",
         ...at,
         fence
       },
       Xr: () => lose(gone)
-    }), core.m.ze && lose(unconfirmed);
+    }), core.y.Je && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), !lends && core.m.ze && lose(unconfirmed);
+      }, guard), !lends && core.y.Je && lose(unconfirmed);
     } catch (e) {
       throw !lends && guard.Ee || e;
     } finally {
@@ -2494,15 +2495,15 @@ function watchPage(room, core, self) {
   const stop = new AbortController;
   const {signal} = stop;
   return /Gecko\//.test(globalThis.navigator?.userAgent) && addEventListener("beforeunload", () => {
-    writer.tt(!0), setTimeout(() => writer.tt(!1));
+    writer.st(!0), setTimeout(() => writer.st(!1));
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    writer.tt(!0), save();
+    writer.st(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.tt(!1), takeStored(room), connection.wake();
+    writer.st(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
@@ -2524,7 +2525,7 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.it = [], 
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.O = -1 / 0, this.ot = [], 
     this.Ht = !1, core.i("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
       this.C());
@@ -2535,7 +2536,7 @@ var Presence = class {
       (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.C();
     }), core.i("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Ae()), 
     core.i("snapshot", () => this.retry()), core.i("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.V.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
+      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.B.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
   get others() {
@@ -2555,11 +2556,11 @@ var Presence = class {
     this.Ht && this.send("all");
   }
   send(to, pause = this.O + 50 - now()) {
-    void 0 !== this.R && "connected" === this.e.s.status && (this.it = "all" === to || "all" === this.it ? "all" : [ ...this.it, ...to ], 
-    this.y ?? (this.y = setTimeout(() => this.Le(), Math.max(0, pause))));
+    void 0 !== this.R && "connected" === this.e.s.status && (this.ot = "all" === to || "all" === this.ot ? "all" : [ ...this.ot, ...to ], 
+    this.g ?? (this.g = setTimeout(() => this.Ke(), Math.max(0, pause))));
   }
-  Le() {
-    const {it: audience, e: core} = this;
+  Ke() {
+    const {ot: audience, e: core} = this;
     this.Ae(), this.O = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
@@ -2580,7 +2581,7 @@ var Presence = class {
     });
   }
   Ae() {
-    clearTimeout(this.y), this.y = void 0, this.it = [];
+    clearTimeout(this.g), this.g = void 0, this.ot = [];
   }
 };
 
@@ -2617,18 +2618,18 @@ var Claim = class {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.I(at)?.bound_to === core.self ? core.m.xt(name, {
+      core.self && core.I(at)?.bound_to === core.self ? core.y.xt(name, {
         H: {
           do: "locks",
           ...at
         },
-        Je: () => this.Je,
+        Ue: () => this.Ue,
         $i: this
-      }) : core.m.u(name);
+      }) : core.y.u(name);
     }, this.getState = () => {
       const holder = this.kr(this.e.I(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.m.ze || this.Je <= 0) ? free : {
+      const now2 = mine && (this.e.y.Je || this.Ue <= 0) ? free : {
         mine,
         holder
       };
@@ -2640,7 +2641,7 @@ var Claim = class {
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
-      const taken = await this.L((key, sending) => {
+      const taken = await this.q((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Rs(self.peer);
@@ -2661,7 +2662,7 @@ var Claim = class {
         };
       });
       return taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.n(() => this.L((key, sending) => {
+    }), this.release = () => this.n(() => this.q((key, sending) => {
       key.Rs(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
@@ -2677,7 +2678,7 @@ var Claim = class {
       };
     }, queueMicrotask(this.follow);
   }
-  get Je() {
+  get Ue() {
     const {c: sent} = this;
     const unanswered = sent ? sent.O + .999 * (sent.endsAt - sent.O) - now() : 1 / 0;
     return Math.min(this.sn, unanswered);
@@ -2686,13 +2687,13 @@ var Claim = class {
     const expiry = this.e.I(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
     const {fe: ahead, U: roundTrip} = this.e.s;
-    const counted = this.ot?.expiry === expiry ? this.ot.until : 1 / 0;
+    const counted = this.ht?.expiry === expiry ? this.ht.until : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, c: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.I(this.at) ?? {};
-    sent && sent._i !== rev && (this.c = void 0, expiry && expiry !== this.ot?.expiry && by?.peer === core.self && (this.ot = {
+    sent && sent._i !== rev && (this.c = void 0, expiry && expiry !== this.ht?.expiry && by?.peer === core.self && (this.ht = {
       expiry,
       until: sent.O + .999 * (Date.parse(expiry) - Date.parse(at)),
       endsAt: sent.endsAt
@@ -2702,7 +2703,7 @@ var Claim = class {
     return this.sn < this.e.s.U + 250;
   }
   get Ri() {
-    const {ot: counted} = this;
+    const {ht: counted} = this;
     const isCurrent = counted && counted.expiry === this.e.I(this.at)?.expires_at;
     return isCurrent ? counted.endsAt - now() : this.sn;
   }
@@ -2726,9 +2727,9 @@ var Claim = class {
     if (this.wr || !this.self) return;
     this.wr = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.L(key => key.Rs(holder.peer, this.e.self) && !this.nn && this.bind(key, key.x()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.q(key => key.Rs(holder.peer, this.e.self) && !this.nn && this.bind(key, key.x()));
   }
-  L(run) {
+  q(run) {
     const {e: core, at} = this;
     const fence = core.te.get(placeId(at));
     let sent;
@@ -2935,7 +2936,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.He = tx.Oe = !0;
+      draft.Ge = tx.Oe = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -3127,15 +3128,15 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      const taken = await this.L(key, tx => options.absent && tx.ni() || tx.set(own, how), options, !options.absent);
+      const taken = await this.q(key, tx => options.absent && tx.ni() || tx.set(own, how), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.L(key, tx => tx.delete(), options, !0);
+    return this.q(key, tx => tx.delete(), options, !0);
   }
   change(key, change, options) {
-    return this.L(key, tx => {
+    return this.q(key, tx => {
       this.at(key);
       const before2 = tx.x();
       const old = tx.get();
@@ -3168,23 +3169,23 @@ var Store = class _Store {
         while: void 0
       });
       const fence = this.te().get(placeId(at));
-      const value = await this.ht(tx => tx.add(tx.key(at, fence).Fn(op)), options, {
+      const value = await this.ct(tx => tx.add(tx.key(at, fence).Fn(op)), options, {
         de: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  L(key, run, options, isBlind2) {
+  q(key, run, options, isBlind2) {
     return this.n(() => {
       const at = placeOf(this.p, key);
       const place = placeId(at);
       const fence = this.te().get(place);
-      return this.ht(tx => run(tx.key(at, fence)), options, {
+      return this.ct(tx => run(tx.key(at, fence)), options, {
         dn: isBlind2 ? place : void 0
       });
     });
   }
-  ht(run, options, traits) {
+  ct(run, options, traits) {
     const how = {
       ...options,
       defaultDeadline: options?.defaultDeadline ?? this.e.defaultDeadline
@@ -3211,7 +3212,7 @@ var Store = class _Store {
   transact(change, options) {
     return this.n(() => {
       const fences = this.te();
-      return this.ht(tx => {
+      return this.ct(tx => {
         const [state, more] = txArguments(this.e, tx, this.p, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
@@ -3341,7 +3342,7 @@ var Room = class extends Store {
   countDraft(change) {
     this.e.o.Ns(change);
   }
-  setConnectCheck(check) {
+  setGate(check) {
     this.e.s.kn = check;
   }
   endWrites() {
@@ -3427,7 +3428,7 @@ var Room = class extends Store {
   auth(token) {
     return this.n(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
-      const {Ne: tokens2} = this.e.s;
+      const {Ve: tokens2} = this.e.s;
       const before2 = tokens2.re;
       const user = tokenUser(token);
       "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.re = token);
@@ -3479,7 +3480,7 @@ var Room = class extends Store {
         to,
         echo
       };
-      if (!ephemeral) return this.ht(tx => tx.add(op), rest);
+      if (!ephemeral) return this.ct(tx => tx.add(op), rest);
       refuseWhile(rest), this.e.s.mt({
         ...op,
         ephemeral
@@ -3515,7 +3516,7 @@ var Room = class extends Store {
     const {e: core} = this;
     core.watch.Gt(topic);
     const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.i(event, listener));
-    return this.ready.then(() => core.V.includes("kept_messages") || core.b(core.Ut("kept_messages")), () => {}), 
+    return this.ready.then(() => core.B.includes("kept_messages") || core.b(core.Ut("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
@@ -3525,7 +3526,7 @@ var Room = class extends Store {
         topic,
         message: id
       });
-      await this.ht(tx => tx.add(op), options).catch(e => {
+      await this.ct(tx => tx.add(op), options).catch(e => {
         throw this.e.Jt(e, "kept_messages");
       });
     });
@@ -3545,7 +3546,7 @@ var Room = class extends Store {
     this.cn();
   }
   async leave() {
-    this.endWrites(), await this.e.lr(this.e.o.Oi()), this.e.m.end(!0), this.cn(), await this.e.s.leave();
+    this.endWrites(), await this.e.lr(this.e.o.Oi()), this.e.y.end(!0), this.cn(), await this.e.s.leave();
   }
 };
 

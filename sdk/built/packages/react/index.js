@@ -577,7 +577,10 @@ var ManagedRoom = class {
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() });
     Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
     const internal = this.room;
-    internal.setConnectCheck(() => this.waitForUser() ?? this.letPredecessorsGoFirst());
+    internal.setGate(() => {
+      const reason = this.waitForUser() ?? this.letPredecessorsGoFirst();
+      return reason ? new ConclaveError2("unavailable", reason, "safe") : void 0;
+    });
     this.room.ready.then(
       () => {
         this.ready = true;
