@@ -3,7 +3,7 @@ import ts from 'typescript'
 
 /**
  * Returns the names that are safe to rename everywhere. Each use of such a name refers to a private or protected
- * member, to a member of a class that is not exported, or to one of an interface that is tagged `@inMemory`. Names that
+ * member, to a member of a class that is not exported, or to a member or type tagged `@inMemory`. Names that
  * also occur in frames, in stored data, in the public API or in the platform's objects keep their spelling.
  */
 export function internalNames(entry) {
@@ -12,14 +12,17 @@ export function internalNames(entry) {
   const exported = new Set(checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(entry))))
   const publicNames = new Set([...exported].map(symbol => symbol.name))
 
+  const isInMemory = node => ts.getJSDocTags(node).some(tag => tag.tagName.text === 'inMemory')
+
   function isInternal(declaration) {
     const owner = ts.isParameter(declaration) ? declaration.parent.parent : declaration.parent
     if (declaration.getSourceFile().isDeclarationFile) return false
+    if (ts.isTypeLiteralNode(owner)) return isInMemory(owner.parent)
     // Other interfaces may describe JSON.
-    if (ts.isInterfaceDeclaration(owner)) return ts.getJSDocTags(owner).some(tag => tag.tagName.text === 'inMemory')
+    if (ts.isInterfaceDeclaration(owner)) return isInMemory(owner)
     if (!ts.isClassDeclaration(owner)) return false
     const hidden = ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier
-    return !!hidden || !(publicNames.has(owner.name.text) || extendsPlatform(owner))
+    return !!hidden || isInMemory(declaration) || !(publicNames.has(owner.name.text) || extendsPlatform(owner))
   }
 
   /** The platform calls members of such a class, like `then` of a promise. */

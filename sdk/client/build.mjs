@@ -29,7 +29,7 @@ const simplified = await minify(readFileSync('dist/index.js', 'utf8'), {
   module: true,
   ecma: 2020,
   mangle: false,
-  compress: { passes: 2, join_vars: false, inline: 0, reduce_funcs: false, collapse_vars: false },
+  compress: { passes: 2, hoist_funs: true, join_vars: false, inline: 0, reduce_funcs: false },
   format: { beautify: true, indent_level: 2, preserve_annotations: true },
   sourceMap: { content: readFileSync('dist/index.js.map', 'utf8'), url: 'index.js.map', includeSources: true },
 })

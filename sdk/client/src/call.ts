@@ -35,6 +35,8 @@ export interface Traits {
 /** @inMemory */
 export interface Call extends Traits {
   run(tx: Transaction): unknown
+  /** See `Room.setAuthor`. */
+  madeBy?: unknown
   /** How many conflicts it has had. After the first one, the local copy is at least as new as the call. */
   conflicts: number
   /** With a default deadline: the reading of the queue's contention clock at which it gives up. */

@@ -46,6 +46,7 @@ export class Claim<S = object> implements ClaimState<S> {
   private last: ClaimState<any> = free
   private recovered = false
   /** The deadline after the last `take`, when it ends by this client's clock, and the end that was asked for. */
+  /** @inMemory */
   private counted?: { expiry: string; until: number; endsAt: number }
   private sent?: Sent
 
@@ -58,7 +59,7 @@ export class Claim<S = object> implements ClaimState<S> {
     queueMicrotask(this.follow) // React makes claims while it renders, when no listener may be called
   }
 
-  /** @internal Call this when the entry has changed. */
+  /** @internal Call this when the entry has changed. @inMemory */
   follow = () => {
     const { core, at } = this
     this.count()

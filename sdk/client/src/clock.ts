@@ -1,5 +1,11 @@
+/** @inMemory */
+interface Reading {
+  wall: number
+  steady: number
+}
+
 let slept = 0
-let last: { wall: number; steady: number } | undefined
+let last: Reading | undefined
 
 /**
  * Milliseconds on a clock that never goes back and also runs while the device sleeps. On some systems

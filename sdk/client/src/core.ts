@@ -56,6 +56,8 @@ export class Core extends Emitter implements Base, Handler {
   readonly prefixLengths = new Set<number>()
   /** The last messages that no listener has got, oldest first. It ends once the app has had its chance to listen. */
   earlyMessages? = new Set<[topic: string, data: unknown, from: Sender]>()
+  /** See `Room.holdWrites`. */
+  holdsWrites?: boolean
   /** What the listeners of `onSaving` know. */
   private wasSaving = false
   /** The node that serves this client. */
@@ -124,7 +126,7 @@ export class Core extends Emitter implements Base, Handler {
           }
         }
       },
-      isReady: () => this.connection?.status === 'connected' && this.complete,
+      isReady: () => this.connection?.status === 'connected' && this.complete && !this.holdsWrites,
       report: e => this.report(e),
       savingChanged: () =>
         queueMicrotask(() => {
@@ -275,7 +277,8 @@ export class Core extends Emitter implements Base, Handler {
       this.emit('locks lost')
     }
     // The waiting writes were made while the page showed the old session, so they must not reach the new one.
-    if ((before || !ok.peer) && this.statusDetail.newSession) this.writer.drop(sessionEnded, true)
+    // Only those with a default deadline have a `contentionLimit`.
+    if ((before || !ok.peer) && this.statusDetail.newSession) this.writer.drop(sessionEnded, c => c.contentionLimit)
     if (!ok.stream_resumed) {
       this.complete = false
       this.inbox.push({ reset: 'reconnected' })

@@ -4,6 +4,12 @@ import { copy, equal, getOrMake, has, isInexact, isObject, isRounded, type Obj, 
 /** One operation of a JSON patch. */
 export type PatchOp = { op: 'test' | 'add' | 'remove' | 'absent'; path: string; value?: unknown }
 
+/** @inMemory */
+interface Loan {
+  proxy: Obj
+  draft: Draft
+}
+
 /** What a draft sends. @inMemory */
 export interface Patch {
   tests: PatchOp[]
@@ -67,7 +73,7 @@ export function checkRead(holder: any, member: string) {
  */
 export class Draft {
   /** The proxy of the running function, and the draft on which it works. */
-  private lent?: { proxy: Obj; draft: Draft }
+  private lent?: Loan
   /** What was assigned; `undefined` if the member was deleted. */
   private written = new Map<string, Assigned | undefined>()
   private savedWrites?: Draft['written']
@@ -101,7 +107,7 @@ export class Draft {
         },
       },
     )
-    const lent = { proxy, draft: this as Draft }
+    const lent: Loan = { proxy, draft: this }
     this.lent = lent
     return proxy
   }

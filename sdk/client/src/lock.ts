@@ -33,6 +33,11 @@ export interface Guard {
 type Work<T> = (lock: HeldLock, guard: Guard) => T | Promise<T>
 
 /** @inMemory */
+interface Held extends Grant {
+  lose(why: string): void
+}
+
+/** @inMemory */
 interface Grant {
   fence: number
   /** False if earlier servers leave the lock out of events and snapshots, because this peer may not read the key. */
@@ -51,7 +56,7 @@ const suspiciousWait = 5000
 /** The locks of a room handle. The servers see one owner, so the callers of this handle queue here first. */
 export class Locks {
   private readonly turns = new Map<string, Promise<void>>()
-  private readonly held = new Map<string, Grant & { lose(why: string): void }>()
+  private readonly held = new Map<string, Held>()
   private snapshotRev = 0
   /** How often the page was frozen while it held a lock or waited for one. */
   private freezes = 0

@@ -17,6 +17,7 @@ export function watchPage(room: string, core: Core, self: Obj): () => void {
   }
   // A browser that keeps the page for the Back button closes its socket, too.
   const hide = () => {
+    core.holdsWrites = false
     writer.hurry(true)
     save()
   }

@@ -21,7 +21,7 @@ export interface RequestOptions {
 /** @inMemory */
 interface Request extends RequestOptions {
   body: RequestOf
-  /** Given when it is first sent, so that ids grow on the wire. A repeat has the same id and the same text. */
+  /** Given when it is first sent, so that ids grow on the wire. A repeat has the same id and text. @inMemory */
   sent?: { id: number; text: string; repeats: number }
   sentAt: number
   resolve(ok?: Obj): void

@@ -121,6 +121,22 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     this.core.connection.reasonToWait = check
   }
 
+  /** @internal While this is on, writes wait as they do offline. `pagehide` turns it off. */
+  holdWrites(on: boolean): void {
+    this.core.holdsWrites = on
+    this.core.writer.flush()
+  }
+
+  /** @internal Labels the writes that follow, for `failWrites`. */
+  setAuthor(author: unknown): void {
+    this.core.writer.madeBy = author
+  }
+
+  /** @internal Fails the unsent writes whose author matches. */
+  failWrites(error: ConclaveError, matches: (author: unknown) => boolean): void {
+    this.core.writer.failUnsent(error, call => !call.isInternal && matches(call.madeBy))
+  }
+
   /** @internal Refuses new writes. Those that are waiting are still sent. */
   endWrites(): void {
     this.core.writer.ended = roomLeft
@@ -410,7 +426,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     return this.core.on('presence', listener)
   }
 
-  /** @internal Stops trying to join. */
+  /** @internal Stops trying to join. @inMemory */
   giveUp() {
     const { connection } = this.core
     connection.close(

@@ -70,6 +70,8 @@ export class Writer {
   ended?: ConclaveError
   /** How many writes of the app have no outcome yet. */
   unsaved = 0
+  /** See `Room.setAuthor`. */
+  madeBy?: unknown
 
   constructor(
     private readonly base: Base,
@@ -113,6 +115,7 @@ export class Writer {
         const call: Call = {
           ...traits,
           run,
+          madeBy: this.madeBy,
           conflicts: 0,
           contentionLimit: hasDefault ? this.contention + maxContention : undefined,
           optimistic,
@@ -393,13 +396,15 @@ export class Writer {
     this.refresh()
   }
 
-  /** Rejects the writes that were not sent, or only those with a default deadline. No sent one is repeated. */
-  drop(e: ConclaveError, onlyWithDefault?: boolean) {
+  /** Rejects the writes that were not sent, or only those that match. No sent one is repeated. */
+  drop(e: ConclaveError, matches?: (call: Call) => unknown) {
     for (const flight of this.flights) flight.dropped = e
-    this.fail(
-      this.unsent.filter(c => !onlyWithDefault || c.contentionLimit),
-      e,
-    )
+    this.failUnsent(e, matches)
+  }
+
+  /** Rejects the unsent writes that match, and removes them from the local copy. */
+  failUnsent(e: ConclaveError, matches: (call: Call) => unknown = () => true) {
+    this.fail(this.unsent.filter(matches), e)
     this.refresh()
   }
 
@@ -409,8 +414,7 @@ export class Writer {
     clearTimeout(this.pause)
     this.pause = undefined
     this.fail(this.sent, e.code === 'session_ended' ? e : mayBeApplied(e))
-    this.fail(this.unsent, e)
-    this.refresh()
+    this.failUnsent(e)
   }
 
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */

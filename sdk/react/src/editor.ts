@@ -1,4 +1,6 @@
 import type { ConclaveError, HeldLock, Room, Store } from '@conclave/client'
+import { authorsOf } from './authors.js'
+import { internals } from './internals.js'
 
 /** The lock is released after this long without input. */
 const idleTimeout = 60_000
@@ -13,11 +15,6 @@ export interface EditorState {
   draft?: string
   /** What was typed and cannot be saved. */
   rejected?: string
-}
-
-/** The room's internal method that makes a draft count for `saving`. */
-interface DraftCounter {
-  countDraft(change: number): void
 }
 
 /** How a text field shows a shared value. */
@@ -65,6 +62,7 @@ export class Editor {
 
   type(text: string) {
     if (this.state.draft === undefined) this.replaceable = new Set([asText(this.store.get(this.key))])
+    authorsOf(this.room).addDraft(this.reject)
     this.set({ draft: text })
     this.held?.write(text)
     this.focus()
@@ -83,12 +81,13 @@ export class Editor {
     this.state = { ...this.state, ...change }
     const hasDraft = this.state.draft !== undefined
     // A draft that waits for the lock is no write yet, but closing the page would lose it.
-    if (hasDraft !== hadDraft) (this.room as Room<any> & DraftCounter).countDraft(hasDraft ? 1 : -1)
+    if (hasDraft !== hadDraft) internals(this.room).countDraft(hasDraft ? 1 : -1)
+    if (!hasDraft) authorsOf(this.room).removeDraft(this.reject)
     for (const listener of this.listeners) listener()
   }
 
   /** If the field has gone, or goes with its room, nobody sees `rejected`. The console then reports the loss. */
-  private reject() {
+  private readonly reject = () => {
     const mayBeUnseen = !this.listeners.size || (this.room.status === 'closed' && !this.room.error)
     const { draft, rejected } = this.state
     if (draft !== undefined && mayBeUnseen) {

@@ -1,12 +1,9 @@
 import { ConclaveError, openRoom, type Room, type RoomOptions } from '@conclave/client'
+import { authorsOf } from './authors.js'
 import { namesUser, sameGrants, sameUser } from './claims.js'
+import { internals } from './internals.js'
+import { Predecessors } from './predecessors.js'
 import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js'
-
-/** Internal methods of the client's rooms. */
-interface Internals {
-  endWrites(): void
-  setGate(check: () => ConclaveError | undefined): void
-}
 
 /** How long the token function may take when it is asked who the user is. */
 const tokenTimeout = 10_000
@@ -43,10 +40,7 @@ export class ManagedRoom {
   private probed = false
   /** Another room of the same name has replaced this one, which only sends its waiting writes. */
   private retired = false
-  /** The retired rooms that this one has replaced. */
-  private predecessors: ManagedRoom[] = []
-  /** The room has been without a connection since it was retired. */
-  private wasOffline = false
+  private readonly predecessors: Predecessors
   /** Children may write, although no token has been returned for their `tokenKey` yet. */
   private keyUnconfirmed = false
   private joinsWithoutToken = false
@@ -70,9 +64,10 @@ export class ManagedRoom {
     if (typeof options.token === 'string') this.token = options.token || undefined
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
-    const internal = this.room as Room & Internals
-    internal.setGate(() => {
-      const reason = this.waitForUser() ?? this.letPredecessorsGoFirst()
+    authorsOf(this.room).setKey(request.tokenKey)
+    this.predecessors = new Predecessors(this.room)
+    internals(this.room).setGate(() => {
+      const reason = this.waitForUser() ?? this.predecessors.connectFirst()
       return reason ? new ConclaveError('unavailable', reason, 'safe') : undefined
     })
     this.room.ready.then(
@@ -84,8 +79,7 @@ export class ManagedRoom {
       error => this.refuse(error),
     )
     // The room sees only a token function, and retries if its result is no token. A prop would stay the same.
-    this.room.onStatus((status, { error }) => {
-      this.wasOffline ||= status !== 'connected'
+    this.room.onStatus((_, { error }) => {
       this.leaveIfTokenIsNewer()
       const isNoToken = error?.code === 'unauthenticated' && /^(missing|malformed)$/.test(String(error.details.reason))
       const { token } = this.request.options
@@ -123,10 +117,12 @@ export class ManagedRoom {
     return this.keyUnconfirmed && this.request.tokenKey == null
   }
 
-  /** Retires rooms of the same name that have waiting writes. After an outage, those are sent before this room's. */
+  /** Retires rooms of the same name that have waiting writes. Those are sent before this room's. */
   replace(rooms: ManagedRoom[]): void {
-    this.predecessors = rooms
-    for (const old of rooms) old.retire()
+    for (const old of rooms) {
+      old.retired = true
+      this.predecessors.add({ room: old.room, connect: () => old.connectWith(this.request) })
+    }
   }
 
   /** Applies the props of a committed render, which `serves` has accepted. */
@@ -141,6 +137,7 @@ export class ManagedRoom {
       this.keyUnconfirmed ||= recheck
       if (recheck) void this.checkToken()
     } else {
+      if (token && this.keyUnconfirmed) authorsOf(this.room).admit(token, request)
       this.tokenChecks++
       this.unverified = this.checkingToken = this.keyUnconfirmed = false
       this.token = token || undefined
@@ -168,26 +165,10 @@ export class ManagedRoom {
     this.onChange()
   }
 
-  private retire() {
-    if (!this.retired) this.wasOffline = this.room.status !== 'connected'
-    this.retired = true
-  }
-
   /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
   private waitForUser(): string | undefined {
     const mustWait = this.token && this.keyUnconfirmed && this.room.saving
     return mustWait ? 'the token function has not yet confirmed the user for this tokenKey' : undefined
-  }
-
-  /** Makes the predecessors finish, and returns a reason not to connect while an outage has left them with writes. */
-  private letPredecessorsGoFirst(): string | undefined {
-    for (const old of this.predecessors) {
-      if (old.room.status !== 'connected') old.connectWith(this.request)
-      else if (old.wasOffline) (old.room as Room & Internals).endWrites() // so that the wait has an end
-      else old.leave() // it still sends its writes, but does not reconnect later and overwrite newer ones
-    }
-    this.predecessors = this.predecessors.filter(old => old.wasOffline && old.room.saving)
-    return this.predecessors.length ? 'earlier writes to this room are being saved' : undefined
   }
 
   /** Connects now with the `token` prop of a later provider, because the room's own may no longer work. */
@@ -246,6 +227,7 @@ export class ManagedRoom {
         this.leave()
         throw new Error('the token may be that of another user')
       }
+      authorsOf(this.room).admit(next, this.request)
       this.tried = next
       // A repeated join gets the peer of the first attempt, whose token may have had other rights.
       this.presented = this.presented && !sameGrants(this.presented, next) ? 'uncertain' : next
@@ -295,6 +277,7 @@ export class ManagedRoom {
       // Offline, the function fails. That is no reason to give up waiting writes.
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave()
       if (token) {
+        authorsOf(this.room).admit(token, this.request)
         this.token = token
         this.unverified = this.checkingToken = this.keyUnconfirmed = false
         if (this.room.status !== 'connected') this.room.wake()
@@ -302,7 +285,7 @@ export class ManagedRoom {
         return this.onChange()
       }
       if (this.unverified && this.request.optional && !this.retired) {
-        this.retire() // the children must not wait for the network, so they get another room
+        this.retired = true // the children must not wait for the network, so they get another room
         this.onChange()
       }
       await new Promise(resolve => setTimeout(resolve, tokenRetryDelay))

@@ -10,6 +10,7 @@ import {
   useState,
   useSyncExternalStore,
 } from 'react'
+import { authorsOf } from './authors.js'
 import type { RoomRequest } from './request.js'
 import { RoomSlot } from './room-slot.js'
 import { useReason } from './watch.js'
@@ -56,6 +57,8 @@ export function createProvider<S extends object>() {
     // Unlike other effects, insertion effects stay mounted inside a hidden Activity.
     useInsertionEffect(() => slot.enterTree(), [slot])
     useInsertionEffect(() => slot.retain(managed), [slot, managed])
+    // This runs before the children's effects, which may write.
+    useInsertionEffect(() => managed && authorsOf(managed.room).setKey(tokenKey), [managed, tokenKey])
     useCommitEffect(() => slot.cancelLeave(managed), [slot, managed])
     useEffect(() => slot.acquire(request))
     useEffect(() => () => slot.unmount(), [slot])

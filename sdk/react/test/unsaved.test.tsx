@@ -368,6 +368,41 @@ test('endless writes to a replaced room do not keep its successor from connectin
   expect([await outcomes, await writing]).toEqual(['fulfilled,fulfilled', 'unavailable'])
 })
 
+test.each(['busy', 'silent'])('writes keep their order if watch changes while the socket is %s', async state => {
+  const props = { room: `order-${state}`, token: host('ada') }
+  const { rerender } = render(app(props))
+  await until(() => page() === 'connected: ')
+  const old = room
+  if (state === 'silent') network.goSilent()
+  // Keys in descending order take one round trip each.
+  for (let i = 300; i > 100; i--) void outcomeOf(old.set(`backlog/${i}`, i))
+  const first = outcomeOf(old.set('item/milk', 'old'))
+  rerender(app({ ...props, optional: true, watch: { keys: ['item/*'] } }))
+  const second = outcomeOf(room.set('item/milk', 'new'))
+  expect(await act(() => Promise.all([first, second]))).toEqual(['saved', 'saved'])
+  expect((await read(cluster, props.room, 'stores/default/keys/item%2Fmilk')).value).toBe('new')
+})
+
+test('a room is shown while its writes wait for a predecessor, and sends them when the page goes', async () => {
+  const props = { room: 'held', token: host('ada') }
+  const { rerender } = render(app(props))
+  await until(() => page() === 'connected: ')
+  const old = room
+  network.goSilent()
+  network.down = true
+  void outcomeOf(old.set('item/old', 'old'))
+  const working = new Network()
+  rerender(app({ ...props, watch: { keys: ['item/*'] }, WebSocket: working.WebSocket }))
+  await until(() => room !== old)
+  const held = outcomeOf(room.set('item/new', 'new'))
+  await until(() => page() === 'connected: new')
+  expect([working.sent.filter(frame => frame.do === 'txn'), warns()]).toEqual([[], true])
+  window.dispatchEvent(new Event('pagehide'))
+  expect(await act(() => held)).toBe('saved')
+  window.dispatchEvent(new Event('pageshow'))
+  await goOnline(old)
+})
+
 test('an unmount after tokenKey was cleared leaves the room', async () => {
   const { rerender, unmount, outcomes } = await addOffline({ room: 'out', token: () => host('ada'), tokenKey: 'ada' })
   rerender(app({ room: 'out', token: () => Promise.reject(new Error('logged out')), tokenKey: null }))

@@ -41,8 +41,126 @@ function createClockHooks(useRoom) {
 var timeLeft = (room, endsAt) => Math.max(0, (endsAt ?? 0) - room.time) || 0;
 
 // src/lock-hooks.ts
-import { ConclaveError } from "../client/index.js";
+import { ConclaveError as ConclaveError2 } from "../client/index.js";
 import { useCallback as useCallback3, useEffect as useEffect2, useMemo as useMemo2, useRef, useState, useSyncExternalStore as useSyncExternalStore3 } from "react";
+
+// src/authors.ts
+import { ConclaveError, tokenUser as tokenUser2 } from "../client/index.js";
+
+// src/claims.ts
+import { tokenUser } from "../client/index.js";
+function decode(token) {
+  try {
+    const bytes = atob(token.split(".")[1].replace(/-/g, "+").replace(/_/g, "/"));
+    return { ...JSON.parse(bytes) };
+  } catch {
+    return void 0;
+  }
+}
+var sameUser = (a, b) => tokenUser(a) === tokenUser(b);
+function namesUser(tokenKey, token) {
+  const user = tokenUser(token);
+  return !!user && `${tokenKey} `.startsWith(`${user} `);
+}
+function sameGrants(a, b) {
+  const [first, second] = [a, b].map((token) => {
+    const claims = decode(token);
+    return claims ? JSON.stringify({ ...claims, exp: 0, iat: 0, nbf: 0, jti: 0 }) : token;
+  });
+  return first === second;
+}
+
+// src/internals.ts
+var internals = (room) => room;
+
+// src/known-users.ts
+var storageKey = "conclave-users";
+var maxStored = 100;
+var seenOnThisPage = /* @__PURE__ */ new Set();
+function rememberUser(user, persist) {
+  const hash = hashOf(user);
+  seenOnThisPage.add(hash);
+  if (!persist) return;
+  const hashes = [hash, ...readStored().filter((other) => other !== hash)];
+  try {
+    window.localStorage.setItem(storageKey, hashes.slice(0, maxStored).join());
+  } catch {
+  }
+}
+function knownUserOf(tokenKey) {
+  const known = /* @__PURE__ */ new Set([...seenOnThisPage, ...readStored()]);
+  for (const words = String(tokenKey).split(" "); words.length; words.pop()) {
+    const user = words.join(" ");
+    if (known.has(hashOf(user))) return user;
+  }
+  return void 0;
+}
+function readStored() {
+  try {
+    return window.localStorage.getItem(storageKey)?.split(",").map(Number) ?? [];
+  } catch {
+    return [];
+  }
+}
+function hashOf(text) {
+  let hash = 2166136261;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 16777619);
+  return hash;
+}
+
+// src/authors.ts
+var byRoom = /* @__PURE__ */ new WeakMap();
+function authorsOf(room) {
+  if (!byRoom.has(room)) byRoom.set(room, new Authors(room));
+  return byRoom.get(room);
+}
+var Authors = class {
+  constructor(room) {
+    this.room = room;
+    __publicField(this, "tokenKey");
+    /** The keys under which a token has arrived. */
+    __publicField(this, "keysWithToken", /* @__PURE__ */ new Set());
+    /** The `tokenKey` of each draft of `useEditLock`, by the function that rejects the draft. */
+    __publicField(this, "drafts", /* @__PURE__ */ new Map());
+  }
+  /** Sets the `tokenKey` for the writes and drafts that follow. */
+  setKey(tokenKey) {
+    this.tokenKey = tokenKey;
+    internals(this.room).setAuthor(tokenKey);
+  }
+  addDraft(reject) {
+    this.drafts.set(reject, this.tokenKey);
+  }
+  removeDraft(reject) {
+    this.drafts.delete(reject);
+  }
+  /** Fails the waiting writes and drafts of other users. Call it before the room uses a token. */
+  admit(token, { tokenKey, options }) {
+    const user = tokenUser2(token);
+    if (typeof user !== "string") return;
+    if (namesUser(tokenKey, token)) rememberUser(user, !!options.deadline);
+    if (!this.room.saving) this.keysWithToken.clear();
+    this.keysWithToken.add(tokenKey);
+    const verdicts = /* @__PURE__ */ new Map();
+    const mustFail = (key) => {
+      if (!verdicts.has(key)) verdicts.set(key, !namesUser(key, token) && this.isOtherUser(key, user));
+      return verdicts.get(key);
+    };
+    internals(this.room).failWrites(new ConclaveError("unauthenticated", "the user has changed"), mustFail);
+    for (const [reject, key] of this.drafts) if (mustFail(key)) reject();
+  }
+  /** Judges a key that does not begin with the id of the token's user, and warns if there is no way to tell. */
+  isOtherUser(key, user) {
+    const author = knownUserOf(key);
+    if (author) return author !== knownUserOf(this.tokenKey) || !!knownUserOf(user);
+    if (key && !this.keysWithToken.has(key)) {
+      console.warn(
+        "Conclave: writes were made under a tokenKey that never got a token, so they are sent as the current user. If people share this device, pass the user's id as RoomProvider's key."
+      );
+    }
+    return false;
+  }
+};
 
 // src/editor.ts
 var idleTimeout = 6e4;
@@ -84,9 +202,19 @@ var Editor = class {
       this.held?.releaseIfDone();
     });
     __publicField(this, "dismiss", () => this.set({ rejected: void 0 }));
+    /** If the field has gone, or goes with its room, nobody sees `rejected`. The console then reports the loss. */
+    __publicField(this, "reject", () => {
+      const mayBeUnseen = !this.listeners.size || this.room.status === "closed" && !this.room.error;
+      const { draft, rejected } = this.state;
+      if (draft !== void 0 && mayBeUnseen) {
+        console.error(`Conclave: what was typed for the key ${JSON.stringify(this.key)} could not be saved`);
+      }
+      this.set({ draft: void 0, rejected: draft ?? rejected });
+    });
   }
   type(text) {
     if (this.state.draft === void 0) this.replaceable = /* @__PURE__ */ new Set([asText(this.store.get(this.key))]);
+    authorsOf(this.room).addDraft(this.reject);
     this.set({ draft: text });
     this.held?.write(text);
     this.focus();
@@ -95,17 +223,9 @@ var Editor = class {
     const hadDraft = this.state.draft !== void 0;
     this.state = { ...this.state, ...change };
     const hasDraft = this.state.draft !== void 0;
-    if (hasDraft !== hadDraft) this.room.countDraft(hasDraft ? 1 : -1);
+    if (hasDraft !== hadDraft) internals(this.room).countDraft(hasDraft ? 1 : -1);
+    if (!hasDraft) authorsOf(this.room).removeDraft(this.reject);
     for (const listener of this.listeners) listener();
-  }
-  /** If the field has gone, or goes with its room, nobody sees `rejected`. The console then reports the loss. */
-  reject() {
-    const mayBeUnseen = !this.listeners.size || this.room.status === "closed" && !this.room.error;
-    const { draft, rejected } = this.state;
-    if (draft !== void 0 && mayBeUnseen) {
-      console.error(`Conclave: what was typed for the key ${JSON.stringify(this.key)} could not be saved`);
-    }
-    this.set({ draft: void 0, rejected: draft ?? rejected });
   }
   get hasWork() {
     return this.active || this.state.draft !== void 0;
@@ -282,9 +402,9 @@ function createLockHooks(useRoom) {
       [room, key]
     );
     const held = useCallback3(() => {
-      if (method !== "fenced") throw new ConclaveError("bad_request", "held() needs useLock(key, { fenced: true })");
+      if (method !== "fenced") throw new ConclaveError2("bad_request", "held() needs useLock(key, { fenced: true })");
       const handle = latest();
-      if (!handle) throw new ConclaveError("stale_fence", `the lock of ${key} is not held`);
+      if (!handle) throw new ConclaveError2("stale_fence", `the lock of ${key} is not held`);
       return handle;
     }, [latest, key, method]);
     useEffect2(() => release, [release, room, key]);
@@ -465,7 +585,7 @@ function createPeerHooks(useRoom) {
 }
 
 // src/provider.tsx
-import { ConclaveError as ConclaveError3, openRoom as openRoom2 } from "../client/index.js";
+import { ConclaveError as ConclaveError4, openRoom as openRoom2 } from "../client/index.js";
 import {
   createContext,
   useContext,
@@ -478,30 +598,39 @@ import {
 } from "react";
 
 // src/managed-room.ts
-import { ConclaveError as ConclaveError2, openRoom } from "../client/index.js";
+import { ConclaveError as ConclaveError3, openRoom } from "../client/index.js";
 
-// src/claims.ts
-import { tokenUser } from "../client/index.js";
-function decode(token) {
-  try {
-    const bytes = atob(token.split(".")[1].replace(/-/g, "+").replace(/_/g, "/"));
-    return { ...JSON.parse(bytes) };
-  } catch {
-    return void 0;
+// src/predecessors.ts
+var lastWritesDelay = 1e3;
+var Predecessors = class {
+  constructor(room) {
+    this.room = room;
+    __publicField(this, "saving", /* @__PURE__ */ new Set());
   }
-}
-var sameUser = (a, b) => tokenUser(a) === tokenUser(b);
-function namesUser(tokenKey, token) {
-  const user = tokenUser(token);
-  return !!user && `${tokenKey} `.startsWith(`${user} `);
-}
-function sameGrants(a, b) {
-  const [first, second] = [a, b].map((token) => {
-    const claims = decode(token);
-    return claims ? JSON.stringify({ ...claims, exp: 0, iat: 0, nbf: 0, jti: 0 }) : token;
-  });
-  return first === second;
-}
+  add(old) {
+    let timer;
+    const follow = () => {
+      clearTimeout(timer);
+      if (!old.room.saving || old.room.status === "closed") {
+        for (const stop of stops) stop();
+        this.saving.delete(old);
+      } else if (old.room.status === "connected") {
+        timer = setTimeout(() => internals(old.room).endWrites(), lastWritesDelay);
+      } else if (this.room.status === "connected") old.connect();
+      internals(this.room).holdWrites(this.saving.size > 0);
+    };
+    const stops = [old.room.onSaving(follow), old.room.onStatus(follow), this.room.onStatus(follow)];
+    this.saving.add(old);
+    internals(this.room).holdWrites(true);
+    queueMicrotask(follow);
+  }
+  /** Connects the predecessors, and returns a reason to wait for that: a full room may have only one place left. */
+  connectFirst() {
+    const disconnected = [...this.saving].filter((old) => old.room.status !== "connected");
+    for (const old of disconnected) old.connect();
+    return disconnected.length ? "earlier writes to this room are being saved" : void 0;
+  }
+};
 
 // src/request.ts
 function sameRoom(a, b) {
@@ -551,10 +680,7 @@ var ManagedRoom = class {
     __publicField(this, "probed", false);
     /** Another room of the same name has replaced this one, which only sends its waiting writes. */
     __publicField(this, "retired", false);
-    /** The retired rooms that this one has replaced. */
-    __publicField(this, "predecessors", []);
-    /** The room has been without a connection since it was retired. */
-    __publicField(this, "wasOffline", false);
+    __publicField(this, "predecessors");
     /** Children may write, although no token has been returned for their `tokenKey` yet. */
     __publicField(this, "keyUnconfirmed", false);
     __publicField(this, "joinsWithoutToken", false);
@@ -576,10 +702,11 @@ var ManagedRoom = class {
     if (typeof options.token === "string") this.token = options.token || void 0;
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() });
     Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
-    const internal = this.room;
-    internal.setGate(() => {
-      const reason = this.waitForUser() ?? this.letPredecessorsGoFirst();
-      return reason ? new ConclaveError2("unavailable", reason, "safe") : void 0;
+    authorsOf(this.room).setKey(request.tokenKey);
+    this.predecessors = new Predecessors(this.room);
+    internals(this.room).setGate(() => {
+      const reason = this.waitForUser() ?? this.predecessors.connectFirst();
+      return reason ? new ConclaveError3("unavailable", reason, "safe") : void 0;
     });
     this.room.ready.then(
       () => {
@@ -589,13 +716,12 @@ var ManagedRoom = class {
       },
       (error) => this.refuse(error)
     );
-    this.room.onStatus((status, { error }) => {
-      this.wasOffline || (this.wasOffline = status !== "connected");
+    this.room.onStatus((_, { error }) => {
       this.leaveIfTokenIsNewer();
       const isNoToken = error?.code === "unauthenticated" && /^(missing|malformed)$/.test(String(error.details.reason));
       const { token } = this.request.options;
       if (!isNoToken || !token || typeof token === "function" || this.ready) return;
-      this.refuse(new ConclaveError2("unauthenticated", "token: this is not a JSON Web Token", "never", error.details));
+      this.refuse(new ConclaveError3("unauthenticated", "token: this is not a JSON Web Token", "never", error.details));
       void this.room.leave();
     });
   }
@@ -622,10 +748,12 @@ var ManagedRoom = class {
   get isLoggedOut() {
     return this.keyUnconfirmed && this.request.tokenKey == null;
   }
-  /** Retires rooms of the same name that have waiting writes. After an outage, those are sent before this room's. */
+  /** Retires rooms of the same name that have waiting writes. Those are sent before this room's. */
   replace(rooms) {
-    this.predecessors = rooms;
-    for (const old of rooms) old.retire();
+    for (const old of rooms) {
+      old.retired = true;
+      this.predecessors.add({ room: old.room, connect: () => old.connectWith(this.request) });
+    }
   }
   /** Applies the props of a committed render, which `serves` has accepted. */
   update(request) {
@@ -639,6 +767,7 @@ var ManagedRoom = class {
       this.keyUnconfirmed || (this.keyUnconfirmed = recheck);
       if (recheck) void this.checkToken();
     } else {
+      if (token && this.keyUnconfirmed) authorsOf(this.room).admit(token, request);
       this.tokenChecks++;
       this.unverified = this.checkingToken = this.keyUnconfirmed = false;
       this.token = token || void 0;
@@ -662,24 +791,10 @@ var ManagedRoom = class {
     void this.room.leave();
     this.onChange();
   }
-  retire() {
-    if (!this.retired) this.wasOffline = this.room.status !== "connected";
-    this.retired = true;
-  }
   /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
   waitForUser() {
     const mustWait = this.token && this.keyUnconfirmed && this.room.saving;
     return mustWait ? "the token function has not yet confirmed the user for this tokenKey" : void 0;
-  }
-  /** Makes the predecessors finish, and returns a reason not to connect while an outage has left them with writes. */
-  letPredecessorsGoFirst() {
-    for (const old of this.predecessors) {
-      if (old.room.status !== "connected") old.connectWith(this.request);
-      else if (old.wasOffline) old.room.endWrites();
-      else old.leave();
-    }
-    this.predecessors = this.predecessors.filter((old) => old.wasOffline && old.room.saving);
-    return this.predecessors.length ? "earlier writes to this room are being saved" : void 0;
   }
   /** Connects now with the `token` prop of a later provider, because the room's own may no longer work. */
   connectWith({ options: { token } }) {
@@ -727,6 +842,7 @@ var ManagedRoom = class {
         this.leave();
         throw new Error("the token may be that of another user");
       }
+      authorsOf(this.room).admit(next, this.request);
       this.tried = next;
       this.presented = this.presented && !sameGrants(this.presented, next) ? "uncertain" : next;
       if (isCurrent || !this.token) this.token = next;
@@ -770,6 +886,7 @@ var ManagedRoom = class {
       if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false);
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave();
       if (token) {
+        authorsOf(this.room).admit(token, this.request);
         this.token = token;
         this.unverified = this.checkingToken = this.keyUnconfirmed = false;
         if (this.room.status !== "connected") this.room.wake();
@@ -777,7 +894,7 @@ var ManagedRoom = class {
         return this.onChange();
       }
       if (this.unverified && this.request.optional && !this.retired) {
-        this.retire();
+        this.retired = true;
         this.onChange();
       }
       await new Promise((resolve) => setTimeout(resolve, tokenRetryDelay));
@@ -1014,6 +1131,7 @@ function createProvider() {
     useSyncExternalStore5(subscribeToNothing, find, find);
     useInsertionEffect(() => slot.enterTree(), [slot]);
     useInsertionEffect(() => slot.retain(managed), [slot, managed]);
+    useInsertionEffect(() => managed && authorsOf(managed.room).setKey(tokenKey), [managed, tokenKey]);
     useCommitEffect(() => slot.cancelLeave(managed), [slot, managed]);
     useEffect4(() => slot.acquire(request));
     useEffect4(() => () => slot.unmount(), [slot]);
@@ -1028,7 +1146,7 @@ function createProvider() {
   }
   function useRoom() {
     const room = useContext(Context);
-    if (!room) throw new ConclaveError3("bad_request", "this component is not inside of a RoomProvider");
+    if (!room) throw new ConclaveError4("bad_request", "this component is not inside of a RoomProvider");
     return room;
   }
   return { RoomProvider, useRoom };

@@ -1,0 +1,13 @@
+import type { ConclaveError, Room } from '@conclave/client'
+
+/** The methods that the client's rooms have for this package. They are described in the client's `room.ts`. */
+interface Internals {
+  countDraft(change: number): void
+  endWrites(): void
+  failWrites(error: ConclaveError, matches: (author: unknown) => boolean): void
+  holdWrites(on: boolean): void
+  setAuthor(author: unknown): void
+  setGate(check: () => ConclaveError | undefined): void
+}
+
+export const internals = (room: Room): Internals => room as Room & Internals
