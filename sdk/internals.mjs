@@ -12,6 +12,7 @@ export function internalNames(entry) {
   const exported = new Set(checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(entry))))
   const publicNames = new Set([...exported].map(symbol => symbol.name))
 
+  /** The tag says that no frame, storage or other package needs a name. On a member, it covers an inline type too. */
   const isInMemory = node => ts.getJSDocTags(node).some(tag => tag.tagName.text === 'inMemory')
 
   function isInternal(declaration) {

@@ -45,8 +45,10 @@ const isUnreadable = (e: ConclaveError) => isHiddenConflict(e) || (e.code === 'f
 export class Claim<S = object> implements ClaimState<S> {
   private last: ClaimState<any> = free
   private recovered = false
-  /** The deadline after the last `take`, when it ends by this client's clock, and the end that was asked for. */
-  /** @inMemory */
+  /**
+   * The deadline after the last `take`, when it ends by this client's clock, and the end that was asked for.
+   * @inMemory
+   */
   private counted?: { expiry: string; until: number; endsAt: number }
   private sent?: Sent
 

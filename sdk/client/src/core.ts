@@ -277,7 +277,7 @@ export class Core extends Emitter implements Base, Handler {
       this.emit('locks lost')
     }
     // The waiting writes were made while the page showed the old session, so they must not reach the new one.
-    // Only those with a default deadline have a `contentionLimit`.
+    // `contentionLimit` selects those with a default deadline, which may have waited for hours.
     if ((before || !ok.peer) && this.statusDetail.newSession) this.writer.drop(sessionEnded, c => c.contentionLimit)
     if (!ok.stream_resumed) {
       this.complete = false

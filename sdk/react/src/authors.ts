@@ -4,6 +4,13 @@ import { internals } from './internals.js'
 import { knownUserOf, rememberUser } from './known-users.js'
 import type { RoomRequest } from './request.js'
 
+/** Whether the writes under a `tokenKey` belong to the user of a token. */
+type Verdict = 'same' | 'other' | 'unknown'
+
+const unknownAuthor =
+  'Conclave: no token has confirmed who made some waiting writes, so they are sent as the current user. ' +
+  "If people share this device, pass the user's id as RoomProvider's key."
+
 const byRoom = new WeakMap<Room, Authors>()
 
 /** Returns the `Authors` of a room. */
@@ -15,17 +22,21 @@ export function authorsOf(room: Room): Authors {
 /** Records the `tokenKey` under which each write to a room is made, so that no other user's token sends it. */
 class Authors {
   private tokenKey: unknown
-  /** The keys under which a token has arrived. */
-  private readonly keysWithToken = new Set<unknown>()
+  /** The user whose token has last arrived under each `tokenKey`. */
+  private readonly confirmed = new Map<unknown, string>()
   /** The `tokenKey` of each draft of `useEditLock`, by the function that rejects the draft. */
   private readonly drafts = new Map<() => void, unknown>()
 
   constructor(private readonly room: Room) {}
 
   /** Sets the `tokenKey` for the writes and drafts that follow. */
-  setKey(tokenKey: unknown): void {
+  setTokenKey(tokenKey: unknown): void {
     this.tokenKey = tokenKey
     internals(this.room).setAuthor(tokenKey)
+  }
+
+  get hasDrafts(): boolean {
+    return this.drafts.size > 0
   }
 
   addDraft(reject: () => void): void {
@@ -36,34 +47,29 @@ class Authors {
     this.drafts.delete(reject)
   }
 
-  /** Fails the waiting writes and drafts of other users. Call it before the room uses a token. */
-  admit(token: string, { tokenKey, options }: RoomRequest): void {
+  /** Remembers the token's user, and fails the waiting writes and drafts of other users. */
+  beforeTokenUse(token: string, { tokenKey, options, optional }: RoomRequest): void {
     const user = tokenUser(token)
     if (typeof user !== 'string') return
-    // Only apps that set a deadline let writes wait for long, so the others store nothing in the browser.
-    if (namesUser(tokenKey, token)) rememberUser(user, !!options.deadline)
-    if (!this.room.saving) this.keysWithToken.clear()
-    this.keysWithToken.add(tokenKey)
-    const verdicts = new Map<unknown, boolean>()
+    // Only providers that can start offline or let writes wait for long need to store anything in the browser.
+    if (namesUser(tokenKey, token)) rememberUser(user, optional || !!options.deadline)
+    if (!this.room.saving) this.confirmed.clear() // no write refers to the earlier keys
+    const verdicts = new Map<unknown, Verdict>()
     const mustFail = (key: unknown) => {
-      if (!verdicts.has(key)) verdicts.set(key, !namesUser(key, token) && this.isOtherUser(key, user))
-      return verdicts.get(key)!
+      if (!verdicts.has(key)) verdicts.set(key, this.judge(key, token, user))
+      return verdicts.get(key) === 'other'
     }
     internals(this.room).failWrites(new ConclaveError('unauthenticated', 'the user has changed'), mustFail)
     for (const [reject, key] of this.drafts) if (mustFail(key)) reject()
+    if ([...verdicts.values()].includes('unknown')) console.warn(unknownAuthor)
+    if (!mustFail(tokenKey)) this.confirmed.set(tokenKey, user)
   }
 
-  /** Judges a key that does not begin with the id of the token's user, and warns if there is no way to tell. */
-  private isOtherUser(key: unknown, user: string): boolean {
-    const author = knownUserOf(key)
-    // If the author is still logged in, an unknown user may be the author's alias in this room.
-    if (author) return author !== knownUserOf(this.tokenKey) || !!knownUserOf(user)
-    if (key && !this.keysWithToken.has(key)) {
-      console.warn(
-        'Conclave: writes were made under a tokenKey that never got a token, so they are sent as the current user. ' +
-          "If people share this device, pass the user's id as RoomProvider's key.",
-      )
-    }
-    return false
+  private judge(tokenKey: unknown, token: string, user: string): Verdict {
+    const keyUser = knownUserOf(tokenKey)
+    if (keyUser === user || this.confirmed.get(tokenKey) === user) return 'same'
+    if (!keyUser) return !tokenKey || tokenKey === this.tokenKey || namesUser(tokenKey, token) ? 'same' : 'unknown'
+    // While the key's user is still logged in, a token with an unknown id may be that user's alias in this room.
+    return keyUser === knownUserOf(this.tokenKey) && !knownUserOf(user) ? 'unknown' : 'other'
   }
 }

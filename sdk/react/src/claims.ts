@@ -13,10 +13,13 @@ function decode(token: string): Record<string, unknown> | undefined {
 /** Reports whether two tokens name the same user. For tokens that cannot be decoded, the servers decide. */
 export const sameUser = (a: string, b: string) => tokenUser(a) === tokenUser(b)
 
+/** Untyped apps may pass any value as `tokenKey`, but only a string or a number can be an id. */
+export const textOfKey = (key: unknown): string => (typeof key === 'string' || typeof key === 'number' ? `${key}` : '')
+
 /** Reports whether a `tokenKey` is the id of a token's user, or begins with that id and a space. */
 export function namesUser(tokenKey: unknown, token: string | undefined): boolean {
   const user = tokenUser(token)
-  return !!user && `${tokenKey} `.startsWith(`${user} `)
+  return !!user && `${textOfKey(tokenKey)} `.startsWith(`${user} `)
 }
 
 /** Reports whether two tokens differ only in their lifetime and id, as after a routine refresh. */

@@ -1,5 +1,6 @@
 // A `tokenKey` may be a user's id, or a placeholder such as "loading". Only a token proves that it is an id, and there
 // are no new tokens offline. So the ids that tokens have proved are remembered.
+import { textOfKey } from './claims.js'
 
 const storageKey = 'conclave-users'
 const maxStored = 100
@@ -21,7 +22,7 @@ export function rememberUser(user: string, persist: boolean): void {
 /** Returns the remembered user whose id is `tokenKey`, or a part of it up to a space. The longest id wins. */
 export function knownUserOf(tokenKey: unknown): string | undefined {
   const known = new Set([...seenOnThisPage, ...readStored()])
-  for (const words = String(tokenKey).split(' '); words.length; words.pop()) {
+  for (const words = textOfKey(tokenKey).split(' '); words.length; words.pop()) {
     const user = words.join(' ')
     if (known.has(hashOf(user))) return user
   }

@@ -1,7 +1,8 @@
-import { ConclaveError, openRoom, type Room, type RoomOptions } from '@conclave/client'
+import { ConclaveError, openRoom, type Room, type RoomOptions, tokenUser } from '@conclave/client'
 import { authorsOf } from './authors.js'
 import { namesUser, sameGrants, sameUser } from './claims.js'
 import { internals } from './internals.js'
+import { knownUserOf } from './known-users.js'
 import { Predecessors } from './predecessors.js'
 import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js'
 
@@ -41,6 +42,8 @@ export class ManagedRoom {
   /** Another room of the same name has replaced this one, which only sends its waiting writes. */
   private retired = false
   private readonly predecessors: Predecessors
+  /** The rooms of the same name that providers have acquired since this one was released. */
+  private readonly successors = new Set<ManagedRoom>()
   /** Children may write, although no token has been returned for their `tokenKey` yet. */
   private keyUnconfirmed = false
   private joinsWithoutToken = false
@@ -64,12 +67,14 @@ export class ManagedRoom {
     if (typeof options.token === 'string') this.token = options.token || undefined
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
-    authorsOf(this.room).setKey(request.tokenKey)
+    authorsOf(this.room).setTokenKey(request.tokenKey)
     this.predecessors = new Predecessors(this.room)
     internals(this.room).setGate(() => {
-      const reason = this.waitForUser() ?? this.predecessors.connectFirst()
+      const reason = this.waitForUser() ?? this.predecessors.connectAll()
       return reason ? new ConclaveError('unavailable', reason, 'safe') : undefined
     })
+    // A released room may get a late write, as from a debounce timer.
+    this.room.onSaving(() => this.successors.forEach(next => next.replace([this])))
     this.room.ready.then(
       () => {
         this.ready = true
@@ -117,9 +122,11 @@ export class ManagedRoom {
     return this.keyUnconfirmed && this.request.tokenKey == null
   }
 
-  /** Retires rooms of the same name that have waiting writes. Those are sent before this room's. */
+  /** Retires released rooms of the same name as soon as they have waiting writes. Those are sent before this room's. */
   replace(rooms: ManagedRoom[]): void {
     for (const old of rooms) {
+      old.successors.add(this)
+      if (!old.room.saving) continue
       old.retired = true
       this.predecessors.add({ room: old.room, connect: () => old.connectWith(this.request) })
     }
@@ -133,11 +140,12 @@ export class ManagedRoom {
     if (this.waitsForToken && !this.probed) this.probeServers()
     this.started = true
     this.released = this.orphaned = false
+    this.successors.clear()
     if (typeof token === 'function') {
       this.keyUnconfirmed ||= recheck
       if (recheck) void this.checkToken()
     } else {
-      if (token && this.keyUnconfirmed) authorsOf(this.room).admit(token, request)
+      if (token && this.keyUnconfirmed) authorsOf(this.room).beforeTokenUse(token, request)
       this.tokenChecks++
       this.unverified = this.checkingToken = this.keyUnconfirmed = false
       this.token = token || undefined
@@ -167,7 +175,9 @@ export class ManagedRoom {
 
   /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
   private waitForUser(): string | undefined {
-    const mustWait = this.token && this.keyUnconfirmed && this.room.saving
+    if (!this.token || !this.keyUnconfirmed) return undefined
+    const keyUser = knownUserOf(this.request.tokenKey)
+    const mustWait = this.room.saving || (keyUser && keyUser !== tokenUser(this.token))
     return mustWait ? 'the token function has not yet confirmed the user for this tokenKey' : undefined
   }
 
@@ -227,7 +237,7 @@ export class ManagedRoom {
         this.leave()
         throw new Error('the token may be that of another user')
       }
-      authorsOf(this.room).admit(next, this.request)
+      authorsOf(this.room).beforeTokenUse(next, this.request)
       this.tried = next
       // A repeated join gets the peer of the first attempt, whose token may have had other rights.
       this.presented = this.presented && !sameGrants(this.presented, next) ? 'uncertain' : next
@@ -277,7 +287,7 @@ export class ManagedRoom {
       // Offline, the function fails. That is no reason to give up waiting writes.
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave()
       if (token) {
-        authorsOf(this.room).admit(token, this.request)
+        authorsOf(this.room).beforeTokenUse(token, this.request)
         this.token = token
         this.unverified = this.checkingToken = this.keyUnconfirmed = false
         if (this.room.status !== 'connected') this.room.wake()

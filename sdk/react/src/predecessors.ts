@@ -1,8 +1,9 @@
 import type { Room } from '@conclave/client'
+import { authorsOf } from './authors.js'
 import { internals } from './internals.js'
 
 /** How long a connected predecessor still accepts writes. Without a limit, a loop of writes would never let it end. */
-const lastWritesDelay = 1_000
+const writeGracePeriod = 1_000
 
 /** A room with waiting writes that another room of the same name has replaced. */
 export interface Predecessor {
@@ -13,31 +14,37 @@ export interface Predecessor {
 
 /** Holds a room's writes until those of its predecessors have ended, so that no older value overwrites a newer one. */
 export class Predecessors {
-  private readonly saving = new Set<Predecessor>()
+  private readonly pending = new Set<Predecessor>()
 
   constructor(private readonly room: Room) {}
 
   add(old: Predecessor): void {
-    let timer: ReturnType<typeof setTimeout> | undefined
+    let timer: ReturnType<typeof setInterval> | undefined
+    // A draft becomes a write only when it has got its lock.
+    const endWrites = () => authorsOf(old.room).hasDrafts || internals(old.room).endWrites()
+    // A page that goes sends its held writes. If the user comes back, older ones must not follow them.
+    const hide = () => this.room.saving && this.room.status === 'connected' && void old.room.leave()
     const follow = () => {
-      clearTimeout(timer)
+      clearInterval(timer)
       if (!old.room.saving || old.room.status === 'closed') {
         for (const stop of stops) stop()
-        this.saving.delete(old)
+        globalThis.removeEventListener?.('pagehide', hide)
+        this.pending.delete(old)
       } else if (old.room.status === 'connected') {
-        timer = setTimeout(() => internals(old.room).endWrites(), lastWritesDelay)
+        timer = setInterval(endWrites, writeGracePeriod)
       } else if (this.room.status === 'connected') old.connect()
-      internals(this.room).holdWrites(this.saving.size > 0)
+      internals(this.room).holdWrites(this.pending.size > 0)
     }
     const stops = [old.room.onSaving(follow), old.room.onStatus(follow), this.room.onStatus(follow)]
-    this.saving.add(old)
+    globalThis.addEventListener?.('pagehide', hide)
+    this.pending.add(old)
     internals(this.room).holdWrites(true)
     queueMicrotask(follow) // `onSaving` does not report a write that begins and ends before this
   }
 
   /** Connects the predecessors, and returns a reason to wait for that: a full room may have only one place left. */
-  connectFirst(): string | undefined {
-    const disconnected = [...this.saving].filter(old => old.room.status !== 'connected')
+  connectAll(): string | undefined {
+    const disconnected = [...this.pending].filter(old => old.room.status !== 'connected')
     for (const old of disconnected) old.connect()
     return disconnected.length ? 'earlier writes to this room are being saved' : undefined
   }

@@ -58,7 +58,7 @@ export function createProvider<S extends object>() {
     useInsertionEffect(() => slot.enterTree(), [slot])
     useInsertionEffect(() => slot.retain(managed), [slot, managed])
     // This runs before the children's effects, which may write.
-    useInsertionEffect(() => managed && authorsOf(managed.room).setKey(tokenKey), [managed, tokenKey])
+    useInsertionEffect(() => managed && authorsOf(managed.room).setTokenKey(tokenKey), [managed, tokenKey])
     useCommitEffect(() => slot.cancelLeave(managed), [slot, managed])
     useEffect(() => slot.acquire(request))
     useEffect(() => () => slot.unmount(), [slot])

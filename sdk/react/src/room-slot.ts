@@ -122,7 +122,7 @@ export class RoomSlot {
       if (before) this.earlier.add(before)
       this.earlier.delete(managed)
       this.current = managed
-      const kept = [...idle.keys()].filter(old => old !== managed && old.released && old.room.saving)
+      const kept = [...idle.keys()].filter(old => old !== managed && old.released)
       managed.replace(kept.filter(old => sameRoom(old.request, request)))
       if (managed === this.prepared) this.prepared = undefined
     }

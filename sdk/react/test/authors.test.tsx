@@ -24,7 +24,7 @@ afterEach(() => {
 })
 
 /** Loads the package anew, as a page does. The app adds an item in each turn, as soon as it renders. */
-async function loadPage(options: { deadline?: number } = { deadline: Infinity }) {
+async function loadPage(options: object = { deadline: Infinity, optional: true }) {
   cleanup()
   vi.resetModules()
   const { RoomProvider, useRoom, useEditLock } = (await import('../src/index.js')).createRoomHooks()
@@ -56,7 +56,7 @@ async function loadPage(options: { deadline?: number } = { deadline: Infinity })
       user = as
       rerender(
         <StrictMode>
-          <RoomProvider {...props} token={token} tokenKey={tokenKey} optional>
+          <RoomProvider {...props} token={token} tokenKey={tokenKey}>
             <Turn index={outcomes.length} />
           </RoomProvider>
         </StrictMode>,
@@ -116,6 +116,18 @@ test('a user may have an alias in another room', async () => {
   await page.goOffline()
   for (const key of ['ada host', 'ada guest']) page.logIn(key, 'voter-7')
   expect(await page.save()).toEqual(['saved as voter-7', 'saved as voter-7'])
+  expect(console.warn).toHaveBeenCalled()
+  await page.goOffline()
+  for (const key of ['ada guest', 'loading']) page.logIn(key, 'voter-7')
+  expect(await page.save()).toEqual(Array(4).fill('saved as voter-7'))
+})
+
+test("an id that begins with another user's id is not that user", async () => {
+  await visit('ann lee', 'ann lee')
+  const page = await visit('ann')
+  await page.goOffline()
+  for (const user of ['ann lee', 'ann']) page.logIn(user, user)
+  expect(await page.save()).toEqual(['saved as ann', 'unauthenticated', 'saved as ann'])
 })
 
 test("another user's draft is rejected", async () => {
@@ -130,9 +142,10 @@ test("another user's draft is rejected", async () => {
   expect([page.get('notes'), field.title]).toEqual([undefined, 'by bob'])
 })
 
-test('without a deadline, nothing is stored', async () => {
+test('without deadline and optional, nothing is stored', async () => {
   const page = await loadPage({})
   page.logIn('ada')
+  await until(() => document.querySelector('textarea'))
   expect([await page.save(), window.localStorage.length]).toEqual([['saved as ada'], 0])
 })
 

@@ -390,17 +390,47 @@ test('a room is shown while its writes wait for a predecessor, and sends them wh
   const old = room
   network.goSilent()
   network.down = true
-  void outcomeOf(old.set('item/old', 'old'))
+  const overtaken = outcomeOf(old.set('item/milk', 'old'))
   const working = new Network()
   rerender(app({ ...props, watch: { keys: ['item/*'] }, WebSocket: working.WebSocket }))
   await until(() => room !== old)
-  const held = outcomeOf(room.set('item/new', 'new'))
+  const held = outcomeOf(room.set('item/milk', 'new'))
   await until(() => page() === 'connected: new')
   expect([working.sent.filter(frame => frame.do === 'txn'), warns()]).toEqual([[], true])
   window.dispatchEvent(new Event('pagehide'))
   expect(await act(() => held)).toBe('saved')
   window.dispatchEvent(new Event('pageshow'))
   await goOnline(old)
+  expect([await overtaken, page()]).toEqual(['unavailable', 'connected: new'])
+})
+
+test('a late write to a released room goes before the writes of its successor', async () => {
+  const props = { room: 'debounced', token: host('ada'), optional: true }
+  const { rerender } = render(app(props))
+  await until(() => page() === 'connected: ')
+  const old = room
+  network.down = true
+  network.cut()
+  await until(() => old.status === 'reconnecting')
+  rerender(app({ ...props, watch: { keys: ['item/*'] }, WebSocket: new Network().WebSocket }))
+  const writes = [old.set('item/milk', 'old'), room.set('item/milk', 'new')].map(outcomeOf)
+  await until(() => room.error || !room.saving)
+  await goOnline(old)
+  expect(await act(() => Promise.all(writes))).toEqual(['saved', 'saved'])
+  expect((await read(cluster, props.room, 'stores/default/keys/item%2Fmilk')).value).toBe('new')
+})
+
+test("a peer without waiting writes does not resume under a recognized user's tokenKey", async () => {
+  const props = { room: 'no-resume', grace: 60_000 }
+  const { rerender } = render(null)
+  for (const user of ['bob', 'ada']) {
+    rerender(app({ ...props, token: () => host(user), tokenKey: user }))
+    await until(() => room?.name === props.room && room.self?.user === user)
+  }
+  rerender(app({ ...props, token: () => Promise.reject(new Error('offline')), tokenKey: 'bob' }))
+  network.cut()
+  await until(() => room.error?.message.includes('not yet confirmed'))
+  expect(room.status).toBe('reconnecting')
 })
 
 test('an unmount after tokenKey was cleared leaves the room', async () => {
@@ -448,6 +478,21 @@ function Notes() {
   const { field } = useEditLock('notes')
   return <textarea {...field} />
 }
+
+test('a draft that waits for its lock survives a change of watch', async () => {
+  const props = { room: 'draft-watch', token: host('ada'), children: <Notes /> }
+  const { rerender } = render(app(props))
+  await until(() => page() === 'connected: ')
+  const old = room
+  network.goSilent()
+  network.down = true
+  fireEvent.change(document.querySelector('textarea')!, { target: { value: 'typed' } })
+  rerender(app({ ...props, watch: { keys: ['item/*', 'notes'] } }))
+  await outlastLeaveDelay()
+  network.cut()
+  await goOnline(old)
+  expect((await read(cluster, props.room, 'stores/default/keys/notes')).value).toBe('typed')
+})
 
 test('text that another user has typed offline is not saved as the previous one', async () => {
   const { session, inRoom } = appWithSession({ children: <Notes />, grace: 60_000 })

@@ -58,9 +58,10 @@ function decode(token) {
   }
 }
 var sameUser = (a, b) => tokenUser(a) === tokenUser(b);
+var textOfKey = (key) => typeof key === "string" || typeof key === "number" ? `${key}` : "";
 function namesUser(tokenKey, token) {
   const user = tokenUser(token);
-  return !!user && `${tokenKey} `.startsWith(`${user} `);
+  return !!user && `${textOfKey(tokenKey)} `.startsWith(`${user} `);
 }
 function sameGrants(a, b) {
   const [first, second] = [a, b].map((token) => {
@@ -89,7 +90,7 @@ function rememberUser(user, persist) {
 }
 function knownUserOf(tokenKey) {
   const known = /* @__PURE__ */ new Set([...seenOnThisPage, ...readStored()]);
-  for (const words = String(tokenKey).split(" "); words.length; words.pop()) {
+  for (const words = textOfKey(tokenKey).split(" "); words.length; words.pop()) {
     const user = words.join(" ");
     if (known.has(hashOf(user))) return user;
   }
@@ -109,6 +110,7 @@ function hashOf(text) {
 }
 
 // src/authors.ts
+var unknownAuthor = "Conclave: no token has confirmed who made some waiting writes, so they are sent as the current user. If people share this device, pass the user's id as RoomProvider's key.";
 var byRoom = /* @__PURE__ */ new WeakMap();
 function authorsOf(room) {
   if (!byRoom.has(room)) byRoom.set(room, new Authors(room));
@@ -118,15 +120,18 @@ var Authors = class {
   constructor(room) {
     this.room = room;
     __publicField(this, "tokenKey");
-    /** The keys under which a token has arrived. */
-    __publicField(this, "keysWithToken", /* @__PURE__ */ new Set());
+    /** The user whose token has last arrived under each `tokenKey`. */
+    __publicField(this, "confirmed", /* @__PURE__ */ new Map());
     /** The `tokenKey` of each draft of `useEditLock`, by the function that rejects the draft. */
     __publicField(this, "drafts", /* @__PURE__ */ new Map());
   }
   /** Sets the `tokenKey` for the writes and drafts that follow. */
-  setKey(tokenKey) {
+  setTokenKey(tokenKey) {
     this.tokenKey = tokenKey;
     internals(this.room).setAuthor(tokenKey);
+  }
+  get hasDrafts() {
+    return this.drafts.size > 0;
   }
   addDraft(reject) {
     this.drafts.set(reject, this.tokenKey);
@@ -134,31 +139,27 @@ var Authors = class {
   removeDraft(reject) {
     this.drafts.delete(reject);
   }
-  /** Fails the waiting writes and drafts of other users. Call it before the room uses a token. */
-  admit(token, { tokenKey, options }) {
+  /** Remembers the token's user, and fails the waiting writes and drafts of other users. */
+  beforeTokenUse(token, { tokenKey, options, optional }) {
     const user = tokenUser2(token);
     if (typeof user !== "string") return;
-    if (namesUser(tokenKey, token)) rememberUser(user, !!options.deadline);
-    if (!this.room.saving) this.keysWithToken.clear();
-    this.keysWithToken.add(tokenKey);
+    if (namesUser(tokenKey, token)) rememberUser(user, optional || !!options.deadline);
+    if (!this.room.saving) this.confirmed.clear();
     const verdicts = /* @__PURE__ */ new Map();
     const mustFail = (key) => {
-      if (!verdicts.has(key)) verdicts.set(key, !namesUser(key, token) && this.isOtherUser(key, user));
-      return verdicts.get(key);
+      if (!verdicts.has(key)) verdicts.set(key, this.judge(key, token, user));
+      return verdicts.get(key) === "other";
     };
     internals(this.room).failWrites(new ConclaveError("unauthenticated", "the user has changed"), mustFail);
     for (const [reject, key] of this.drafts) if (mustFail(key)) reject();
+    if ([...verdicts.values()].includes("unknown")) console.warn(unknownAuthor);
+    if (!mustFail(tokenKey)) this.confirmed.set(tokenKey, user);
   }
-  /** Judges a key that does not begin with the id of the token's user, and warns if there is no way to tell. */
-  isOtherUser(key, user) {
-    const author = knownUserOf(key);
-    if (author) return author !== knownUserOf(this.tokenKey) || !!knownUserOf(user);
-    if (key && !this.keysWithToken.has(key)) {
-      console.warn(
-        "Conclave: writes were made under a tokenKey that never got a token, so they are sent as the current user. If people share this device, pass the user's id as RoomProvider's key."
-      );
-    }
-    return false;
+  judge(tokenKey, token, user) {
+    const keyUser = knownUserOf(tokenKey);
+    if (keyUser === user || this.confirmed.get(tokenKey) === user) return "same";
+    if (!keyUser) return !tokenKey || tokenKey === this.tokenKey || namesUser(tokenKey, token) ? "same" : "unknown";
+    return keyUser === knownUserOf(this.tokenKey) && !knownUserOf(user) ? "unknown" : "other";
   }
 };
 
@@ -598,35 +599,39 @@ import {
 } from "react";
 
 // src/managed-room.ts
-import { ConclaveError as ConclaveError3, openRoom } from "../client/index.js";
+import { ConclaveError as ConclaveError3, openRoom, tokenUser as tokenUser3 } from "../client/index.js";
 
 // src/predecessors.ts
-var lastWritesDelay = 1e3;
+var writeGracePeriod = 1e3;
 var Predecessors = class {
   constructor(room) {
     this.room = room;
-    __publicField(this, "saving", /* @__PURE__ */ new Set());
+    __publicField(this, "pending", /* @__PURE__ */ new Set());
   }
   add(old) {
     let timer;
+    const endWrites = () => authorsOf(old.room).hasDrafts || internals(old.room).endWrites();
+    const hide = () => this.room.saving && this.room.status === "connected" && void old.room.leave();
     const follow = () => {
-      clearTimeout(timer);
+      clearInterval(timer);
       if (!old.room.saving || old.room.status === "closed") {
         for (const stop of stops) stop();
-        this.saving.delete(old);
+        globalThis.removeEventListener?.("pagehide", hide);
+        this.pending.delete(old);
       } else if (old.room.status === "connected") {
-        timer = setTimeout(() => internals(old.room).endWrites(), lastWritesDelay);
+        timer = setInterval(endWrites, writeGracePeriod);
       } else if (this.room.status === "connected") old.connect();
-      internals(this.room).holdWrites(this.saving.size > 0);
+      internals(this.room).holdWrites(this.pending.size > 0);
     };
     const stops = [old.room.onSaving(follow), old.room.onStatus(follow), this.room.onStatus(follow)];
-    this.saving.add(old);
+    globalThis.addEventListener?.("pagehide", hide);
+    this.pending.add(old);
     internals(this.room).holdWrites(true);
     queueMicrotask(follow);
   }
   /** Connects the predecessors, and returns a reason to wait for that: a full room may have only one place left. */
-  connectFirst() {
-    const disconnected = [...this.saving].filter((old) => old.room.status !== "connected");
+  connectAll() {
+    const disconnected = [...this.pending].filter((old) => old.room.status !== "connected");
     for (const old of disconnected) old.connect();
     return disconnected.length ? "earlier writes to this room are being saved" : void 0;
   }
@@ -681,6 +686,8 @@ var ManagedRoom = class {
     /** Another room of the same name has replaced this one, which only sends its waiting writes. */
     __publicField(this, "retired", false);
     __publicField(this, "predecessors");
+    /** The rooms of the same name that providers have acquired since this one was released. */
+    __publicField(this, "successors", /* @__PURE__ */ new Set());
     /** Children may write, although no token has been returned for their `tokenKey` yet. */
     __publicField(this, "keyUnconfirmed", false);
     __publicField(this, "joinsWithoutToken", false);
@@ -702,12 +709,13 @@ var ManagedRoom = class {
     if (typeof options.token === "string") this.token = options.token || void 0;
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() });
     Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
-    authorsOf(this.room).setKey(request.tokenKey);
+    authorsOf(this.room).setTokenKey(request.tokenKey);
     this.predecessors = new Predecessors(this.room);
     internals(this.room).setGate(() => {
-      const reason = this.waitForUser() ?? this.predecessors.connectFirst();
+      const reason = this.waitForUser() ?? this.predecessors.connectAll();
       return reason ? new ConclaveError3("unavailable", reason, "safe") : void 0;
     });
+    this.room.onSaving(() => this.successors.forEach((next) => next.replace([this])));
     this.room.ready.then(
       () => {
         this.ready = true;
@@ -748,9 +756,11 @@ var ManagedRoom = class {
   get isLoggedOut() {
     return this.keyUnconfirmed && this.request.tokenKey == null;
   }
-  /** Retires rooms of the same name that have waiting writes. Those are sent before this room's. */
+  /** Retires released rooms of the same name as soon as they have waiting writes. Those are sent before this room's. */
   replace(rooms) {
     for (const old of rooms) {
+      old.successors.add(this);
+      if (!old.room.saving) continue;
       old.retired = true;
       this.predecessors.add({ room: old.room, connect: () => old.connectWith(this.request) });
     }
@@ -763,11 +773,12 @@ var ManagedRoom = class {
     if (this.waitsForToken && !this.probed) this.probeServers();
     this.started = true;
     this.released = this.orphaned = false;
+    this.successors.clear();
     if (typeof token === "function") {
       this.keyUnconfirmed || (this.keyUnconfirmed = recheck);
       if (recheck) void this.checkToken();
     } else {
-      if (token && this.keyUnconfirmed) authorsOf(this.room).admit(token, request);
+      if (token && this.keyUnconfirmed) authorsOf(this.room).beforeTokenUse(token, request);
       this.tokenChecks++;
       this.unverified = this.checkingToken = this.keyUnconfirmed = false;
       this.token = token || void 0;
@@ -793,7 +804,9 @@ var ManagedRoom = class {
   }
   /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
   waitForUser() {
-    const mustWait = this.token && this.keyUnconfirmed && this.room.saving;
+    if (!this.token || !this.keyUnconfirmed) return void 0;
+    const keyUser = knownUserOf(this.request.tokenKey);
+    const mustWait = this.room.saving || keyUser && keyUser !== tokenUser3(this.token);
     return mustWait ? "the token function has not yet confirmed the user for this tokenKey" : void 0;
   }
   /** Connects now with the `token` prop of a later provider, because the room's own may no longer work. */
@@ -842,7 +855,7 @@ var ManagedRoom = class {
         this.leave();
         throw new Error("the token may be that of another user");
       }
-      authorsOf(this.room).admit(next, this.request);
+      authorsOf(this.room).beforeTokenUse(next, this.request);
       this.tried = next;
       this.presented = this.presented && !sameGrants(this.presented, next) ? "uncertain" : next;
       if (isCurrent || !this.token) this.token = next;
@@ -886,7 +899,7 @@ var ManagedRoom = class {
       if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false);
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave();
       if (token) {
-        authorsOf(this.room).admit(token, this.request);
+        authorsOf(this.room).beforeTokenUse(token, this.request);
         this.token = token;
         this.unverified = this.checkingToken = this.keyUnconfirmed = false;
         if (this.room.status !== "connected") this.room.wake();
@@ -1061,7 +1074,7 @@ var RoomSlot = class {
       if (before) this.earlier.add(before);
       this.earlier.delete(managed);
       this.current = managed;
-      const kept = [...idle.keys()].filter((old) => old !== managed && old.released && old.room.saving);
+      const kept = [...idle.keys()].filter((old) => old !== managed && old.released);
       managed.replace(kept.filter((old) => sameRoom(old.request, request)));
       if (managed === this.prepared) this.prepared = void 0;
     }
@@ -1131,7 +1144,7 @@ function createProvider() {
     useSyncExternalStore5(subscribeToNothing, find, find);
     useInsertionEffect(() => slot.enterTree(), [slot]);
     useInsertionEffect(() => slot.retain(managed), [slot, managed]);
-    useInsertionEffect(() => managed && authorsOf(managed.room).setKey(tokenKey), [managed, tokenKey]);
+    useInsertionEffect(() => managed && authorsOf(managed.room).setTokenKey(tokenKey), [managed, tokenKey]);
     useCommitEffect(() => slot.cancelLeave(managed), [slot, managed]);
     useEffect4(() => slot.acquire(request));
     useEffect4(() => () => slot.unmount(), [slot]);
