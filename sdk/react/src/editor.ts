@@ -1,6 +1,7 @@
 import type { ConclaveError, HeldLock, Room, Store } from '@conclave/client'
 import { authorsOf } from './authors.js'
 import { internals } from './internals.js'
+import { predecessorsDone } from './predecessors.js'
 
 /** The lock is released after this long without input. */
 const idleTimeout = 60_000
@@ -106,6 +107,7 @@ export class Editor {
     while (this.hasWork) {
       await this.lastWrite // the local copy shows a pending write, which would hide somebody else's text
       await connectedOrClosed(this.room)
+      await predecessorsDone(this.room) // one of them may need the lock for its own draft
       if (!this.hasWork) break
       try {
         await this.store.lock(this.key, lock => this.edit(lock), { wait: lockWait })

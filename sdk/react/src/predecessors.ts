@@ -12,6 +12,11 @@ export interface Predecessor {
   connect(): void
 }
 
+const endings = new WeakMap<Room, Promise<unknown>>()
+
+/** Resolves when the writes and drafts of a room's predecessors have ended. */
+export const predecessorsDone = (room: Room): Promise<unknown> | undefined => endings.get(room)
+
 /** Holds a room's writes until those of its predecessors have ended, so that no older value overwrites a newer one. */
 export class Predecessors {
   private readonly pending = new Set<Predecessor>()
@@ -19,6 +24,9 @@ export class Predecessors {
   constructor(private readonly room: Room) {}
 
   add(old: Predecessor): void {
+    let markDone: () => void
+    const done = new Promise<void>(resolve => (markDone = resolve))
+    endings.set(this.room, Promise.all([endings.get(this.room), done]))
     let timer: ReturnType<typeof setInterval> | undefined
     // A draft becomes a write only when it has got its lock.
     const endWrites = () => authorsOf(old.room).hasDrafts || internals(old.room).endWrites()
@@ -30,6 +38,7 @@ export class Predecessors {
         for (const stop of stops) stop()
         globalThis.removeEventListener?.('pagehide', hide)
         this.pending.delete(old)
+        markDone()
       } else if (old.room.status === 'connected') {
         timer = setInterval(endWrites, writeGracePeriod)
       } else if (this.room.status === 'connected') old.connect()

@@ -479,7 +479,7 @@ function Notes() {
   return <textarea {...field} />
 }
 
-test('a draft that waits for its lock survives a change of watch', async () => {
+test('a draft that waits for its lock survives a change of watch, and the focus in the new field', async () => {
   const props = { room: 'draft-watch', token: host('ada'), children: <Notes /> }
   const { rerender } = render(app(props))
   await until(() => page() === 'connected: ')
@@ -487,7 +487,9 @@ test('a draft that waits for its lock survives a change of watch', async () => {
   network.goSilent()
   network.down = true
   fireEvent.change(document.querySelector('textarea')!, { target: { value: 'typed' } })
-  rerender(app({ ...props, watch: { keys: ['item/*', 'notes'] } }))
+  rerender(app({ ...props, watch: { keys: ['item/*', 'notes'] }, WebSocket: new Network().WebSocket }))
+  await until(() => room !== old)
+  fireEvent.focus(document.querySelector('textarea')!)
   await outlastLeaveDelay()
   network.cut()
   await goOnline(old)

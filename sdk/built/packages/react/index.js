@@ -163,6 +163,48 @@ var Authors = class {
   }
 };
 
+// src/predecessors.ts
+var writeGracePeriod = 1e3;
+var endings = /* @__PURE__ */ new WeakMap();
+var predecessorsDone = (room) => endings.get(room);
+var Predecessors = class {
+  constructor(room) {
+    this.room = room;
+    __publicField(this, "pending", /* @__PURE__ */ new Set());
+  }
+  add(old) {
+    let markDone;
+    const done = new Promise((resolve) => markDone = resolve);
+    endings.set(this.room, Promise.all([endings.get(this.room), done]));
+    let timer;
+    const endWrites = () => authorsOf(old.room).hasDrafts || internals(old.room).endWrites();
+    const hide = () => this.room.saving && this.room.status === "connected" && void old.room.leave();
+    const follow = () => {
+      clearInterval(timer);
+      if (!old.room.saving || old.room.status === "closed") {
+        for (const stop of stops) stop();
+        globalThis.removeEventListener?.("pagehide", hide);
+        this.pending.delete(old);
+        markDone();
+      } else if (old.room.status === "connected") {
+        timer = setInterval(endWrites, writeGracePeriod);
+      } else if (this.room.status === "connected") old.connect();
+      internals(this.room).holdWrites(this.pending.size > 0);
+    };
+    const stops = [old.room.onSaving(follow), old.room.onStatus(follow), this.room.onStatus(follow)];
+    globalThis.addEventListener?.("pagehide", hide);
+    this.pending.add(old);
+    internals(this.room).holdWrites(true);
+    queueMicrotask(follow);
+  }
+  /** Connects the predecessors, and returns a reason to wait for that: a full room may have only one place left. */
+  connectAll() {
+    const disconnected = [...this.pending].filter((old) => old.room.status !== "connected");
+    for (const old of disconnected) old.connect();
+    return disconnected.length ? "earlier writes to this room are being saved" : void 0;
+  }
+};
+
 // src/editor.ts
 var idleTimeout = 6e4;
 var lockWait = 500;
@@ -237,6 +279,7 @@ var Editor = class {
     while (this.hasWork) {
       await this.lastWrite;
       await connectedOrClosed(this.room);
+      await predecessorsDone(this.room);
       if (!this.hasWork) break;
       try {
         await this.store.lock(this.key, (lock) => this.edit(lock), { wait: lockWait });
@@ -600,42 +643,6 @@ import {
 
 // src/managed-room.ts
 import { ConclaveError as ConclaveError3, openRoom, tokenUser as tokenUser3 } from "../client/index.js";
-
-// src/predecessors.ts
-var writeGracePeriod = 1e3;
-var Predecessors = class {
-  constructor(room) {
-    this.room = room;
-    __publicField(this, "pending", /* @__PURE__ */ new Set());
-  }
-  add(old) {
-    let timer;
-    const endWrites = () => authorsOf(old.room).hasDrafts || internals(old.room).endWrites();
-    const hide = () => this.room.saving && this.room.status === "connected" && void old.room.leave();
-    const follow = () => {
-      clearInterval(timer);
-      if (!old.room.saving || old.room.status === "closed") {
-        for (const stop of stops) stop();
-        globalThis.removeEventListener?.("pagehide", hide);
-        this.pending.delete(old);
-      } else if (old.room.status === "connected") {
-        timer = setInterval(endWrites, writeGracePeriod);
-      } else if (this.room.status === "connected") old.connect();
-      internals(this.room).holdWrites(this.pending.size > 0);
-    };
-    const stops = [old.room.onSaving(follow), old.room.onStatus(follow), this.room.onStatus(follow)];
-    globalThis.addEventListener?.("pagehide", hide);
-    this.pending.add(old);
-    internals(this.room).holdWrites(true);
-    queueMicrotask(follow);
-  }
-  /** Connects the predecessors, and returns a reason to wait for that: a full room may have only one place left. */
-  connectAll() {
-    const disconnected = [...this.pending].filter((old) => old.room.status !== "connected");
-    for (const old of disconnected) old.connect();
-    return disconnected.length ? "earlier writes to this room are being saved" : void 0;
-  }
-};
 
 // src/request.ts
 function sameRoom(a, b) {
