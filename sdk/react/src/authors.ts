@@ -24,15 +24,15 @@ class Authors {
   private tokenKey: unknown
   /** The user whose token has last arrived under each `tokenKey`. */
   private readonly confirmed = new Map<unknown, string>()
-  /** The `tokenKey` of each draft of `useEditLock`, by the function that rejects the draft. */
-  private readonly drafts = new Map<() => void, unknown>()
+  /** Every `tokenKey` under which a draft of `useEditLock` was typed, by the function that rejects the draft. */
+  private readonly drafts = new Map<() => void, unknown[]>()
 
   constructor(private readonly room: Room) {}
 
   /** Sets the `tokenKey` for the writes and drafts that follow. */
   setTokenKey(tokenKey: unknown): void {
     this.tokenKey = tokenKey
-    internals(this.room).setAuthor(tokenKey)
+    internals(this.room).setAuthor([tokenKey])
   }
 
   get hasDrafts(): boolean {
@@ -40,7 +40,18 @@ class Authors {
   }
 
   addDraft(reject: () => void): void {
-    this.drafts.set(reject, this.tokenKey)
+    const keys = this.drafts.get(reject) ?? []
+    if (!keys.includes(this.tokenKey)) this.drafts.set(reject, [...keys, this.tokenKey])
+  }
+
+  /** Makes a write that belongs to everybody who has typed a part of the draft. */
+  writeDraft(reject: () => void, write: () => Promise<void>): Promise<void> {
+    internals(this.room).setAuthor(this.drafts.get(reject) ?? [this.tokenKey])
+    try {
+      return write()
+    } finally {
+      this.setTokenKey(this.tokenKey)
+    }
   }
 
   removeDraft(reject: () => void): void {
@@ -59,8 +70,9 @@ class Authors {
       if (!verdicts.has(key)) verdicts.set(key, this.judge(key, token, user))
       return verdicts.get(key) === 'other'
     }
-    internals(this.room).failWrites(new ConclaveError('unauthenticated', 'the user has changed'), mustFail)
-    for (const [reject, key] of this.drafts) if (mustFail(key)) reject()
+    const error = new ConclaveError('unauthenticated', 'the user has changed')
+    internals(this.room).failWrites(error, keys => keys.some(mustFail))
+    for (const [reject, keys] of this.drafts) if (keys.some(mustFail)) reject()
     if ([...verdicts.values()].includes('unknown')) console.warn(unknownAuthor)
     if (!mustFail(tokenKey)) this.confirmed.set(tokenKey, user)
   }

@@ -173,9 +173,11 @@ export class Editor {
     }
     const { store, key } = this
     const options = { deadline: Infinity }
-    const sent = this.isTemporary
-      ? store.transact(state => void Object.assign(state, { [key]: text }), options)
-      : store.set(key, text, options)
+    const sent = authorsOf(this.room).writeDraft(this.reject, () =>
+      this.isTemporary
+        ? store.transact(state => void Object.assign(state, { [key]: text }), options)
+        : store.set(key, text, options),
+    )
     const write: Promise<void> = sent.then(() => settle(), settle)
     this.lastWrite = write
   }

@@ -4,9 +4,9 @@ import type { ConclaveError, Room } from '@conclave/client'
 interface Internals {
   countDraft(change: number): void
   endWrites(): void
-  failWrites(error: ConclaveError, matches: (author: unknown) => boolean): void
+  failWrites(error: ConclaveError, matches: (tokenKeys: unknown[]) => boolean): void
   holdWrites(on: boolean): void
-  setAuthor(author: unknown): void
+  setAuthor(tokenKeys: unknown[]): void
   setGate(check: () => ConclaveError | undefined): void
 }
 

@@ -38,7 +38,7 @@ async function loadPage(options: object = { deadline: Infinity, optional: true }
 
   function Turn({ index }: { index: number }) {
     const shown = (room = useRoom())
-    const { field, rejected } = useEditLock('notes')
+    const { field, mine, rejected } = useEditLock('notes')
     useLayoutEffect(() => {
       if (outcomes[index]) return
       outcomes[index] = 'waiting'
@@ -47,7 +47,7 @@ async function loadPage(options: object = { deadline: Infinity, optional: true }
         e => (outcomes[index] = e.code),
       )
     }, [shown, index])
-    return <textarea {...field} title={rejected} />
+    return <textarea {...field} name={mine ? 'mine' : ''} title={rejected} />
   }
 
   return {
@@ -140,6 +140,23 @@ test("another user's draft is rejected", async () => {
   page.logIn('ada')
   await page.save()
   expect([page.get('notes'), field.title]).toEqual([undefined, 'by bob'])
+})
+
+test.each([false, true])('a draft that two users have typed is rejected (lock held: %s)', async holdsLock => {
+  await visit('bob')
+  const page = await visit('ada')
+  const field = document.querySelector('textarea')!
+  if (holdsLock) {
+    fireEvent.focus(field)
+    await until(() => field.name === 'mine')
+  }
+  await page.goOffline()
+  for (const user of ['bob', 'ada']) {
+    page.logIn(user)
+    fireEvent.change(field, { target: { value: field.value + user } })
+  }
+  await page.save()
+  expect([page.get('notes'), field.title]).toEqual([undefined, 'bobada'])
 })
 
 test('without deadline and optional, nothing is stored', async () => {

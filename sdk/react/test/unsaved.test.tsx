@@ -1,77 +1,26 @@
 // @vitest-environment jsdom
 // What happens to waiting writes when the provider moves on, and to a room whose token has expired meanwhile.
-import type { Room } from '@conclave/client'
-import { act, cleanup, fireEvent, render } from '@testing-library/react'
-import { StrictMode, useLayoutEffect } from 'react'
-import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { type Cluster, sleep } from '../../test/cluster.js'
-import { Network } from '../../test/flaky.js'
+import { act, fireEvent, render } from '@testing-library/react'
+import { useLayoutEffect } from 'react'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { sleep } from '../../test/cluster.js'
 import { expiring } from '../../test/tokens.js'
-import { createRoomHooks, type RoomProviderProps } from '../src/index.js'
-import { clusterWithTokens, read, sign, until } from './support.js'
-
-const { RoomProvider, useEntries, useRoom, useStatus, useEditLock } = createRoomHooks()
-
-let cluster: Cluster
-let network: Network
-let room: Room
-beforeAll(async () => {
-  cluster = await clusterWithTokens()
-})
-afterAll(() => cluster?.stop())
-beforeEach(() => {
-  network = new Network()
-})
-afterEach(cleanup)
-
-function List() {
-  room = useRoom()
-  return `${useStatus()}: ${useEntries('item/').map(e => e.value)}`
-}
-
-type Props = RoomProviderProps<Record<string, unknown>>
-const app = ({ key, ...props }: Props & { key?: string }) => (
-  <StrictMode>
-    <RoomProvider
-      key={key}
-      servers={cluster.servers}
-      WebSocket={network.WebSocket}
-      deadline={Infinity}
-      grace={300}
-      {...props}
-    >
-      <List />
-      {props.children}
-    </RoomProvider>
-  </StrictMode>
-)
-
-const host = (user: string) => sign(user, 'host')
-const page = () => document.body.textContent
-const warns = () => !window.dispatchEvent(new Event('beforeunload', { cancelable: true }))
-const outlastLeaveDelay = () => act(() => sleep(1_100))
-
-/** Renders a list, goes offline until its peer is gone, and adds two items. */
-async function addOffline(props: Props) {
-  const view = render(app(props))
-  await until(() => page() === 'connected: ')
-  const old = room
-  network.down = true
-  network.cut()
-  await until(async () => !(await read(cluster, props.room, 'peers')).peers.length)
-  let writes: Promise<void>[] = []
-  act(() => {
-    writes = ['milk', 'tea'].map(item => old.set(`item/${item}`, item))
-  })
-  const outcomes = Promise.allSettled(writes).then(all => all.map(write => write.status).join())
-  return { ...view, old, outcomes }
-}
-
-async function goOnline(old: Room): Promise<void> {
-  network.down = false
-  old.wake()
-  await until(() => !old.saving)
-}
+import {
+  addOffline,
+  app,
+  goOnline,
+  host,
+  Notes,
+  network,
+  outcomeOf,
+  outlastLeaveDelay,
+  page,
+  type Props,
+  room,
+  useRoom,
+  warns,
+} from './list-app.js'
+import { until } from './support.js'
 
 test.each(['another room', 'a room whose token is loading', 'no provider'])('writes wait after %s', async next => {
   const token = host('ada')
@@ -106,35 +55,6 @@ test('a new provider whose token function fails offline does not drop the waitin
   await goOnline(old)
   expect(await outcomes).toBe('fulfilled,fulfilled')
   await until(() => page() === 'connected: milk,tea')
-})
-
-test('a new optional provider renders its children offline, and its writes follow the waiting ones', async () => {
-  const token = () => (network.down ? Promise.reject(new Error('offline')) : host('ada'))
-  const props = { room: 'remount-optional', token, optional: true }
-  const { rerender, old, outcomes } = await addOffline(props)
-  rerender(null)
-  rerender(app(props))
-  await until(() => room !== old)
-  expect([page(), warns()]).toEqual(['connecting: ', true])
-  act(() => void room.set('item/milk', 'oat milk'))
-  await goOnline(room)
-  expect(await outcomes).toBe('fulfilled,fulfilled')
-  await until(() => page() === 'connected: oat milk,tea' && old.status === 'closed')
-})
-
-test.each([
-  ['ada', 'fulfilled,fulfilled'],
-  ['bob', 'rejected,rejected'],
-])("a kept room whose token function stays broken does not block %s's next one", async (user, want) => {
-  let isBroken = false
-  const props = { room: `broken-${user}`, token: () => (isBroken ? Promise.reject(new Error('gone')) : host('ada')) }
-  const { rerender, outcomes } = await addOffline(props)
-  isBroken = true
-  rerender(null)
-  rerender(app({ room: props.room, token: host(user), grace: 400 })) // other settings, so that it is another peer
-  network.down = false
-  await until(() => page()!.startsWith('connected'))
-  expect(await outcomes).toBe(want)
 })
 
 test.each(['logout', 'another user'])('%s also leaves a room that was kept for its writes', async what => {
@@ -241,12 +161,6 @@ function appWithSession(options: Partial<Props> = {}) {
   return { session, inRoom }
 }
 
-const outcomeOf = (write: Promise<unknown>) =>
-  write.then(
-    () => 'saved',
-    e => e.code,
-  )
-
 test("a room that is kept and shown again does not send the next user's writes", async () => {
   const { session, inRoom } = appWithSession({ grace: 60_000 })
   const { rerender } = render(inRoom('left-and-back'))
@@ -329,18 +243,6 @@ test.each([false, true])("a remount does not send the next user's writes (option
   expect(await outcome).toBe('unavailable')
 })
 
-test('offline writes keep their order through changes of watch', async () => {
-  const props = { room: 'watch-order', token: host('ada'), optional: true }
-  const { rerender } = await addOffline(props)
-  const writes = [{ keys: ['item/*'] }, undefined].map((watch, i) => {
-    rerender(app({ ...props, watch }))
-    return outcomeOf(room.set('item/milk', i))
-  })
-  await goOnline(room)
-  expect(await Promise.all(writes)).toEqual(['saved', 'saved'])
-  await until(() => page() === 'connected: 1,tea')
-})
-
 test.each([
   ['ada', 'saved'],
   ['bob', 'unavailable'],
@@ -355,69 +257,6 @@ test.each([
   rerender(app({ ...props, key: 'next page', room: 'next', tokenKey: `login of ${user}` }))
   respond(token)
   expect(await outcome).toBe(want)
-})
-
-test('endless writes to a replaced room do not keep its successor from connecting', async () => {
-  const props = { room: 'endless', token: host('ada') }
-  const { rerender, old, outcomes } = await addOffline(props)
-  const write = (): Promise<void> => old.add('count', 1).then(write)
-  const writing = outcomeOf(write())
-  rerender(app({ ...props, watch: { keys: ['item/*'] } }))
-  network.down = false
-  await until(() => page() === 'connected: milk,tea')
-  expect([await outcomes, await writing]).toEqual(['fulfilled,fulfilled', 'unavailable'])
-})
-
-test.each(['busy', 'silent'])('writes keep their order if watch changes while the socket is %s', async state => {
-  const props = { room: `order-${state}`, token: host('ada') }
-  const { rerender } = render(app(props))
-  await until(() => page() === 'connected: ')
-  const old = room
-  if (state === 'silent') network.goSilent()
-  // Keys in descending order take one round trip each.
-  for (let i = 300; i > 100; i--) void outcomeOf(old.set(`backlog/${i}`, i))
-  const first = outcomeOf(old.set('item/milk', 'old'))
-  rerender(app({ ...props, optional: true, watch: { keys: ['item/*'] } }))
-  const second = outcomeOf(room.set('item/milk', 'new'))
-  expect(await act(() => Promise.all([first, second]))).toEqual(['saved', 'saved'])
-  expect((await read(cluster, props.room, 'stores/default/keys/item%2Fmilk')).value).toBe('new')
-})
-
-test('a room is shown while its writes wait for a predecessor, and sends them when the page goes', async () => {
-  const props = { room: 'held', token: host('ada') }
-  const { rerender } = render(app(props))
-  await until(() => page() === 'connected: ')
-  const old = room
-  network.goSilent()
-  network.down = true
-  const overtaken = outcomeOf(old.set('item/milk', 'old'))
-  const working = new Network()
-  rerender(app({ ...props, watch: { keys: ['item/*'] }, WebSocket: working.WebSocket }))
-  await until(() => room !== old)
-  const held = outcomeOf(room.set('item/milk', 'new'))
-  await until(() => page() === 'connected: new')
-  expect([working.sent.filter(frame => frame.do === 'txn'), warns()]).toEqual([[], true])
-  window.dispatchEvent(new Event('pagehide'))
-  expect(await act(() => held)).toBe('saved')
-  window.dispatchEvent(new Event('pageshow'))
-  await goOnline(old)
-  expect([await overtaken, page()]).toEqual(['unavailable', 'connected: new'])
-})
-
-test('a late write to a released room goes before the writes of its successor', async () => {
-  const props = { room: 'debounced', token: host('ada'), optional: true }
-  const { rerender } = render(app(props))
-  await until(() => page() === 'connected: ')
-  const old = room
-  network.down = true
-  network.cut()
-  await until(() => old.status === 'reconnecting')
-  rerender(app({ ...props, watch: { keys: ['item/*'] }, WebSocket: new Network().WebSocket }))
-  const writes = [old.set('item/milk', 'old'), room.set('item/milk', 'new')].map(outcomeOf)
-  await until(() => room.error || !room.saving)
-  await goOnline(old)
-  expect(await act(() => Promise.all(writes))).toEqual(['saved', 'saved'])
-  expect((await read(cluster, props.room, 'stores/default/keys/item%2Fmilk')).value).toBe('new')
 })
 
 test("a peer without waiting writes does not resume under a recognized user's tokenKey", async () => {
@@ -472,28 +311,6 @@ test('writes from before the login has loaded belong to the first user', async (
   await goOnline(room)
   await settled()
   expect(Object.values(outcomes)).toEqual(['saved', 'saved'])
-})
-
-function Notes() {
-  const { field } = useEditLock('notes')
-  return <textarea {...field} />
-}
-
-test('a draft that waits for its lock survives a change of watch, and the focus in the new field', async () => {
-  const props = { room: 'draft-watch', token: host('ada'), children: <Notes /> }
-  const { rerender } = render(app(props))
-  await until(() => page() === 'connected: ')
-  const old = room
-  network.goSilent()
-  network.down = true
-  fireEvent.change(document.querySelector('textarea')!, { target: { value: 'typed' } })
-  rerender(app({ ...props, watch: { keys: ['item/*', 'notes'] }, WebSocket: new Network().WebSocket }))
-  await until(() => room !== old)
-  fireEvent.focus(document.querySelector('textarea')!)
-  await outlastLeaveDelay()
-  network.cut()
-  await goOnline(old)
-  expect((await read(cluster, props.room, 'stores/default/keys/notes')).value).toBe('typed')
 })
 
 test('text that another user has typed offline is not saved as the previous one', async () => {

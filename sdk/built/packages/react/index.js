@@ -122,19 +122,29 @@ var Authors = class {
     __publicField(this, "tokenKey");
     /** The user whose token has last arrived under each `tokenKey`. */
     __publicField(this, "confirmed", /* @__PURE__ */ new Map());
-    /** The `tokenKey` of each draft of `useEditLock`, by the function that rejects the draft. */
+    /** Every `tokenKey` under which a draft of `useEditLock` was typed, by the function that rejects the draft. */
     __publicField(this, "drafts", /* @__PURE__ */ new Map());
   }
   /** Sets the `tokenKey` for the writes and drafts that follow. */
   setTokenKey(tokenKey) {
     this.tokenKey = tokenKey;
-    internals(this.room).setAuthor(tokenKey);
+    internals(this.room).setAuthor([tokenKey]);
   }
   get hasDrafts() {
     return this.drafts.size > 0;
   }
   addDraft(reject) {
-    this.drafts.set(reject, this.tokenKey);
+    const keys = this.drafts.get(reject) ?? [];
+    if (!keys.includes(this.tokenKey)) this.drafts.set(reject, [...keys, this.tokenKey]);
+  }
+  /** Makes a write that belongs to everybody who has typed a part of the draft. */
+  writeDraft(reject, write) {
+    internals(this.room).setAuthor(this.drafts.get(reject) ?? [this.tokenKey]);
+    try {
+      return write();
+    } finally {
+      this.setTokenKey(this.tokenKey);
+    }
   }
   removeDraft(reject) {
     this.drafts.delete(reject);
@@ -150,8 +160,9 @@ var Authors = class {
       if (!verdicts.has(key)) verdicts.set(key, this.judge(key, token, user));
       return verdicts.get(key) === "other";
     };
-    internals(this.room).failWrites(new ConclaveError("unauthenticated", "the user has changed"), mustFail);
-    for (const [reject, key] of this.drafts) if (mustFail(key)) reject();
+    const error = new ConclaveError("unauthenticated", "the user has changed");
+    internals(this.room).failWrites(error, (keys) => keys.some(mustFail));
+    for (const [reject, keys] of this.drafts) if (keys.some(mustFail)) reject();
     if ([...verdicts.values()].includes("unknown")) console.warn(unknownAuthor);
     if (!mustFail(tokenKey)) this.confirmed.set(tokenKey, user);
   }
@@ -342,7 +353,10 @@ var Editor = class {
     };
     const { store, key } = this;
     const options = { deadline: Infinity };
-    const sent = this.isTemporary ? store.transact((state) => void Object.assign(state, { [key]: text }), options) : store.set(key, text, options);
+    const sent = authorsOf(this.room).writeDraft(
+      this.reject,
+      () => this.isTemporary ? store.transact((state) => void Object.assign(state, { [key]: text }), options) : store.set(key, text, options)
+    );
     const write = sent.then(() => settle(), settle);
     this.lastWrite = write;
   }
