@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -15,12 +16,17 @@ import (
 
 const peoplePerCall = 4
 
+// changedKeys is the prefix of the keys that --writes changes.
+const changedKeys = "live/"
+
 // call is one call of `bench calls`.
 type call struct {
 	*calls
 	number  int
 	people  [peoplePerCall]participant
 	devices *[peoplePerCall]device
+
+	changed, unsure atomic.Uint64 // scheduled writes that have succeeded, and that have failed
 }
 
 // device is a client that successive participants reuse, each with a new socket. A new client would first ask for the
@@ -35,6 +41,7 @@ type participant struct {
 	room     *client.Room
 	watch    *client.Watch
 	versions map[string]uint64 // of the entries that its watch has shown; nil before the snapshot
+	followed chan error        // gets the result of follow, which owns versions until then
 }
 
 // timed runs one step of the call within --patience, and records its time in a row of the report.
@@ -115,11 +122,15 @@ func (c *call) join(ctx context.Context, i int) (err error) {
 			return err
 		}
 	}
-	if p.room, err = d.client.Join(ctx, room, client.JoinOptions{}); err != nil {
+	if p.room, err = d.client.Join(ctx, room, client.JoinOptions{OnStatus: c.countLosses()}); err != nil {
 		return err
 	}
-	p.watch, err = p.room.Watch(ctx, client.Filter{})
-	return err
+	if p.watch, err = p.room.Watch(ctx, client.Filter{}); err != nil {
+		return err
+	}
+	p.followed = make(chan error, 1)
+	c.watches.Go(func() { p.followed <- p.follow(context.WithoutCancel(ctx)) })
+	return nil
 }
 
 // takeTurn counts a turn under a lock.
@@ -143,15 +154,37 @@ func (c *call) finish(ctx context.Context) error {
 		return err
 	}
 	return InParallel(peoplePerCall, func(i int) error {
-		if err := c.timed(ctx, "see", c.people[i].seeEnd); err != nil {
+		if err := c.timed(ctx, "see", func(ctx context.Context) error { return c.seeEnd(ctx, &c.people[i]) }); err != nil {
 			return err
 		}
 		return c.timed(ctx, "leave", c.people[i].room.Leave)
 	})
 }
 
-// seeEnd reads a person's watch up to the end of the call, and fails if it has skipped or repeated a change.
-func (p *participant) seeEnd(ctx context.Context) error {
+// seeEnd waits until a person has seen the end of the call, and checks that it has seen each scheduled write once.
+func (c *call) seeEnd(ctx context.Context, p *participant) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case err := <-p.followed:
+		if err != nil {
+			return err
+		}
+	}
+	var seen uint64
+	for key, version := range p.versions {
+		if strings.HasPrefix(key, changedKeys) {
+			seen += version
+		}
+	}
+	if changed, unsure := c.changed.Load(), c.unsure.Load(); seen < changed || seen > changed+unsure {
+		return fmt.Errorf("a person has seen %d writes, but %d have succeeded and %d have failed", seen, changed, unsure)
+	}
+	return nil
+}
+
+// follow reads a person's watch up to the end of the call, and fails if it has skipped or repeated a change.
+func (p *participant) follow(ctx context.Context) error {
 	for p.versions["over"] == 0 {
 		u, err := p.watch.Next(ctx)
 		switch {

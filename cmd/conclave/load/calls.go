@@ -22,6 +22,7 @@ type calls struct {
 	*bench
 	atOnce, onTheHour, updates int
 	perSecond                  float64
+	writes, presence           float64 // of each person, in a second
 	over                       time.Duration
 	role                       string
 	from                       []net.IP
@@ -33,12 +34,15 @@ type calls struct {
 	name    string       // identifies this run, and is the prefix of its rooms' names
 	begun   atomic.Int64 // the number of calls so far
 	slots   []callSlot
+	watches sync.WaitGroup // the goroutines that read the people's watches
+
+	brokenSockets, lostPeers atomic.Int64
 }
 
 // callSlot holds one running call, which is replaced when it ends.
 type callSlot struct {
-	mu      sync.Mutex
-	call    *call // nil before the first, and after a failure
+	mu      sync.RWMutex // scheduled requests share it, so a call ends only after them
+	call    *call        // nil before the first, and after a failure
 	devices [peoplePerCall]device
 }
 
@@ -56,6 +60,11 @@ The run starts all calls, and replaces some each second for --duration. Then the
 writes to every room --updates times. Next it simulates the top of the hour, when many
 calls are replaced at once. Finally it ends all rooms. The run fails if a request is
 refused or an event is missing.
+
+With --writes and --presence, the people stay busy during --duration, on a schedule that
+does not slow down with the cluster. They put small values and add to a counter. The rows
+"change" and "presence" have the latency from when each request was due, and count those
+that failed, which do not stop the run. The report also counts broken sockets and lost peers.
 
 If CONCLAVE_KEY and CONCLAVE_SECRET are set, the backend and each person get their own
 tokens. Otherwise they all use your token. If that is an operator's, the report also shows
@@ -85,6 +94,8 @@ addresses in --from. Here --patience defaults to a minute, and --warm-up does no
 	f := cmd.Flags()
 	f.IntVar(&c.atOnce, "calls", 500, "number of calls at the same time")
 	f.Float64Var(&c.perSecond, "rate", 10, "calls that are replaced each second, for --duration")
+	f.Float64Var(&c.writes, "writes", 0, "writes of each person per second, for --duration")
+	f.Float64Var(&c.presence, "presence", 0, "presence messages of each person per second, for --duration")
 	f.IntVar(&c.updates, "updates", 3, "how often the backend writes to every room")
 	f.IntVar(&c.onTheHour, "on-the-hour", 0, "calls that are replaced at the top of the hour; default: all")
 	f.DurationVar(&c.over, "over", time.Minute, "time within which those calls are replaced")
@@ -99,6 +110,10 @@ func (c *calls) checkFlags() error {
 		return cli.Usagef("--calls is %d, want 1 to %d", c.atOnce, most)
 	case c.onTheHour < 0 || c.onTheHour > c.atOnce:
 		return cli.Usagef("--on-the-hour is %d, want 0 to --calls", c.onTheHour)
+	case !(c.writes >= 0 && c.writes <= maxPersonRate):
+		return cli.Usagef("--writes is %g, want 0 to %d", c.writes, maxPersonRate)
+	case !(c.presence >= 0 && c.presence <= maxPersonRate):
+		return cli.Usagef("--presence is %g, want 0 to %d", c.presence, maxPersonRate)
 	case c.updates < 0:
 		return cli.Usagef("--updates is %d, want 0 or more", c.updates)
 	case c.over < 0 || c.over > maxBenchTime:
@@ -125,6 +140,12 @@ func (c *calls) play(ctx context.Context, t *tally) (_ *Report, err error) {
 	for _, name := range []string{"open", "update", "join", "write", "lock", "see", "leave"} {
 		c.rows[name] = t.row(name)
 	}
+	if c.writes > 0 {
+		c.rows["change"] = t.row("change")
+	}
+	if c.presence > 0 {
+		c.rows["presence"] = t.row("presence")
+	}
 	t.begins(c.bench)
 	t.end = t.begin.Add(maxBenchTime)
 	usage := watchUsage(usageFromMetrics(context.WithoutCancel(ctx), c.config))
@@ -135,6 +156,7 @@ func (c *calls) play(ctx context.Context, t *tally) (_ *Report, err error) {
 	}
 	err = errors.Join(err, c.endAll(context.WithoutCancel(ctx), err == nil))
 	counts["calls"] = c.begun.Load()
+	counts["broken_sockets"], counts["lost_peers"] = c.brokenSockets.Load(), c.lostPeers.Load()
 	if used := usage(); used != nil {
 		counts["node_cpu_us_per_call"] = int64(used.CPUSeconds*1e6) / int64(len(c.Servers)) / max(1, counts["calls"])
 		counts["node_memory_bytes"] = int64(used.MemoryBytes)
@@ -150,7 +172,7 @@ func (c *calls) playDay(ctx context.Context, counts map[string]int64) error {
 	if err := InParallel(c.atOnce, func(i int) error { return c.replace(ctx, i) }); err != nil {
 		return err
 	}
-	if err := c.replaceOver(ctx, int(c.perSecond*c.duration.Seconds()), c.duration); err != nil {
+	if err := c.playDuration(ctx); err != nil {
 		return err
 	}
 	err := InParallel(c.updates*c.atOnce, func(i int) error { return c.slots[i%c.atOnce].call.update(ctx, "tick", i) })
@@ -174,6 +196,20 @@ func (c *calls) playDay(ctx context.Context, counts map[string]int64) error {
 	}
 	if err == nil {
 		counts["counted_bytes"], counts["limit_of_bytes"] = int64(limits.Used.Bytes), int64(limits.Bytes)
+	}
+	return err
+}
+
+// playDuration replaces some calls each second, while the others are in use.
+func (c *calls) playDuration(ctx context.Context) error {
+	using, stop := context.WithCancel(ctx)
+	defer stop()
+	var people sync.WaitGroup
+	defer people.Wait()
+	people.Go(func() { c.use(using) })
+	err := c.replaceOver(ctx, int(c.perSecond*c.duration.Seconds()), c.duration)
+	if err != nil {
+		stop()
 	}
 	return err
 }
@@ -226,6 +262,7 @@ func (c *calls) endAll(ctx context.Context, sound bool) (err error) {
 		}
 		return nil
 	})
+	c.watches.Wait()
 	return errors.Join(err, ended)
 }
 
