@@ -201,6 +201,7 @@ func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
 		kill -INT $PPID # it comes back once the holder supervises this job
 		until test -e go; do sleep 0.02; done
 		` + binary + ` put demo stage '"late"' --server ` + n.url() + ` --fence $CONCLAVE_LOCK_FENCE --owner $CONCLAVE_LOCK_OWNER; echo $? >code
+		touch answered
 		`
 	cmd := exec.CommandContext(t.Context(), binary, "lock", "demo", "stage", "--server", n.url(), "--ttl", "2s",
 		"--grace", "1h", "--delay", "0", "--", "sh", "-c", script)
@@ -225,7 +226,7 @@ func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "go"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the late write was answered", exists("code"))
+	eventually(t, "the late write was answered", exists("answered"))
 	if code, _ := os.ReadFile(filepath.Join(dir, "code")); strings.TrimSpace(string(code)) != "1" ||
 		!strings.Contains(out.String(), "stale_fence: ") {
 		t.Errorf("the late write: exit code %s: %s", code, &out)
