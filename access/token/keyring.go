@@ -151,10 +151,17 @@ func readKeys(path string, shortSecrets bool, wanted func(*key) bool) (*keyring,
 				k.warning = bound + " has no value, and so bounds nothing: write a list, or leave the line out"
 			}
 		}
+		if _, named := written["keys"][i]["profile"]; named && k.JWKS != "" && !k.ignores("profile") {
+			k.warning = strings.TrimSuffix(misplacedProfile+"; "+k.warning, "; ")
+		}
 		ring.keys, ring.read = append(ring.keys, k), append(ring.read, content)
 	}
 	return ring, nil
 }
+
+// misplacedProfile is only a warning, because earlier releases load such a file.
+const misplacedProfile = `profile: "" has no effect at this indentation, so tokens can still choose their limits ` +
+	`profile: indent it below claims, or write claims: {profile: ""}`
 
 // keyMembers are the names that an entry of the keys file can have.
 var keyMembers = []string{

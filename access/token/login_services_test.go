@@ -76,8 +76,8 @@ func TestVerifier_accepts_login_services_as_the_guide_says(t *testing.T) {
 			"iss": "https://TENANT.auth0.com/", "aud": []string{"API_IDENTIFIER", "https://TENANT.auth0.com/userinfo"},
 			"azp": "client", "scope": "openid profile", "profile": page, "exp": start.Add(24 * time.Hour).Unix(),
 		}},
-		"Clerk": {"azp", jwt.MapClaims{
-			"iss": "https://INSTANCE.clerk.accounts.dev", "azp": "https://YOUR_SITE", "sid": "sess_1", "nbf": start.Unix(),
+		"Clerk": {"aud", jwt.MapClaims{
+			"iss": "https://INSTANCE.clerk.accounts.dev", "aud": "conclave", "sid": "sess_1", "nbf": start.Unix(),
 		}},
 		"Cognito": {"client_id", jwt.MapClaims{
 			"iss": "https://cognito-idp.REGION.amazonaws.com/POOL_ID", "client_id": "CLIENT_ID", "token_use": "access",
@@ -146,6 +146,37 @@ func TestVerifier_reads_role_and_profile_of_an_entry_without_claims(t *testing.T
 	_, err := v.Verify(t.Context(), with("role", "authenticated"))
 	if err == nil || !strings.Contains(err.Error(), `claims: {role: ""}`) {
 		t.Errorf("got %v, want an error that names the setting", err)
+	}
+}
+
+func TestVerifier_reads_the_audience_from_azp(t *testing.T) {
+	key := newRSA(t, 2048)
+	url := serveKeySet(t, olderAuth0Key(t, key))
+	v := newFolder(t).open("keys: [{issuer: login, audience: site, claims: {aud: azp}, jwks: " + url + "}]")
+	for claim, want := range map[string]bool{"azp": true, "aud": false} {
+		_, err := v.Verify(t.Context(), sign(t, func(m *made) {
+			m.method, m.key, m.header["kid"] = jwt.SigningMethodRS256, key, "rsa"
+			maps.Copy(m.claims, jwt.MapClaims{"iss": "login", claim: "site"})
+		}))
+		if (err == nil) != want {
+			t.Errorf("with the audience in %s: got %v", claim, err)
+		}
+	}
+}
+
+func TestOpen_warns_of_a_profile_level_with_claims(t *testing.T) {
+	entry := "keys:\n- issuer: a\n  audience: b\n  jwks: " + serveKeySet(t, "") + "\n  claims:\n"
+	for rest, want := range map[string]bool{
+		`  profile: ""`:                     true,
+		"    aud: client_id\n  profile: ''": true,
+		"  profile:\n  rooms:":              true,
+		`    profile: ""`:                   false,
+	} {
+		f := newFolder(t)
+		f.open(entry + rest)
+		if log := f.log.String(); strings.Contains(log, "indentation") != want {
+			t.Errorf("%q: the log has %q", rest, log)
+		}
 	}
 }
 
