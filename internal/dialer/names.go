@@ -38,9 +38,25 @@ const (
 )
 
 // System is shared by the whole process, so that a new client has the answers of earlier ones.
-var System = NewNames(func(ctx context.Context, host string) ([]net.IPAddr, error) {
-	return net.DefaultResolver.LookupIPAddr(ctx, host)
-})
+var System = NewNames(LookUp)
+
+// LookUp asks the default resolver, and reports "no such host" only if no query has failed.
+//
+// The resolver tries each search domain, and prefers the error for the bare name. With Kubernetes' node-local cache,
+// that is the outside's NXDOMAIN while the cluster's own name servers are down. The first lookup is not strict, because
+// one broken search domain or address family would then hide a name that exists.
+func LookUp(ctx context.Context, host string) ([]net.IPAddr, error) {
+	return lookUpWith(ctx, net.DefaultResolver, host)
+}
+
+func lookUpWith(ctx context.Context, resolver *net.Resolver, host string) ([]net.IPAddr, error) {
+	ips, err := resolver.LookupIPAddr(ctx, host)
+	if dns, ok := errors.AsType[*net.DNSError](err); !ok || !dns.IsNotFound {
+		return ips, err
+	}
+	strict := &net.Resolver{StrictErrors: true, PreferGo: resolver.PreferGo, Dial: resolver.Dial}
+	return strict.LookupIPAddr(ctx, host)
+}
 
 // Names looks host names up, and remembers the last answer for each. It is safe for concurrent use.
 type Names struct {

@@ -14,6 +14,7 @@ import (
 	"conclave/api"
 	"conclave/cluster"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/dialer"
 )
 
 const (
@@ -166,12 +167,12 @@ func (c *checker) withoutMember(ctx context.Context, join, members []string) []s
 func resolve(ctx context.Context, addrs ...string) (all []string, err error) {
 	for _, addr := range addrs {
 		host, port, _ := net.SplitHostPort(addr) // without a host, the lookup finds nothing
-		ips, err := net.DefaultResolver.LookupHost(ctx, host)
+		ips, err := dialer.LookUp(ctx, host)
 		if failed, ok := errors.AsType[*net.DNSError](err); err != nil && (!ok || !failed.IsNotFound) {
 			return nil, err
 		}
 		for _, ip := range ips {
-			all = append(all, net.JoinHostPort(ip, port))
+			all = append(all, net.JoinHostPort(ip.String(), port))
 		}
 	}
 	return all, nil
