@@ -57,5 +57,5 @@ func ParseOrigin(text string) (string, error) { return web.ParseOrigin(text) }
 // ConnContext is for the http.Server that serves the Handler. With it, a wait for a lock ends when its client closes
 // the connection, even if the client has sent more than the request: then net/http does not notice.
 func ConnContext(ctx context.Context, conn net.Conn) context.Context {
-	return rooms.ConnContext(ctx, conn)
+	return rooms.ConnContext(web.NoteProxyHeader(ctx, conn), conn)
 }

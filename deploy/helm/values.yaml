@@ -141,7 +141,7 @@ networkPolicy:
   clients:
     - podSelector:
         matchLabels: {conclave-client: "true"}
-  # Who may reach the admin port.
+  # Who may reach the admin port. For a load balancer's health checks, add an ipBlock with its subnet.
   monitoring:
     - namespaceSelector:
         matchLabels: {kubernetes.io/metadata.name: monitoring}

@@ -1,6 +1,8 @@
 package web
 
 import (
+	"context"
+	"net"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -34,9 +36,26 @@ func OnThisMachine(c *gin.Context) bool {
 // proxyHeaders show that a request has passed through a reverse proxy.
 var proxyHeaders = []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Via"}
 
+// proxyHeaderKey marks the context of a connection that began with a PROXY protocol header.
+type proxyHeaderKey struct{}
+
+// NoteProxyHeader returns the context for a connection. If it began with a PROXY header, its requests are never local.
+func NoteProxyHeader(ctx context.Context, conn net.Conn) context.Context {
+	if c, ok := conn.(interface{ HadProxyHeader() bool }); ok && c.HadProxyHeader() {
+		return context.WithValue(ctx, proxyHeaderKey{}, true)
+	}
+	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		return NoteProxyHeader(ctx, wrapper.NetConn())
+	}
+	return ctx
+}
+
 // whyNotLocal says why a request over loopback may be somebody else's than this machine's operator, or "". A browser
 // sends requests on behalf of any page, also through an SSH tunnel, and a proxy on behalf of anybody.
 func whyNotLocal(r *http.Request) string {
+	if r.Context().Value(proxyHeaderKey{}) != nil {
+		return "it came through a proxy (PROXY protocol)"
+	}
 	for _, name := range proxyHeaders {
 		if _, ok := r.Header[name]; ok {
 			return "it came through a proxy (" + name + ")"

@@ -2,14 +2,15 @@
 // connection.
 //
 // It guarantees that only the configured networks can name a client, and that a connection which sends no header delays
-// no other one. It must never guess whether there is a header: a client behind a balancer that sends none could then
-// forge it. Package node calls it. A listener owns one goroutine that accepts, and one for each header that it awaits.
+// no other one. It must never believe an optional header: a client behind a balancer that sends none could forge it.
+// Package node calls it. A listener owns one goroutine that accepts, and one for each header that it awaits.
 package balancer
 
 import (
 	"bufio"
 	"container/list"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -32,6 +33,7 @@ const (
 type listener struct {
 	net.Listener
 	balancers []netip.Prefix
+	optional  bool // a header may be absent, and its addresses are ignored
 	log       *slog.Logger
 	warning   rate.Sometimes
 
@@ -52,10 +54,19 @@ type accepted struct {
 // Listen wraps a listener. Connections from the networks in balancers must begin with a PROXY header, and report the
 // client that it names as their RemoteAddr. Connections from other addresses are passed on unchanged.
 func Listen(inner net.Listener, balancers []netip.Prefix, log *slog.Logger) net.Listener {
+	return start(inner, balancers, false, log)
+}
+
+// SkipHeaders is like Listen, but the header is optional, and both of its addresses are ignored.
+func SkipHeaders(inner net.Listener, balancers []netip.Prefix, log *slog.Logger) net.Listener {
+	return start(inner, balancers, true, log)
+}
+
+func start(inner net.Listener, balancers []netip.Prefix, optional bool, log *slog.Logger) net.Listener {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &listener{
 		Listener: inner, balancers: balancers, log: log, warning: rate.Sometimes{Interval: time.Minute},
-		accepted: make(chan accepted), closed: ctx.Done(), cancel: cancel,
+		accepted: make(chan accepted), closed: ctx.Done(), cancel: cancel, optional: optional,
 	}
 	l.running.Go(func() { l.run(ctx) })
 	return l
@@ -127,7 +138,7 @@ func (l *listener) deliver(ctx context.Context, a accepted) {
 	}
 }
 
-// readHeader returns the connection of the client that the header names, or nil if there is no valid header.
+// readHeader returns the connection of the client that the header names, or nil if the connection is refused.
 func (l *listener) readHeader(ctx context.Context, conn net.Conn) net.Conn {
 	ctx, cancel := context.WithTimeout(ctx, headerTimeout)
 	defer cancel()
@@ -138,7 +149,8 @@ func (l *listener) readHeader(ctx context.Context, conn net.Conn) net.Conn {
 		return nil // a TCP health check connects and sends nothing
 	}
 	header, err := proxyproto.Read(reader)
-	if err != nil {
+	omitted := l.optional && errors.Is(err, proxyproto.ErrNoProxyProtocol)
+	if err != nil && !omitted {
 		l.warning.Do(func() {
 			l.log.Warn("a connection from a network in --proxy-protocol has no valid PROXY header: enable the "+
 				"protocol on the load balancer, or list only its addresses",
@@ -146,9 +158,11 @@ func (l *listener) readHeader(ctx context.Context, conn net.Conn) net.Conn {
 		})
 		return nil
 	}
-	client := &clientConn{Conn: conn, remote: conn.RemoteAddr()} // the balancer's own health checks name no client
-	if source, _, ok := header.TCPAddrs(); ok && header.Command.IsProxy() {
-		client.remote = source
+	client := &clientConn{Conn: conn, remote: conn.RemoteAddr(), hadHeader: !omitted}
+	if !l.optional && header.Command.IsProxy() { // the balancer's own health checks name no client
+		if source, _, ok := header.TCPAddrs(); ok {
+			client.remote = source
+		}
 	}
 	buffered, _ := reader.Peek(reader.Buffered())
 	client.unread = slices.Clone(buffered)
@@ -160,6 +174,8 @@ type clientConn struct {
 	net.Conn
 	remote net.Addr
 	unread []byte // arrived together with the header
+
+	hadHeader bool
 }
 
 func (c *clientConn) Read(b []byte) (int, error) {
@@ -173,6 +189,9 @@ func (c *clientConn) Read(b []byte) (int, error) {
 }
 
 func (c *clientConn) RemoteAddr() net.Addr { return c.remote }
+
+// HadProxyHeader tells api.ConnContext that the caller may be on another machine, even over loopback.
+func (c *clientConn) HadProxyHeader() bool { return c.hadHeader }
 
 // NetConn returns the TCP connection, on which the server sets socket options.
 func (c *clientConn) NetConn() net.Conn { return c.Conn }

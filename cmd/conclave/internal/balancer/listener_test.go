@@ -119,3 +119,28 @@ func TestListen_closes_the_oldest_if_too_many_wait_for_Accept(t *testing.T) {
 		t.Error("it is still open")
 	}
 }
+
+func TestSkipHeaders_ignores_both_addresses(t *testing.T) {
+	inner, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := SkipHeaders(inner, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, slog.New(slog.DiscardHandler))
+	defer l.Close()
+	for _, header := range []string{"", "PROXY TCP4 192.0.2.7 192.0.2.1 5000 443\r\n"} {
+		client := send(t, l, header+"POST /")
+		if err := client.CloseWrite(); err != nil {
+			t.Fatal(err)
+		}
+		conn, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		rest, _ := io.ReadAll(conn)
+		conn.Close()
+		from, to := conn.RemoteAddr().String(), conn.LocalAddr().String()
+		if string(rest) != "POST /" || from != client.LocalAddr().String() || to != l.Addr().String() {
+			t.Errorf("%q: got %q from %s to %s", header, rest, from, to)
+		}
+	}
+}

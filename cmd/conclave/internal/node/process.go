@@ -170,7 +170,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	if ports.admin != nil {
 		operators := o.newHTTPServer(front, front.AdminHandler(), logger)
 		defer operators.Close() // later than the other: operators see how the node stops
-		go func() { served <- operators.Serve(front.AdminListener(ports.admin)) }()
+		go func() { served <- operators.Serve(front.AdminListener(o.proxies.adminListener(ports.admin, logger))) }()
 		admin = fmt.Sprintf(" admin=%s", ports.admin.Addr())
 	}
 

@@ -67,6 +67,14 @@ func (o *proxyOptions) listener(l net.Listener, logger *slog.Logger) net.Listene
 	return balancer.Listen(l, o.balancers, logger)
 }
 
+// adminListener returns the listener of the admin port. Some balancers put a PROXY header on their health checks too.
+func (o *proxyOptions) adminListener(l net.Listener, logger *slog.Logger) net.Listener {
+	if o.balancers == nil {
+		return l
+	}
+	return balancer.SkipHeaders(l, o.balancers, logger)
+}
+
 // keepAliveHint is longer than the time between two renewals of a lock, and shorter than the timeouts of NAT gateways.
 const keepAliveHint = 30 * time.Second
 
