@@ -76,3 +76,46 @@ func TestHTTP_a_wait_that_may_still_be_granted_has_an_unknown_outcome(t *testing
 		}
 	})
 }
+
+func TestLock_a_limited_wait_ends_during_an_outage(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		lock := func(key string, wait time.Duration) *result[*Lock] {
+			return async(func() (*Lock, error) { return r.Lock(t.Context(), key, Wait(wait)) })
+		}
+		sent := lock("sent", 3*time.Second)
+		k.next("acquire")
+		s.setDown(true)
+		k.drop()
+		time.Sleep(time.Millisecond)
+		unsent := lock("unsent", 3*time.Second)
+		time.Sleep(3*time.Second + responseMargin + time.Millisecond)
+		for _, call := range []*result[*Lock]{sent, unsent} {
+			if call.pending() {
+				t.Fatal("the call still waits")
+			}
+			if _, err := call.wait(); !errors.Is(err, ErrLockTimeout) {
+				t.Errorf("got %v", err)
+			}
+		}
+		try := lock("unsent", 0)
+		time.Sleep(5 * time.Second)
+
+		s.setDown(false)
+		k = s.connection()
+		k.welcome("p1", true)
+		late, cancel, tried := k.next("acquire"), k.next("cancel"), k.next("acquire")
+		k.refuse(tried, wire.Errorf(wire.Locked, "held"))
+		if _, err := try.wait(); !errors.Is(err, ErrLocked) {
+			t.Errorf("without a wait: got %v", err)
+		}
+		k.ok(late, `{"fence":17}`)
+		k.ok(cancel, `{}`)
+		release := k.next("release")
+		if release.Fence != 17 {
+			t.Errorf("released fence %d, want 17", release.Fence)
+		}
+		k.ok(release, `{"rev":18}`)
+		k.leave(r)
+	})
+}

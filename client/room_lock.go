@@ -40,12 +40,12 @@ type fenced struct {
 
 // Lock waits for a lock and takes it. The lock is granted in the order in which peers, and
 // goroutines of this Room, have asked for it. The wait ends with ctx, or after Wait with
-// ErrLockTimeout.
+// ErrLockTimeout. If no server responds, that error comes one second later.
 //
 // The lock ends when this peer leaves the room, so its lease is the peer's grace, or the TTL if that is shorter. It is
 // renewed until Unlock, and survives a lost connection within the lease, unless ReleaseOnDetach is given.
 //
-// If ctx ends while the lock may have been granted, the Room releases it in the background.
+// If the wait ends while the lock may have been granted, the Room releases it in the background.
 func (r *Room) Lock(ctx context.Context, key string, opts ...LockOption) (*Lock, error) {
 	return r.lock(ctx, key, noLimit, opts)
 }
@@ -76,7 +76,7 @@ func (r *Room) lock(ctx context.Context, key string, wait time.Duration, opts []
 		if err := r.takeTurn(ctx, name, left); err != nil {
 			return nil, err
 		}
-		l, err := r.grant(ctx, name, o, until)
+		l, err := r.grantInTime(ctx, name, o, until)
 		var undo *undoing
 		if !errors.As(err, &undo) {
 			if err != nil {
@@ -100,6 +100,33 @@ const cancelAgain = time.Second
 // undoing is the error of an acquire that is being undone in the background. The caller must not
 // give the turn back: that happens at the end of the undoing.
 type undoing struct{ error }
+
+// responseMargin is how long after the end of a wait the servers' response may arrive.
+const responseMargin = time.Second
+
+// grantInTime is like grant, but it also ends a wait that the servers cannot end because they are unreachable.
+func (r *Room) grantInTime(ctx context.Context, name lockName, o lockOptions, until time.Time) (*Lock, error) {
+	if o.wait <= 0 || o.wait == noLimit {
+		return r.grant(ctx, name, o, until)
+	}
+	limited, cancel := context.WithDeadline(ctx, until.Add(responseMargin))
+	defer cancel()
+	l, err := r.grant(limited, name, o, until)
+	undo, isUndoing := errors.AsType[*undoing](err)
+	cause := err
+	if isUndoing {
+		cause = undo.error
+	}
+	if ctx.Err() != nil || !errors.Is(cause, context.DeadlineExceeded) {
+		return l, err
+	}
+	err = wire.Errorf(wire.LockTimeout, "the wait for %q is over, and no server has responded", name.key).
+		With("reason", "timeout")
+	if isUndoing {
+		return nil, &undoing{err}
+	}
+	return nil, err
+}
 
 // grant asks the servers for the lock until it is certain that the lock is held.
 func (r *Room) grant(ctx context.Context, name lockName, o lockOptions, until time.Time) (*Lock, error) {
