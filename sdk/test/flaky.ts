@@ -15,6 +15,8 @@ export class Network {
   connections = 0
   /** New connections fail. */
   down = false
+  /** For how many milliseconds each frame to the servers is delayed. */
+  delay = 0
 
   readonly WebSocket = (() => {
     const network = this
@@ -46,12 +48,17 @@ export class Network {
       override send(text: string) {
         if (this.quiet()) return
         network.sent.push(JSON.parse(text))
-        super.send(text)
+        if (network.delay) setTimeout(() => super.send(text), network.delay)
+        else super.send(text)
       }
     }
   })() as any
 
   private silentUpTo = 0
+
+  get openSockets(): number {
+    return this.open.size
+  }
 
   /** The present connections stop to carry anything; new ones work. */
   goSilent() {

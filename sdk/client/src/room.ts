@@ -127,6 +127,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     this.core.writer.flush()
   }
 
+  /** @internal Names a room whose writes wait for this one's, so that their deadlines count here too. */
+  addSuccessor(next: Room): void {
+    this.core.writer.successors.add(next.core.writer)
+  }
+
   /** @internal Labels the writes that follow, for `failWrites`. */
   setAuthor(author: unknown): void {
     this.core.writer.madeBy = author
@@ -138,8 +143,8 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /** @internal Refuses new writes. Those that are waiting are still sent. */
-  endWrites(): void {
-    this.core.writer.ended = roomLeft
+  endWrites(error: ConclaveError = roomLeft): void {
+    this.core.writer.ended = error
   }
 
   /** Calls the listener when `saving` changes. Returns a function that ends this. */

@@ -72,6 +72,8 @@ export class Writer {
   unsaved = 0
   /** See `Room.setAuthor`. */
   madeBy?: unknown
+  /** The queues of other rooms, whose writes wait until this one is empty. */
+  readonly successors = new Set<Writer>()
 
   constructor(
     private readonly base: Base,
@@ -257,7 +259,8 @@ export class Writer {
     const { splits, unsent } = this
     const hasTime = (call: Call) => call.until > performance.now() + splitReserve
     const isEndless = !unsent[0]!.timer && !this.hurried
-    return splits < maxSplits || (isEndless && splits < maxEndlessSplits && unsent.every(hasTime))
+    const allHaveTime = () => [this, ...this.successors].every(writer => writer.unsent.every(hasTime))
+    return splits < maxSplits || (isEndless && splits < maxEndlessSplits && allHaveTime())
   }
 
   /** Sends the transaction of a flight. It returns no promise if the servers have nothing to apply or to confirm. */

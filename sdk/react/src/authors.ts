@@ -59,7 +59,9 @@ class Authors {
   }
 
   /** Remembers the token's user, and fails the waiting writes and drafts of other users. */
-  beforeTokenUse(token: string, { tokenKey, options, optional }: RoomRequest): void {
+  beforeTokenUse(token: string, request: RoomRequest): void {
+    if (request.user !== undefined) return // such a room has the writes of only one user
+    const { tokenKey, options, optional } = request
     const user = tokenUser(token)
     if (typeof user !== 'string') return
     // Only providers that can start offline or let writes wait for long need to store anything in the browser.

@@ -13,6 +13,12 @@ function decode(token: string): Record<string, unknown> | undefined {
 /** Reports whether two tokens name the same user. For tokens that cannot be decoded, the servers decide. */
 export const sameUser = (a: string, b: string) => tokenUser(a) === tokenUser(b)
 
+/** Returns the id of a token's user as a string, or `undefined` if the value is no token. */
+export function userOf(token: unknown): string | undefined {
+  const user = typeof token === 'string' ? tokenUser(token) : undefined
+  return user == null ? undefined : String(user)
+}
+
 /** Untyped apps may pass any value as `tokenKey`, but only a string or a number can be an id. */
 export const textOfKey = (key: unknown): string => (typeof key === 'string' || typeof key === 'number' ? `${key}` : '')
 

@@ -2,8 +2,9 @@ import type { ConclaveError, Room } from '@conclave/client'
 
 /** The methods that the client's rooms have for this package. They are described in the client's `room.ts`. */
 interface Internals {
+  addSuccessor(next: Room): void
   countDraft(change: number): void
-  endWrites(): void
+  endWrites(error?: ConclaveError): void
   failWrites(error: ConclaveError, matches: (tokenKeys: unknown[]) => boolean): void
   holdWrites(on: boolean): void
   setAuthor(tokenKeys: unknown[]): void

@@ -1,6 +1,6 @@
 import { ConclaveError, openRoom, type Room, type RoomOptions, tokenUser } from '@conclave/client'
 import { authorsOf } from './authors.js'
-import { namesUser, sameGrants, sameUser } from './claims.js'
+import { namesUser, sameGrants, sameUser, userOf } from './claims.js'
 import { internals } from './internals.js'
 import { knownUserOf } from './known-users.js'
 import { Predecessors } from './predecessors.js'
@@ -9,6 +9,8 @@ import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js
 /** How long the token function may take when it is asked who the user is. */
 const tokenTimeout = 10_000
 const tokenRetryDelay = 2_000
+/** Only servers that check no tokens accept this. With no token at all, a reloaded page could resume anybody's peer. */
+const invalidToken = 'none'
 
 /**
  * A room that follows the props of a provider. It opens no socket before the first `update`, so a render may create
@@ -54,6 +56,8 @@ export class ManagedRoom {
   private tried?: string
   /** The `name` and `data` props that the servers were given. */
   private self: { name?: string; data?: unknown }
+  /** The last error about another user's token that the console has shown. */
+  private reportedMismatch?: string
   private syncing = false
   private tokenCalls = 0
   private tokenChecks = 0
@@ -62,12 +66,16 @@ export class ManagedRoom {
   private resume?: () => void
 
   constructor(public request: RoomRequest) {
-    const { options } = request
+    // A room without a user never connects. As an observer, it leaves the peer of a reloaded page to the next room.
+    const options = request.user === null ? { ...request.options, observe: true } : request.options
     this.self = { name: options.name, data: options.data }
-    if (typeof options.token === 'string') this.token = options.token || undefined
+    if (typeof options.token === 'string' && !this.mismatch(options.token)) this.token = options.token || undefined
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
     authorsOf(this.room).setTokenKey(request.tokenKey)
+    if (request.user === null) {
+      internals(this.room).endWrites(new ConclaveError('unauthenticated', 'nobody is logged in: tokenUser is empty'))
+    }
     this.predecessors = new Predecessors(this.room)
     internals(this.room).setGate(() => {
       const reason = this.waitForUser() ?? this.predecessors.connectAll()
@@ -98,23 +106,34 @@ export class ManagedRoom {
   serves(request: RoomRequest): boolean {
     if (this.left || this.retired || !samePlace(this.request, request)) return false
     const { token } = request.options
-    return typeof token === 'function' || !this.token || (!!token && this.accepts(token))
+    if (typeof token === 'function' || !this.token) return true
+    return !!token && (!!this.mismatch(token) || this.accepts(token))
+  }
+
+  /** The provider has the prop `tokenUser`, so nothing is inferred from `tokenKey`. */
+  get knowsUser(): boolean {
+    return this.request.user !== undefined
+  }
+
+  get hasSuccessor(): boolean {
+    return this.successors.size > 0
   }
 
   /** Reports whether this room and the other one are known to belong to different users. */
   hasOtherUserThan(other: ManagedRoom): boolean {
+    if (this.knowsUser) return this.request.user !== other.request.user
     if (this.request.options.ref !== other.request.options.ref) return true
     return !!other.token && !this.isOwnUser(other.token)
   }
 
   /** The room has no token yet, and connects when it gets one. */
   get waitsForToken(): boolean {
-    return awaitsToken(this.request) && !this.joinsWithoutToken
+    return this.request.user === null || (awaitsToken(this.request) && !this.joinsWithoutToken)
   }
 
   /** The room needs a token to know its user, and has never had one. */
   get lacksUser(): boolean {
-    return !!this.request.options.token && !this.token && !this.ready
+    return !this.knowsUser && !!this.request.options.token && !this.token && !this.ready
   }
 
   /** The app has cleared its `tokenKey`, and has returned no token since. */
@@ -124,8 +143,10 @@ export class ManagedRoom {
 
   /** Retires released rooms of the same name as soon as they have waiting writes. Those are sent before this room's. */
   replace(rooms: ManagedRoom[]): void {
+    if (this.request.user === null) return
     for (const old of rooms) {
       old.successors.add(this)
+      old.onChange() // a hidden provider must take the room from its children
       if (!old.room.saving) continue
       old.retired = true
       this.predecessors.add({ room: old.room, connect: () => old.connectWith(this.request) })
@@ -136,15 +157,18 @@ export class ManagedRoom {
   update(request: RoomRequest) {
     const { token } = request.options
     const recheck = this.started && !Object.is(request.tokenKey, this.request.tokenKey)
+    const hadMismatch = this.mismatch(this.request.options.token)
     this.request = request
+    if (request.user === null) return
     if (this.waitsForToken && !this.probed) this.probeServers()
     this.started = true
     this.released = this.orphaned = false
     this.successors.clear()
     if (typeof token === 'function') {
-      this.keyUnconfirmed ||= recheck
+      this.keyUnconfirmed ||= recheck && !this.knowsUser
       if (recheck) void this.checkToken()
-    } else {
+    } else if (!this.reportMismatch(token)) {
+      if (hadMismatch) this.room.wake()
       if (token && this.keyUnconfirmed) authorsOf(this.room).beforeTokenUse(token, request)
       this.tokenChecks++
       this.unverified = this.checkingToken = this.keyUnconfirmed = false
@@ -158,6 +182,10 @@ export class ManagedRoom {
   takeOver(request: RoomRequest) {
     this.request = request
     if (typeof request.options.token !== 'function') return
+    if (this.knowsUser) {
+      if (this.token) void this.checkToken() // the role may have changed
+      return
+    }
     // Offline, the function cannot confirm the user. Children get the room anyway if `tokenKey` names its user.
     const trustsKey = this.room.status !== 'connected' && this.room.saving && namesUser(request.tokenKey, this.token)
     this.unverified = !trustsKey
@@ -171,6 +199,38 @@ export class ManagedRoom {
     void this.probe?.leave()
     void this.room.leave()
     this.onChange()
+  }
+
+  /** Leaves because `tokenUser` has changed. A connected room still sends its writes, as the previous user. */
+  logOut(): void {
+    const error = new ConclaveError('unauthenticated', 'the user has changed')
+    if (this.room.status !== 'connected') internals(this.room).failWrites(error, () => true)
+    this.leave()
+  }
+
+  /** Returns an error message if a token names another user than `tokenUser`. */
+  private mismatch(token: unknown): string | undefined {
+    const { user } = this.request
+    const named = this.knowsUser ? userOf(token) : undefined
+    if (named === undefined || named === user) return undefined
+    return `the token is for the user ${JSON.stringify(named)}, but tokenUser is ${JSON.stringify(user)}`
+  }
+
+  /** Like `mismatch`, and also tells the console, because a page that shows its children has no fallback to do so. */
+  private reportMismatch(token: unknown): string | undefined {
+    const message = this.mismatch(token)
+    if (message && message !== this.reportedMismatch) console.error(`Conclave: ${message}`)
+    this.reportedMismatch = message
+    return message
+  }
+
+  /** Throws if a token is another user's. If no provider waits for this room's user to return, its writes fail. */
+  private requireOwnUser(token: unknown): void {
+    const message = this.reportMismatch(token)
+    if (!message) return
+    const isAwaited = [this, ...this.successors].some(room => !room.released && room.request.user === this.request.user)
+    if (!isAwaited) this.logOut()
+    throw new Error(message)
   }
 
   /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
@@ -225,6 +285,8 @@ export class ManagedRoom {
     const next = typeof token === 'function' ? await token() : token || undefined
     // The app may have logged out while its function was running.
     if (typeof token === 'function' && typeof this.request.options.token !== 'function') return this.nextToken()
+    this.requireOwnUser(next)
+    if (this.knowsUser && typeof token === 'function' && userOf(next) === undefined) return invalidToken
     // The room itself rejects a result that is no token.
     if (next && typeof next === 'string') {
       // The app may have logged in as somebody else in the meantime. Only a mounted provider's room follows that.
@@ -278,7 +340,13 @@ export class ManagedRoom {
     this.checkingToken = true
     const isCurrent = () => check === this.tokenChecks && !this.left
     let late: string | undefined
-    const call = () => callWithTimeout(this.request.options.token as () => unknown, token => (late ??= token))
+    const getToken = async () => {
+      const source = this.request.options.token as () => unknown
+      const token = await source()
+      const isUnusable = this.knowsUser && (userOf(token) === undefined || (isCurrent() && this.reportMismatch(token)))
+      return isUnusable ? undefined : token
+    }
+    const call = () => callWithTimeout(getToken, token => (late ??= token))
     while (isCurrent()) {
       const token = late ?? (await call())
       if (!isCurrent()) return

@@ -47,6 +47,7 @@ export class Predecessors {
     const stops = [old.room.onSaving(follow), old.room.onStatus(follow), this.room.onStatus(follow)]
     globalThis.addEventListener?.('pagehide', hide)
     this.pending.add(old)
+    internals(old.room).addSuccessor(this.room)
     internals(this.room).holdWrites(true)
     queueMicrotask(follow) // `onSaving` does not report a write that begins and ends before this
   }

@@ -5,6 +5,8 @@ export interface RoomRequest {
   room: string
   /** `token` is present but empty while the app is still loading it. */
   options: BaseOptions & { defaults?: object }
+  /** The prop `tokenUser`: `null` while nobody is logged in, and `undefined` if the provider lacks the prop. */
+  user?: string | null
   tokenKey?: unknown
   optional?: boolean
 }
@@ -14,10 +16,11 @@ export function sameRoom(a: RoomRequest, b: RoomRequest): boolean {
   return a.room === b.room && servers(a) === servers(b)
 }
 
-/** Reports whether two requests are for the same place in the same room. The user is compared separately. */
+/** Reports whether two requests are for the same place in the same room. Tokens are compared separately. */
 export function samePlace(a: RoomRequest, b: RoomRequest): boolean {
   return (
     sameRoom(a, b) &&
+    a.user === b.user &&
     a.options.ref === b.options.ref &&
     !a.options.observe === !b.options.observe &&
     sameJSON(a.options.watch, b.options.watch)

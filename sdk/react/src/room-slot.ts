@@ -87,8 +87,11 @@ export class RoomSlot {
 
   /** Returns the room for a request, if this provider has it. A render may call this. */
   find(request: RoomRequest): ManagedRoom | undefined {
-    const isSame = (old: ManagedRoom) => Object.is(old.request.tokenKey, request.tokenKey) && canTakeOver(old, request)
-    return [this.current, this.prepared].find(managed => managed?.serves(request)) ?? [...this.earlier].find(isSame)
+    const sameLogin = (old: ManagedRoom) => old.knowsUser || Object.is(old.request.tokenKey, request.tokenKey)
+    const own = [this.current, this.prepared].filter(managed => managed?.serves(request))
+    const earlier = [...this.earlier].filter(old => sameLogin(old) && canTakeOver(old, request))
+    // Children may write before `acquire`. Such a write would go ahead of the successor's older ones.
+    return [...own, ...earlier].find(managed => !managed?.hasSuccessor)
   }
 
   /** Creates a room for children that cannot wait for an effect. It connects when `acquire` is called. */
@@ -117,7 +120,8 @@ export class RoomSlot {
     // If the room changes too, a missing token may only mean that the new room's own token is loading.
     const isLogout = before?.request.room === request.room && awaitsToken(request) && !awaitsToken(before.request)
     const managed = this.find(request) ?? this.takeOver(request) ?? new ManagedRoom(request)
-    if (managed !== before) {
+    const isNew = managed !== this.current
+    if (isNew) {
       this.release()
       if (before) this.earlier.add(before)
       this.earlier.delete(managed)
@@ -134,13 +138,14 @@ export class RoomSlot {
     managed.update(request)
     for (const old of idle.keys()) old.justReleased &&= Object.is(old.request.tokenKey, request.tokenKey)
     for (const old of this.earlier) {
+      if (old.request.user !== request.user) old.logOut()
       old.orphaned = !Object.is(old.request.tokenKey, request.tokenKey)
       if (!old.left && !isLogout && !old.hasOtherUserThan(managed)) continue
       this.earlier.delete(old)
       old.orphaned = true
       if (!old.left) leaveAfter(leaveDelay, old)
     }
-    if (managed !== before) this.rerender()
+    if (isNew) this.rerender()
   }
 
   /** Called when the provider is unmounted or hidden. From then on, it notices no change of user. */

@@ -1,6 +1,7 @@
 // @vitest-environment jsdom
 // A room is joined anew while the old one still has waiting writes.
 import { act, fireEvent, render } from '@testing-library/react'
+import { Activity, startTransition, useEffect, useLayoutEffect } from 'react'
 import { expect, test } from 'vitest'
 import { Network } from '../../test/flaky.js'
 import {
@@ -15,6 +16,7 @@ import {
   outlastLeaveDelay,
   page,
   room,
+  useRoom,
   warns,
 } from './list-app.js'
 import { read, until } from './support.js'
@@ -138,4 +140,53 @@ test('a draft that waits for its lock survives a change of watch, and the focus 
   network.cut()
   await goOnline(old)
   expect((await read(cluster, props.room, 'stores/default/keys/notes')).value).toBe('typed')
+})
+
+function View(props: { name: string; useWrite: typeof useEffect; writes: Promise<string>[] }): null {
+  const { name, useWrite, writes } = props
+  const shown = useRoom()
+  useWrite(() => void writes.push(outcomeOf(shown.set('item/view', name))), [shown, name, writes])
+  return null
+}
+
+test.each(['effect', 'transition', 'activity'])('the last view is stored if watch changes and returns: %s', async how => {
+  const props = { room: `return-${how}`, token: host('ada'), optional: true }
+  const writes: Promise<string>[] = []
+  const useWrite = how === 'effect' ? useEffect : useLayoutEffect
+  const [a, b] = ['a', 'b'].map(name =>
+    app({ ...props, watch: { keys: ['item/*', name] }, children: <View {...{ name, useWrite, writes }} /> }),
+  )
+  const { rerender, unmount } = render(null)
+  const show = (view: typeof a) => {
+    if (how === 'effect') return rerender(view)
+    if (how === 'transition') return act(() => startTransition(() => rerender(view)))
+    rerender(
+      <>
+        <Activity mode={view === a ? 'visible' : 'hidden'}>{a}</Activity>
+        {view === b && b}
+      </>,
+    )
+  }
+  show(a)
+  await until(() => page() === 'connected: a' && !room.saving)
+  network.delay = 150
+  for (const view of [b, a]) await act(async () => show(view))
+  await until(() => !room.saving && !warns())
+  expect(new Set(await act(() => Promise.all(writes)))).toEqual(new Set(['saved']))
+  expect((await read(cluster, props.room, 'stores/default/keys/item%2Fview')).value).toBe('a')
+  unmount()
+  await until(() => !network.openSockets)
+})
+
+test("a predecessor's long list does not make a claim miss its deadline", async () => {
+  const props = { room: 'list-then-claim', token: host('ada') }
+  const { rerender } = render(app(props))
+  await until(() => page() === 'connected: ')
+  const old = room
+  network.delay = 150
+  const creates = Array.from({ length: 150 }, (_, i) => old.set(`backlog/${999 - i}`, i))
+  rerender(app({ ...props, watch: { keys: ['item/*', 'seat'] } }))
+  await until(() => room !== old)
+  expect(await act(() => room.claim('seat').take())).toMatchObject({ mine: true })
+  await Promise.all(creates)
 })
