@@ -4,13 +4,13 @@ import { options, groupOf, moveUser, type State } from './breakout'
 
 const main = createRoomHooks<State>()
 const side = createRoomHooks()
-type Props = { me?: string; token?: string }
+type Props = { me: string; token?: string }
 
 function Group() {
   return <p>{side.useOthers().length + 1} in {side.useRoom().name}</p>
 }
 
-function Breakout({ me = 'ada', token }: Props) {
+function Breakout({ me, token }: Props) {
   const room = main.useRoom()
   const state = main.useSelect(state => state)
   const [self] = main.useSelf()
@@ -25,12 +25,18 @@ function Breakout({ me = 'ada', token }: Props) {
       {self?.role !== 'guest' &&
         [...users].map(user => <button type="button" key={user} onClick={() => move(user)}>Move {user}</button>)}
       {mine && (
-        <side.RoomProvider room={`standup:${mine}`} servers={options.servers} token={token}><Group /></side.RoomProvider>
+        <side.RoomProvider room={`standup:${mine}`} servers={options.servers} token={token} tokenUser={me}>
+          <Group />
+        </side.RoomProvider>
       )}
     </>
   )
 }
 
-export default function App(props: Props) {
-  return <main.RoomProvider room="standup" token={props.token} {...options}><Breakout {...props} /></main.RoomProvider>
+export default function App({ me = 'ada', token }: Partial<Props>) {
+  return (
+    <main.RoomProvider room="standup" token={token} tokenUser={me} {...options}>
+      <Breakout me={me} token={token} />
+    </main.RoomProvider>
+  )
 }

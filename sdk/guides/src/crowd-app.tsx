@@ -35,5 +35,5 @@ function Audience({ me }: { me: string }) {
 }
 
 export default function App({ me = 'ada', token }: { me?: string; token?: string }) {
-  return <RoomProvider room="show" token={token} {...options(me)}><Audience me={me} /></RoomProvider>
+  return <RoomProvider room="show" token={token} tokenUser={me} {...options(me)}><Audience me={me} /></RoomProvider>
 }

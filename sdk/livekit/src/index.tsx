@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-import type { Peer, PeerOf } from '@conclave/client'
+import { type Peer, type PeerOf, tokenUser } from '@conclave/client'
 import { createRoomHooks, type RoomHooks, type RoomProviderProps } from '@conclave/react'
 import { useMaybeRoomContext, useParticipants } from '@livekit/components-react'
 import type { Participant } from 'livekit-client'
@@ -16,7 +16,7 @@ import { useToken } from './token.js'
 export { DELETE, type RoomType } from '@conclave/client'
 
 export type ConclaveRoomProps<S extends object> = TokenProps &
-  Omit<RoomProviderProps<S>, 'room' | 'token' | 'name' | 'peerRef' | 'observe'>
+  Omit<RoomProviderProps<S>, 'room' | 'token' | 'tokenUser' | 'name' | 'peerRef' | 'observe'>
 
 /** The hooks of `createRoomHooks`, with a provider that follows a LiveKit call. */
 export interface LiveKitHooks<S extends object> extends Omit<RoomHooks<S>, 'RoomProvider'> {
@@ -54,6 +54,7 @@ export function createLiveKitHooks<S extends object = Record<string, any>>(): Li
         name={claims.name}
         observe={claims.watches}
         token={move?.next ?? (typeof token === 'string' ? token : nextOwn)}
+        tokenUser={tokenUser(current)}
         tokenKey={grantsOf(current)}
       />
     )

@@ -10,7 +10,7 @@ import { Hand, Round } from './round'
 import { Saving } from './saving'
 import { Seat } from './seat'
 
-export function JoinTable({ id, servers }: { id: string; servers: string }) {
+export function JoinTable({ id, user, servers }: { id: string; user: string; servers: string }) {
   async function token() {
     const response = await fetch(`/api/token?table=${id}`, { method: 'POST' })
     if (!response.ok) throw new Error(await response.text())
@@ -18,7 +18,7 @@ export function JoinTable({ id, servers }: { id: string; servers: string }) {
   }
   const joining = (error?: Error) => <main className="panel narrow">{error?.message ?? 'Joining…'}</main>
   return (
-    <RoomProvider room={id} servers={servers} token={token} fallback={joining}>
+    <RoomProvider room={id} servers={servers} token={token} tokenUser={user} fallback={joining}>
       <Table />
     </RoomProvider>
   )

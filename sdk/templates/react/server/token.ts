@@ -11,5 +11,5 @@ export async function tokenRoute(request: IncomingMessage, response: ServerRespo
   const key = { id: CONCLAVE_KEY, secret: CONCLAVE_SECRET }
   const token = await signToken(key, { user: user.id, name: user.name, role: 'guest', room })
   response.setHeader('Content-Type', 'application/json')
-  response.end(JSON.stringify({ token, room, servers: CONCLAVE_SERVER.split(',') }))
+  response.end(JSON.stringify({ token, user: user.id, room, servers: CONCLAVE_SERVER.split(',') }))
 }

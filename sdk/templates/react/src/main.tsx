@@ -11,10 +11,11 @@ function showError(error: unknown) {
 }
 
 const root = createRoot(document.getElementById('root')!, { onUncaughtError: showError })
+const joining = (error?: Error) => error?.message ?? 'Joining…'
 
-login().then(({ room, servers }) => {
+login().then(({ user, room, servers }) => {
   root.render(
-    <RoomProvider room={room} servers={servers} token={getToken} fallback={error => error?.message ?? 'Joining…'}>
+    <RoomProvider room={room} servers={servers} token={getToken} tokenUser={user} fallback={joining}>
       <App />
     </RoomProvider>,
   )

@@ -9,5 +9,5 @@ export default async function TablePage({ params }: { params: Promise<{ id: stri
   const [{ id }, user] = await Promise.all([params, currentUser()])
   if (!(await ownerOf(id))) redirect(`/table/${encodeURIComponent(id)}/results`)
   if (!user) return <NameForm action={enter} button="Join the table" />
-  return <JoinTable id={id} servers={env('CONCLAVE_SERVER')} />
+  return <JoinTable id={id} user={user.id} servers={env('CONCLAVE_SERVER')} />
 }
