@@ -24,6 +24,7 @@ import { refuseWhile, type WhileOption } from './while.js'
 export class Room<S extends object = Record<string, any>> extends Store<S> {
   private readonly stores = new Map<string, Store<any>>()
   private people?: { version: number; peers: Peer<any, any>[]; others: Peer<any, any>[] }
+  private expectedUser?: string
   private readonly presences: Presence
   private readonly stopPage: () => void
   /** What `hello` says of this peer. */
@@ -72,6 +73,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
         hello: () => ({ ...self, ...lifetime, ...watch.hello }),
         recall: token => {
           const saved = savedFor(token)
+          if (saved?.user && saved.user !== (this.expectedUser ?? saved.user)) return undefined
           if (saved && !equal(saved.self, self)) core.emit('self differs')
           return saved?.resume
         },
@@ -130,6 +132,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   /** @internal Names a room whose writes wait for this one's, so that their deadlines count here too. */
   addSuccessor(next: Room): void {
     this.core.writer.successors.add(next.core.writer)
+  }
+
+  /** @internal Keeps a reloaded page from resuming another user's peer, which needs no valid token. */
+  expectUser(user: string): void {
+    this.expectedUser = user
   }
 
   /** @internal Labels the writes that follow, for `failWrites`. */

@@ -5,6 +5,7 @@ interface Internals {
   addSuccessor(next: Room): void
   countDraft(change: number): void
   endWrites(error?: ConclaveError): void
+  expectUser(user: string): void
   failWrites(error: ConclaveError, matches: (tokenKeys: unknown[]) => boolean): void
   holdWrites(on: boolean): void
   setAuthor(tokenKeys: unknown[]): void

@@ -9,8 +9,6 @@ import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js
 /** How long the token function may take when it is asked who the user is. */
 const tokenTimeout = 10_000
 const tokenRetryDelay = 2_000
-/** Only servers that check no tokens accept this. With no token at all, a reloaded page could resume anybody's peer. */
-const invalidToken = 'none'
 
 /**
  * A room that follows the props of a provider. It opens no socket before the first `update`, so a render may create
@@ -75,7 +73,7 @@ export class ManagedRoom {
     authorsOf(this.room).setTokenKey(request.tokenKey)
     if (request.user === null) {
       internals(this.room).endWrites(new ConclaveError('unauthenticated', 'nobody is logged in: tokenUser is empty'))
-    }
+    } else if (request.user !== undefined) internals(this.room).expectUser(request.user)
     this.predecessors = new Predecessors(this.room)
     internals(this.room).setGate(() => {
       const reason = this.waitForUser() ?? this.predecessors.connectAll()
@@ -286,8 +284,8 @@ export class ManagedRoom {
     // The app may have logged out while its function was running.
     if (typeof token === 'function' && typeof this.request.options.token !== 'function') return this.nextToken()
     this.requireOwnUser(next)
-    if (this.knowsUser && typeof token === 'function' && userOf(next) === undefined) return invalidToken
     // The room itself rejects a result that is no token.
+    if (this.knowsUser && userOf(next) === undefined) return next!
     if (next && typeof next === 'string') {
       // The app may have logged in as somebody else in the meantime. Only a mounted provider's room follows that.
       const isCurrent = checks === this.tokenChecks
