@@ -151,10 +151,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Di - (steady - last.Ni) : 0;
+  const gap = last ? wall - last.Vi - (steady - last.Bi) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Di: wall,
-    Ni: steady
+    Vi: wall,
+    Bi: steady
   }, steady + slept;
 }
 
@@ -353,7 +353,7 @@ function refuseLate() {
 
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.ns || call.Cr;
+  const staysApart = call => call.ns || call.Er;
   const end = waiting.findIndex((c, i) => i > 0 && (c.R !== first.R || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
@@ -363,7 +363,7 @@ function pack(waiting, packing) {
     calls = flight.y;
     const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Fs + (first?.R?.length ?? 0);
     const length = 2 * body.then.length > calls.length && packing.Ne || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.jr);
+    const fits = Math.min(length / JSON.stringify(body).length, tx.Tr);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -378,16 +378,16 @@ function runAll(calls, packing) {
   };
   for (const call of calls) {
     const {length} = flight.y;
-    const mayBeFinal = packing.Tr && call.et > 0 && (!length || flight.Dt);
+    const mayBeFinal = packing.Rr && call.et > 0 && (!length || flight.Dt);
     if (flight.B.size >= 100 || flight.Dt && !mayBeFinal) break;
     const tx = flight.Dt ? new Transaction(packing.h) : flight.B;
     const before2 = tx.F.length;
     const run = call.J ? {} : packing.i(tx, call);
     const isFinal = mayBeFinal && !tx.Ce().then.length;
     if (flight.Dt && !isFinal) break;
-    const mustSplit = tx.xr || tx.ti && packing.Bs();
-    const mustWait = !isFinal && call.et > (packing.Er ? 0 : 1) && tx.Sr;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.Rr(), runAll(flight.y, packing);
+    const mustSplit = tx.Pr || tx.ti && packing.Bs();
+    const mustWait = !isFinal && call.et > (packing._r ? 0 : 1) && tx.jr;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.Mr(), runAll(flight.y, packing);
     if (packing.tt(tx, call, run), flight.y.push(call), flight.results.push(run.P), 
     flight.Ft.push(call.J ? [] : [ ...tx.I, ...tx.F.slice(before2) ]), isFinal && (flight.Dt = !0, 
     flight.B = new Transaction(packing.h)), mustSplit) break;
@@ -443,7 +443,7 @@ function afterRefusalOfOne(flight, open, e, {N: retries, st: company}) {
     Nt: repeated,
     cause: "neighbour",
     ai: bad.length || isTooLarge ? [] : repeated,
-    _r: repeated.filter(c => c.me && "step" === e.details.reason),
+    $r: repeated.filter(c => c.me && "step" === e.details.reason),
     A: {
       N: retries,
       st: company
@@ -475,7 +475,7 @@ function condemned(flight, e) {
 
 async function loadOlder(core, topic, limit = core.watch.$e.messages) {
   const older = core.t.le.get(topic);
-  older && await (older._i ?? (older._i = loadPage(core, topic, older, limit)));
+  older && await (older.Mi ?? (older.Mi = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
@@ -487,9 +487,9 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older._i = older.Ts = void 0, e;
+    throw older.Mi = older.Ts = void 0, e;
   });
-  older._i = older.Ts = void 0;
+  older.Mi = older.Ts = void 0;
   const {t: replica} = core;
   if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
@@ -584,7 +584,7 @@ function watchPage(room, core, self) {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.or, {
+  }), addEventListener("offline", connection.hr, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
@@ -642,7 +642,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Kr: warned2} = core;
+  const {Ir: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -665,7 +665,7 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Gi: given => id = given
+      Xi: given => id = given
     };
     connection.request({
       ...scope,
@@ -721,7 +721,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.kr(under(prefix)), freeze(list(prefix)));
+  const entries = prefix => (tx.xr(under(prefix)), freeze(list(prefix)));
   const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Yn(operation(verb, operand, options)));
   return [ new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
@@ -767,7 +767,7 @@ function refusePromise(returned) {
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const {timeout: timeout2 = 1e4} = options;
-  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Hr(), timeout2);
+  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Qr(), timeout2);
   try {
     return await room.ready;
   } finally {
@@ -854,10 +854,10 @@ var Liveness = class {
   }
   We(timeout2) {
     const leavesAt = now() + this.ft.us();
-    this.H === 1 / 0 && (this.ye = leavesAt + this.cs, this.ft.Vi()), this.H = Math.min(this.H, leavesAt + timeout2), 
+    this.H === 1 / 0 && (this.ye = leavesAt + this.cs, this.ft.zi()), this.H = Math.min(this.H, leavesAt + timeout2), 
     this.pt(Math.min(this.ye, this.H));
   }
-  Bi() {
+  Ji() {
     this.xn = this.Pn + 1, this.Sn = now();
   }
   pt(time) {
@@ -866,8 +866,8 @@ var Liveness = class {
   C() {
     const {os: heardAt, ft: watched} = this;
     const time = now();
-    if (this.Ke = 1 / 0, time >= this.H) return watched.zi();
-    if (time >= this.ye && (this.ye = 1 / 0, this.as = watched.Ji()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
+    if (this.Ke = 1 / 0, time >= this.H) return watched.Ui();
+    if (time >= this.ye && (this.ye = 1 / 0, this.as = watched.Hi()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
     const pingAt = Math.min(Math.max(heardAt, watched.fs()) + this.cs, heardAt + this.rs + 1e3);
     time >= pingAt ? this.We(5e3) : this.pt(pingAt);
   }
@@ -906,7 +906,7 @@ var Requests = class {
       });
     });
   }
-  Ui() {
+  Gi() {
     for (const r of this.x) r.c && "acquire" === r.Q.do && this.vt({
       do: "cancel",
       request: r.c.id
@@ -918,7 +918,7 @@ var Requests = class {
       ...body
     }), e => this.L.k(e));
   }
-  Hi() {
+  Qi() {
     this.yt = void 0, this.mt = 8;
     const order = r => r.c?.id ?? this.ms + 1;
     for (const r of [ ...this.x ].sort((a, b) => order(a) - order(b))) this.Ie(r);
@@ -933,14 +933,14 @@ var Requests = class {
           ...r.Q
         }),
         En: 0
-      }, r.Gi?.(id);
+      }, r.Xi?.(id);
     }
     r.S = now(), this.K(r.c.gs, e => this.x.delete(r) && r.reject(e));
   }
   K(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  Qi(frame) {
+  Yi(frame) {
     const r = [ ...this.x ].find(r2 => r2.c?.id === frame.id);
     if (r) if (frame.waiting) r.S = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
@@ -1002,7 +1002,7 @@ var Tokens = class {
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return this.Be = tokenUser(token) ?? this.Be, this.bs ?? (this.bs = this.Be), token?.trim();
   }
-  Xi() {
+  Zi() {
     const isOtherUser = this.bs !== this.Be;
     return this.bs = this.Be, this.Ve = this.vs = !1, isOtherUser;
   }
@@ -1020,11 +1020,11 @@ var Connection = class {
     this.options = options, this.V = handler, this.status = "connecting", this.client = randomId(), 
     this.Je = 0, this.ge = Date.now() - now(), this.G = 1 / 0, this._ = 0, this.ws = 0, 
     this.wt = 0, this.Mn = !0, this.An = now(), this.ks = /* @__PURE__ */ new Set, this.Ot = !1, 
-    this.or = () => {
+    this.hr = () => {
       "connected" === this.status && this.be(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.ar) || this.Ss();
+      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.cr) || this.Ss();
     }, this.ze = new Tokens(options.token), this.O = new Requests({
       gt: () => "connected" === this.status,
       send: text => this.send(text),
@@ -1035,9 +1035,9 @@ var Connection = class {
       G: () => this.G,
       fs: () => this.O.fs(),
       us: () => this.O.us(),
-      Vi: () => this.Ln(0),
-      Ji: () => this.race(this.ve + 1, socket => this.Yi(socket)),
-      zi: () => this.be()
+      zi: () => this.Ln(0),
+      Hi: () => this.race(this.ve + 1, socket => this.er(socket)),
+      Ui: () => this.be()
     }), this.ve = Math.floor(Math.random() * options.servers.length), this.qn = setInterval(() => this.C(), 1e3), 
     queueMicrotask(() => {
       this.xt();
@@ -1062,7 +1062,7 @@ var Connection = class {
     }
   }
   Kn(server) {
-    const {Zi: room, servers} = this.options;
+    const {tr: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   async xt(opened) {
@@ -1110,9 +1110,9 @@ var Connection = class {
       cache: "no-store"
     }) : void 0);
   }
-  Yi(socket) {
+  er(socket) {
     if (this.Ot) return socket.close(4e3);
-    this.X.Bi(), this.f(), this.xt(socket), this.Dn(unavailable("the server has stopped responding"));
+    this.X.Ji(), this.f(), this.xt(socket), this.Dn(unavailable("the server has stopped responding"));
   }
   Fn(token) {
     const {options, client, resume} = this;
@@ -1146,7 +1146,7 @@ var Connection = class {
         this.V.Os(), this.X.Cn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.V.er(frame) : frame.id === this.hello?.id ? this.tr(frame) : this.O.Qi(frame), 
+          void 0 === frame.id ? this.V.sr(frame) : frame.id === this.hello?.id ? this.nr(frame) : this.O.Yi(frame), 
           frame.rev && (this.ws = 0);
         } catch (e2) {
           this.xs(e2);
@@ -1162,11 +1162,11 @@ var Connection = class {
   after(ms, f) {
     clearTimeout(this.kt), this.kt = setTimeout(f, ms);
   }
-  tr(frame) {
-    if (clearTimeout(this.kt), frame.error) return this.sr(fromWire(frame.error));
-    if (this.hello = void 0, this.ze.Xi()) {
+  nr(frame) {
+    if (clearTimeout(this.kt), frame.error) return this.ir(fromWire(frame.error));
+    if (this.hello = void 0, this.ze.Zi()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.V.nr(e), this.O.f(() => !0, mayBeApplied(e));
+      this.V.rr(e), this.O.f(() => !0, mayBeApplied(e));
     }
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
@@ -1179,7 +1179,7 @@ var Connection = class {
       session: ok.session,
       ...asPeer
     } : void 0, this.X.ls(ok.ping_ms ?? 2e4), this._ = 0, this.he = void 0, this.status = "connected", 
-    this.O.Hi(), this.Nn(ok.now, this.Je, 5), this.V.ir(ok, anew), this.V.status("connected");
+    this.O.Qi(), this.Nn(ok.now, this.Je, 5), this.V.or(ok, anew), this.V.status("connected");
   }
   Nn(time, sentAt, more) {
     if (!time) return;
@@ -1196,11 +1196,11 @@ var Connection = class {
       once: !0
     }).then(ok => this.Nn(ok.now, sentAt, more), () => {});
   }
-  sr(e) {
+  ir(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.O.f(() => !0, sessionEnded), this.V.rr(sessionEnded), this.Ss();
+    this.O.f(() => !0, sessionEnded), this.V.ar(sessionEnded), this.Ss();
     const error = "unauthenticated" === e.code ? this.ze.Fe(e) : e;
     if (!error) return this.Ss();
     const mayBeBack = "call" === e.details.action && !resume && this._ < 7;
@@ -1231,7 +1231,7 @@ var Connection = class {
   Ss() {
     this.f(), this.xt();
   }
-  get ar() {
+  get cr() {
     return !!this.i?.signal.aborted;
   }
   C() {
@@ -1287,7 +1287,7 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.E = changed, this.lr = isDetached, this.ke = !1, this.grace = 15e3, 
+    this.s = connection, this.E = changed, this.ur = isDetached, this.ke = !1, this.grace = 15e3, 
     this.w = 0, this.St = -1 / 0, this.Ue = -1 / 0, this.ce = 1 / 0, this.Y = /* @__PURE__ */ new Map, 
     this.T = !1;
   }
@@ -1295,12 +1295,12 @@ var Lease = class {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get He() {
-    return this.ke || now() >= this.w && !this.hr;
+    return this.ke || now() >= this.w && !this.lr;
   }
-  get hr() {
+  get lr() {
     return this.Ue <= this.St && this.s.hs;
   }
-  cr(sentAt) {
+  dr(sentAt) {
     return now() - sentAt < this.Pt / 2;
   }
   get Ps() {
@@ -1314,7 +1314,7 @@ var Lease = class {
     this.Y.delete(name) && this.C();
   }
   Ct(sentAt) {
-    this.T || sentAt <= this.St || this.lr() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
+    this.T || sentAt <= this.St || this.ur() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
     this.js(this.ke && now() >= this.w), this.C());
   }
   ls(helloSentAt, grace = this.grace) {
@@ -1347,7 +1347,7 @@ var Lease = class {
     for (const probe2 of this.Y.values()) this.We(probe2.Q, {
       once: !0
     }).then(valid => {
-      valid || probe2.dr?.(), this.Ct(sentAt);
+      valid || probe2.fr?.(), this.Ct(sentAt);
     }, () => {});
   }
   async We(body, options, unreadable) {
@@ -1410,7 +1410,7 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  ur(last2) {
+  pr(last2) {
     for (const [topic, list] of this.Z) list.length === last2 && this.le.set(topic, {
       before: list[0].id
     });
@@ -1419,7 +1419,7 @@ var Replica = class {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.fr(at, e);
+      return this.mr(at, e);
 
      case "message":
       return void (e.id && this.Z.set(e.topic, [ ...this.Tt(e.topic), keptMessage(e) ]));
@@ -1431,7 +1431,7 @@ var Replica = class {
       return void this.entries.delete(at);
 
      case "lock":
-      return this.pr(at, e);
+      return this.yr(at, e);
 
      case "session":
       return this.Z.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
@@ -1440,14 +1440,14 @@ var Replica = class {
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  fr(at, e) {
+  mr(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
   Tt(topic) {
     return this.Z.get(topic) ?? none;
   }
-  pr(at, e) {
+  yr(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -1608,7 +1608,7 @@ var KeyDraft = class {
     this.read = !1, this.Mt = !1, this.Xe = !1, this.$t = !1, this.Qn = !1, this.de = [], 
     this.Ye = 0, this.Se = !1, this.At = !1;
   }
-  mr() {
+  gr() {
     const {entry, l: draft, value, r: written, Pe: writtenBefore, options, fence} = this;
     const {ee: predicted, Ye: computations, Se: expectsRefusal} = this;
     return draft?.Et(), value?.Et(), () => {
@@ -1631,7 +1631,7 @@ var KeyDraft = class {
     return "remove" === own.do && checkRemoval(own, this.qs), 1 === this.de.push(op) && (this.Xn = this.Ls()), 
     this.Ye++, op;
   }
-  get yr() {
+  get vr() {
     return this.Ye && this.Ye * byteLength(JSON.stringify([ this.P() ]));
   }
   Ks() {
@@ -1655,7 +1655,7 @@ var KeyDraft = class {
     }
     return this.value?.value;
   }
-  gr() {
+  br() {
     return this.te(), this.entry && !this.r && (this.$t = !0), this.exists;
   }
   set(value, options) {
@@ -1687,7 +1687,7 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get vr() {
+  get wr() {
     if ("set" === this.r) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
   Ws(peer, self = peer) {
@@ -1711,14 +1711,14 @@ var KeyDraft = class {
     const value = this.r || this.Zn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  br(ifs) {
+  kr(ifs) {
     const entry = this.entry;
     return !entry.rev || !(!this.Mt || this.Qn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
   Ce(ifs, then, peeks, absentLeft) {
     const {entry, l: draft, options, fence, r: written, Zn: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.br(ifs) ? {
+    const unchanged = entry ? this.kr(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1794,7 +1794,7 @@ var _Transaction = class _Transaction {
   constructor(base) {
     this.h = base, this.je = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
     this.F = [], this.Lt = /* @__PURE__ */ new Map, this.Te = /* @__PURE__ */ new Map, 
-    this.M = /* @__PURE__ */ new Map, this.Is = [], this.ei = 0, this.wr = /* @__PURE__ */ new Map, 
+    this.M = /* @__PURE__ */ new Map, this.Is = [], this.ei = 0, this.Or = /* @__PURE__ */ new Map, 
     this.ti = !1, this.Fs = 0;
   }
   key(at, fence) {
@@ -1802,7 +1802,7 @@ var _Transaction = class _Transaction {
     const isNew = !this.I.has(id);
     isNew && this.M.set(id, this.Kt(at)), this.I.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.D(at), this.h.Wt(at), this));
-    return isNew && this.Is.push(k.mr()), k.fence = fence ?? k.fence, k;
+    return isNew && this.Is.push(k.gr()), k.fence = fence ?? k.fence, k;
   }
   Kt(at) {
     const id = placeId(at);
@@ -1816,7 +1816,7 @@ var _Transaction = class _Transaction {
     const key = this.key(at);
     return key.te(), key.Xe = this.je = !0, freeze(this.Kt(at));
   }
-  kr(at) {
+  xr(at) {
     this.je = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.te();
     const entries = this.h.It(at);
@@ -1852,7 +1852,7 @@ var _Transaction = class _Transaction {
     try {
       const result = call(this);
       for (const id of this.I) this.keys.get(id).W(this.F.length > length);
-      return this.Or(), result;
+      return this.Sr(), result;
     } catch (e) {
       for (const undo of this.Is) undo();
       throw this.F.length = length, this.Te = cleared, e;
@@ -1860,8 +1860,8 @@ var _Transaction = class _Transaction {
       _Transaction.j = !1;
     }
   }
-  Or() {
-    const {wr: created} = this;
+  Sr() {
+    const {Or: created} = this;
     const keys = [ ...this.I ].filter(id => void 0 === this.M.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
     this.ti || (this.ti = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
     for (const {u: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
@@ -1872,13 +1872,13 @@ var _Transaction = class _Transaction {
   get Vs() {
     return this.Lt.size + this.Te.size;
   }
-  get xr() {
+  get Pr() {
     return [ ...this.keys.values() ].some(k => k.At);
   }
-  get Sr() {
+  get jr() {
     return this.F.length === this.ei && [ ...this.I ].every(id => equal(this.M.get(id), this.keys.get(id).P()));
   }
-  Pr() {
+  Cr() {
     const {h: base, keys} = this;
     return {
       Wt: at => base.Wt(at),
@@ -1903,8 +1903,8 @@ var _Transaction = class _Transaction {
   get ni() {
     return this.h.z?.includes("sums_only");
   }
-  get jr() {
-    return (this.ni ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.yr, 0);
+  get Tr() {
+    return (this.ni ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.vr, 0);
   }
   Ce() {
     const ifs = [ ...this.Lt.values() ];
@@ -1991,7 +1991,8 @@ var Writer = class {
     this.h = base, this.q = link, this.d = [], this.Ee = [], this.Re = !1, this.ue = !1, 
     this.A = {
       N: 0
-    }, this.Js = 0, this.it = 0, this.ci = [], this.Vt = 0, this.zs = call => {
+    }, this.Js = 0, this.it = 0, this.ci = [], this.Vt = 0, this.li = /* @__PURE__ */ new Set, 
+    this.zs = call => {
       const tx = new Transaction(this.h);
       this.i(tx, call);
       const body = tx.Ce();
@@ -1999,7 +2000,7 @@ var Writer = class {
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get li() {
+  get di() {
     return this.ue;
   }
   get re() {
@@ -2039,13 +2040,13 @@ var Writer = class {
     }, e => this.q.k(e));
   }
   Gs(change) {
-    this.Vt += change, this.q.Mr?.();
+    this.Vt += change, this.q.Ar?.();
   }
   i(tx, call) {
     this.j = tx;
     const run = part => tx.Ns(() => {
       const result = part(tx);
-      if (call.di?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.ui?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
@@ -2082,7 +2083,7 @@ var Writer = class {
     const isReady = this.q.Ys();
     if (isReady || (this.nt = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.rt(this.Re)) : void (this.ue || this._e || (this.ue = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.$r || this.A.st && this.Se(call);
+      const isWary = call => call?.qr || this.A.st && this.Se(call);
       for (;this.Ee.length < 32 && isWary(this.d[0]); ) this.Zs(!0);
       this.Ee.length || this.Zs();
     })));
@@ -2098,14 +2099,14 @@ var Writer = class {
   async Zs(expectsRefusal) {
     const {Ee: flights, A: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.st), {
-      h: !expectsRefusal && flights[flights.length - 1]?.B.Pr() || this.h,
-      Tr: !flights.length,
-      Er: pace.N > 0,
+      h: !expectsRefusal && flights[flights.length - 1]?.B.Cr() || this.h,
+      Rr: !flights.length,
+      _r: pace.N > 0,
       Ne: this.Re ? void 0 : this.q.Ne?.(),
       i: (tx, call) => this.i(tx, call),
       tt: (tx, call, run) => this.tt(tx, call, run),
       Bs: () => this.Bs(),
-      Rr: () => {
+      Mr: () => {
         this.it++;
       }
     });
@@ -2116,12 +2117,13 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.en = !0, flights.every(f => f.en) && this.Ar();
+    flight.en = !0, flights.every(f => f.en) && this.Lr();
   }
   Bs() {
     const {it: splits, d: unsent} = this;
+    const hasTime = call => call.w > performance.now() + 5e3;
     const isEndless = !unsent[0].b && !this.Re;
-    return splits < 10 || isEndless && splits < 200 && unsent.every(call => call.w > performance.now() + 5e3);
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.li ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
     const {y: calls, B: tx, Ft: uses, results} = flight;
@@ -2147,7 +2149,7 @@ var Writer = class {
       tx.Fs && !calls[0].se && this.q.k(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
-  Ar() {
+  Lr() {
     const flights = this.Ee.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
@@ -2165,7 +2167,7 @@ var Writer = class {
     }
     this.ue = !1;
     const wentAsShown = flights.every(f => !f.error && f.y.every(c => c.optimistic));
-    this.q.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.ui) && this.Hs(), 
+    this.q.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.fi) && this.Hs(), 
     this.fe(), this.zt();
   }
   Fe(flight, e, later) {
@@ -2176,16 +2178,16 @@ var Writer = class {
     }, e, this.A, this.Js);
     const {Nt: repeated, cause} = verdict;
     this.A = verdict.A, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.di = later.concat(c.di ?? []);
+    for (const c of repeated) c.ui = later.concat(c.ui ?? []);
     for (const [calls, error] of verdict._) this.U(calls, error);
-    flight.fi && this.U(repeated, flight.fi);
-    for (const c of verdict.ai ?? []) c.Cr = !0;
-    for (const c of verdict._r ?? []) c.$r = !0;
+    flight.pi && this.U(repeated, flight.pi);
+    for (const c of verdict.ai ?? []) c.Er = !0;
+    for (const c of verdict.$r ?? []) c.qr = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.et++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.ui = !0;
-    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.qr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    if (cause && "retry" !== cause) for (const c of this.d) c.fi = !0;
+    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Kr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  qr(wait) {
+  Kr(wait) {
     const {N: retries} = this.A;
     !wait && retries <= 3 || (clearTimeout(this._e), this._e = setTimeout(() => {
       this._e = void 0, this.fe();
@@ -2203,7 +2205,7 @@ var Writer = class {
     const isHealthy = this.q.Ys();
     this.U(this.c.filter(due).filter(c => {
       const left = c.w + 2e3 - performance.now();
-      return !(!c.J && c.ui && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Hs(), left), 
+      return !(!c.J && c.fi && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Hs(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.d.filter(due);
@@ -2211,7 +2213,7 @@ var Writer = class {
     this.U(waiting, notApplied()), this.Xs());
   }
   f(e, matches2) {
-    for (const flight of this.Ee) flight.fi = e;
+    for (const flight of this.Ee) flight.pi = e;
     this.tn(e, matches2);
   }
   tn(e, matches2 = () => !0) {
@@ -2221,7 +2223,7 @@ var Writer = class {
     this.T = e, clearTimeout(this._e), this._e = void 0, this.U(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
     this.tn(e);
   }
-  Lr() {
+  Wr() {
     return new Promise(done => {
       this.ci.push(done), this.zt();
     });
@@ -2235,10 +2237,10 @@ var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
     super(), this.watch = watch, this.Wt = defaultAt, this.defaultDeadline = defaultDeadline, 
     this.t = new Replica, this.ne = /* @__PURE__ */ new Map, this.nn = new WeakCache, 
-    this.rn = /* @__PURE__ */ new Map, this.pi = new WeakCache, this.mi = /* @__PURE__ */ new WeakSet, 
-    this.yi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
-    this.node = "", this.z = [], this.Kr = /* @__PURE__ */ new Set, this.Ht = 0, this.p = /* @__PURE__ */ new Map, 
-    this.ot = /* @__PURE__ */ new Map, this.vi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
+    this.rn = /* @__PURE__ */ new Map, this.mi = new WeakCache, this.yi = /* @__PURE__ */ new WeakSet, 
+    this.gi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
+    this.node = "", this.z = [], this.Ir = /* @__PURE__ */ new Set, this.Ht = 0, this.p = /* @__PURE__ */ new Map, 
+    this.ot = /* @__PURE__ */ new Map, this.bi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
     this.ct = {}, this.n = new Writer(this, {
       Ne: () => this.s.O.Ne(),
       send: async body => {
@@ -2263,7 +2265,7 @@ var Core = class extends Emitter {
       },
       Ys: () => "connected" === this.s?.status && this.ie && !this.on,
       k: e => this.k(e),
-      Mr: () => queueMicrotask(() => {
+      Ar: () => queueMicrotask(() => {
         this.Ut !== this.n.Vt > 0 && (this.Ut = !this.Ut, this.a("saving", this.Ut));
       }),
       E: places => this.update(() => {
@@ -2272,7 +2274,7 @@ var Core = class extends Emitter {
       en: keepsShown => this.update(() => {
         this.Gt = !1;
         const ignoresOwn = keepsShown && !!this.self && !this.watch.hn;
-        this.bi(!ignoresOwn, ignoresOwn);
+        this.wi(!ignoresOwn, ignoresOwn);
       })
     }), this.s = new Connection(options, this), this.g = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
@@ -2285,7 +2287,7 @@ var Core = class extends Emitter {
   value(place) {
     return this.p.has(place) ? this.p.get(place) : this.t.entries.get(place)?.value;
   }
-  wi(peer) {
+  ki(peer) {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
@@ -2296,22 +2298,22 @@ var Core = class extends Emitter {
   }
   cn(place) {
     this.ot.has(place) || this.ot.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.ki(place);
+    this.Oi(place);
   }
-  ki(place) {
+  Oi(place) {
     const store2 = storeOf(place);
     this.rn.set(store2, (this.rn.get(store2) ?? 0) + 1);
-    for (const length of this.yi) this.mi.delete(this.pi.get(place.slice(0, length)));
+    for (const length of this.gi) this.yi.delete(this.mi.get(place.slice(0, length)));
   }
   update(change) {
-    this.vi++;
+    this.bi++;
     try {
       change();
     } finally {
-      --this.vi || this.Wr();
+      --this.bi || this.Fr();
     }
   }
-  Wr() {
+  Fr() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
     for (const [place, [old, entry]] of this.ot) {
@@ -2319,7 +2321,7 @@ var Core = class extends Emitter {
       const value = reuse(old, fresh);
       value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.ki(place);
+      this.Oi(place);
     }
     const touched = [ ...this.ot.keys() ];
     this.ot.clear();
@@ -2330,7 +2332,7 @@ var Core = class extends Emitter {
     for (const s of stores) this.a(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
   }
-  Oi(what) {
+  xi(what) {
     if ("connected" !== this.s.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
@@ -2348,18 +2350,18 @@ var Core = class extends Emitter {
   rev() {
     return !this.ie || this.self && !this.s.resume?.peer ? void 0 : this.an;
   }
-  ir(ok, anew) {
+  or(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.gi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
+    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.vi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
     this.Ht++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.k(this.Yt("kept_messages")), 
     ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.k(this.Yt("lasting, grace and linger")), 
-    anew && before2 && (this.ct.newPeer = !0, this.Ir(before2), this.a("locks lost")), 
+    anew && before2 && (this.ct.newPeer = !0, this.Dr(before2), this.a("locks lost")), 
     !before2 && ok.peer || !this.ct.newSession || this.n.f(sessionEnded, c => c.oi), 
     ok.stream_resumed || (this.ie = !1, this.ht.push({
       reset: "reconnected"
-    })), this.Gt = this.n.li, this.g.ls(this.s.Je, ok.grace_ms), this.xi(ok.rights);
+    })), this.Gt = this.n.di, this.g.ls(this.s.Je, ok.grace_ms), this.Si(ok.rights);
   }
-  Ir(before2) {
+  Dr(before2) {
     const {peers} = this.t;
     const old = peers.get(before2);
     old && this.self && (this.sn = before2, peers.delete(before2), peers.set(this.self, {
@@ -2368,20 +2370,20 @@ var Core = class extends Emitter {
       state: "attached"
     }), this.a("peers"));
   }
-  xi(rights) {
+  Si(rights) {
     this.rights = rights, this.a("rights");
   }
   Os() {
     this.g.Os();
   }
-  rr(e) {
+  ar(e) {
     this.ct.newSession = !0, this.g.end(), this.n.f(e), this.ie = !1, this.ht = [], 
     this.Gt = !1;
   }
-  nr(e) {
+  rr(e) {
     this.n.f(e);
   }
-  Si() {
+  Pi() {
     if (this.self) return;
     const {session} = this.t;
     const before2 = this.s.resume?.session;
@@ -2400,22 +2402,22 @@ var Core = class extends Emitter {
       }
     }), this.n.fe();
   }
-  er(frame) {
-    if (frame.rights) return this.xi(frame.rights);
+  sr(frame) {
+    if (frame.rights) return this.Si(frame.rights);
     if (frame.tally) return this.a("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.k(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.a("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
     this.ht.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.an = frame.rev, 
-    frame.snapshot && (this.ie = !0)), this.update(() => this.bi()), frame.snapshot && this.ie && (this.a("complete"), 
+    frame.snapshot && (this.ie = !0)), this.update(() => this.wi()), frame.snapshot && this.ie && (this.a("complete"), 
     this.n.fe());
   }
-  Fr(frame) {
-    return !!this.n.li && (this.Gt || this.watch.hn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Nr(frame) {
+    return !!this.n.di && (this.Gt || this.watch.hn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  bi(below, ignoresOwn) {
+  wi(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.ht[0]) && !this.Fr(frame); ) this.ht.shift(), below = this.Cs(frame, ignoresOwn) || below;
+    for (;(frame = this.ht[0]) && !this.Nr(frame); ) this.ht.shift(), below = this.Cs(frame, ignoresOwn) || below;
     below && this.n.Xs();
   }
   Cs(frame, ignoresOwn) {
@@ -2427,7 +2429,7 @@ var Core = class extends Emitter {
         for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.cn(at);
         const own = this.t.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.t = next, 
-        this.sn = void 0, next.ur(this.gi), this.Ht++, this.Si(), this.a("replaced", frame.rev), 
+        this.sn = void 0, next.pr(this.vi), this.Ht++, this.Pi(), this.a("replaced", frame.rev), 
         this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2444,7 +2446,7 @@ var Core = class extends Emitter {
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && (this.Si(), 
+    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && (this.Pi(), 
     this.a("session")), "peer" === e.type && this.a("peers", e.state), "lock" === e.type && this.a("locks", e), 
     "message_deleted" !== e.type && this.a("event", e, entriesBefore[i]);
     return below;
@@ -2480,35 +2482,35 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.Ae = /* @__PURE__ */ new Map, this.qe = /* @__PURE__ */ new Map, 
-    this.Pi = 0, this.ln = 0, core.o("locks lost", () => this.ji(notInRoom)), core.o("freeze", () => {
-      this.Ae.size && (this.ln++, core.s.O.Ui(), core.s.be());
+    this.ji = 0, this.ln = 0, core.o("locks lost", () => this.Ci(notInRoom)), core.o("freeze", () => {
+      this.Ae.size && (this.ln++, core.s.O.Gi(), core.s.be());
     }), core.o("lease", () => {
       const {status} = core.s;
-      core.g.He && this.ji("closed" === status || core.n.T ? notInRoom : unconfirmed);
+      core.g.He && this.Ci("closed" === status || core.n.T ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
       const held = this.qe.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.dn(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this.Pi = rev;
-      for (const [place, held] of this.qe) this.Ci(place, held) && held.dn(gone);
+      this.ji = rev;
+      for (const [place, held] of this.qe) this.Ti(place, held) && held.dn(gone);
       for (const place of core.t.locks.keys()) this.un(place);
     }), core.o("locks", e => e && this.un(placeId(e)));
   }
-  Ti(place, fence) {
+  Ei(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  Ci(place, grant) {
-    return grant.Dr && grant.fence <= this.Pi && !this.Ti(place, grant.fence);
+  Ti(place, grant) {
+    return grant.Vr && grant.fence <= this.ji && !this.Ei(place, grant.fence);
   }
-  ji(why) {
+  Ci(why) {
     for (const h of this.qe.values()) h.dn(why);
   }
   un(place) {
     const {t: replica, self} = this.e;
     const stray = !this.Ae.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Ei(place, this.release(place, stray.fence));
+    stray && this.Ri(place, this.release(place, stray.fence));
   }
-  async Ei(place, turn) {
+  async Ri(place, turn) {
     this.Ae.set(place, turn), await turn, this.Ae.get(place) === turn && this.Ae.delete(place);
   }
   release(place, fence, wasLost) {
@@ -2527,13 +2529,13 @@ var Locks = class {
       ("not_holder" === e.code || writer.T && e !== roomLeft) && wasLost?.();
     });
   }
-  async Ri(at, work, {wait = 1 / 0, signal}, lends) {
+  async _i(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Ae.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Ei(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.Ri(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2549,7 +2551,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.De(() => queued && this.Nr(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.De(() => queued && this.Br(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.re && !signal?.aborted) {
@@ -2562,7 +2564,7 @@ var Locks = class {
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.Ci(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.Ti(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
@@ -2580,7 +2582,7 @@ var Locks = class {
     }
     return this.jt(at, grant, stop, work, release, lends);
   }
-  Nr(at) {
+  Br(at) {
     this.qe.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
@@ -2622,8 +2624,8 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Ps) || !this.Ti(placeId(at), fence);
-    for (;unsure || !lease.cr(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Ps) || !this.Ei(placeId(at), fence);
+    for (;unsure || !lease.dr(sentAt); ) {
       if (signal.aborted) throw timeout;
       if (sentAt = now(), !await lease.We({
         do: "validate",
@@ -2634,7 +2636,7 @@ var Locks = class {
     }
     return lease.Ct(sentAt), {
       fence,
-      Dr: visible
+      Vr: visible
     };
   }
   async jt(at, grant, stop, work, endTurn, lends) {
@@ -2664,7 +2666,7 @@ var Locks = class {
         ...at,
         fence
       },
-      dr: () => lose(gone)
+      fr: () => lose(gone)
     }), core.g.He && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
@@ -2675,7 +2677,7 @@ var Locks = class {
     } catch (e) {
       throw !lends && guard.Me || e;
     } finally {
-      guard.Vr = !0, core.ne.delete(place), await core.Oi(release().then(endTurn));
+      guard.zr = !0, core.ne.delete(place), await core.xi(release().then(endTurn));
     }
     if (!lends && guard.Me) throw guard.Me;
     return result;
@@ -2708,7 +2710,7 @@ var Presence = class {
     return this.list ?? (this.list = this.p());
   }
   p() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.wi(this.e.t.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.ki(this.e.t.peers.get(peer))));
   }
   E() {
     this.list = void 0, this.e.a("presence");
@@ -2759,7 +2761,7 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.i = attempt, this.fn = free, this.Mi = !1, this.Xt = () => {
+    this.e = core, this.at = at, this.i = attempt, this.fn = free, this.$i = !1, this.Xt = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
@@ -2769,10 +2771,10 @@ var Claim = class {
           ...at
         },
         Ge: () => this.Ge,
-        Gr: this
+        Xr: this
       }) : core.g.f(name);
     }, this.getState = () => {
-      const holder = this.$i(this.e.D(this.at));
+      const holder = this.Ai(this.e.D(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
       const now2 = mine && (this.e.g.He || this.Ge <= 0) ? free : {
         mine,
@@ -2789,7 +2791,7 @@ var Claim = class {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Ws(self.peer);
-        const holder = this.$i(key.entry);
+        const holder = this.Ai(key.entry);
         return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.mn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
         {
           mine: !0,
@@ -2813,7 +2815,7 @@ var Claim = class {
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Jr(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Hr(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.o(topic, tell));
@@ -2837,7 +2839,7 @@ var Claim = class {
   count() {
     const {e: core, c: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.D(this.at) ?? {};
-    sent && sent.Br !== rev && (this.c = void 0, expiry && expiry !== this.dt?.Ze && by?.peer === core.self && (this.dt = {
+    sent && sent.Jr !== rev && (this.c = void 0, expiry && expiry !== this.dt?.Ze && by?.peer === core.self && (this.dt = {
       Ze: expiry,
       w: sent.S + .999 * (Date.parse(expiry) - Date.parse(at)),
       es: sent.es
@@ -2846,12 +2848,12 @@ var Claim = class {
   get mn() {
     return this.pn < this.e.s.G + 250;
   }
-  get zr() {
+  get Ur() {
     const {dt: counted} = this;
     return counted && counted.Ze === this.e.D(this.at)?.expires_at ? counted.es - now() : this.pn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.vr ?? (key.exists && !this.mn ? this.zr : 1 / 0);
+    const kept = key.wr ?? (key.exists && !this.mn ? this.Ur : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2866,9 +2868,9 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Jr() {
-    if (this.Mi || !this.self) return;
-    this.Mi = !0;
+  Hr() {
+    if (this.$i || !this.self) return;
+    this.$i = !0;
     const {mine, holder} = this;
     !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Ws(holder.peer, this.e.self) && !this.mn && this.bind(key, key.P()));
   }
@@ -2878,7 +2880,7 @@ var Claim = class {
     let sent;
     const attempt = key => run(key, ttl => {
       key.entry === core.D(at) && (this.c = sent = {
-        Br: key.entry?.rev,
+        Jr: key.entry?.rev,
         S: now(),
         es: now() + ttl
       }, queueMicrotask(this.Xt));
@@ -2893,7 +2895,7 @@ var Claim = class {
   get self() {
     return this.e.t.peers.get(this.e.self ?? "");
   }
-  $i(entry) {
+  Ai(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2951,11 +2953,11 @@ var Watch = class {
   ts(topic) {
     if (!matches(this.$e.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Ai() {
+  qi() {
     if (this.$e.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Ur() {
-    this.Ai(), this.ts("~presence");
+  Gr() {
+    this.qi(), this.ts("~presence");
   }
 };
 
@@ -3002,7 +3004,7 @@ var Store = class _Store {
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Li(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Ki(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3018,14 +3020,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.j) return this.list(prefix).map(item2 => this.Li(item2, "value", item2.key));
-    const {pi: lists, mi: freshLists, yi: prefixLengths} = this.e;
+    if (this.e.n.j) return this.list(prefix).map(item2 => this.Ki(item2, "value", item2.key));
+    const {mi: lists, yi: freshLists, gi: prefixLengths} = this.e;
     const start = placeId({
       store: this.m,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.qi = !0, freshLists.has(old)) return old;
+    if (this.Li = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3077,7 +3079,7 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Li(holder, field, key) {
+  Ki(holder, field, key) {
     const {n: writer} = this.e;
     const tx = writer.j;
     const at = {
@@ -3093,10 +3095,10 @@ var Store = class _Store {
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Ki(`key ${place}`, () => listener(this.get(key)));
+    return this.Wi(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Ki(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.qi && listener()) ];
+    const stops = [ this.Wi(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.Li && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -3106,7 +3108,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Ki(topic, listener) {
+  Wi(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3124,7 +3126,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.K(key, tx => options.absent && tx.gr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.K(key, tx => options.absent && tx.br() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
@@ -3193,7 +3195,7 @@ var Store = class _Store {
   }
   ne() {
     const fences = new Map(this.e.ne);
-    for (const {at, fence, Me: loss, Vr: hasEnded} of this.R ?? []) {
+    for (const {at, fence, Me: loss, zr: hasEnded} of this.R ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3231,10 +3233,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.i(() => locks.Ri(this.Wi(key), run, options, !1));
+    return this.i(() => locks._i(this.Ii(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Ri(this.Wi(key), lock => work(lock), options, !0));
+    return this.i(() => this.locks._i(this.Ii(key), lock => work(lock), options, !0));
   }
   breakLock(key, options) {
     return this.i(async () => {
@@ -3253,7 +3255,7 @@ var Store = class _Store {
       }
     });
   }
-  Wi(key) {
+  Ii(key) {
     const at = this.at(key);
     const isHeld = this.R?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -3292,7 +3294,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      Zi: name,
+      tr: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3303,7 +3305,8 @@ var Room = class extends Store {
       }),
       In: token => {
         const saved = savedFor(token);
-        return saved && !equal(saved.self, self) && core.a("self differs"), saved?.resume;
+        if (!saved?.user || saved.user === (this.Fi ?? saved.user)) return saved && !equal(saved.self, self) && core.a("self differs"), 
+        saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
@@ -3314,7 +3317,7 @@ var Room = class extends Store {
     }), this.bn = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
     }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Jt = void 0)), 
-    this.wn = watchPage(name, core, self), core.o("self differs", () => this.Ii({
+    this.wn = watchPage(name, core, self), core.o("self differs", () => this.Di({
       name: "",
       data: null,
       ...this.kn
@@ -3338,14 +3341,20 @@ var Room = class extends Store {
   holdWrites(on) {
     this.e.on = on, this.e.n.fe();
   }
+  addSuccessor(next) {
+    this.e.n.li.add(next.e.n);
+  }
+  expectUser(user) {
+    this.Fi = user;
+  }
   setAuthor(author) {
     this.e.n.Bt = author;
   }
   failWrites(error, matches2) {
     this.e.n.tn(error, call => !call.pe && matches2(call.Bt));
   }
-  endWrites() {
-    this.e.n.T = roomLeft;
+  endWrites(error = roomLeft) {
+    this.e.n.T = error;
   }
   onSaving(listener) {
     return this.e.o("saving", listener);
@@ -3372,22 +3381,22 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Fi().peers;
+    return this.Ni().peers;
   }
   get others() {
-    return this.e.watch.Ai(), this.Fi().others;
+    return this.e.watch.qi(), this.Ni().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.t.peers.size;
   }
-  Fi() {
+  Ni() {
     const {Ht: version, t: replica} = this.e;
     if (this.vn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
       this.vn = {
         version,
         peers,
-        others: peers.filter(p => this.e.wi(p))
+        others: peers.filter(p => this.e.ki(p))
       };
     }
     return this.vn;
@@ -3415,9 +3424,9 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.i(() => this.Ii(self));
+    return this.i(() => this.Di(self));
   }
-  async Ii(self) {
+  async Di(self) {
     const own = copy(self, "self");
     Object.assign(this.kn, own), await ask(this.e, {
       ...own,
@@ -3534,18 +3543,18 @@ var Room = class extends Store {
     this.bn.set(value);
   }
   get presence() {
-    return this.e.watch.Ur(), this.bn.others;
+    return this.e.watch.Gr(), this.bn.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
-  Hr() {
+  Qr() {
     const {s: connection} = this.e;
     connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options.servers)), 
     this.wn();
   }
   async leave() {
-    this.endWrites(), await this.e.Oi(this.e.n.Lr()), this.e.g.end(!0), this.wn(), await this.e.s.leave();
+    this.endWrites(), await this.e.xi(this.e.n.Wr()), this.e.g.end(!0), this.wn(), await this.e.s.leave();
   }
 };
 

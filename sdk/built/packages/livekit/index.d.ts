@@ -3,13 +3,13 @@
  *
  * @packageDocumentation
  */
-import type { Peer, PeerOf } from '../client/index.js';
+import { type Peer, type PeerOf } from '../client/index.js';
 import { type RoomHooks, type RoomProviderProps } from '../react/index.js';
 import type { Participant } from 'livekit-client';
 import { type JSX } from 'react';
 import type { TokenProps } from './source.js';
 export { DELETE, type RoomType } from '../client/index.js';
-export type ConclaveRoomProps<S extends object> = TokenProps & Omit<RoomProviderProps<S>, 'room' | 'token' | 'name' | 'peerRef' | 'observe'>;
+export type ConclaveRoomProps<S extends object> = TokenProps & Omit<RoomProviderProps<S>, 'room' | 'token' | 'tokenUser' | 'name' | 'peerRef' | 'observe'>;
 /** The hooks of `createRoomHooks`, with a provider that follows a LiveKit call. */
 export interface LiveKitHooks<S extends object> extends Omit<RoomHooks<S>, 'RoomProvider'> {
     /** Joins the room that the token names, for its children. It belongs inside of `LiveKitRoom`. */

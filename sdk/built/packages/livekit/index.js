@@ -1,4 +1,5 @@
 // src/index.tsx
+import { tokenUser } from "../client/index.js";
 import { createRoomHooks } from "../react/index.js";
 import { useMaybeRoomContext, useParticipants } from "@livekit/components-react";
 import { useMemo } from "react";
@@ -192,6 +193,7 @@ function createLiveKitHooks() {
         name: claims.name,
         observe: claims.watches,
         token: move?.next ?? (typeof token === "string" ? token : nextOwn),
+        tokenUser: tokenUser(current),
         tokenKey: grantsOf(current)
       }
     );

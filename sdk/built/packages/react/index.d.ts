@@ -139,8 +139,30 @@ export type RoomProviderProps<S extends object> = RoomOptions<S> & {
     /** Your own id of this person or device: the option `ref` of `joinRoom`. React keeps that name for itself. */
     peerRef?: string;
     /**
-     * If `token` is a function, it is called again whenever this value changes. Pass something that changes with the
-     * user or the role. A new function alone has no effect, because an inline function is new in each render.
+     * The id of the user who is logged in, as your tokens have it: their `user_id` claim, or else `sub`. Writes are saved
+     * as that user, or not at all. Ids are compared as strings.
+     *
+     * Another user's token counts as a failed call of the token function. When this prop changes, the provider rejoins,
+     * and the writes that wait for a connection fail. While it is present but `null` or `undefined`, the provider does
+     * not connect or call the token function, and every write fails.
+     */
+    tokenUser?: string | number | null | undefined;
+    /**
+     * If `token` is a function, it is called again whenever this value changes, for example with the user's role. A new
+     * function alone has no effect, because an inline function is new in each render.
+     *
+     * Without `tokenUser`, the provider also infers from this value who has made a write:
+     *
+     * - After a change, children keep the previous room until the function returns. While that room is connected, their
+     *   writes are saved as its user. Otherwise they wait, and fail if the new token is another user's.
+     * - A user is recognized once a token's user id has matched `tokenKey`, or its beginning up to a space. That user's
+     *   waiting writes then fail rather than go out as the next user's. To recognize users after a reload, a provider
+     *   with `deadline` or `optional` keeps hashes of the last 100 ids in `localStorage`, under `conclave-users`.
+     * - An unrecognized value may be a placeholder such as "loading", so its writes count as those of the room's user,
+     *   with a warning in the console. Do not use a real user id as a placeholder. If people share a device, also pass
+     *   the user's id as React's `key`.
+     * - Only if the value names the user can a provider that is mounted again offline show its earlier room, and an
+     *   `optional` provider that unmounts before its first token save its writes.
      */
     tokenKey?: string | number | boolean | null;
     ref?: never;

@@ -58,6 +58,10 @@ function decode(token) {
   }
 }
 var sameUser = (a, b) => tokenUser(a) === tokenUser(b);
+function userOf(token) {
+  const user = typeof token === "string" ? tokenUser(token) : void 0;
+  return user == null ? void 0 : String(user);
+}
 var textOfKey = (key) => typeof key === "string" || typeof key === "number" ? `${key}` : "";
 function namesUser(tokenKey, token) {
   const user = tokenUser(token);
@@ -150,7 +154,9 @@ var Authors = class {
     this.drafts.delete(reject);
   }
   /** Remembers the token's user, and fails the waiting writes and drafts of other users. */
-  beforeTokenUse(token, { tokenKey, options, optional }) {
+  beforeTokenUse(token, request) {
+    if (request.user !== void 0) return;
+    const { tokenKey, options, optional } = request;
     const user = tokenUser2(token);
     if (typeof user !== "string") return;
     if (namesUser(tokenKey, token)) rememberUser(user, optional || !!options.deadline);
@@ -205,6 +211,7 @@ var Predecessors = class {
     const stops = [old.room.onSaving(follow), old.room.onStatus(follow), this.room.onStatus(follow)];
     globalThis.addEventListener?.("pagehide", hide);
     this.pending.add(old);
+    internals(old.room).addSuccessor(this.room);
     internals(this.room).holdWrites(true);
     queueMicrotask(follow);
   }
@@ -664,7 +671,7 @@ function sameRoom(a, b) {
   return a.room === b.room && servers(a) === servers(b);
 }
 function samePlace(a, b) {
-  return sameRoom(a, b) && a.options.ref === b.options.ref && !a.options.observe === !b.options.observe && sameJSON(a.options.watch, b.options.watch);
+  return sameRoom(a, b) && a.user === b.user && a.options.ref === b.options.ref && !a.options.observe === !b.options.observe && sameJSON(a.options.watch, b.options.watch);
 }
 function sameSettings(a, b) {
   const fixed = ["defaults", "profile", "lasting", "grace", "linger", "keep", "deadline", "heartbeatTimeout"];
@@ -719,18 +726,23 @@ var ManagedRoom = class {
     __publicField(this, "tried");
     /** The `name` and `data` props that the servers were given. */
     __publicField(this, "self");
+    /** The last error about another user's token that the console has shown. */
+    __publicField(this, "reportedMismatch");
     __publicField(this, "syncing", false);
     __publicField(this, "tokenCalls", 0);
     __publicField(this, "tokenChecks", 0);
     __publicField(this, "checkingToken", false);
     /** Resumes the latest call of the room's token function, which waits for `update`. Earlier calls have timed out. */
     __publicField(this, "resume");
-    const { options } = request;
+    const options = request.user === null ? { ...request.options, observe: true } : request.options;
     this.self = { name: options.name, data: options.data };
-    if (typeof options.token === "string") this.token = options.token || void 0;
+    if (typeof options.token === "string" && !this.mismatch(options.token)) this.token = options.token || void 0;
     this.room = openRoom(request.room, { ...options, token: () => this.nextToken() });
     Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
     authorsOf(this.room).setTokenKey(request.tokenKey);
+    if (request.user === null) {
+      internals(this.room).endWrites(new ConclaveError3("unauthenticated", "nobody is logged in: tokenUser is empty"));
+    } else if (request.user !== void 0) internals(this.room).expectUser(request.user);
     this.predecessors = new Predecessors(this.room);
     internals(this.room).setGate(() => {
       const reason = this.waitForUser() ?? this.predecessors.connectAll();
@@ -758,20 +770,29 @@ var ManagedRoom = class {
   serves(request) {
     if (this.left || this.retired || !samePlace(this.request, request)) return false;
     const { token } = request.options;
-    return typeof token === "function" || !this.token || !!token && this.accepts(token);
+    if (typeof token === "function" || !this.token) return true;
+    return !!token && (!!this.mismatch(token) || this.accepts(token));
+  }
+  /** The provider has the prop `tokenUser`, so nothing is inferred from `tokenKey`. */
+  get knowsUser() {
+    return this.request.user !== void 0;
+  }
+  get hasSuccessor() {
+    return this.successors.size > 0;
   }
   /** Reports whether this room and the other one are known to belong to different users. */
   hasOtherUserThan(other) {
+    if (this.knowsUser) return this.request.user !== other.request.user;
     if (this.request.options.ref !== other.request.options.ref) return true;
     return !!other.token && !this.isOwnUser(other.token);
   }
   /** The room has no token yet, and connects when it gets one. */
   get waitsForToken() {
-    return awaitsToken(this.request) && !this.joinsWithoutToken;
+    return this.request.user === null || awaitsToken(this.request) && !this.joinsWithoutToken;
   }
   /** The room needs a token to know its user, and has never had one. */
   get lacksUser() {
-    return !!this.request.options.token && !this.token && !this.ready;
+    return !this.knowsUser && !!this.request.options.token && !this.token && !this.ready;
   }
   /** The app has cleared its `tokenKey`, and has returned no token since. */
   get isLoggedOut() {
@@ -779,8 +800,10 @@ var ManagedRoom = class {
   }
   /** Retires released rooms of the same name as soon as they have waiting writes. Those are sent before this room's. */
   replace(rooms) {
+    if (this.request.user === null) return;
     for (const old of rooms) {
       old.successors.add(this);
+      old.onChange();
       if (!old.room.saving) continue;
       old.retired = true;
       this.predecessors.add({ room: old.room, connect: () => old.connectWith(this.request) });
@@ -790,15 +813,18 @@ var ManagedRoom = class {
   update(request) {
     const { token } = request.options;
     const recheck = this.started && !Object.is(request.tokenKey, this.request.tokenKey);
+    const hadMismatch = this.mismatch(this.request.options.token);
     this.request = request;
+    if (request.user === null) return;
     if (this.waitsForToken && !this.probed) this.probeServers();
     this.started = true;
     this.released = this.orphaned = false;
     this.successors.clear();
     if (typeof token === "function") {
-      this.keyUnconfirmed || (this.keyUnconfirmed = recheck);
+      this.keyUnconfirmed || (this.keyUnconfirmed = recheck && !this.knowsUser);
       if (recheck) void this.checkToken();
-    } else {
+    } else if (!this.reportMismatch(token)) {
+      if (hadMismatch) this.room.wake();
       if (token && this.keyUnconfirmed) authorsOf(this.room).beforeTokenUse(token, request);
       this.tokenChecks++;
       this.unverified = this.checkingToken = this.keyUnconfirmed = false;
@@ -811,6 +837,10 @@ var ManagedRoom = class {
   takeOver(request) {
     this.request = request;
     if (typeof request.options.token !== "function") return;
+    if (this.knowsUser) {
+      if (this.token) void this.checkToken();
+      return;
+    }
     const trustsKey = this.room.status !== "connected" && this.room.saving && namesUser(request.tokenKey, this.token);
     this.unverified = !trustsKey;
     this.keyUnconfirmed || (this.keyUnconfirmed = trustsKey);
@@ -822,6 +852,34 @@ var ManagedRoom = class {
     void this.probe?.leave();
     void this.room.leave();
     this.onChange();
+  }
+  /** Leaves because `tokenUser` has changed. A connected room still sends its writes, as the previous user. */
+  logOut() {
+    const error = new ConclaveError3("unauthenticated", "the user has changed");
+    if (this.room.status !== "connected") internals(this.room).failWrites(error, () => true);
+    this.leave();
+  }
+  /** Returns an error message if a token names another user than `tokenUser`. */
+  mismatch(token) {
+    const { user } = this.request;
+    const named = this.knowsUser ? userOf(token) : void 0;
+    if (named === void 0 || named === user) return void 0;
+    return `the token is for the user ${JSON.stringify(named)}, but tokenUser is ${JSON.stringify(user)}`;
+  }
+  /** Like `mismatch`, and also tells the console, because a page that shows its children has no fallback to do so. */
+  reportMismatch(token) {
+    const message = this.mismatch(token);
+    if (message && message !== this.reportedMismatch) console.error(`Conclave: ${message}`);
+    this.reportedMismatch = message;
+    return message;
+  }
+  /** Throws if a token is another user's. If no provider waits for this room's user to return, its writes fail. */
+  requireOwnUser(token) {
+    const message = this.reportMismatch(token);
+    if (!message) return;
+    const isAwaited = [this, ...this.successors].some((room) => !room.released && room.request.user === this.request.user);
+    if (!isAwaited) this.logOut();
+    throw new Error(message);
   }
   /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
   waitForUser() {
@@ -867,6 +925,8 @@ var ManagedRoom = class {
     const isFirstCall = !this.tokenCalls++;
     const next = typeof token === "function" ? await token() : token || void 0;
     if (typeof token === "function" && typeof this.request.options.token !== "function") return this.nextToken();
+    this.requireOwnUser(next);
+    if (this.knowsUser && userOf(next) === void 0) return next;
     if (next && typeof next === "string") {
       const isCurrent = checks === this.tokenChecks;
       const mayChangeUser = isCurrent && !this.released && !this.checkingToken;
@@ -913,7 +973,13 @@ var ManagedRoom = class {
     this.checkingToken = true;
     const isCurrent = () => check === this.tokenChecks && !this.left;
     let late;
-    const call = () => callWithTimeout(this.request.options.token, (token) => late ?? (late = token));
+    const getToken = async () => {
+      const source = this.request.options.token;
+      const token = await source();
+      const isUnusable = this.knowsUser && (userOf(token) === void 0 || isCurrent() && this.reportMismatch(token));
+      return isUnusable ? void 0 : token;
+    };
+    const call = () => callWithTimeout(getToken, (token) => late ?? (late = token));
     while (isCurrent()) {
       const token = late ?? await call();
       if (!isCurrent()) return;
@@ -1065,8 +1131,10 @@ var RoomSlot = class {
   }
   /** Returns the room for a request, if this provider has it. A render may call this. */
   find(request) {
-    const isSame = (old) => Object.is(old.request.tokenKey, request.tokenKey) && canTakeOver(old, request);
-    return [this.current, this.prepared].find((managed) => managed?.serves(request)) ?? [...this.earlier].find(isSame);
+    const sameLogin = (old) => old.knowsUser || Object.is(old.request.tokenKey, request.tokenKey);
+    const own = [this.current, this.prepared].filter((managed) => managed?.serves(request));
+    const earlier = [...this.earlier].filter((old) => sameLogin(old) && canTakeOver(old, request));
+    return [...own, ...earlier].find((managed) => !managed?.hasSuccessor);
   }
   /** Creates a room for children that cannot wait for an effect. It connects when `acquire` is called. */
   prepare(request) {
@@ -1090,7 +1158,8 @@ var RoomSlot = class {
     const before = this.current;
     const isLogout = before?.request.room === request.room && awaitsToken(request) && !awaitsToken(before.request);
     const managed = this.find(request) ?? this.takeOver(request) ?? new ManagedRoom(request);
-    if (managed !== before) {
+    const isNew = managed !== this.current;
+    if (isNew) {
       this.release();
       if (before) this.earlier.add(before);
       this.earlier.delete(managed);
@@ -1107,13 +1176,14 @@ var RoomSlot = class {
     managed.update(request);
     for (const old of idle.keys()) old.justReleased && (old.justReleased = Object.is(old.request.tokenKey, request.tokenKey));
     for (const old of this.earlier) {
+      if (old.request.user !== request.user) old.logOut();
       old.orphaned = !Object.is(old.request.tokenKey, request.tokenKey);
       if (!old.left && !isLogout && !old.hasOtherUserThan(managed)) continue;
       this.earlier.delete(old);
       old.orphaned = true;
       if (!old.left) leaveAfter(leaveDelay, old);
     }
-    if (managed !== before) this.rerender();
+    if (isNew) this.rerender();
   }
   /** Called when the provider is unmounted or hidden. From then on, it notices no change of user. */
   unmount() {
@@ -1153,8 +1223,9 @@ import { jsx } from "react/jsx-runtime";
 function createProvider() {
   const Context = createContext(null);
   function RoomProvider(props) {
-    const { room: name, peerRef, tokenKey, fallback = null, optional = false, children, ...rest } = props;
+    const { room: name, peerRef, tokenUser: tokenUser4, tokenKey, fallback = null, optional = false, children, ...rest } = props;
     const request = { room: name, options: { ...rest, ref: peerRef }, tokenKey, optional };
+    if ("tokenUser" in props) request.user = tokenUser4 == null ? null : String(tokenUser4);
     const [, rerender] = useReducer((renders) => renders + 1, 0);
     const [slot] = useState2(() => new RoomSlot(rerender));
     const prerendering = usePrerendering();
