@@ -101,6 +101,7 @@ func (b *batcher) run() {
 		case <-tick.C:
 			b.expireCommands(time.Now())
 		case <-changed:
+			b.gate.ChangeLeader(time.Now())
 			b.resendAfter(0)
 		case <-b.done:
 			b.failAll()
@@ -336,6 +337,7 @@ func (b *batcher) expireCommands(now time.Time) {
 			b.enqueue(lane)
 		}
 	}
+	b.reportOpen()
 	b.mu.Unlock()
 	for _, e := range over {
 		e.p.reply(nil, e.err)
@@ -347,6 +349,7 @@ func (b *batcher) observe(p *fsm.Published) {
 	if p.Restored {
 		b.observeRestored(p)
 	}
+	b.reportChanges(p)
 	for i := range p.Batches {
 		o := &p.Batches[i]
 		if o.Node != b.self.Node {
@@ -391,6 +394,10 @@ func (b *batcher) deliver(seq uint64, results []fsm.Result, p *fsm.Published) {
 	for _, p := range out.commands {
 		p.lane.answered = now
 	}
+	if len(out.commands) > 0 {
+		b.gate.Finish(now, len(out.commands))
+		b.reportOpen()
+	}
 	b.delay.done(now, out.returning, b.queuedCommands, now.Sub(out.firstSent))
 	more := b.queuedCommands > 0 || !b.resend.IsZero()
 	if !more {
@@ -418,6 +425,7 @@ func (b *batcher) observeRestored(p *fsm.Published) {
 	waiting := append([]*sentBatch(nil), b.inflight...)
 	if !known && b.registered { // a backup was restored: the numbers start again
 		b.registered, b.nextSeq, b.inflight, b.delay = false, 1, nil, b.leader.newDelay(manyInBatch)
+		b.reportOpen()
 	} else {
 		b.registered = b.registered || known
 	}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"conclave/internal/admission"
+
 	"conclave/fsm"
 )
 
@@ -18,6 +20,8 @@ type env struct {
 	self        Identity
 	incarnation uint64
 	process     uint64 // random; see fsm.Register
+
+	gate admission.Gate // the batcher keeps it up to date
 
 	ctx  context.Context // ends when the node closes
 	done <-chan struct{} // ctx.Done()

@@ -59,6 +59,7 @@ func (hb *heartbeats) answered(a heartbeatAnswer) {
 		a.StepAside, a.ListedAt = "", ""
 	}
 	hb.link.Answer(time.Now(), a.StepAside)
+	hb.link.ShareLoad(a.SharesLoad)
 	hb.link.publish()
 	if a.Removed {
 		hb.membership.handleRemoved(a.Successor)
@@ -83,7 +84,7 @@ func (v *vitals) heartbeat() heartbeat {
 	if v.watchesProgress() {
 		b.Typical, b.Last, b.Pending, b.Idle = r.Typical, r.Last, r.Pending, r.Idle
 		b.Aside, b.LosesPackets, b.Yields = r.Aside, r.LosesPackets, r.Yields
-		b.ReachesOthers, b.SlowFor = r.ReachesOthers, r.SlowFor
+		b.ReachesOthers, b.SlowFor, b.Overloaded = r.ReachesOthers, r.SlowFor, r.Overloaded
 	}
 	return b
 }
@@ -94,7 +95,7 @@ func (b heartbeat) report() health.Report {
 		Late: b.Late, LateAsLeader: b.LateAsLeader, Stopping: b.Stopping,
 		Typical: b.Typical, Last: b.Last, Pending: b.Pending, Idle: b.Idle,
 		Aside: b.Aside, LosesPackets: b.LosesPackets, Yields: b.Yields,
-		ReachesOthers: b.ReachesOthers, SlowFor: b.SlowFor,
+		ReachesOthers: b.ReachesOthers, SlowFor: b.SlowFor, Overloaded: b.Overloaded,
 	}
 }
 
@@ -132,7 +133,9 @@ func (h termHealth) recordHeartbeat(s raft.Server, beat heartbeat) (a heartbeatA
 		}
 	}
 	h.Hear(time.Now(), string(s.ID), beat.report(), h.vitals.machine.View().Index())
-	if v := h.of(s.ID); v.StepAside && h.vitals.watchesProgress() {
+	v := h.of(s.ID)
+	a.SharesLoad = v.SharesLoad
+	if v.StepAside && h.vitals.watchesProgress() {
 		a.StepAside = v.Reason
 	}
 	return a

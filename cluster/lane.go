@@ -99,6 +99,7 @@ func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 	if l.queue = append(l.queue, group...); len(l.queue) == len(group) {
 		b.enqueue(l)
 	}
+	b.reportOpen()
 	due := b.due(now)
 	b.mu.Unlock()
 	if due {

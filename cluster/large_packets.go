@@ -102,16 +102,21 @@ func (k *leaderLink) arrivesAtAnotherVoter(ctx context.Context, leader raft.Serv
 
 // smallArrives asks for the term. The response to a probe lists the members, so it may be large itself.
 func (k *leaderLink) smallArrives(ctx context.Context, addr string) bool {
-	return k.arrives(ctx, addr, methodRound, roundMessage{})
+	return k.arrives(ctx, k.timeout, addr, methodRound, roundMessage{})
 }
 
+// largeArrives waits longer on a busy node, where a late response is no sign of a lost packet.
 func (k *leaderLink) largeArrives(ctx context.Context, addr string) bool {
-	return k.arrives(ctx, addr, methodProbe, map[int][]byte{1: make([]byte, largeProbe)})
+	patience := k.timeout
+	if k.vitals.report().IsBusy() {
+		patience *= deadAfter
+	}
+	return k.arrives(ctx, patience, addr, methodProbe, map[int][]byte{1: make([]byte, largeProbe)})
 }
 
 // arrives reports whether a request gets a response. It has a connection of its own, which a lost packet may block.
-func (k *leaderLink) arrives(ctx context.Context, addr string, m Method, req any) bool {
-	ctx, cancel := context.WithTimeout(ctx, k.timeout)
+func (k *leaderLink) arrives(ctx context.Context, patience time.Duration, addr string, m Method, req any) bool {
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	_, _, err := k.members.dial(ctx, addr, m, encode(req))
 	return err == nil
@@ -119,5 +124,5 @@ func (k *leaderLink) arrives(ctx context.Context, addr string, m Method, req any
 
 // sendHeartbeatTo reports on a connection of its own, because a lost packet holds up the reports behind it.
 func (k *leaderLink) sendHeartbeatTo(ctx context.Context, addr string) {
-	k.arrives(ctx, addr, methodHeartbeat, k.vitals.heartbeat()) // if not, the next check reports again
+	k.arrives(ctx, k.timeout, addr, methodHeartbeat, k.vitals.heartbeat()) // if not, the next check reports again
 }

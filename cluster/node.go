@@ -75,6 +75,7 @@ func Open(cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg}
 	n.env = &env{cfg: &n.cfg, log: cfg.Logger, timeout: cfg.Timeout, deadline: cfg.Deadline}
 	n.setDefaults()
+	n.env.gate.Deadline = n.env.deadline
 	n.env.ctx, n.cancel = context.WithCancel(context.Background())
 	n.env.done = n.env.ctx.Done()
 	opened := time.Now()

@@ -46,6 +46,8 @@ var allowed = map[string][]string{
 	"conclave/internal/dialer":   {},
 	"conclave/internal/rename":   {},
 	"conclave/fsm":               {"conclave/fsm/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
+	// It decides by what it is told, without a clock.
+	"conclave/internal/admission": {},
 	// It judges what it is told, without raft or I/O.
 	"conclave/cluster/internal/health": {},
 	// It only chooses when raft holds an election.
@@ -53,7 +55,7 @@ var allowed = map[string][]string{
 	// The core opens no sockets and no stores, so that a whole cluster runs in virtual time.
 	"conclave/cluster": {
 		"conclave/fsm", "conclave/lock", "conclave/cluster/consensus", "conclave/cluster/internal/health",
-		"conclave/cluster/internal/failover", "conclave/internal/errno",
+		"conclave/cluster/internal/failover", "conclave/internal/errno", "conclave/internal/admission",
 	},
 	"conclave/cluster/consensus": {"conclave/fsm", "conclave/internal/errno"},
 	"conclave/cluster/disk":      {},
@@ -72,7 +74,7 @@ var allowed = map[string][]string{
 	"conclave/api/internal/delta":    {"conclave/fsm/jsontext"},
 	"conclave/api/internal/tally":    {"conclave/access", "conclave/fsm", "conclave/fsm/jsontext"},
 	"conclave/api/internal/watch":    append(partsOfAPI("delta", "tally", "presence", "service", "limit", "metrics", "protocol"), "conclave/internal/ledger"),
-	"conclave/api/internal/service":  append(partsOfAPI("recent", "limit", "metrics", "protocol"), "conclave/access/token"),
+	"conclave/api/internal/service":  append(partsOfAPI("recent", "limit", "metrics", "protocol"), "conclave/access/token", "conclave/internal/admission"),
 	"conclave/api/internal/presence": append(partsOfAPI("service"), "conclave/internal/ledger"),
 	"conclave/api/internal/recent":   append(partsOfAPI("protocol"), "conclave/internal/ledger"),
 	"conclave/api/internal/limit":    partsOfAPI("metrics", "protocol"),

@@ -88,6 +88,21 @@ func TestTracker_Judge(t *testing.T) {
 			[]Condition{OK, StaysBehind, StaysBehind},
 			"", "",
 		},
+		"one follower is behind, and busy like the leader": {
+			func(w *world) { w.reports[1].Applied, w.reports[1].Overloaded, w.reports[0].Overloaded = 1, true, true },
+			[]Condition{OK, Behind, OK},
+			"", "",
+		},
+		"the only busy node is behind": {
+			func(w *world) { w.reports[1].Applied, w.reports[1].Overloaded = 1, true },
+			[]Condition{OK, StaysBehind, OK},
+			"b", "",
+		},
+		"the only calm node is behind": {
+			func(w *world) { w.reports[1].Applied, w.reports[0].Overloaded, w.reports[2].Overloaded = 1, true, true },
+			[]Condition{OK, StaysBehind, OK},
+			"b", "",
+		},
 		"nothing commits": {(*world).stall, []Condition{Stalled, OK, OK}, "", "b"},
 		"only the longer log can win": {
 			func(w *world) { w.stall(); w.members[1].Match, w.reports[1].Applied = 0, 0 },
@@ -126,6 +141,27 @@ func TestTracker_Judge(t *testing.T) {
 					got, aside, to.ID, test.want, test.aside, test.successor)
 			}
 		})
+	}
+}
+
+func TestLink_SharedLoadExcusesLateResponsesButNoSilence(t *testing.T) {
+	answered := time.Unix(100, 0)
+	for name, test := range map[string]struct {
+		shares        bool
+		after, silent time.Duration
+		want          bool
+	}{
+		"the only busy node":         {false, 2 * time.Second, 0, true},
+		"busy like the others":       {true, 2 * time.Second, 0, false},
+		"the leader is silent too":   {true, 1100 * time.Millisecond, 1100 * time.Millisecond, true},
+		"no response comes for long": {true, 4 * time.Second, 0, true},
+	} {
+		link, now := NewLink(time.Second), answered.Add(test.after)
+		link.Answer(answered, "")
+		link.ShareLoad(test.shares)
+		if got, _ := link.Suspects(Contact{Now: now, Follows: true, Heard: now.Add(-test.silent)}); got != test.want {
+			t.Errorf("%s: it suspects a cut: %v", name, got)
+		}
 	}
 }
 

@@ -28,13 +28,14 @@ type Contact struct {
 type Link struct {
 	timeout time.Duration
 
-	mu       sync.Mutex
-	answered time.Time // when a leader last responded to a report
-	verdict  string    // why that leader wants this node to step aside; "" if it does not
-	cutOff   bool
-	seemed   bool // the result of the last check
-	packets  Packets
-	yields   elections
+	mu         sync.Mutex
+	answered   time.Time // when a leader last responded to a report
+	verdict    string    // why that leader wants this node to step aside; "" if it does not
+	sharesLoad bool      // see Verdict.SharesLoad; as of that response
+	cutOff     bool
+	seemed     bool // the result of the last check
+	packets    Packets
+	yields     elections
 }
 
 // Packets says where a node's large messages arrive, while its small ones reach the leader.
@@ -55,6 +56,13 @@ func (k *Link) Answer(now time.Time, stepAside string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.answered, k.verdict = now, stepAside
+}
+
+// ShareLoad records whether the leader's latest verdict has SharesLoad.
+func (k *Link) ShareLoad(shares bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.sharesLoad = shares
 }
 
 // Yield records that the node gives up leadership because of its disk or its network.
@@ -114,11 +122,16 @@ func (k *Link) Reason(c Contact, r Report) string {
 func (k *Link) Hears(c Contact) bool { return c.Follows && c.Now.Sub(c.Heard) < k.timeout/2 }
 
 // Suspects reports whether the node may be cut off, and whether that is certain without a second opinion. A node that
-// is aside already gives a new leader no time to respond.
+// is aside already gives a new leader no time to respond. Among busy nodes responses are late, so there the leader's
+// own requests count as a sign of life until it is certain.
 func (k *Link) Suspects(c Contact) (suspects, certain bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	suspects = (k.cutOff || k.verdict != "") && !k.reaches(c) || k.misses(c, k.timeout)
+	patience := k.timeout
+	if k.sharesLoad && c.Now.Sub(c.Heard) < k.timeout {
+		patience *= DeadAfter
+	}
+	suspects = (k.cutOff || k.verdict != "") && !k.reaches(c) || k.misses(c, patience)
 	return suspects, k.Hears(c) && k.misses(c, DeadAfter*k.timeout)
 }
 

@@ -133,10 +133,24 @@ func (t *Tracker) Judge(now time.Time, o Observation) Verdicts {
 			v.Condition, v.Reason = SlowDisk, slowDiskReason(v.Report)
 		}
 	}
+	t.excuseSharedLoad(all)
 	for i, v := range all {
 		all[i].StepAside = v.ID != t.self && v.Responds() && t.troubleLasts(v) && t.othersServeBetter(v, all)
 	}
 	return all
+}
+
+// excuseSharedLoad finds the members that are busy like the others. It is no fault of theirs to be behind for a while.
+func (t *Tracker) excuseSharedLoad(all Verdicts) {
+	calm := all.Voters().where(func(o Verdict) bool { return o.Condition <= Unknown && !o.Report.IsBusy() })
+	for i := range all {
+		v, m := &all[i], t.records[all[i].ID]
+		farBehind := v.Lagging && (v.Restoring || v.Joining || m.report.Aside || m.at.Sub(m.behindSince) > busyBehind*t.timeout)
+		v.SharesLoad = v.Report.IsBusy() && !all.isMajority(len(calm)) && !farBehind
+		if v.SharesLoad && v.Condition == StaysBehind {
+			v.Condition, v.Reason = Behind, ""
+		}
+	}
 }
 
 // judgeAlone returns the part of a verdict that needs no comparison with other members.
@@ -250,7 +264,7 @@ func (t *Tracker) troubleLasts(v Verdict) bool {
 func (t *Tracker) othersServeBetter(v Verdict, all Verdicts) bool {
 	running := all.where(func(o Verdict) bool { return o.Condition <= Unknown })
 	better := running.where(func(o Verdict) bool { return o.Healthy() || o.Condition == Unknown })
-	switch behind, takes := t.staysBehind(t.records[v.ID]), v.Report.diskTime(); {
+	switch behind, takes := t.staysBehind(t.records[v.ID]) && !v.SharesLoad, v.Report.diskTime(); {
 	case v.Condition == SlowDisk, v.Condition == DiskHangs && v.Report.Aside, behind && takes > slowWrite(t.timeout):
 		better = better.where(func(o Verdict) bool { return o.outpaces(takes) || o.Condition == Unknown })
 	case behind:

@@ -42,6 +42,10 @@ const (
 	// hiccup is how many timeouts a follower's disk may be slow before its clients move.
 	hiccup = 2
 
+	// busyBehind is how many timeouts a follower may stay behind while all nodes are busy. After that it is the only slow
+	// one, unless the others are behind too.
+	busyBehind = 10
+
 	// fasterDisk is how many times faster another disk must be for one to count as slow. When all disks slow down
 	// together, their moving averages are within this factor after a single write.
 	fasterDisk = 8
@@ -68,6 +72,7 @@ type Report struct {
 
 	Late         time.Duration  // see Lateness
 	LateAsLeader *time.Duration // nil if it does not tell
+	Overloaded   bool           // it has lately refused writes and lacks CPU time
 
 	Aside         bool // it takes no clients because of an earlier verdict
 	LosesPackets  bool // its large messages do not reach the leader
@@ -90,6 +95,8 @@ type Verdict struct {
 	Lagging   bool   // it is more than a timeout behind the leader, whatever its Condition
 	Joining   bool   // it does not vote, has not caught up in this term, and makes progress
 	StepAside bool   // its clients are better served by the other members
+	// SharesLoad says that it is busy, and that its clients would find no majority that is not.
+	SharesLoad bool
 }
 
 // Responds reports whether the member's process is known to run.
@@ -111,6 +118,9 @@ func (v Verdict) Current() bool { return v.Voter && v.KeepsUp() && !v.Report.Sto
 
 // fitToLead reports whether the member is current, and has no fault that would make it hand over again.
 func (v Verdict) fitToLead() bool { return v.Current() && v.Healthy() }
+
+// IsBusy reports whether the node has more work than time.
+func (r Report) IsBusy() bool { return r.Overloaded || r.Late > SlowAbove }
 
 func (r Report) diskTime() time.Duration { return max(r.Disk, r.Typical) }
 

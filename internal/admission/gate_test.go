@@ -1,0 +1,148 @@
+package admission
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+const (
+	tick     = 10 * time.Millisecond
+	capacity = 20 // commands in a tick
+)
+
+// node is a queue behind a gate. Refused writes do not return.
+type node struct {
+	Gate
+	now      time.Time
+	queue    []time.Time
+	spareCPU bool
+	arrived  int
+}
+
+// load describes a stretch of time. Each command takes at least delay.
+type load struct {
+	lasts, delay   time.Duration
+	arrive, finish int // in each tick
+}
+
+type counts struct {
+	finished, refused, quietRefused int
+	longestWait, longestPause       time.Duration
+}
+
+// newNode returns a node that has run at 70 % of its capacity.
+func newNode() *node {
+	n := &node{Gate: Gate{Deadline: 4 * time.Second}, now: time.Unix(1000, 0)}
+	n.play(load{lasts: 5 * time.Second, arrive: 14, finish: capacity})
+	return n
+}
+
+func (n *node) report() {
+	var oldest time.Time
+	if len(n.queue) > 0 {
+		oldest = n.queue[0]
+	}
+	n.SetOpen(len(n.queue), oldest)
+}
+
+func (n *node) write(room string) (pause time.Duration) {
+	if n.Alert() {
+		pause = n.Admit(n.now, room, !n.spareCPU)
+	}
+	if pause == 0 {
+		n.queue = append(n.queue, n.now)
+		n.report()
+	}
+	return pause
+}
+
+// play spreads the writes over a hundred rooms. A quiet room writes once a second, after the others.
+func (n *node) play(loads ...load) (c counts) {
+	for _, l := range loads {
+		for range l.lasts / tick {
+			for range l.arrive {
+				n.arrived++
+				if pause := n.write(fmt.Sprint(n.arrived % 100)); pause > 0 {
+					c.refused, c.longestPause = c.refused+1, max(c.longestPause, pause)
+				}
+			}
+			if n.now.Nanosecond() == 0 && n.write("quiet") > 0 {
+				c.quietRefused++
+			}
+			n.now = n.now.Add(tick)
+			done := 0
+			for done < min(l.finish, len(n.queue)) && n.now.Sub(n.queue[done]) >= l.delay {
+				done++
+			}
+			if done > 0 {
+				c.finished, c.longestWait = c.finished+done, max(c.longestWait, n.now.Sub(n.queue[0]))
+				n.Finish(n.now, done)
+				n.queue = n.queue[done:]
+				n.report()
+			}
+		}
+	}
+	return c
+}
+
+func TestGate_RefusesNothingWhileTheNodeKeepsUp(t *testing.T) {
+	usual := load{lasts: 20 * time.Second, arrive: 14, finish: capacity}
+	stall := load{lasts: 1500 * time.Millisecond, arrive: 14}
+	for name, loads := range map[string][]load{
+		"nearly its capacity": {{lasts: time.Minute, arrive: 19, finish: capacity}},
+		"a stall":             {{lasts: 3 * time.Second, arrive: 14}, usual},
+		"a stutter":           {stall, {lasts: tick, arrive: 14, finish: 1}, stall, usual},
+		"two stalls":          {stall, {lasts: 1500 * time.Millisecond, arrive: 14, finish: capacity}, stall, usual},
+		"a sudden delay":      {{lasts: time.Minute, delay: 700 * time.Millisecond, arrive: 14, finish: capacity}},
+		"a short burst":       {{lasts: tick, arrive: 800, finish: capacity}, usual},
+	} {
+		if c := newNode().play(loads...); c.refused+c.quietRefused > 0 {
+			t.Errorf("%s: %+v", name, c)
+		}
+	}
+}
+
+func TestGate_TakesTheRepeatsAfterAnElection(t *testing.T) {
+	n := newNode()
+	n.ChangeLeader(n.now)
+	c := n.play(load{lasts: time.Second, arrive: 40}, load{lasts: 20 * time.Second, arrive: 14, finish: capacity})
+	if c.refused > 0 {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestGate_FinishesWhatItAdmitsInTime(t *testing.T) {
+	for name, test := range map[string]struct {
+		arrive   int
+		delay    time.Duration
+		spareCPU bool
+	}{
+		"a little too much":        {arrive: 22},
+		"twice the capacity":       {arrive: 40},
+		"five times the capacity":  {arrive: 100},
+		"between distant nodes":    {arrive: 40, delay: 160 * time.Millisecond},
+		"with a slow disk":         {arrive: 40, delay: 600 * time.Millisecond},
+		"another node is too slow": {arrive: 40, spareCPU: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode()
+			n.spareCPU = test.spareCPU
+			burst := load{lasts: 30 * time.Second, delay: test.delay, arrive: test.arrive, finish: capacity}
+			onset, c := n.play(burst), n.play(burst)
+			if onset.longestWait >= n.Deadline || c.longestPause > longestPause {
+				t.Errorf("at first %+v, and then %+v", onset, c)
+			}
+			if c.refused == 0 || c.quietRefused > 0 || c.finished < capacity*3000*9/10 {
+				t.Errorf("%+v", c)
+			}
+			if n.Starved(n.now) == test.spareCPU {
+				t.Errorf("starved: %v", test.spareCPU)
+			}
+			n.play(load{lasts: 16 * time.Second, arrive: 2, finish: capacity})
+			if n.Overloaded(n.now) || n.Alert() || len(n.rooms.writes) > 0 {
+				t.Error("the overload has outlasted its cause")
+			}
+		})
+	}
+}
