@@ -155,13 +155,22 @@ func (s *Server) WrappedListener(l net.Listener, wrap func(net.Listener) net.Lis
 	return s.limits.Listen(wrap(s.limits.Entrance(l)), s.limits.Conns, true)
 }
 
-// OverloadWarning returns a warning while the node keeps dropping connections for lack of time, and otherwise "".
+// OverloadWarning returns a warning while the node keeps refusing writes or dropping connections for lack of time, and
+// otherwise "".
 func (s *Server) OverloadWarning() string {
-	if !s.limits.Overloaded() {
-		return ""
+	const overloaded, see = "this node is overloaded: ", ` ("Overload" in docs/sizing.md)`
+	switch writes, connections := s.limits.RefusesWrites(), s.limits.Overloaded(); {
+	case writes && connections:
+		return overloaded + "clients write more than the cluster can apply, and more of them connect than it has CPU " +
+			"time for, so both have to wait. Give the nodes more CPU time" + see
+	case writes:
+		return overloaded + "clients write more than the cluster can apply, so some writes have to wait. " +
+			"Find the busiest rooms with `conclave top`, or give the nodes more CPU time" + see
+	case connections:
+		return overloaded + "more clients connect than it has CPU time for, so some of them have to wait. " +
+			"Give the nodes more CPU time, or add a replica" + see
 	}
-	return "this node is overloaded: more clients connect than it has CPU time for, so some of them have to wait. " +
-		"Give the nodes more CPU time, or add a replica (\"Overload\" in docs/sizing.md)"
+	return ""
 }
 
 // ConnState is the hook of that name in the http.Server that serves a Listener.

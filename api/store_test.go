@@ -16,6 +16,7 @@ import (
 	"conclave/api/internal/service"
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/admission"
 )
 
 // testStore is a Node of one replica: the real state machine behind a log that
@@ -26,6 +27,7 @@ type testStore struct {
 	machine *fsm.Machine
 	queue   chan submission
 	stopped chan struct{}
+	gate    admission.Gate
 
 	leaderAsked atomic.Int64 // calls of Status
 	leasesAsked atomic.Int64 // leases whose time left was asked for

@@ -156,8 +156,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is overloaded, and keeps dropping connections for lack of CPU time."
+          summary: "{{ $labels.instance }} is overloaded with connections, and keeps dropping them for lack of CPU time."
           runbook: Give the nodes more CPU time, or add a replica (sizing.md#overload).
+      - alert: ConclaveTooManyWrites
+        expr: sum by (cluster, instance) (rate(conclave_rate_limited_total{job="conclave",kind="overload"}[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded with writes, and keeps telling clients to wait."
+          runbook: Find the busiest rooms with `conclave top`, or give the nodes more CPU time (sizing.md#overload).
       - alert: ConclaveWebhookWaits
         expr: max by (cluster, webhook) (conclave_webhook_waiting_seconds{job="conclave"}) > 900
         labels: {severity: warning}

@@ -119,3 +119,18 @@ tests:
         eval_time: 62m
         exp_samples: [{labels: '{alertname="ConclaveCertificateNotRenewed",cluster="a"}', value: 1}]
       - {expr: *firing, eval_time: 69m, exp_samples: []}
+  - name: too many writes and too many connections have their own alerts, which end with their causes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="conclave",cluster="a"}', values: '1x15'}
+      - {series: 'conclave_raft_has_leader{job="conclave",cluster="a"}', values: '1x15'}
+      - {series: 'conclave_rate_limited_total{job="conclave",cluster="a",kind="overload"}', values: '0+10x10 100x5'}
+      - {series: 'conclave_rate_limited_total{job="conclave",cluster="b",kind="peer"}', values: '0+10x15'}
+      - {series: 'conclave_connections_dropped_total{job="conclave",cluster="b"}', values: '0+10x10 100x5'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="ConclaveTooManyWrites",cluster="a"}', value: 1}
+          - {labels: '{alertname="ConclaveOverloaded",cluster="b"}', value: 1}
+      - {expr: *firing, eval_time: 14m, exp_samples: []}

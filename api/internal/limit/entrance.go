@@ -16,6 +16,8 @@ const (
 	behindFor = time.Second
 	// staleAfter is the wait after which a client has too little of its timeout left for a handshake and a hello.
 	staleAfter = 2 * time.Second
+	// heldFor is how long a connection waits while the node refuses writes. It must not make the connection late.
+	heldFor = 400 * time.Millisecond
 	// idleAfter is how long Accept must wait for a connection to show that the node keeps up.
 	idleAfter = 250 * time.Millisecond
 	// calmFor is how long a node must have dropped nothing before it accepts freely again.
@@ -45,6 +47,7 @@ type entrance struct {
 	lateSince time.Time // when the current run of late connections began; zero if there is none
 	waitsFrom time.Time // when Accept began to wait for the next connection; zero if it does not wait
 	wasIdle   bool      // such a wait has lasted idleAfter since the last adjustment
+	hasQueued bool      // a connection has waited half of lateAfter since the last adjustment
 	shedding  bool      // while it is set, adjust runs every second
 	admitted  int       // connections since the last adjustment, or since lateSince
 	overflows uint32    // the kernel's count at the last adjustment
@@ -80,18 +83,26 @@ func (e *entrance) Accept() (net.Conn, error) {
 		e.waitsFrom = time.Now()
 		e.mu.Unlock()
 		conn, err := e.Listener.Accept()
-		if err != nil || e.queue == nil || e.admit(e.queue.waited(conn)) {
+		if err != nil || e.queue == nil || !e.holdBack(conn) && e.admit(e.queue.waited(conn)) {
 			return conn, err
 		}
 		conn.Close()
 	}
 }
 
-// lacksTime reports whether the node has been saturated within calmFor. Under a CPU quota, one measurement often misses
-// that, because the process runs freely until its quota is used up.
-func (e *entrance) lacksTime() bool {
-	p := &e.limits.Throttle.pressure
-	return p.saturated() || p.until.Load() > max(0, int64(p.clock()-calmFor))
+func (e *entrance) lacksTime() bool { return e.limits.Throttle.LacksTime() }
+
+// holdBack delays a connection while the node refuses writes, and reports whether its client has left meanwhile. Most
+// of them then come from clients whose own node was silent for a moment, and who stay there if it speaks first. Their
+// handshakes would make this node silent too.
+func (e *entrance) holdBack(conn net.Conn) (left bool) {
+	if !e.limits.refusedWrites.isRecent() {
+		return false
+	}
+	waited, _ := e.queue.waited(conn)
+	time.Sleep(heldFor - waited)
+	_, left = e.queue.waited(conn)
+	return left
 }
 
 // admit reports whether to serve a connection, and starts shedding if the node is behind. A node that has just started
@@ -104,6 +115,7 @@ func (e *entrance) admit(waited time.Duration, closed bool) bool {
 		e.wasIdle, e.lateSince = true, time.Time{}
 	}
 	e.waitsFrom = time.Time{}
+	e.hasQueued = e.hasQueued || waited >= lateAfter/2
 	switch {
 	case e.shedding:
 	case waited < lateAfter:
@@ -152,10 +164,11 @@ func (e *entrance) adjust() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	overflows := e.queue.overflows()
-	if overflows > e.overflows {
+	// The kernel also counts stray packets of ordinary handshakes. If the queue was full, connections have waited in it.
+	if overflows > e.overflows && (e.hasQueued || e.admitted == 0 && !e.isIdle()) {
 		e.noteDropped(overflows - e.overflows)
 	}
-	e.overflows = overflows
+	e.overflows, e.hasQueued = overflows, false
 	if time.Since(e.droppedAt) < calmFor {
 		e.planNextSecond()
 		return

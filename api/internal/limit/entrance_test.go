@@ -3,6 +3,7 @@ package limit
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -139,6 +140,48 @@ func TestEntrance_BurstsThatFitDoNotProlongAnOverload(t *testing.T) {
 		}
 		if later := q.overflows() - ignored; later > 0 || l.Overloaded() {
 			t.Errorf("%d connections of the last ten bursts were dropped; overloaded: %v", later, l.Overloaded())
+		}
+	})
+}
+
+func TestEntrance_StrayPacketsDoNotProlongAnOverload(t *testing.T) {
+	for _, every := range []time.Duration{2 * time.Second, 100 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			l, q := newEntranceTest()
+			l.Throttle.pressure.until.Store(int64(time.Hour)) // a node whose calls are in use often lacks time
+			defer serveQueue(l, q, 10*time.Millisecond)()
+			for range 8_000 {
+				q.connect()
+				time.Sleep(2 * time.Millisecond)
+			}
+			was := l.Overloaded()
+			for range 20 * time.Second / every {
+				q.connect()
+				q.mu.Lock()
+				q.ignored++
+				q.mu.Unlock()
+				time.Sleep(every)
+			}
+			q.mu.Lock()
+			defer q.mu.Unlock()
+			if !was || l.Overloaded() || q.length != fullQueue {
+				t.Errorf("overloaded %v, and then %v with a queue of %d", was, l.Overloaded(), q.length)
+			}
+		})
+	}
+}
+
+func TestEntrance_HoldsConnectionsOnlyWhileWritesAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, q := newEntranceTest()
+		stop := serveQueue(l, q, 0)
+		l.NoteRefusedWrite()
+		q.connect()
+		q.connect()
+		time.Sleep(calmFor)
+		q.connect()
+		if got, want := stop(), []time.Duration{heldFor, heldFor, 0}; !slices.Equal(got, want) {
+			t.Errorf("the connections have waited %v, want %v", got, want)
 		}
 	})
 }

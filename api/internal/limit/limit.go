@@ -42,8 +42,11 @@ type Limits struct {
 	metrics   *metrics.Set
 	accounts  *accounts
 	readQuota Quota
-	overload  overload
 	Parsing   chan struct{} // holds one for each large text that is parsed
+
+	overload      overload // by connections
+	refusedWrites overload
+	givingWay     chan struct{} // holds one for each caller of GiveWay that is yielding
 }
 
 // New returns limits of which nothing is used yet.
@@ -58,8 +61,10 @@ func New(cfg Config, m *metrics.Set) *Limits {
 		metrics:   m,
 		accounts:  accounts,
 		readQuota: Quota{PerS: cfg.BytesOutPerS, Burst: burstBytesOutFor * cfg.BytesOutPerS},
+		givingWay: make(chan struct{}, givingWay*runtime.GOMAXPROCS(0)),
 		Parsing:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 	}
+	m.Refused.WithLabelValues(countOverload) // so that the metric exists from the start, at 0
 	l.Turnstile = newTurnstile(l.Throttle)
 	l.Hellos = newSlowHellos(cfg.AddressShare)
 	l.Conns = l.NewPlaces(httpConns, "http", cfg.MaxConnections, cfg.AddressShare)

@@ -76,6 +76,13 @@ func (t *Throttle) setProcessors(each float64) {
 // Saturated reports whether the node lacks CPU time.
 func (t *Throttle) Saturated() bool { return t.pressure.saturated() }
 
+// LacksTime reports whether the node has been saturated within calmFor. Under a CPU quota, one measurement often misses
+// that, because the process runs freely until its quota is used up.
+func (t *Throttle) LacksTime() bool {
+	p := &t.pressure
+	return p.saturated() || p.until.Load() > max(0, int64(p.clock()-calmFor))
+}
+
 // Arrived charges an address the least time of a request whose caller is not known yet, and returns how long that
 // request must wait.
 func (t *Throttle) Arrived(addr netip.Addr, least time.Duration) time.Duration {

@@ -15,6 +15,8 @@ type Arrival struct {
 	Session string // of the peer that sent it, "" if none did
 	// Repeat: the log may have applied it already. It gets some slack, because rate_limited says "not applied".
 	Repeat bool
+	// HasTime: PauseFor has let its request pass.
+	HasTime bool
 	// Pipelined: earlier writes of its connection are under way, and may change what it may do.
 	Pipelined bool
 	// Place counts the commands of a request that has several, from 1. Together they count as one write, so each is
@@ -35,10 +37,13 @@ type Ticket struct {
 	part    bool // of a request with several commands
 }
 
-// Admit checks a well-formed command of HTTP or of a socket before the log, in this order: feature, size, rights,
-// capacity (of large commands), rates. It leaves rights and capacity to the state machine if the command is a repeat or
-// pipelined. A refused command costs its caller nothing.
+// Admit checks a well-formed command of HTTP or of a socket before the log, in this order: overload, feature, size,
+// rights, capacity (of large commands), rates. It leaves rights and capacity to the state machine if the command is a
+// repeat or pipelined. A refused command costs its caller nothing.
 func (s *Service) Admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket, error) {
+	if bad := s.shed(c, a); bad != nil {
+		return Ticket{}, bad
+	}
 	t, err := s.admit(ctx, c, a)
 	if err != nil {
 		s.Recent.Refused(s.node.View(), c, err)

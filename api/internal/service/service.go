@@ -12,6 +12,7 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/recent"
+	"conclave/internal/admission"
 )
 
 // Config has the settings of a Service. api.Config documents them; here only Auth may be zero.
@@ -40,6 +41,7 @@ type Service struct {
 	node     Node
 	limits   *limit.Limits
 	backlog  backlog
+	gate     *admission.Gate
 	refusals refusalLog
 	log      *slog.Logger
 	auth     Authenticator
@@ -53,5 +55,6 @@ func New(cfg Config, node Node, limits *limit.Limits) *Service {
 		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall),
 		TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
 		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
+		gate: gateOf(node),
 	}
 }

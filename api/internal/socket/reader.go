@@ -40,6 +40,7 @@ type reader struct {
 	lastID      uint64
 	clientCode  int           // the close code that the client has sent
 	busy        time.Duration // since others had their turn
+	gaveWay     time.Time     // after its last refusal for overload
 
 	fate      fate      // of the present frame
 	holdUntil time.Time // ephemeral messages wait until then
@@ -287,7 +288,9 @@ func (rd *reader) dispatch(r *request) {
 		k.refuse(r, k.clientError(r, r.noMemory))
 		return
 	}
-	verb(k, r)
+	if !rd.shed(r) {
+		verb(k, r)
+	}
 }
 
 // mayRepeat reports whether the request was answered with unknown_outcome, and marks it as repeated. The

@@ -29,6 +29,7 @@ type request struct {
 	sum         uint32           // checksum of the message, which tells a repeat from another request with the same id
 	repeat      bool             // the client has sent it before, so the log may have applied it
 	writes      bool             // it is a command for the log
+	hasTime     bool             // it has passed the check for overload
 	noMemory    *wire.Error      // the budget has no room to decode it
 	ticket      service.Ticket
 	at          time.Time // when it arrived
@@ -158,7 +159,7 @@ func (k *Socket) admit(r *request, c *fsm.Command) bool {
 	submitted, completed := k.order.Writes()
 	var err error
 	r.ticket, err = k.handler.svc.Admit(k.reader.ctx, c, service.Arrival{
-		From: k.remote, Session: k.session, Repeat: r.repeat, Pipelined: submitted > completed,
+		From: k.remote, Session: k.session, Repeat: r.repeat, Pipelined: submitted > completed, HasTime: r.hasTime,
 	})
 	if err != nil {
 		k.refuse(r, k.clientError(r, err))
@@ -220,7 +221,7 @@ func (k *Socket) writes(r *request) {
 	k.reader.lastID, r.writes = max(k.reader.lastID, last), true
 	s := &series.Series{
 		Node: k.handler.node, Service: k.handler.svc, Limits: k.handler.limits, Lane: k.lane, Room: k.room,
-		Arrival:   service.Arrival{From: k.remote, Session: k.session, Repeat: r.repeat},
+		Arrival:   service.Arrival{From: k.remote, Session: k.session, Repeat: r.repeat, HasTime: true},
 		Translate: func(err error) *wire.Error { return k.clientError(r, err) },
 	}
 	held := 0

@@ -1,0 +1,48 @@
+package limit
+
+import (
+	"runtime"
+	"strconv"
+	"time"
+
+	"conclave/client/wire"
+)
+
+const (
+	// countOverload names the refusals for lack of time, in the metric and in their details.
+	countOverload   = "overload"
+	overloadMessage = "the node is overloaded with writes; repeat the request later"
+
+	// givingWay is how many refused sockets may read on in each round of Go's scheduler, for each processor.
+	givingWay = 4
+)
+
+// RefusesWrites reports whether the node keeps refusing writes for lack of time.
+func (s *Limits) RefusesWrites() bool { return s.refusedWrites.lasts() }
+
+// NoteRefusedWrite counts a write that the node has no time for.
+func (s *Limits) NoteRefusedWrite() {
+	s.refusedWrites.note(time.Now())
+	s.metrics.Refused.WithLabelValues(countOverload).Inc()
+}
+
+// GiveWay lets other goroutines run before a refused socket is read again. Otherwise each step of Raft would wait for
+// a request of every such socket, and the admitted writes would expire. It returns at once if nothing else has to run.
+func (s *Limits) GiveWay() {
+	s.givingWay <- struct{}{}
+	runtime.Gosched()
+	<-s.givingWay
+}
+
+// Overload returns the error of a write that the node has no time for.
+func Overload(pause time.Duration) *wire.Error {
+	return wire.Errorf(wire.RateLimited, overloadMessage).
+		With("limit", countOverload).With("retry_after_ms", int(pause.Milliseconds()))
+}
+
+// AppendOverload appends the JSON of Overload, without allocating.
+func AppendOverload(b []byte, pause time.Duration) []byte {
+	b = append(b, `{"code":"rate_limited","message":"`+overloadMessage+`","retry":"safe",`+
+		`"details":{"limit":"`+countOverload+`","retry_after_ms":`...)
+	return append(strconv.AppendInt(b, pause.Milliseconds(), 10), "}}"...)
+}
