@@ -23,7 +23,8 @@ type request struct {
 	acquire bool   // it ends with the peer
 	once    bool   // it is never sent again
 
-	placed atomic.Bool // it has a place in the window, which leaveWindow gives back
+	placed  atomic.Bool // it has a place in the window, which leaveWindow gives back
+	hasTurn bool        // in the room's writePause; only the caller's goroutine uses it
 
 	// The rest is guarded by mu of the Room. What an answer sets may be read after done is closed.
 	id        uint64
@@ -76,6 +77,12 @@ func (r *Room) leaveWindow(req *request) {
 
 // run is ask for a request that has its place in the window already, or needs none.
 func (r *Room) run(ctx context.Context, req *request, out any) error {
+	if req.pauses() {
+		defer r.pause.end(req)
+		if err := r.pause.wait(ctx, r.Done(), req); err != nil {
+			return err
+		}
+	}
 	if err := r.submit(req); err != nil {
 		return err
 	}
@@ -173,7 +180,12 @@ func (r *Room) await(ctx context.Context, req *request) (json.RawMessage, error)
 			return nil, req.err
 		}
 		r.throttled.note(r.log, e)
-		if sleep(ctx, pauseFor(e, n)) != nil {
+		if isOverload(e) && req.pauses() {
+			r.pause.begin(e, pauseFor(e, n))
+			if err := r.pause.wait(ctx, r.Done(), req); err != nil {
+				return nil, err
+			}
+		} else if sleep(ctx, pauseFor(e, n)) != nil {
 			return nil, &InterruptedError{Do: req.do, Err: ctx.Err(), Last: e}
 		}
 		if err := r.submit(req); err != nil {

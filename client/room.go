@@ -59,6 +59,7 @@ type Room struct {
 
 	window    *window // requests in flight
 	throttled throttleWarning
+	pause     writePause
 
 	ctx    context.Context // ends, with its cause, when the room is to end
 	cancel context.CancelCauseFunc

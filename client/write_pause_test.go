@@ -1,0 +1,80 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"conclave/client/wire"
+)
+
+func TestWritePause_ResumesWithOneWriteAndThenDoubles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p writePause
+		p.begin(wire.Errorf(wire.RateLimited, "overloaded"), 5*time.Second)
+		began, sent := time.Now(), make([]float64, 7)
+		var writes sync.WaitGroup
+		for i := range sent {
+			writes.Go(func() {
+				req := &request{do: "put"}
+				defer p.end(req)
+				if err := p.wait(t.Context(), nil, req); err != nil {
+					t.Error(err)
+				}
+				sent[i] = time.Since(began).Seconds()
+				time.Sleep(time.Second)
+			})
+			synctest.Wait()
+		}
+		writes.Wait()
+		if want := []float64{5, 6, 6, 7, 7, 7, 7}; !slices.Equal(sent, want) || p.turns != nil {
+			t.Errorf("sent after %v s, want %v; still holding writes back: %v", sent, want, p.turns != nil)
+		}
+	})
+}
+
+func TestWritePause_EndsWithTheContextOrTheRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p writePause
+		p.begin(wire.Errorf(wire.RateLimited, "overloaded"), time.Hour)
+		began, req := time.Now(), &request{do: "put"}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		err := p.wait(ctx, nil, req)
+		if e, ok := errors.AsType[*InterruptedError](err); !ok || e.MayHaveApplied || !errors.Is(e.Last, ErrRateLimited) {
+			t.Errorf("got %v, want a write that the overload has kept from being applied", err)
+		}
+		p.end(req)
+		if err := p.wait(t.Context(), ctx.Done(), req); err != nil || time.Since(began) != time.Second {
+			t.Errorf("after the room's end: %v, after %v", err, time.Since(began))
+		}
+	})
+}
+
+func TestRoom_AnOverloadPausesAllWritesButNoRead(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		put := func() (*Written, error) { return r.Put(t.Context(), "k", 1) }
+		first := async(put)
+		k.refuse(k.next("put"), wire.Errorf(wire.RateLimited, "overloaded").
+			With("limit", "overload").With("retry_after_ms", 3000))
+		synctest.Wait()
+		second, ping := async(put), async(func() (uint64, error) { return r.Ping(t.Context()) })
+		k.ok(k.next("ping"), `{"rev":1}`)
+		if _, err := ping.wait(); err != nil {
+			t.Error(err)
+		}
+		k.silent(2900 * time.Millisecond)
+		for _, write := range []*result[*Written]{first, second} {
+			k.ok(k.next("put"), `{"rev":2,"version":1}`)
+			if _, err := write.wait(); err != nil {
+				t.Error(err)
+			}
+		}
+		s.end(r, k)
+	})
+}
