@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"conclave/access/token"
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/load"
@@ -66,14 +65,7 @@ func startLimited(t *testing.T, nodes int, args ...string) *limited {
 func (l *limited) connect(devices int) {
 	l.devices = make([]*client.Client, devices)
 	secure := trusting(l.t, l.ca)
-	tokens := make([]string, devices)
-	for i := range tokens {
-		claims := token.Claims{User: load.UserOf(i), Role: "guest", Rooms: []string{"*"}, Lifetime: time.Hour}
-		var err error
-		if tokens[i], err = token.Sign(l.keys, "app", "", claims, token.Options{}); err != nil {
-			l.t.Fatal(err)
-		}
-	}
+	tokens := l.guestTokens(devices)
 	l.each(devices, func(i int) (err error) {
 		from := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 2, 0, byte(i+1))}}
 		l.devices[i], err = client.Dial(l.t.Context(), client.Config{

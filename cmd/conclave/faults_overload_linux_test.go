@@ -65,6 +65,7 @@ func TestBenchOverload(t *testing.T) {
 		t.Skip("make bench-overload runs this")
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // this process plays thousands of machines
+	benchBursts(t)
 	for _, setUp := range []struct {
 		name, proxy, config, scheme, path, flags string
 		factors                                  []int
