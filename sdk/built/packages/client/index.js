@@ -1131,7 +1131,7 @@ var Connection = class {
     }), this.Je = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
-      agent: "js/0.11.0",
+      agent: "js/0.12.0",
       client,
       ...options.hello(),
       ...this.hello,

@@ -105,7 +105,7 @@ public class RoomOptions internal constructor() {
     internal fun hello() = fields(
         "do" to "hello",
         "v" to 1,
-        "agent" to "kotlin/0.11.0",
+        "agent" to "kotlin/0.12.0",
         "name" to name,
         "ref" to ref,
         "data" to data,
