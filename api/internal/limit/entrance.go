@@ -4,6 +4,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -42,6 +43,9 @@ type entrance struct {
 	limits *Limits
 	queue  listenQueue   // nil unless the listener is a TCP socket on Linux
 	pace   *rate.Limiter // unlimited unless shedding
+
+	// noWaits is set in a sandbox that does not tell how long a connection has waited. There, each would be held in turn.
+	noWaits atomic.Bool
 
 	mu        sync.Mutex
 	lateSince time.Time // when the current run of late connections began; zero if there is none
@@ -96,12 +100,13 @@ func (e *entrance) lacksTime() bool { return e.limits.Throttle.LacksTime() }
 // of them then come from clients whose own node was silent for a moment, and who stay there if it speaks first. Their
 // handshakes would make this node silent too.
 func (e *entrance) holdBack(conn net.Conn) (left bool) {
-	if !e.limits.refusedWrites.isRecent() {
+	if !e.limits.refusedWrites.isRecent() || e.noWaits.Load() {
 		return false
 	}
 	waited, _ := e.queue.waited(conn)
 	time.Sleep(heldFor - waited)
-	_, left = e.queue.waited(conn)
+	waited, left = e.queue.waited(conn)
+	e.noWaits.Store(waited == 0 && !left)
 	return left
 }
 
