@@ -20,10 +20,10 @@ type Frame struct {
 	several  *unfilled // if it has more events, and some are puts
 	fillOnce sync.Once
 
-	sortedPuts atomic.Pointer[[]int] // see putsByKey
-
 	encodeOnce sync.Once
 	encoded    []byte
+
+	sortedPuts atomic.Pointer[[]int] // see putsByKey
 }
 
 // stored is an entry that was put into a store. Its event can be made from it.

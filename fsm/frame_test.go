@@ -86,7 +86,7 @@ func TestFrame_UnreadPutsKeepTheirPlacesAmongOtherEvents(t *testing.T) {
 	remove := Operation{Kind: OpDelete, Store: DefaultStore, Key: "a"}
 	cmd.Txn = &Txn{Then: []Operation{putOp("a", "1"), remove, putOp("b", "2"), putOp("a", "3"), remove}}
 	d.m.Apply(d.commands(cmd))
-	unread, _, _ := d.m.Ring("r").between(opened, opened+1, ringBytes)
+	unread, _, _, _ := d.m.Ring("r").between(opened, opened+1, ringBytes)
 	f := unread[0]
 	if f.Events != nil || len(f.parts().others) != 2 {
 		t.Error("the puts have events before anybody has read them")

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"container/list"
 	"slices"
 
 	"conclave/internal/ledger"
@@ -38,6 +39,8 @@ type idleRings struct {
 	recent ledger.Pool[*Ring] // those that hold frames; the oldest has been idle for longest
 	tails  ledger.Pool[*Ring] // idle ones that keep their last frames
 
+	toCompact list.List // of the rings that have frames to compact, in the order of their compactAt
+
 	restUntil int64 // if dropExcess finds nothing old enough to evict, it pauses until this cluster time
 }
 
@@ -51,11 +54,13 @@ func (q *idleRings) limit(most int) {
 func (q *idleRings) appended(r *Ring, now int64) {
 	q.tails.Remove(&r.asTail)
 	r.newestAt = now
+	q.compactLater(r, now)
 	q.recent.Set(&r.asRecent, r.holder, r.memory())
 }
 
 // drop removes a ring from the pools.
 func (q *idleRings) drop(r *Ring) {
+	q.cancelCompaction(r)
 	q.recent.Remove(&r.asRecent)
 	q.tails.Remove(&r.asTail)
 }

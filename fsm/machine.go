@@ -99,6 +99,7 @@ func (m *Machine) Ring(room string) *Ring {
 		return nil
 	}
 	r := newRing(s.ID, s.LastEventRev)
+	r.machine = m
 	m.rings[room] = r
 	return r
 }
@@ -171,14 +172,16 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 	if m.state.most.Bytes > 0 {
 		most = max(m.state.most.Bytes, minFrameBytes) // events may take as much as what they are about
 	}
-	m.idle.limit(most)
 	m.mu.Lock()
+	m.idle.limit(most)
+	events := 0
 	for i := range frames {
 		f := &frames[i]
 		if skipFrames && i+1 < len(frames) && frames[i+1].Room == f.Room {
 			continue
 		}
 		ring := m.append(f)
+		events += f.Frame.count()
 		at, ok := changed[f.Room]
 		if !ok {
 			at = len(p.Changed)
@@ -191,6 +194,7 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 		slices.Sort(p.Changed[i].Moved)
 	}
 	m.idle.dropIdleFrames(m.state.now)
+	m.idle.compactDue(m.state.now, maxCompacted+2*events)
 	m.idle.dropExcess(m.state.now)
 	m.view.Store(p.View)
 	m.mu.Unlock()
@@ -228,6 +232,7 @@ func (m *Machine) append(f *RoomFrame) *Ring {
 	r := m.rings[f.Room]
 	if r == nil {
 		r = newRing(f.Session, f.Floor)
+		r.machine = m
 		m.rings[f.Room] = r
 	}
 	if r.holder = f.Holder; f.Ended {

@@ -39,7 +39,10 @@ const (
 )
 
 // pack returns the packed form of an entry. It may keep the entry's strings and value.
-func pack(store string, e *Entry) packedEntry {
+func pack(store string, e *Entry) packedEntry { return packWithin(store, e, maxPackedNames) }
+
+// packWithin is pack with another limit for the names, of at most 255 bytes.
+func packWithin(store string, e *Entry, maxNames int) packedEntry {
 	names := [...]string{store, e.By.Peer, e.By.Ref, e.By.User, e.By.Role, e.Bound, e.Address}
 	numbers := make([]byte, 0, 80)
 	for _, n := range [...]uint64{
@@ -52,7 +55,7 @@ func pack(store string, e *Entry) packedEntry {
 		numbers = append(numbers, byte(len(name)))
 		nameBytes += len(name)
 	}
-	if len(e.Value) == 0 || size(e.Key, e.Value) > maxPackedBytes || nameBytes > maxPackedNames {
+	if len(e.Value) == 0 || size(e.Key, e.Value) > maxPackedBytes || nameBytes > maxNames {
 		return keepWhole(store, e)
 	}
 	b := make([]byte, 0, packedHead+nameBytes+len(numbers)+size(e.Key, e.Value))

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"container/list"
 	"slices"
 	"sort"
 	"sync"
@@ -26,12 +27,15 @@ const (
 // long silence a ring is empty, and its floor is the revision of the last event.
 type Ring struct {
 	session string
+	machine *Machine // counts its memory; may be nil
 
 	// The machine's mu guards these.
 	asRecent, asTail ledger.Entry[*Ring] // its place in the pools of idleRings; at most one is held
 	holder           string              // see RoomFrame.Holder
 	newestAt         int64               // cluster time of the newest frame
 	lasting          bool                // its session is persistent
+	inQueue          *list.Element       // in idleRings.toCompact, or nil
+	compactAt        int64               // cluster time of its turn in that queue
 
 	mu       sync.RWMutex
 	slots    []slot // oldest first
@@ -45,6 +49,9 @@ type Ring struct {
 	closed   bool
 	restored bool
 	last     *Session // as it has ended; nil before
+
+	saved        int    // the sum over the slots
+	compactedRev uint64 // up to this revision, the frames are as compact as they can be
 }
 
 // slot is a frame with the number of bytes that were appended before it, and the cluster time at which it came.
@@ -54,6 +61,7 @@ type slot struct {
 	at     int64
 
 	changedBefore int64
+	saved         int // the memory that the frame saves by being compact; 0 if it may be filled
 }
 
 func newRing(session string, floor uint64) *Ring {
@@ -76,24 +84,27 @@ func (r *Ring) Floor() uint64 {
 // After returns the frames with a revision above after and up to upTo, the oldest first. ok is false if some of them
 // were dropped. It returns at least one frame, and no more when they have maxBytes; then more is true.
 func (r *Ring) After(after, upTo uint64, maxBytes int) (frames []*Frame, more, ok bool) {
-	frames, more, ok = r.between(after, upTo, maxBytes)
+	frames, compact, more, ok := r.between(after, upTo, maxBytes)
+	if compact {
+		r.expand(frames[0].Rev, frames[len(frames)-1].Rev)
+	}
 	for _, f := range frames { // without mu, for which the machine may wait
 		f.fill()
 	}
 	return frames, more, ok
 }
 
-// between is After without Frame.fill.
-func (r *Ring) between(after, upTo uint64, maxBytes int) (frames []*Frame, more, ok bool) {
+// between is After without Frame.fill. compact reports whether some of the frames are counted as compact.
+func (r *Ring) between(after, upTo uint64, maxBytes int) (frames []*Frame, compact, more, ok bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	if after < r.floor {
-		return nil, false, false
+		return nil, false, false, false
 	}
 	from := r.first(after)
 	to := r.first(upTo)
 	if from >= to {
-		return nil, false, true
+		return nil, false, false, true
 	}
 	start := r.before(from)
 	end := from + 1
@@ -103,8 +114,9 @@ func (r *Ring) between(after, upTo uint64, maxBytes int) (frames []*Frame, more,
 	frames = make([]*Frame, 0, end-from)
 	for _, s := range r.slots[from:end] {
 		frames = append(frames, s.frame)
+		compact = compact || s.saved > 0
 	}
-	return frames, end < to, true
+	return frames, compact, end < to, true
 }
 
 // Backlog returns about how many bytes the frames after a revision have on the wire.
@@ -125,11 +137,12 @@ func (r *Ring) ChangedBacklog(after uint64) int {
 }
 
 // memory returns about how many bytes of memory the frames take when they are watched. Then each event is there three
-// times: as a value, encoded by itself, and encoded in its frame. It also takes 480 bytes more than it has on the wire.
+// times: as a value, encoded by itself, and encoded in its frame. It also takes 640 bytes more than it has on the wire.
+// Compact frames take less: see ring_compaction.go.
 func (r *Ring) memory() int {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return 2*int(r.total-r.before(0)) + 640*r.events + r.replaced + r.indexBytes()
+	return 2*int(r.total-r.before(0)) + filledEventBytes*r.events + r.replaced + r.indexBytes() - r.saved
 }
 
 // Closed reports whether nothing will be appended any more: the session has ended, as its last frame says, or restored
@@ -177,7 +190,7 @@ func (r *Ring) append(f *Frame, now int64, most int, last bool) {
 	most = max(most, ringBytes)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.slots = append(r.slots, slot{f, r.total, now, r.changed})
+	r.slots = append(r.slots, slot{frame: f, before: r.total, at: now, changedBefore: r.changed})
 	size := f.Size()
 	kept, unchanged := f.replacedBytes()
 	r.total, r.changed, r.replaced = r.total+int64(size), r.changed+int64(size-unchanged), r.replaced+kept
@@ -211,6 +224,7 @@ func (r *Ring) dropWhile(old func(slot) bool) {
 	for ; drop < len(r.slots)-1 && old(r.slots[drop]); drop++ {
 		kept, _ := r.slots[drop].frame.replacedBytes()
 		r.events, r.replaced = r.events-r.slots[drop].frame.count(), r.replaced-kept
+		r.saved -= r.slots[drop].saved
 	}
 	if drop == 0 {
 		return
@@ -229,7 +243,7 @@ func (r *Ring) dropFrames() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := len(r.slots); n > 0 {
-		r.floor, r.slots, r.events, r.replaced = r.slots[n-1].frame.Rev, nil, 0, 0
+		r.floor, r.slots, r.events, r.replaced, r.saved = r.slots[n-1].frame.Rev, nil, 0, 0, 0
 	}
 	r.index = nil
 }

@@ -21,7 +21,6 @@ func (r *Ring) Backward(upTo uint64, filter HistoryFilter) iter.Seq2[*Frame, int
 			if f == nil {
 				return
 			}
-			f.fill()
 			if found, _ := filter.kind().filterOf(f.Events[p.at]); found == filter && !yield(f, p.at) {
 				return
 			}
@@ -38,7 +37,6 @@ func (r *Ring) PreviousValue(f *Frame, i int) []byte {
 		if f == nil || f.Rev != e.previousRev {
 			return nil
 		}
-		f.fill()
 		i = len(f.Events)
 	}
 	put := f.lastPut(e, i)
@@ -48,13 +46,25 @@ func (r *Ring) PreviousValue(f *Frame, i int) []byte {
 	return put.Entry.Value
 }
 
+// newestUpTo returns the newest frame up to a revision, filled, or nil if there is none.
 func (r *Ring) newestUpTo(rev uint64) *Frame {
+	s := r.slotUpTo(rev)
+	if s.saved > 0 {
+		r.expand(s.frame.Rev, s.frame.Rev)
+	}
+	if s.frame != nil {
+		s.frame.fill()
+	}
+	return s.frame
+}
+
+func (r *Ring) slotUpTo(rev uint64) slot {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	if i := r.first(rev); i > 0 {
-		return r.slots[i-1].frame
+		return r.slots[i-1]
 	}
-	return nil
+	return slot{}
 }
 
 // lastPut returns the frame's last put of e's key before the index end, or nil. The frame must be filled.

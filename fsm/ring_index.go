@@ -76,7 +76,7 @@ func (r *Ring) positionsOf(filter HistoryFilter) []eventPosition {
 	}
 	index := x.kinds[kind]
 	for {
-		frames, _, complete := r.between(max(index.upTo, r.Floor()), math.MaxUint64, math.MaxInt)
+		frames, _, _, complete := r.between(max(index.upTo, r.Floor()), math.MaxUint64, math.MaxInt)
 		if !complete { // the floor has just risen
 			continue
 		}

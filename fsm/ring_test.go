@@ -125,6 +125,7 @@ func TestRegression_EncodedEventsCount(t *testing.T) {
 				r.append(f, 0, 0, false)
 				encoded := f.Encoded(func(*Frame) []byte { return make([]byte, 32+320+size) }) // as package api does
 				takes += int(reflect.TypeFor[Event]().Size()+reflect.TypeFor[Frame]().Size()) + size + len(encoded)
+				takes += int(reflect.TypeFor[Entry]().Size())
 			}
 			if n := r.memory(); n < takes || n > takes+takes/4 {
 				t.Errorf("the ring takes %d bytes, counted are %d", takes, n)
