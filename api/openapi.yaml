@@ -2093,7 +2093,7 @@ components:
             Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
             `conflict_skips` (`stop_on_conflict` costs no extra log entry), `stop_unless_bound`, `sums_only`,
             `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch; also `tests` in a condition),
-            `prefix_conditions`, `large_stores` (more than 10,000 keys in one write), `merge_as_put`.
+            `prefix_conditions`, `large_stores` (more than 10,000 keys in one write), `merge_as_put`, `socket_floors`.
             Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
             (LiveKit's `DeleteRoom` and shutdown), `webhook_conditions`. Backends: `raise`, `lock_instances`, `request_floors`.
@@ -3185,6 +3185,20 @@ components:
         - {const: 4105, title: replaced, description: "A newer connection has taken over the peer. A late `hello` of an older one causes 4003. If both have the same `client`, the server first waits a second, and closes with 4003 instead if the newer one is gone by then."}
 
     RequestID: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: Increases with each new request.}
+    Floor:
+      type: integer
+      format: int64
+      minimum: 1
+      description: >-
+        Acknowledges the responses to all requests with lower ids, which the client will not repeat. It is at most the
+        request's own `id`, and has an effect only in a write. It needs the feature `socket_floors` in a `Welcome`.
+    WaitFloor:
+      type: integer
+      format: int64
+      minimum: 1
+      description: >-
+        The id of the oldest `acquire` below `floor` that has got `waiting`, but no outcome yet. `floor` does not
+        acknowledge the outcomes of waits from this id on.
     WriteSession:
       type: string
       description: >-
@@ -3236,6 +3250,7 @@ components:
         peer_count: {type: boolean, description: Send the number of peers in place of the other peers.}
         own_locks: {type: boolean, description: Send only the locks that this peer holds or waits for.}
         rights: {type: boolean, description: "Send the rules of the caller's role in the response, and again when they change."}
+        floors: {type: boolean, description: "The client's writes will have a `floor` if the response lists the feature `socket_floors`. It then reserves 2 KiB for its responses instead of 16 KiB."}
         heartbeat_timeout_ms: {type: integer, format: int64, description: "The silence after which the node counts this connection as broken. The node clamps it to between 6000 and three times `ping_ms`, which is the default."}
         lasting: {type: boolean, description: Make the room persistent.}
         silence_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
@@ -3248,6 +3263,8 @@ components:
       properties:
         <<: *get
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         consistency: &consistency {enum: [linearizable, stale]}
         min_rev: {$ref: "#/components/schemas/Rev"}
       required: [id, do, key]
@@ -3262,6 +3279,8 @@ components:
           consistency: *consistency
           min_rev: {$ref: "#/components/schemas/Rev"}
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: list}
         store: {$ref: "#/components/schemas/Store"}
         prefix: {type: string}
@@ -3273,6 +3292,8 @@ components:
       properties:
         <<: *put
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
         do: {const: put}
       required: [id, do, key, value]
@@ -3283,6 +3304,8 @@ components:
       properties:
         <<: *update
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
         do: {const: update}
       required: [id, do, key, value]
@@ -3293,6 +3316,8 @@ components:
       properties:
         <<: *append
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do, key, values]
       additionalProperties: false
@@ -3302,6 +3327,8 @@ components:
       properties:
         <<: *remove
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do, key, values]
       additionalProperties: false
@@ -3311,6 +3338,8 @@ components:
       properties:
         <<: *add
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do, key, by]
       additionalProperties: false
@@ -3320,6 +3349,8 @@ components:
       properties:
         <<: *patch
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do, key]
       oneOf: [{required: [merge]}, {required: [ops]}]
@@ -3330,6 +3361,8 @@ components:
       properties:
         <<: *delete
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do, key]
       additionalProperties: false
@@ -3339,6 +3372,8 @@ components:
       properties:
         <<: *deletePrefix
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do, prefix]
       additionalProperties: false
@@ -3348,6 +3383,8 @@ components:
       properties:
         <<: *merge
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do]
       anyOf: [{required: [set]}, {required: [delete]}]
@@ -3358,6 +3395,8 @@ components:
       properties:
         <<: *replace
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do, data]
       additionalProperties: false
@@ -3367,6 +3406,8 @@ components:
       properties:
         <<: *txn
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
         do: {const: txn}
       required: [id, do, then]
@@ -3378,6 +3419,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
         do: {const: writes}
         sums_only: {$ref: "#/components/schemas/SumsOnly"}
@@ -3415,6 +3458,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: watch}
         watch: {type: array, minItems: 1, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
         kept: *kept
@@ -3426,6 +3471,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: tally}
         store: {$ref: "#/components/schemas/Store"}
         prefix: {type: string, maxLength: 256, description: Without a `*`.}
@@ -3437,6 +3484,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: unwatch}
         watch: {$ref: "#/components/schemas/RequestID"}
         filter:
@@ -3452,6 +3501,8 @@ components:
       properties:
         <<: *acquire
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         wait_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000}
       required: [id, do, key]
       additionalProperties: false
@@ -3461,6 +3512,8 @@ components:
       properties:
         <<: *release
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: renew}
       required: [id, do, key, fence]
       additionalProperties: false
@@ -3470,6 +3523,8 @@ components:
       properties:
         <<: *release
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         break: {type: boolean, description: "Ends all grants and any lock delay, whoever holds the lock. With `fence`, it ends only that grant."}
       required: [id, do, key]
       anyOf: [{required: [fence]}, {required: [break]}]
@@ -3479,6 +3534,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: cancel}
         request: {$ref: "#/components/schemas/RequestID"}
       required: [id, do, request]
@@ -3489,6 +3546,8 @@ components:
       properties:
         <<: *page
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: locks}
         store: {$ref: "#/components/schemas/Store"}
         key: {$ref: "#/components/schemas/Key"}
@@ -3501,6 +3560,8 @@ components:
       properties:
         <<: *release
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: validate}
         consistency: *consistency
         min_rev: {$ref: "#/components/schemas/Rev"}
@@ -3512,6 +3573,8 @@ components:
       properties:
         <<: *page
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: peers}
       required: [id, do]
       additionalProperties: false
@@ -3521,6 +3584,8 @@ components:
       properties:
         <<: *send
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
         ephemeral: {type: boolean, description: "Deliver the message at most once, without logging it."}
       required: [id, do, topic, data]
@@ -3530,6 +3595,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: messages}
         topic: {$ref: "#/components/schemas/Key"}
         before: {type: string, description: "The id of a message, such as the `next` of the previous page. Default: `end`."}
@@ -3544,6 +3611,8 @@ components:
       properties:
         <<: *deleteMessage
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
       required: [id, do, topic, message]
       additionalProperties: false
@@ -3552,6 +3621,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: set_self}
         name: {$ref: "#/components/schemas/Label"}
         ref: {$ref: "#/components/schemas/Label"}
@@ -3564,6 +3635,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
         do: {const: remove_peer}
         peer: {$ref: "#/components/schemas/ID"}
@@ -3575,6 +3648,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
         do: {const: set_role}
         peer: {$ref: "#/components/schemas/ID"}
@@ -3586,6 +3661,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         session: {$ref: "#/components/schemas/WriteSession"}
         do: {const: end}
       required: [id, do]
@@ -3595,6 +3672,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: leave}
       required: [id, do]
       additionalProperties: false
@@ -3603,6 +3682,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: ping}
       required: [id, do]
       additionalProperties: false
@@ -3611,6 +3692,8 @@ components:
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
+        floor: {$ref: "#/components/schemas/Floor"}
+        wait_floor: {$ref: "#/components/schemas/WaitFloor"}
         do: {const: auth}
         token: {type: string}
       required: [id, do, token]

@@ -194,7 +194,7 @@ func testOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
 			if described["session"] { // few clients need this field, so the server lists it only if it was sent
 				fields = fmt.Sprintf(`"session":%q`, client.hello.Session) + comma(fields)
 			}
-			refusal := client.fails(wire.BadRequest, verb, `"unknown":1`+comma(fields))
+			refusal := client.fails(wire.BadRequest, verb, `"unknown":1,"floor":1`+comma(fields))
 			_, list, _ := strings.Cut(refusal.Message, "supported here: ")
 			for name := range strings.SplitSeq(list, ", ") {
 				supported[name] = true

@@ -117,8 +117,8 @@ func TestOpenAPI_matchesPackageWire(t *testing.T) {
 		shape := verbShapes[verb]
 		w.walk(reflect.TypeOf(shape.answered()), under(w.named("SocketResults"), "properties", verb))
 		for _, schema := range schemas {
-			// The Go client adds the options of reads in a struct of its own, and an observer's session when it sends.
-			w.walk(reflect.TypeOf(shape.asked()), schema, "id", "do", "consistency", "min_rev", "session")
+			// The Go client adds the options of reads in a struct of its own, and the session and the floors when it sends.
+			w.walk(reflect.TypeOf(shape.asked()), schema, "id", "do", "consistency", "min_rev", "session", "floor", "wait_floor")
 		}
 	}
 	// GetLock and GetPolicy respond with one of two types.

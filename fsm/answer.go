@@ -22,9 +22,10 @@ const (
 	answerApplied
 	answerCreated
 	answerExisted
-	answerEntryRev // Ops[0].Rev is Rev
-	answerArrived  // the client has the answer to its hello, so nobody repeats that any more
-	answerInFull   // its refusal counts with all its details, which earlier rules left out
+	answerEntryRev  // Ops[0].Rev is Rev
+	answerArrived   // the client has the answer to its hello, so nobody repeats that any more
+	answerInFull    // its refusal counts with all its details, which earlier rules left out
+	answerImmediate // it is not the outcome of a wait; set only for commands with a floor
 )
 
 const answerBytes = 48

@@ -155,13 +155,16 @@ type mark struct {
 	ses               *Session
 	held              Totals
 	callers, lasting  tree[Totals]
+	surplus           surplusPools
 	events            int
 	grants, deadlines int
 }
 
 func (c *change) mark() mark {
 	c.s.gen++
-	return mark{c.ses, c.s.held, c.s.callers, c.s.lasting, len(c.events), len(c.out.WaitEnds), len(c.out.Deadlines)}
+	return mark{
+		c.ses, c.s.held, c.s.callers, c.s.lasting, c.s.surplus, len(c.events), len(c.out.WaitEnds), len(c.out.Deadlines),
+	}
 }
 
 // rollback undoes everything since a mark: the session, totals, events, wait ends and deadlines. Records of nodes and
@@ -174,7 +177,7 @@ func (c *change) rollback(m mark) {
 		rooms.Set(c.room, m.ses)
 	}
 	c.ses, c.changed = m.ses, false
-	c.s.held, c.s.callers, c.s.lasting = m.held, m.callers, m.lasting
+	c.s.held, c.s.callers, c.s.lasting, c.s.surplus = m.held, m.callers, m.lasting, m.surplus
 	c.forgetFences()
 	c.events = c.events[:m.events]
 	c.out.WaitEnds, c.out.Deadlines = c.out.WaitEnds[:m.grants], c.out.Deadlines[:m.deadlines]

@@ -51,7 +51,7 @@ func (cmd *Command) Check() *Refusal {
 	f.check("caller", cmd.Caller.Kind <= CallerSystem && (cmd.Caller.Kind == CallerPeer) == (cmd.Caller.Peer != ""))
 	f.token(cmd.Caller.Token)
 	f.open(cmd)
-	f.check("Idempotency-Floor", cmd.Floor == 0 || cmd.Client == "" && IsFloorOf(cmd.Floor, cmd.Idem))
+	f.floors(cmd)
 	switch cmd.Kind {
 	case CommandOpen:
 		f.check("open", cmd.Open != nil)

@@ -167,8 +167,10 @@ type Command struct {
 	Webhook *WebhookChange `cbor:"23,keyasint,omitempty"`
 	Call    *CallEvent     `cbor:"24,keyasint,omitempty"`
 
-	// Floor is the lowest number that the client of a numbered Idem may still repeat: see request_floor.go.
-	Floor uint64 `cbor:"25,keyasint,omitempty"`
+	// Floor is the lowest number that the client of a numbered Idem may still repeat: see request_floor.go. For
+	// the floors of a socket's Client, see socket_floor.go.
+	Floor     uint64 `cbor:"25,keyasint,omitempty"`
+	WaitFloor uint64 `cbor:"26,keyasint,omitempty"` // 0 if no acquire below Floor lacks its outcome
 }
 
 // CallerKind is the kind of a Caller.

@@ -190,6 +190,8 @@ func (d *decoder) command(c *Command) {
 			d.rest(&c.Call)
 		case 25:
 			c.Floor = d.uint()
+		case 26:
+			c.WaitFloor = d.uint()
 		default:
 			d.bad = true
 		}

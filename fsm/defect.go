@@ -12,4 +12,5 @@ const (
 	skipRollback     = false // a refused transaction is not undone
 	skipSessionCheck = false // a command for an ended session is applied in the next one
 	askProgram       = false // the newest rules of the program count, not those of the state
+	floorTooHigh     = false // the floor of a socket client also drops the response with its own number
 )

@@ -1,11 +1,11 @@
 package fsm
 
-// While a client can send requests, it reserves clientShare for its responses. Once its peer has left, the client is
+// While a client can send requests, it has a reservation for its responses. Once its peer has left, the client is
 // "departed", and is charged only for the responses that are already stored. It can still retry those requests until
-// tidy forgets it, which takes between one and two times rememberFor. If it sends a new request, admit reserves
-// clientShare again.
+// tidy forgets it, which takes between one and two times rememberFor. If it sends a new request, admit renews its
+// reservation.
 
-// clientHead is the fixed charge for a departed client. It covers the record and the longest possible names.
+// clientHead is the most that a client's record counts, and before responsesGiveWay the fixed charge for it.
 const clientHead = 1024
 
 // usesClient reports whether a peer of the session uses the client that is remembered under this key.
@@ -33,6 +33,7 @@ func (c *change) releaseClient(p *Peer) {
 	m = c.writeClient(key, 0, m.address)
 	m.used = c.s.now
 	c.setDeparted(m, true)
+	c.countSurplus(m)
 	c.scheduleTidy()
 }
 

@@ -53,7 +53,9 @@ func (w *world) clientsIn(room string) int {
 }
 
 func TestDepartedClient_CountsOnlyItsResponses(t *testing.T) {
-	for rules, want := range map[int][2]int{NinthRules: {4 * clientShare, 5 * clientShare}, NewestRules: {4096, 7000}} {
+	for rules, want := range map[int][2]int{
+		NinthRules: {4 * clientShare, 5 * clientShare}, TenthRules: {4096, 7000}, NewestRules: {3000, 4500},
+	} {
 		w := newWorldAt(t, rules)
 		for i := range 4 {
 			v := w.arrive("r", fmt.Sprint("person", i))
@@ -195,12 +197,13 @@ func TestDepartedClient_ItsRefusalsCountWhatTheyTake_NoRace(t *testing.T) {
 		v.leave()
 		w.log = nil
 	}
-	counted := w.s.held.Bytes
+	counted := w.s.held.Bytes + w.s.Publish().SurplusBytes()
 	if ratio := (float64(heapBytes()) - float64(before)) / float64(counted); ratio < 0.8 || ratio > 1.6 {
 		t.Errorf("each counted byte takes %.2f bytes of heap", ratio)
 	}
 	runtime.KeepAlive(w)
-	if w.restart(); w.s.held.Bytes != counted {
-		t.Errorf("%d bytes count after a restart, and %d before", w.s.held.Bytes, counted)
+	w.restart()
+	if restored := w.s.held.Bytes + w.s.Publish().SurplusBytes(); restored != counted {
+		t.Errorf("%d bytes count after a restart, and %d before", restored, counted)
 	}
 }

@@ -174,7 +174,7 @@ func (c *change) dispatch(cmd *Command, r *Result) *Refusal {
 	case CommandJoin:
 		return c.join(cmd, r)
 	case CommandAttach:
-		return c.attach(cmd.Attach, cmd.Hello, r)
+		return c.attach(cmd, r)
 	case CommandDetach:
 		c.detachSocket(cmd.Target, cmd.Caller.Gen, 0)
 		return nil

@@ -37,6 +37,7 @@ func (e *writeEncoder) command(cmd *Command) {
 	}
 	e.uint(18, cmd.Hello)
 	e.uint(25, cmd.Floor)
+	e.uint(26, cmd.WaitFloor)
 }
 
 func (e *writeEncoder) caller(c *Caller) {

@@ -44,6 +44,7 @@ func (c *change) control(ctl *Control) {
 	c.timer(ctl)
 	c.commit()
 	c.countPolicy()
+	c.s.trimSurplus()
 }
 
 // timer ends what has expired.

@@ -51,6 +51,7 @@ var features = []feature{
 	{"nested_values", nestedValues, nestedValueIn},
 	{"webhook_conditions", webhooksHaveConditions, webhookConditionIn},
 	{"merge_as_put", mergesCanActAsPuts, asPutIn},
+	{"socket_floors", socketsHaveAFloor, socketFloorIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.
@@ -163,7 +164,7 @@ func instanceIn(cmd *Command) string {
 }
 
 func floorIn(cmd *Command) string {
-	if cmd.Floor != 0 {
+	if cmd.Floor != 0 && !cmd.isFromSocket() {
 		return "Idempotency-Floor"
 	}
 	return ""

@@ -48,6 +48,7 @@ func (c *change) batch(b *Batch, careful bool) BatchOutcome {
 		if !c.contain(careful, func() {
 			out.Results[i] = c.command(&b.Commands[i])
 			c.countPolicy()
+			c.s.trimSurplus()
 			out.Results[i].Cost = c.cost()
 		}) {
 			out.Results[i] = Result{Rev: c.s.rev, Refusal: refuse(CodeInternal, "the command could not be applied")}

@@ -75,7 +75,8 @@ func (c *change) replaceKey(peer, key string) {
 
 // attach gives a peer a new connection: after a loss, within its grace, or in place of an older one. The peer needs no
 // token for it. If its user shows one, that counts from now on.
-func (c *change) attach(a *Attach, hello uint64, r *Result) *Refusal {
+func (c *change) attach(cmd *Command, r *Result) *Refusal {
+	a, hello := cmd.Attach, cmd.Hello
 	old, t := c.ses.Resumable(a.Peer, c.s.now), c.caller.Token
 	switch {
 	case old == nil:
@@ -103,11 +104,10 @@ func (c *change) attach(a *Attach, hello uint64, r *Result) *Refusal {
 	p.ExtraGrace = 0
 	c.setClient(&p, a.Client, hello)
 	if a.Client != "" && c.has(memoryInShares) {
-		m := c.writeClient(place(old.User, a.Client), hello, c.caller.Address)
-		m.peer, m.used = p.ID, c.s.now
-		c.setDeparted(m, false)
+		c.resumeClient(cmd, old)
 	}
 	c.setPeerState(&p, "attached")
+	c.limitFormerClients(old)
 	r.Peer, r.Gen = p.ID, p.Gen
 	return nil
 }

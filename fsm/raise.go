@@ -26,6 +26,9 @@ func (s *State) raise(to int) {
 	}
 	s.rules = to
 	s.updateTotals()
+	if from < responsesGiveWay && to >= responsesGiveWay {
+		defer s.beginReservations() // once the responses have one form
+	}
 	if from > SecondRules || to <= SecondRules {
 		return
 	}

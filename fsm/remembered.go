@@ -15,7 +15,7 @@ import (
 const (
 	rememberedWaits = 1024           // answers to acquires whose waits end together: as many as a connection has
 	rememberedKeys  = 112 << 20      // bytes of idempotency keys: alone, a caller can write with 100 keys a second
-	clientShare     = 16 << 10       // bytes of answers that a client always has: enough for 256 plain writes
+	clientShare     = 16 << 10       // the reservation of a client without floors: enough for 256 plain writes
 	maxClientWaits  = 10_000         // waiting acquires of a client; one record of a snapshot holds them all
 	rememberFor     = 10 * 60 * 1000 // ms of cluster time: keys, and clients that no peer uses
 	unusedClients   = 1000           // that no peer uses, at most
@@ -63,6 +63,10 @@ func (c *change) recallInSession(cmd *Command) (*Result, *Refusal) {
 			return a.result(s.ID), nil
 		}
 		if m == nil && cmd.Request < cmd.Hello || m != nil && cmd.Request <= m.forgotten {
+			// A reused name gets the same error as while the response to the first join was there.
+			if no := m.startsAgain(cmd.Request); no != nil && cmd.Kind == CommandJoin && c.has(socketsHaveAFloor) {
+				return nil, no
+			}
 			return nil, forgotten()
 		}
 		return nil, nil
@@ -151,7 +155,7 @@ func (c *change) admit(cmd *Command) *Refusal {
 	if cmd.Client != "" {
 		m, _ := c.ses.remembered.clients.get(c.request)
 		if m == nil || m.departed {
-			if no := c.within(Totals{Bytes: clientShare}); no != nil {
+			if no := c.within(Totals{Bytes: c.reservationFor(cmd)}); no != nil {
 				return no
 			}
 		}
@@ -189,7 +193,14 @@ func (c *change) remember(cmd *Command, r Result) {
 		c.setIdem(c.request, &idem{a, cmd.Hash, c.s.now + rememberFor, cmd.Caller.payer()})
 		return
 	}
-	m := c.writeClient(c.request, cmd.Hello, cmd.Caller.Address)
+	m, _ := c.ses.remembered.clients.get(c.request)
+	reserved := c.reservationAfter(cmd, m)
+	m = c.writeClient(c.request, cmd.Hello, cmd.Caller.Address)
+	c.reserve(m, reserved)
+	if cmd.Floor != 0 && c.has(socketsHaveAFloor) {
+		c.acknowledge(m, cmd)
+		a.flag(answerImmediate, r.Waiting == 0 && !r.Repeated)
+	}
 	m.used = c.s.now
 	switch {
 	case r.Peer != "":
@@ -211,6 +222,7 @@ func (c *change) remember(cmd *Command, r Result) {
 	if r.Waiting > 0 {
 		c.dropAnswer(m, a.id)
 		m.addWait(c.s.gen, &wait{a, place(cmd.Acquire.Store, cmd.Acquire.Key)})
+		c.countSurplus(m)
 		return
 	}
 	c.addAnswer(m, a, rememberedResults)

@@ -9,6 +9,7 @@ import (
 // generation of the state.
 type client struct {
 	gen       uint64
+	key       string      // in remembered.clients
 	peer      string      // the last peer that used the handle, "" if none did
 	address   string      // of the last use
 	used      int64       // cluster time of the last use
@@ -16,8 +17,10 @@ type client struct {
 	answers   []answer    // to all other requests, newest last. Readers share the array: append to it, or replace it
 	bytes     int         // of answers
 	newest    uint64      // the greatest request id so far
-	forgotten uint64      // the greatest request id whose answer was dropped: unknown ids up to it are refused
+	forgotten uint64      // the greatest request id that was dropped or acknowledged: unknown ids up to it are refused
 	departed  bool        // its peer has left: see departed_clients.go
+	reserved  int32       // smallShare or clientShare; 0 before responsesGiveWay
+	surplus   *surplus    // its entry in State.surplus, or nil
 }
 
 // wait is the answer to an acquire that waits, and the place of the lock. Immutable.
@@ -64,7 +67,7 @@ func (c *change) writeClient(key string, hello uint64, address string) *client {
 			(int64(s.remembered.clients.len()) >= s.remembered.sweepAt || s.remembered.crowded()) {
 			c.dropUnusedClients()
 		}
-		m = &client{gen: c.s.gen, forgotten: max(hello, 1) - 1}
+		m = &client{gen: c.s.gen, key: key, forgotten: max(hello, 1) - 1}
 		m.newest = m.forgotten
 	case m.gen != c.s.gen:
 		clone := *m
@@ -74,7 +77,7 @@ func (c *change) writeClient(key string, hello uint64, address string) *client {
 		return m
 	}
 	m.address = address
-	writable(&s.remembered.clients, c.s.gen).Set(key, m)
+	writable(&s.remembered.clients, c.s.gen).Set(m.key, m)
 	c.chargeVisitor(before, m.charge())
 	return m
 }
@@ -85,6 +88,10 @@ func (m *client) charge() charge {
 	switch {
 	case m == nil:
 		return charge{}
+	case m.reserved != 0 && m.departed:
+		return charge{m.address, Totals{Bytes: m.head() + min(m.bytes, m.guaranteed())}}
+	case m.reserved != 0:
+		return charge{m.address, Totals{Bytes: int(m.reserved)}}
 	case m.departed:
 		return charge{m.address, Totals{Bytes: clientHead + m.bytes}}
 	}
@@ -97,9 +104,14 @@ func (c *change) addAnswer(m *client, a answer, most int) {
 	mem, bytes, before := &c.ses.remembered, m.bytes, m.charge()
 	a.flag(answerInFull, a.full != nil && a.full.Refusal != nil && c.has(refusalsCountInFull))
 	m.add(c.s.gen, a)
-	m.trim(most, max(clientShare, min(rememberedBytes-mem.bytes, c.spare(m.address))))
+	free := rememberedBytes - mem.bytes
+	if !c.has(responsesGiveWay) { // since then, trimSurplus enforces the cluster's limit
+		free = min(free, c.spare(m.address))
+	}
+	m.trim(most, max(clientShare, free))
 	mem.bytes += m.bytes - bytes
 	c.chargeVisitor(before, m.charge())
+	c.countSurplus(m)
 }
 
 // dropAnswer drops the answer to an acquire that runs again: see runsAgain. A request has one answer, also after the
@@ -137,6 +149,9 @@ func (m *client) add(gen uint64, a answer) {
 		*m.find(a.id) = a
 		return
 	}
+	if n := len(m.answers); n == cap(m.answers) { // append would double the array, which nothing counts
+		m.answers = append(make([]answer, 0, n+n/3+1), m.answers...)
+	}
 	m.answers = append(m.answers, a)
 	m.newest = max(m.newest, a.id)
 }
@@ -151,9 +166,12 @@ func (m *client) trim(most, limit int) {
 }
 
 // keepNewest drops the oldest answers beyond most, or beyond limit bytes, but never the newest one.
-func (m *client) keepNewest(most, limit int) {
+func (m *client) keepNewest(most, limit int) { m.dropOldest(1, most, limit) }
+
+// dropOldest drops the oldest answers beyond most, or beyond limit bytes, as long as more than least are left.
+func (m *client) dropOldest(least, most, limit int) {
 	n, drop := len(m.answers), 0
-	for ; drop < n-1 && (n-drop > most || m.bytes > limit); drop++ {
+	for ; drop < n-least && (n-drop > most || m.bytes > limit); drop++ {
 		m.bytes -= m.answers[drop].size()
 		m.forgotten = max(m.forgotten, m.answers[drop].id)
 	}
@@ -205,5 +223,6 @@ func (c *change) dropClient(key string, m *client) {
 	mem := &c.write().remembered
 	writable(&mem.clients, c.s.gen).Delete(key)
 	mem.bytes -= m.bytes
+	c.s.removeSurplus(m.surplus)
 	c.chargeVisitor(m.charge(), charge{})
 }

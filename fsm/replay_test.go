@@ -101,6 +101,7 @@ func replicasAgree(t *rapid.T, oneClient bool) {
 		fresh.countPolicies()
 		for _, s := range []*State{w.s, other.s} {
 			lastingIsCounted(t, s)
+			checkSurplus(t, s)
 			for _, rooms := range []string{"*", "a", "a*"} {
 				want, _ := fresh.under.get(rooms)
 				if one, _ := s.under.get(rooms); one != want {

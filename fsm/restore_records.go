@@ -267,7 +267,7 @@ func (r *recordReader) client(data []byte) error {
 	}
 	m := &client{
 		gen: r.state.gen, peer: x.Peer, address: x.Address, used: r.backup.later(x.Used),
-		newest: x.Forgotten, forgotten: x.Forgotten, departed: x.Departed,
+		newest: x.Forgotten, forgotten: x.Forgotten, departed: x.Departed, key: x.Key, reserved: x.Reserved,
 	}
 	for _, a := range x.Answers {
 		if a.Full != nil {
@@ -275,6 +275,9 @@ func (r *recordReader) client(data []byte) error {
 		}
 		a := answer{a.ID, a.Rev, a.Version, a.Flags, a.Asked, a.By, a.Full}
 		if a.waiting() && r.backup != nil {
+			if a.id <= m.forgotten && r.state.has(socketsHaveAFloor) {
+				m.add(m.gen, a.interrupted())
+			}
 			continue // the client asks again
 		}
 		if a.waiting() {
@@ -289,6 +292,7 @@ func (r *recordReader) client(data []byte) error {
 	}
 	mem.bytes += m.bytes
 	r.in.chargeVisitor(charge{}, m.charge())
+	r.in.countSurplus(m)
 	return nil
 }
 

@@ -18,7 +18,8 @@ const (
 	SeventhRules = 7  // of the release 6364b94
 	EighthRules  = 8  // of the release 02c15bf
 	NinthRules   = 9  // of the release 4b0f0e2
-	NewestRules  = 10 // of the release cad6326 and of this program, which knows all earlier ones, too
+	TenthRules   = 10 // of the releases cad6326 and 9989b07
+	NewestRules  = 11 // of this program, which knows all earlier ones, too
 )
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.
@@ -133,6 +134,10 @@ const (
 
 	outboxMayTakeQuarter = 10 // see State.outboxLimit
 	droppedChangesReturn = 10 // see notice_repost.go
+
+	responsesGiveWay  = 11 // see client_reservation.go and surplus.go
+	socketsHaveAFloor = 11 // see socket_floor.go
+	morePeersFit      = 11 // see memoryPerPeer
 )
 
 // has reports whether a rule is in force.

@@ -13,12 +13,15 @@ func (t *Txn) StopsAt(r *Result) bool {
 }
 
 // skips returns how many commands of the batch are not attempted after this result. A remembered result counts too, so
-// that a repeat skips the same ones.
+// that a repeat skips the same ones. So does a forgotten one, which may have been a conflict.
 func (c *change) skips(cmd *Command, r *Result) uint64 {
-	if cmd.Txn == nil || cmd.Txn.Skips == 0 || !c.has(conflictsSkip) || !cmd.Txn.StopsAt(r) {
+	if cmd.Txn == nil || cmd.Txn.Skips == 0 || !c.has(conflictsSkip) {
 		return 0
 	}
-	return cmd.Txn.Skips
+	if cmd.Txn.StopsAt(r) || r.code() == CodeUnknownOutcome && c.has(responsesGiveWay) {
+		return cmd.Txn.Skips
+	}
+	return 0
 }
 
 // skipped is the result of a command that was not attempted. It is not remembered.

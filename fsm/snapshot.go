@@ -153,6 +153,7 @@ type clientRecord struct {
 	Answers   []answerRecord `cbor:"5,keyasint,omitempty"`
 	Address   string         `cbor:"6,keyasint,omitempty"`
 	Departed  bool           `cbor:"7,keyasint,omitempty"`
+	Reserved  int32          `cbor:"8,keyasint,omitempty"`
 }
 
 // answerRecord is an answer.
@@ -389,6 +390,7 @@ func (w *recordWriter) session(s *Session) {
 	s.remembered.clients.scan("", "", func(key string, m *client) bool {
 		r := &clientRecord{
 			Key: key, Peer: m.peer, Used: m.used, Forgotten: m.forgotten, Address: m.address, Departed: m.departed,
+			Reserved: m.reserved,
 		}
 		for i := range m.answers {
 			r.Answers = append(r.Answers, m.answers[i].record())

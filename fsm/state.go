@@ -52,6 +52,7 @@ type State struct {
 	callers     tree[Totals] // the part of held that counts for each address: see change.charge
 	lasting     tree[Totals] // the part of callers that is in lasting sessions, and of held: see allLasting
 	outboxes    outboxSize   // the part of held that is in outboxes
+	surplus     surplusPools // responses that held leaves out
 	policyBytes int
 	under       tree[Totals] // what the sessions under a policy with limits hold, by the pattern of the policy
 }

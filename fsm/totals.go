@@ -23,7 +23,7 @@ const callerShare = 4
 const (
 	memoryPerByte = 8        // so many bytes of memory for each byte that sessions may hold
 	memoryPerRoom = 64 << 10 // and for each room
-	memoryPerPeer = 128 << 10
+	memoryPerPeer = 40 << 10
 )
 
 func defaultTotals(memory int) Totals {
@@ -59,6 +59,9 @@ func (s *State) updateTotals() {
 	most := defaultTotals(least)
 	if !s.has(moreBytesFit) {
 		most.Bytes = least / 12
+	}
+	if !s.has(morePeersFit) {
+		most.Peers = least / (128 << 10)
 	}
 	s.most = Totals{
 		Rooms: cmp.Or(s.chosen.Rooms, most.Rooms),
@@ -139,6 +142,10 @@ func (c *change) chargeEnd(s *Session) {
 	if s.Lasting {
 		c.s.countLastingSession(s, -1)
 	}
+	s.remembered.clients.scan("", "", func(_ string, m *client) bool {
+		c.s.removeSurplus(m.surplus)
+		return true
+	})
 	rest := s.held
 	s.callers.scan("", "", func(address string, t Totals) bool {
 		c.s.count(charge{address, Totals{}.plus(-1, t)})

@@ -28,6 +28,7 @@ type Hello struct {
 	OwnLocks   bool  `json:"own_locks,omitempty"`
 
 	Rights bool `json:"rights,omitempty"` // asks for Welcome.Rights
+	Floors bool `json:"floors,omitempty"` // announces that writes acknowledge earlier responses
 
 	// HeartbeatTimeoutMs is the silence after which the node counts the connection as broken. 0 leaves that to the node.
 	HeartbeatTimeoutMs int64 `json:"heartbeat_timeout_ms,omitempty"`

@@ -95,6 +95,8 @@ func nestedTally(i int) string { return `"store":"s0","prefix":"` + strings.Repe
 
 // variantLoads are further entries for verbs with an option that takes another path. A name begins with the verb.
 var variantLoads = map[string]loadEntry{
+	"writes without the announced floors": {hello: `"floors":true`, request: always(`"writes":[` +
+		joined(128, always(`{"do":"add","key":"sum","by":1}`)) + `]`)},
 	"tally by item": {request: func(i int) string { return `"by":"item",` + nestedTally(i) }},
 	"add to a deep field": {request: always(`"key":"deep","by":1,"min":-1e60,"max":1e60,"path":[` + joined(16, always(`"a"`)) +
 		`],"initial":` + strings.Repeat(`{"a":`, 15) + `{"list":` + shuffled(0) + strings.Repeat("}", 16))},
@@ -132,6 +134,8 @@ var helloLoads = map[string]loadEntry{
 	"linger_ms":   {hello: `"linger_ms":86400000`},
 
 	"heartbeat_timeout_ms": {hello: `"watch":[{}],"heartbeat_timeout_ms":1`},
+
+	"floors": {hello: `"floors":true`},
 }
 
 // A feature that has no entry would be free until somebody thinks of charging for it.

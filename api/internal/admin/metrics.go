@@ -51,6 +51,7 @@ var (
 	descBytes      = newDesc("conclave_state_bytes", "Bytes that all rooms hold, as the limit counts them.")
 	descRoomsLimit = newDesc("conclave_rooms_limit", "How many rooms there may be; missing without a limit.")
 	descPeersLimit = newDesc("conclave_peers_limit", "How many peers there may be; missing without a limit.")
+	descSurplus    = newDesc("conclave_response_surplus_bytes", "Stored responses that the limit of bytes does not count.")
 	descBytesLimit = newDesc("conclave_state_bytes_limit", "How many bytes all rooms may hold; missing without a limit.")
 	descMembers    = newDesc("conclave_members", "Members of the cluster.", "voter")
 	descSettings   = newDesc("conclave_member_settings_differ", "1 if the member's settings are unlike most.", "member")
@@ -72,7 +73,7 @@ func (s statusCollector) Describe(ch chan<- *prometheus.Desc) {
 		descTerm, descApplied, descCommit, descConfig, descLeader, descHas, descRev, descSilent,
 		descDisk, descLate, descReady, descAgreed, descDiffers, descMembers, descRelay,
 		descHealthy, descLag, descContact, descTolerate, descSettings,
-		descRooms, descPeers, descBytes, descRoomsLimit, descPeersLimit, descBytesLimit,
+		descRooms, descPeers, descBytes, descRoomsLimit, descPeersLimit, descBytesLimit, descSurplus,
 	} {
 		ch <- d
 	}
@@ -98,6 +99,7 @@ func (s statusCollector) Collect(ch chan<- prometheus.Metric) {
 	superseded, lost := s.node.Relayed()
 	ch <- prometheus.MustNewConstMetric(descRelay, prometheus.CounterValue, float64(superseded), "superseded")
 	ch <- prometheus.MustNewConstMetric(descRelay, prometheus.CounterValue, float64(lost), "full")
+	gauge(descSurplus, float64(s.node.View().SurplusBytes()))
 	held, most := s.node.View().Totals()
 	for _, total := range []struct {
 		held, limit *prometheus.Desc

@@ -37,6 +37,7 @@ func (s *Series) recall(ctx context.Context) *wire.Error {
 		} else if i < s.decided && st.refusal == nil && !st.IsLeft() {
 			st.wasForbidden = true
 			st.command.Txn, st.command.Client, st.command.Request, st.command.Hash = dryRun(st.Txn), "", 0, nil
+			st.command.Floor, st.command.WaitFloor = 0, 0
 		}
 	}
 	return nil
@@ -84,6 +85,15 @@ func (s *Series) skipRest(ctx context.Context) *wire.Error {
 	}
 	s.steps = s.steps[:s.next]
 	return nil
+}
+
+// forgetRest ends a series at a write that would stop it after a conflict, and whose response is forgotten. The client
+// may have sent the later writes again under new ids, or another copy may still apply them.
+func (s *Series) forgetRest(from int) {
+	for i := from + 1; i < len(s.steps); i++ {
+		s.steps[i].refusal = s.steps[from].refusal
+	}
+	s.next = len(s.steps)
 }
 
 // skipped returns the command that uses up the step's id.

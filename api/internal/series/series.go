@@ -229,6 +229,10 @@ func (s *Series) apply(ctx context.Context, group []int) *wire.Error {
 		if st.result = res; no != nil {
 			st.refusal = s.explain(ctx, no)
 		}
+		if s.stops(i) && no != nil && no.Code == fsm.CodeUnknownOutcome {
+			s.forgetRest(i)
+			return nil
+		}
 		if s.stops(i) && st.command.Txn.StopsAt(res) {
 			s.steps = s.steps[:i+1]
 			return nil

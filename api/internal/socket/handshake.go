@@ -155,14 +155,14 @@ func (h *handshake) joinOrAttach() (*fsm.Result, error) {
 			}
 		}
 		if h.resume.peer != "" {
-			res, err := h.submitAndWait(&fsm.Command{
+			res, err := h.submitAndWait(k.withFloors(&fsm.Command{
 				Kind: fsm.CommandAttach, Room: k.room, Session: h.resume.session, Caller: k.caller, Hello: h.r.ID,
 				Open: open,
 				Attach: &fsm.Attach{
 					Peer: h.resume.peer, Key: fsm.HashKey(h.resume.key), Client: h.client,
 					Node: node.ID(), Incarnation: node.Incarnation(), Tokens: h.who.IsPeer(),
 				},
-			})
+			}, floors{}))
 			if err == nil || protocol.WireError(err).Code != wire.NotFound || defect.ExpiryIsFinal && h.who.IsPeer() {
 				h.key = h.resume.key
 				return res, err

@@ -34,6 +34,7 @@ type hello struct {
 
 	heartbeatTimeout time.Duration // 0 leaves it to the node
 	forgetsRepeats   bool          // see mustRepeat
+	sendsFloors      bool
 }
 
 // resume names the peer and the position in the stream that an earlier connection had.
@@ -50,7 +51,7 @@ func parseHello(r *request) (*hello, *wire.Error) {
 	} else if !ok {
 		o.Refuse("v", "is missing")
 	}
-	h := &hello{client: o.Bounded("client", maxClient), observe: o.Flag("observe")}
+	h := &hello{client: o.Bounded("client", maxClient), observe: o.Flag("observe"), sendsFloors: o.Flag("floors")}
 	h.token, _ = service.TokenIn(o)
 	h.profile, _ = o.Str("profile")
 	if !h.observe { // an observer starts no session
@@ -120,6 +121,8 @@ func (rd *reader) answerHello(r *request) {
 	}
 	rd.helloBucket = bucket
 	k.client, k.helloID, k.forgetsRepeats = h.client, r.ID, h.forgetsRepeats
+	// The client sends floors only if the welcome lists the feature.
+	k.announcedFloors = h.sendsFloors && k.handler.node.View().HasSocketFloors()
 	// An overloaded node must not blame the client with a final close code. Each step has a deadline of its own.
 	k.helloTimer.pause(true)
 	if err := (&handshake{hello: h, k: k, r: r}).run(); err != nil {

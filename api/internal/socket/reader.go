@@ -276,6 +276,8 @@ func (rd *reader) dispatch(r *request) {
 		r.O.Refuse("do", "is missing")
 	case verb == nil:
 		r.O.Refuse("do", "unknown verb %q", r.do)
+	default:
+		r.takeFloors()
 	}
 	rd.lastID = max(rd.lastID, r.ID)
 	if bad := r.O.Fault.Err; bad != nil {

@@ -88,11 +88,12 @@ type Socket struct {
 // identity is who is on a socket. The handshake sets it, on the reader's goroutine. Other goroutines may read it once
 // they have seen joined, or have been handed a later request.
 type identity struct {
-	caller         fsm.Caller
-	session        string // "" for an observer
-	client         string // the client's name for itself
-	helloID        uint64 // id of the request hello
-	forgetsRepeats bool   // see mustRepeat
+	caller          fsm.Caller
+	session         string // "" for an observer
+	client          string // the client's name for itself
+	helloID         uint64 // id of the request hello
+	forgetsRepeats  bool   // see mustRepeat
+	announcedFloors bool   // in hello, and their rules had begun by then
 }
 
 // work measures what one goroutine of a socket does. Its calls to the node take ctx, so that their waits do not count.

@@ -19,6 +19,7 @@ import (
 
 // request is one request of a client, from its message to its answer.
 type request struct {
+	floors
 	ID          uint64
 	do          string
 	O           *protocol.Object // nil when the handler has returned
@@ -106,7 +107,7 @@ func (k *Socket) command(r *request, kind fsm.CommandKind) *fsm.Command {
 	if r.repeat { // perhaps on this connection
 		c.Hello = max(c.Hello, r.ID+1)
 	}
-	return c
+	return k.withFloors(c, r.floors)
 }
 
 // featureWriteSession tells an observer that this node accepts the field session in a write. It needs no rules, because
@@ -226,7 +227,7 @@ func (k *Socket) writes(r *request) {
 	}
 	held := 0
 	for i, w := range list {
-		part := &request{ID: r.ID + uint64(i), session: r.session, sum: r.sum, repeat: r.repeat}
+		part := &request{ID: r.ID + uint64(i), session: r.session, sum: r.sum, repeat: r.repeat, floors: r.floors}
 		held += s.Add(w, k.command(part, fsm.CommandTxn))
 	}
 	k.reader.expectAnswer(r, min(held, 2*protocol.MaxBodyBytes))
@@ -351,6 +352,7 @@ func (k *Socket) leave(r *request) {
 	c.Target, c.Reason = k.caller.Peer, "left"
 	// The response is not remembered. A client that has lost it joins as a new peer, which its repeat must remove.
 	c.Client, c.Request, c.Hash, c.Hello = "", 0, nil, 0
+	c.Floor, c.WaitFloor = 0, 0
 	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
 		if err := protocol.Outcome(res, err); err != nil && (!r.repeat || k.hasPeer()) {
 			k.attachment.setLeaving(false, false)

@@ -58,6 +58,8 @@ export interface components {
             own_locks?: boolean;
             /** @description Send the rules of the caller's role in the response, and again when they change. */
             rights?: boolean;
+            /** @description The client's writes will have a `floor` if the response lists the feature `socket_floors`. It then reserves 2 KiB for its responses instead of 16 KiB. */
+            floors?: boolean;
             /**
              * Format: int64
              * @description The silence after which the node counts this connection as broken. The node clamps it to between 6000 and three times `ping_ms`, which is the default.
@@ -127,12 +129,24 @@ export interface components {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @enum {unknown} */
             consistency?: "linearizable" | "stale";
             min_rev?: components["schemas"]["Rev"];
         };
         /** @description 1–256 bytes of UTF-8 without control characters and without `*`. */
         Key: string;
+        /**
+         * Format: int64
+         * @description Acknowledges the responses to all requests with lower ids, which the client will not repeat. It is at most the request's own `id`, and has an effect only in a write. It needs the feature `socket_floors` in a `Welcome`.
+         */
+        Floor: number;
+        /**
+         * Format: int64
+         * @description The id of the oldest `acquire` below `floor` that has got `waiting`, but no outcome yet. `floor` does not acknowledge the outcomes of waits from this id on.
+         */
+        WaitFloor: number;
         /** @description Reads a page of the entries of a store. */
         ListRequest: {
             /** @description The `next` of the previous page. */
@@ -143,6 +157,8 @@ export interface components {
             consistency?: "linearizable" | "stale";
             min_rev?: components["schemas"]["Rev"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "list";
             store?: components["schemas"]["Store"];
@@ -162,6 +178,8 @@ export interface components {
             do: "put";
             value: components["schemas"]["Value"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description Conditions on an entry. All that are given must hold. */
@@ -196,6 +214,8 @@ export interface components {
             value: components["schemas"]["Value"];
             initial?: components["schemas"]["Initial"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description The value that an absent key counts as, for `add`, `append`, `remove` and `update`. */
@@ -218,6 +238,8 @@ export interface components {
             path?: components["schemas"]["FieldPath"];
             max_length?: components["schemas"]["MaxLength"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description The names that lead to a field in nested objects, for `add`, `append` and `remove`. The first two create missing fields. `add` returns the field's sum, and the others the key's whole value. It needs the `read` permission. */
@@ -243,6 +265,8 @@ export interface components {
             initial?: components["schemas"]["Initial"];
             path?: components["schemas"]["FieldPath"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description Adds to a number. */
@@ -263,6 +287,8 @@ export interface components {
             min?: components["schemas"]["Bound"];
             max?: components["schemas"]["Bound"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description The least or greatest sum that `add` accepts. Beyond it, the write fails with `conflict` and the reason `bound`. It needs the `read` permission. */
@@ -282,6 +308,8 @@ export interface components {
             merge?: components["schemas"]["Value"];
             ops?: components["schemas"]["JSONPatch"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description A JSON patch (RFC 6902). The additional step `absent` tests that an object lacks a field. */
@@ -303,6 +331,8 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description Deletes all keys with a prefix. */
@@ -313,6 +343,8 @@ export interface components {
             prefix: string;
             fences?: components["schemas"]["Fences"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description The fencing tokens of locked keys, by key. */
@@ -329,6 +361,8 @@ export interface components {
             fences?: components["schemas"]["Fences"];
             as_put?: components["schemas"]["AsPut"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description Values by key. */
@@ -345,6 +379,8 @@ export interface components {
             data: components["schemas"]["Values"];
             fences?: components["schemas"]["Fences"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description Runs a transaction. */
@@ -354,6 +390,8 @@ export interface components {
             else?: components["schemas"]["Operation"][];
             sums_only?: components["schemas"]["SumsOnly"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
             /** @constant */
             do: "txn";
@@ -564,6 +602,8 @@ export interface components {
         /** @description Applies several independent writes in order, each with its own revision and outcome. They use one id each, from `id` on. The request counts as one write for rate limits, and is charged for all of its work. */
         WritesRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
             /** @constant */
             do: "writes";
@@ -581,6 +621,8 @@ export interface components {
         /** @description Adds filters to the stream. A snapshot of what they match follows the response. */
         WatchRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "watch";
             watch: components["schemas"]["Filter"][];
@@ -595,6 +637,8 @@ export interface components {
         /** @description Removes the filters of an earlier `watch` or `hello`, or ends a `tally`. */
         UnwatchRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "unwatch";
             watch: components["schemas"]["RequestID"];
@@ -604,6 +648,8 @@ export interface components {
         /** @description Starts a live tally of the keys under a prefix. Its first frame comes before the response. */
         TallyRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "tally";
             store?: components["schemas"]["Store"];
@@ -628,6 +674,8 @@ export interface components {
             release_on_detach?: boolean;
             data?: components["schemas"]["Value"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** Format: int64 */
             wait_ms?: number;
         };
@@ -639,6 +687,8 @@ export interface components {
             key: components["schemas"]["Key"];
             fence: components["schemas"]["Fence"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
         };
         /** @description Releases a lock, or breaks it. */
         ReleaseRequest: {
@@ -648,12 +698,16 @@ export interface components {
             key: components["schemas"]["Key"];
             fence?: components["schemas"]["Fence"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @description Ends all grants and any lock delay, whoever holds the lock. With `fence`, it ends only that grant. */
             break?: boolean;
         };
         /** @description Ends the wait of an earlier `acquire`. */
         CancelRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "cancel";
             request: components["schemas"]["RequestID"];
@@ -668,6 +722,8 @@ export interface components {
             consistency?: "linearizable" | "stale";
             min_rev?: components["schemas"]["Rev"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "locks";
             store?: components["schemas"]["Store"];
@@ -683,6 +739,8 @@ export interface components {
             key: components["schemas"]["Key"];
             fence: components["schemas"]["Fence"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @enum {unknown} */
             consistency?: "linearizable" | "stale";
             min_rev?: components["schemas"]["Rev"];
@@ -697,6 +755,8 @@ export interface components {
             consistency?: "linearizable" | "stale";
             min_rev?: components["schemas"]["Rev"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "peers";
         };
@@ -709,6 +769,8 @@ export interface components {
             to?: components["schemas"]["To"];
             echo?: boolean;
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
             /** @description Deliver the message at most once, without logging it. */
             ephemeral?: boolean;
@@ -716,6 +778,8 @@ export interface components {
         /** @description Reads the last kept messages of a topic that precede an id, oldest first. */
         MessagesRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "messages";
             topic: components["schemas"]["Key"];
@@ -734,11 +798,15 @@ export interface components {
             topic: components["schemas"]["Key"];
             message: components["schemas"]["MessageID"];
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
         };
         /** @description Changes what others see of this peer. An empty string clears a field. */
         SetSelfRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "set_self";
             name?: components["schemas"]["Label"];
@@ -748,6 +816,8 @@ export interface components {
         /** @description Removes a peer from the room. */
         RemovePeerRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
             /** @constant */
             do: "remove_peer";
@@ -761,6 +831,8 @@ export interface components {
         /** @description Gives a peer another role. */
         SetRoleRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
             /** @constant */
             do: "set_role";
@@ -770,6 +842,8 @@ export interface components {
         /** @description Ends the session and deletes its data. The server responds and then closes a peer's socket with 4103. */
         EndRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             session?: components["schemas"]["WriteSession"];
             /** @constant */
             do: "end";
@@ -777,18 +851,24 @@ export interface components {
         /** @description Leaves the room. The server responds and then closes the socket with 1000. */
         LeaveRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "leave";
         };
         /** @description Checks the connection. */
         PingRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "ping";
         };
         /** @description Gives this peer the role and variables of a new token of the same user. */
         AuthRequest: {
             id: components["schemas"]["RequestID"];
+            floor?: components["schemas"]["Floor"];
+            wait_floor?: components["schemas"]["WaitFloor"];
             /** @constant */
             do: "auth";
             token: string;
