@@ -29,7 +29,7 @@ func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
 			t.Log(strings.TrimSpace(what))
 		}
 	}
-	if caught != 19 {
-		t.Errorf("%d of 19 defects were tried:\n%s", caught, out)
+	if caught != 20 {
+		t.Errorf("%d of 20 defects were tried:\n%s", caught, out)
 	}
 }

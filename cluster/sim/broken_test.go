@@ -84,6 +84,19 @@ func TestBroken(t *testing.T) {
 			t.Errorf("%d seeds without %s, and every node started", most, test.guards)
 		})
 	}
+	t.Run("floorTooHigh", func(t *testing.T) {
+		defer fsm.Break("floorTooHigh")()
+		const most = 20
+		for seed := range uint64(most) {
+			s, opts := fullStorm(seed + 1)
+			_, wrong := Trial(t, s, opts)
+			if slices.ContainsFunc(wrong, func(err error) bool { return strings.Contains(err.Error(), "were forgotten") }) {
+				t.Logf("caught without the response at the floor, by seed %d", seed+1)
+				return
+			}
+		}
+		t.Errorf("%d storms with a floor that is one too high, and no response was missing", most)
+	})
 	t.Run("forgetPromises in storms", func(t *testing.T) {
 		defer consensus.Break("forgetPromises")()
 		const most = 400

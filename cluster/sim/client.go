@@ -33,6 +33,8 @@ type Client struct {
 	request uint64        // the last request id
 	patient bool          // it repeats a request until it knows the outcome
 	think   time.Duration // about the time between two requests
+
+	acknowledges bool // its requests have floors
 }
 
 // NewClient returns a client whose random decisions depend on the seed and its name.
@@ -90,6 +92,9 @@ func (p *process) dead() bool {
 func (k *Client) Do(cmd *fsm.Command) *Op {
 	k.request++
 	cmd.Caller, cmd.Client, cmd.Request = k.caller, k.Name, k.request
+	if k.acknowledges {
+		cmd.Floor = k.request
+	}
 	op := &Op{Client: k.Name, Command: cmd, Call: k.h.Now()}
 	op.Outcome, op.Result = k.perform(cmd)
 	op.Return = k.h.Now()
@@ -132,6 +137,9 @@ func (k *Client) perform(cmd *fsm.Command) (Outcome, *fsm.Result) {
 // servedBy returns a command as the node sends it that serves the client: with its own name, if the command names one.
 func servedBy(node *cluster.Node, cmd *fsm.Command) *fsm.Command {
 	own := *cmd
+	if cmd.Client != "" && !node.View().HasSocketFloors() {
+		own.Floor = 0
+	}
 	switch {
 	case cmd.Join != nil && cmd.Join.Node != "":
 		own.Join = new(*cmd.Join)

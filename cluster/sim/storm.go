@@ -26,6 +26,7 @@ type Storm struct {
 	Schedule Schedule      // if not nil, used instead of the one drawn from the seed
 	Roles    []string      // if not nil, only these parts of the workload run
 
+	fills      bool // the cluster is often full: see fillingRoles
 	checksLive bool // set by Run: the checkers of other workloads do not expect the writes of checkLive
 }
 
@@ -137,11 +138,15 @@ func (s Storm) Run(c *Cluster, h *History) {
 			clients.Wait()
 		}
 	}()
-	for _, role := range s.chooseRoles() {
+	roles := s.chooseRoles()
+	if s.fills {
+		roles = append(roles, fillingRoles...)
+	}
+	for _, role := range roles {
 		for i := range role.count {
 			clients.Go(func() {
 				k := c.NewClient(h, fmt.Sprint(role.name, i))
-				k.think = think
+				k.think, k.acknowledges = think, sendsFloors(role.name, i)
 				role.run(k, i, stop)
 			})
 		}
@@ -156,7 +161,7 @@ func (s Storm) Run(c *Cluster, h *History) {
 	if s.Calm {
 		time.Sleep(s.Duration)
 	}
-	s.checksLive = !c.opts.Folders // those storms are about crashes, and their time is dear
+	s.checksLive = !c.opts.Folders && !s.fills // the time of storms with crashes is dear, and a full cluster refuses
 	s.faults(c, s.schedule())
 	c.Mend()
 	if s.checksLive && !s.Calm {

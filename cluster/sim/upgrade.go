@@ -57,7 +57,7 @@ func (p *programs) upgraded() bool {
 }
 
 // Upgrades keeps making a request that the last release's rules and the newest ones apply differently: only the newest
-// let the client of a peer that has left give up its reservation. Once the last nodes are being upgraded, it also tries
+// store the size of the reservation that a joining client gets. Once the last nodes are being upgraded, it also tries
 // to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	for i := 0; !stopped(stop); i++ {
