@@ -152,7 +152,7 @@ class Lock:
                 barrier.cancel()
         while True:
             sent_at = now()
-            wait = min(_LONGEST_WAIT, max(0, until - sent_at))
+            wait = min(_LONGEST_WAIT, max(0.001 if self._wait else 0, until - sent_at))  # 0 would give `locked`
             request = core.connection.request(dumps(self._body("acquire", wait_ms=round(wait * 1000))), "peer")
             core.locks.asking[self.place] = request
             try:
@@ -161,8 +161,8 @@ class Lock:
                 if await self._confirm(sent_at, old_wait, deadline):
                     return
             except ConclaveError as error:
-                # A wait without a limit continues as the new peer after an outage, and any wait after a day.
-                new_peer = until == math.inf and error.details.get("reason") == "new_peer"
+                # A wait that has time left continues as the new peer after an outage, and also after a day.
+                new_peer = now() < until and error.details.get("reason") == "new_peer"
                 continues = new_peer or sent_at + _LONGEST_WAIT - 60 <= now() < until
                 grant_over = error.code == "not_holder"  # its response was lost, and it ended before the repeat
                 if not (grant_over or (error.code == "lock_timeout" and continues)):

@@ -13,6 +13,8 @@ final class Locks {
     var onLoss: (() -> Void)?
     fileprivate var grant = Call<Int>()
     fileprivate var waitUntil = TimeInterval.infinity
+    /// Only a call without a wait asks for 0 s, because the error is then `locked` instead of `lockTimeout`.
+    fileprivate var shortestWait: TimeInterval = 0
     fileprivate var timer: Monitor.Timer?
     fileprivate var acquire: Requests.Request?
     /// False if earlier servers neither show nor validate the lock, because this peer may not read the key.
@@ -25,8 +27,8 @@ final class Locks {
 
     init(_ place: Place, lendsFence: Bool) { (self.place, self.lendsFence) = (place, lendsFence) }
 
-    /// A wait without a limit continues as the new peer.
-    fileprivate func outlasts(_ error: ConclaveError) -> Bool { error == .peerReplaced && waitUntil == .infinity }
+    /// A wait that has time left continues as the new peer.
+    fileprivate func outlasts(_ error: ConclaveError) -> Bool { error == .peerReplaced && now() < waitUntil }
   }
 
   /// A lock that a write depends on.
@@ -61,6 +63,7 @@ final class Locks {
     }
     turn.grant = grant
     turn.waitUntil = now() + wait
+    turn.shortestWait = min(wait, 0.001)
     grant.onCancel = { [self] in abandon(turn, CancellationError()) }
     queues[turn.place, default: []].append(turn)
     if queues[turn.place]?.count == 1 { start(turn) } else { limit(turn, slack: 0) }
@@ -128,7 +131,7 @@ final class Locks {
   private func acquire(_ turn: Turn) {
     if turn.grant.isFinished { return end(turn) }
     let sentAt = now()
-    let wait = min(Self.longestWait, max(0, turn.waitUntil - sentAt))
+    let wait = min(Self.longestWait, max(turn.shortestWait, turn.waitUntil - sentAt))
     var hasWaited = false
     turn.endedFence = 0  // After a restore, fences can be smaller.
     let body = turn.place.request("acquire", [("wait_ms", JSONValue(Int(wait * 1000)))])

@@ -220,9 +220,10 @@ final class _Waiter {
       _turnTimer?.cancel();
     }
     await _core.writer.flushed;
+    var shortestWait = 0;
     while (!_abandoned.isCompleted) {
       if (_core.writer.refusal case final error?) throw error;
-      final wait = _until == null ? _longestWait : min(_longestWait, max(0, _until - now()));
+      final wait = _until == null ? _longestWait : min(_longestWait, max(shortestWait, _until - now()));
       final sentAt = now();
       final body = encodeRequest({'do': 'acquire', 'store': _at.store, 'key': _at.key, 'wait_ms': wait});
       final request = _acquire = _core.connection.requests.add(body, Delivery.peer);
@@ -233,9 +234,10 @@ final class _Waiter {
         if (await _isCurrent(fence, confirmedAt)) return fence;
       } on ConclaveException catch (e) {
         if (e.code == 'not_holder') continue; // the response was lost, and the grant ended before the repeat
-        // A wait without a limit continues as the new peer after an outage, and any wait after a day.
+        // A wait that has time left continues as the new peer after an outage, and also after a day.
         final isDayOver = e.code == 'lock_timeout' && wait == _longestWait && now() - sentAt > _longestWait - 60000;
-        if (!isDayOver && !(e == peerReplaced && _until == null)) rethrow;
+        if (!isDayOver && !(e == peerReplaced && (_until == null || now() < _until))) rethrow;
+        shortestWait = 1; // with 0, the error would be `locked` instead of `lock_timeout`
       }
     }
     throw _waitOver;

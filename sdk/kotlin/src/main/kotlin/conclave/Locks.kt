@@ -209,8 +209,8 @@ internal class Locks(private val core: Core) {
                 try {
                     acquire(grant)
                 } catch (e: ConclaveException) {
-                    // A wait without a limit continues as the new peer, and so does an attempt without a wait.
-                    val continues = e is PeerReplaced && (grant.wait.isInfinite() || !grant.wait.isPositive())
+                    // A wait that has time left continues as the new peer, and so does an attempt without a wait.
+                    val continues = e is PeerReplaced && (grant.waitLeft > 0 || !grant.wait.isPositive())
                     if (continues) grant.fence = null else grant.granted.completeExceptionally(e)
                 }
             }
