@@ -2,7 +2,6 @@ package conclave
 
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
-import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.async
@@ -41,7 +40,7 @@ internal class BlockingLocks(private val room: ConclaveRoom) {
         val (own, others) = working.partition { it.worker?.thread === Thread.currentThread() }
         own.forEach { it.outOfTheWay.complete() }
         others.forEach { it.worker?.interrupt(it) }
-        val scope = CoroutineScope(Dispatchers.IO)
+        val scope = CoroutineScope(roomDispatcher())
         val leaving = scope.async {
             withTimeoutOrNull(CLOSE_TIMEOUT) { working.map { it.job }.joinAll() }
             room.leave()
@@ -60,7 +59,7 @@ internal class Holding(room: ConclaveRoom, val place: Place, wait: Duration, val
     /** The lock is released, or its thread has called `close`. Two such threads must not wait for each other. */
     val outOfTheWay = Job()
 
-    val job = CoroutineScope(Dispatchers.IO).async {
+    val job = CoroutineScope(unlimitedThreads).async {
         room.core.locks.use(place, wait, room.writeTimeout, lends = false) { guard ->
             // Even after a loss, the next thread of this room must wait for the end of the work.
             if (granted.complete(guard)) withContext(NonCancellable) { workEnded.join() }

@@ -3,7 +3,6 @@ package conclave
 import conclave.realtimekit.toPlain
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.Deferred
-import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.runBlocking
 import kotlinx.serialization.json.JsonNull
@@ -257,7 +256,7 @@ public class AcquiredLock internal constructor(
     AutoCloseable {
     /** Runs [action] on a background thread if the lock is lost before its release, or has been lost already. */
     public fun onLost(action: Runnable): Unit =
-        holding.onLoss { CoroutineScope(Dispatchers.IO).launch { action.run() } }
+        holding.onLoss { CoroutineScope(unlimitedThreads).launch { action.run() } }
 
     /**
      * Releases the lock, and throws [LockLost] if it was lost before. Any thread may call this, and further calls do
@@ -278,7 +277,7 @@ private fun TimeUnit.durationOf(amount: Long): Duration =
 /** The coroutine runs on another thread, so that it can clean up while an interrupted caller carries on. */
 internal fun <T> blocking(call: suspend () -> T): T {
     if (Thread.interrupted()) throw InterruptedException()
-    return runBlocking(Dispatchers.IO) { call() }
+    return runBlocking(unlimitedThreads) { call() }
 }
 
 /** Waits for the result. An interrupt does not end the wait, but remains set. */

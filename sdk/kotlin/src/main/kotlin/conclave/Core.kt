@@ -23,7 +23,7 @@ import java.util.logging.Logger
  * the order of the calls. Other threads only read flows and launch into that scope.
  */
 internal class Core(private val room: String, options: RoomOptions) {
-    val scope = CoroutineScope(SupervisorJob() + RoomDispatcher())
+    val scope = CoroutineScope(SupervisorJob() + roomDispatcher())
     val state = MutableStateFlow(State())
     val status = MutableStateFlow<Status>(Status.Reconnecting(unavailable("the client has not joined yet")))
     val joined = CompletableDeferred<Unit>()

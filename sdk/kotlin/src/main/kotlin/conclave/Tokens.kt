@@ -1,7 +1,6 @@
 package conclave
 
 import kotlinx.coroutines.CoroutineScope
-import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.async
 import kotlinx.coroutines.withTimeoutOrNull
 
@@ -31,7 +30,7 @@ internal class Tokens(private val scope: CoroutineScope, options: RoomOptions) {
 
     private suspend fun ask(fetch: suspend () -> String): String {
         // The function may block, so it does not run on the room's dispatcher.
-        val call = scope.async(Dispatchers.IO) { runCatching { fetch().trim() } }
+        val call = scope.async(unlimitedThreads) { runCatching { fetch().trim() } }
         isFetching = true
         val result = withTimeoutOrNull(FETCH_TIMEOUT) { call.await() }
         isFetching = false

@@ -2,7 +2,6 @@ package conclave
 
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
-import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.async
 import kotlinx.coroutines.channels.Channel
 import kotlinx.coroutines.currentCoroutineContext
@@ -204,7 +203,7 @@ internal class Writer(private val core: Core) {
         fun build(): Batch? = batch.takeIf { it.add(first) }?.also { others.all(it::add) }
         if (!first.runsAppCode && others.none { it.runsAppCode }) return build()
         // If the application's function blocks, the room must still run its timers, notice a lost lock, and close.
-        return CoroutineScope(Dispatchers.IO).async { runCatching(::build) }.await().getOrThrow()
+        return CoroutineScope(unlimitedThreads).async { runCatching(::build) }.await().getOrThrow()
     }
 
     private suspend fun send(batch: Batch) {
