@@ -1,12 +1,13 @@
 """Handles that are acquired and released in separate calls."""
 
 import asyncio
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from nodes import PATIENCE
+from nodes import PATIENCE, Cluster
 
-from conclave import AsyncRoom, BlockingRoom, ConclaveError, LockLost
+from conclave import AsyncClient, AsyncRoom, BlockingRoom, ConclaveError, LockLost, join
 
 
 def test_another_thread_releases_a_handle(backend: BlockingRoom) -> None:
@@ -46,3 +47,28 @@ async def test_another_event_loop_releases_a_handle(http: AsyncRoom) -> None:
     async with await http.acquire("job", wait=0) as again:
         assert again.fence > held.fence
     assert await http.lock_holders("job") == []
+
+
+def test_a_handle_whose_event_loop_has_ended_reports_its_loss(node: Cluster, backend: BlockingRoom) -> None:
+    room = AsyncClient(node.servers, timeout=PATIENCE).room(backend.name)
+    short, long = asyncio.run(room.acquire("a", ttl=3)), asyncio.run(room.acquire("b", ttl=600))
+    asyncio.run(asyncio.wait_for(short.wait_lost(), PATIENCE))
+    assert short.lost
+    asyncio.run(long.set("b", 1))
+    asyncio.run(long.release())
+    asyncio.run(asyncio.wait_for(long.wait_lost(), PATIENCE))
+
+
+async def test_no_client_needs_a_thread_of_the_executor(node: Cluster, backend: BlockingRoom) -> None:
+    loop, done, server = asyncio.get_running_loop(), threading.Event(), f"http://localhost:{node.ports[0]}"
+    loop.set_default_executor(ThreadPoolExecutor(1))
+    busy = loop.run_in_executor(None, done.wait)
+    try:
+        backend.acquire("job").release()
+        async with AsyncClient(server, timeout=PATIENCE) as client, client.room(backend.name).fenced("job"):
+            pass
+        async with join(backend.name, servers=server, timeout=PATIENCE) as room, room.fenced("job"):
+            pass
+    finally:
+        done.set()
+        await busy

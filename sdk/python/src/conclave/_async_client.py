@@ -231,7 +231,7 @@ class AsyncFenced(AsyncStore):
 
     async def wait_lost(self) -> None:
         """Return when the lock is lost or its block has ended. This is for tasks beside the block."""
-        await self._lock.over.wait()
+        await self._lock.wait_over()
 
 
 class AsyncHeld(AsyncFenced):

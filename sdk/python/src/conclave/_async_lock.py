@@ -13,11 +13,13 @@ from ._model import Place
 from ._tasks import finishes, stop
 from ._time import now
 
+_LOSS_CHECK = 0.02  # how often a waiter checks the lease if no task on its event loop does
+
 
 class AsyncLock(HttpLock):
     def __init__(self, transport: AsyncTransport, room_path: str, place: Place, ttl: float, wait: float | None) -> None:
         super().__init__(transport, room_path, place, ttl, wait, lends=False)
-        self.over = asyncio.Event()  # the lock is lost, or its block has ended
+        self._unrenewed = asyncio.Event()  # the lock is lost, its block has ended, or its task was cancelled
         self._clean_up = transport.clean_up
 
     async def enter(self) -> None:
@@ -30,6 +32,14 @@ class AsyncLock(HttpLock):
             raise
         self._block = Interrupter() if self._scoped else None
         self._keeper = asyncio.create_task(self._keep(), name="conclave lock")
+        self._keeper.add_done_callback(lambda _: self._unrenewed.set())
+
+    async def wait_over(self) -> None:
+        """Return when the lock is lost or has ended. Without renewals, it is still held for the rest of its lease."""
+        if self._keeper.get_loop() is asyncio.get_running_loop():
+            await self._unrenewed.wait()
+        while not (self.lost or self._ended):
+            await asyncio.sleep(_LOSS_CHECK)
 
     def _retire_owner(self) -> None:
         """Keep the task's next lock from sharing an owner whose release is still under way."""
@@ -46,7 +56,7 @@ class AsyncLock(HttpLock):
         try:
             while not self.lost:  # this clock also runs while the machine is suspended, unlike the event loop's
                 await finishes(renewals, min(1, self._trusted_until - now()))
-            self.over.set()
+            self._unrenewed.set()
             if self._block:
                 self._block.start()
         finally:
@@ -69,7 +79,7 @@ class AsyncLock(HttpLock):
     async def exit(self, error: BaseException | None) -> None:
         interrupted = self._block and self._block.finish(error)
         self._end()
-        self.over.set()
+        self._unrenewed.set()
         try:
             await asyncio.shield(self._clean_up(self._leave()))
         except asyncio.CancelledError:

@@ -8,7 +8,7 @@ import inspect
 import socket
 import ssl
 from collections import Counter
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import AsyncIterator, Coroutine
 from typing import Any
 from weakref import WeakSet
 
@@ -19,34 +19,14 @@ from ._credentials import Token
 from ._errors import ConclaveError
 from ._http import CONNECT_TIMEOUT, Transport
 from ._http_liveness import PATIENCE
-from ._http_names import SLOW, Names
+from ._http_names import Names
 from ._http_outcome import NotSentError, interpret, no_connection, no_response
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object
-from ._tasks import finishes
+from ._resolver import Order, Resolver
 from ._time import now
 
-Order = Callable[[list[Any]], list[Any]]
-
-
 _connected: WeakSet[asyncio.Task[Any]] = WeakSet()  # the requests that have had a connection, and so may have been sent
-
-
-class _Resolver(aiohttp.ThreadedResolver):
-    def __init__(self, names: Names, order: Order) -> None:
-        super().__init__()
-        self._names, self._order = names, order
-
-    async def resolve(self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC) -> list[Any]:
-        lookup = asyncio.wrap_future(self._names.look_up(host))
-        try:
-            if not await finishes(lookup, SLOW):
-                self._names.look_up_all()
-            addresses = self._order(await lookup)
-        finally:
-            lookup.cancel()
-        common = {"hostname": host, "port": port, "proto": 0, "flags": socket.AI_NUMERICHOST | socket.AI_NUMERICSERV}
-        return [{**common, "host": a, "family": socket.AF_INET6 if ":" in a else socket.AF_INET} for a in addresses]
 
 
 class _Connector(aiohttp.TCPConnector):
@@ -54,7 +34,7 @@ class _Connector(aiohttp.TCPConnector):
 
     def __init__(self, names: Names, order: Order, sockets: WeakSet[socket.socket]) -> None:
         # With a limit, waits for locks could take all connections, and keep the holder from releasing.
-        super().__init__(limit=0, resolver=_Resolver(names, order))
+        super().__init__(limit=0, resolver=Resolver(names, order))
         self._noted = sockets
 
     async def connect(self, *args: Any, **options: Any) -> aiohttp.connector.Connection:

@@ -9,6 +9,8 @@ from typing import Any, Protocol
 import aiohttp
 from yarl import URL
 
+from ._http_names import Names
+from ._resolver import Resolver
 from ._unreadable import UNREADABLE
 
 _MAX_FRAME_BYTES = 128 << 20  # one revision can replace a whole session
@@ -53,7 +55,7 @@ class AiohttpSocket:
 
     @classmethod
     async def connect(cls, url: str, ssl: SSLContext | None) -> Socket:
-        session = aiohttp.ClientSession()
+        session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(resolver=Resolver(Names([]), order=list)))
         try:
             # With autoclose, aiohttp would respond to every close frame with 1000.
             socket = await session.ws_connect(
