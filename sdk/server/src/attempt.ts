@@ -6,6 +6,8 @@ export interface Outgoing {
   path: string
   headers: Record<string, string>
   body?: string
+  /** The server may hold the request until a lock is free. */
+  mayWait?: boolean
 }
 
 /** A request on its way. */
@@ -44,6 +46,12 @@ export function senderFor(fetch: DirectFetch, server: string): Send {
       return { response, abort: () => stop.abort(), isUnsent: failedToConnect }
     })
   )
+}
+
+/** Returns advice for a timeout. Over HTTP/2, Node's `fetch` sends each retry on the connection that has failed. */
+export function timeoutHint(fetch: DirectFetch, server: string): string {
+  const mayUseHttp2 = Object(globalThis).process?.versions?.undici && !fetch[direct] && server.startsWith('https:')
+  return mayUseHttp2 ? '; if a proxy offers HTTP/2, pass nodeFetch from @conclave/server/node as the option fetch' : ''
 }
 
 const connectCodes = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|UND_ERR_CONNECT_TIMEOUT)$/

@@ -8,13 +8,10 @@ import https from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { type Attempt, direct, type Outgoing, type Send } from './attempt.js'
 import type { FetchResponse } from './fetch.js'
-import { sharedLookup } from './node-lookup.js'
+import { Pool } from './node-pool.js'
 
-// An idle connection is closed after `timeout`, before a proxy or a firewall is likely to forget it. It never keeps the
-// process alive. There is no limit on sockets, because a release must not queue behind the waits for its lock.
-const reuse = { keepAlive: true, timeout: 4_000, lookup: sharedLookup }
-let plainAgent: http.Agent | undefined
-let tlsAgent: https.Agent | undefined
+let plainPool: Pool | undefined
+let tlsPool: Pool | undefined
 
 /** Firewalls such as that of AWS block requests without one. */
 const userAgent = 'conclave-server'
@@ -47,18 +44,19 @@ function senderTo(server: string): (request: Outgoing) => NodeAttempt {
   const url = new URL(server)
   const isTls = url.protocol === 'https:'
   if (!isTls && url.protocol !== 'http:') throw new TypeError('nodeFetch takes only http:// and https:// URLs')
-  if (isTls) tlsAgent ??= new https.Agent(reuse)
-  else plainAgent ??= new http.Agent(reuse)
-  const agent = isTls ? tlsAgent : plainAgent
+  plainPool ??= new Pool(http.Agent)
+  tlsPool ??= new Pool(https.Agent)
+  const pool = isTls ? tlsPool : plainPool
+  const { agent } = pool
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const base = url.pathname.replace(/\/$/, '')
   const { port } = url
   const target = { isTls, hasName: !isIP(host) }
-  return ({ method, path, headers: given, body }) => {
+  return ({ method, path, headers: given, body, mayWait }) => {
     const headers: http.OutgoingHttpHeaders = { 'user-agent': userAgent, ...given }
     if (body) headers['content-length'] = Buffer.byteLength(body)
-    const request = (isTls ? https : http).request({ host, port, method, path: base + path, headers, agent })
-    return new NodeAttempt(request, body, target)
+    const open = () => (isTls ? https : http).request({ host, port, method, path: base + path, headers, agent })
+    return new NodeAttempt(pool.start(open, mayWait), body, target)
   }
 }
 

@@ -1,5 +1,14 @@
 import { ConclaveError } from '@conclave/client'
-import { type Attempt, direct, failedToConnect, fetchOptions, type Outgoing, type Send, senderFor } from './attempt.js'
+import {
+  type Attempt,
+  direct,
+  failedToConnect,
+  fetchOptions,
+  type Outgoing,
+  type Send,
+  senderFor,
+  timeoutHint,
+} from './attempt.js'
 import type { Fetch } from './fetch.js'
 import { badRequest, toJSON } from './input.js'
 import { withDigits } from './numbers.js'
@@ -149,7 +158,7 @@ export class Transport {
       if (!result) {
         const most = Math.max(1, timeout + wait - age())
         const patience = { usual: Math.min(most, responseTimeout + asked), most }
-        const attempt = this.exchange(node, { method, path, headers, body }, patience, call, open)
+        const attempt = this.exchange(node, { method, path, headers, body, mayWait: wait > 0 }, patience, call, open)
         result = await this.follow(attempt, node, call, left > asked).catch(error => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error
         })
@@ -258,7 +267,7 @@ export class Transport {
       if (Object(error).digest !== undefined || !canBuild(server, request)) throw error
       const step = attempt?.resolvedAt === Infinity ? 'the lookup of its name' : 'it'
       const late = `${step} took more than ${Math.round(performance.now() - began)} ms`
-      const reason = gaveUp ? late : (Object(error).cause ?? error)
+      const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : (Object(error).cause ?? error)
       // If the node has served others meanwhile, a retry can use their connections. The next node has none.
       const details = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: 'slow_connection' } : undefined
       return new ConclaveError('unavailable', `no response from ${server}: ${reason}`, retry, details)

@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { deadServer } from '../../test/cluster.js'
@@ -83,6 +84,7 @@ test('a slow lookup leaves no write in doubt, and later attempts use its answer'
   const failure = { code: 'unavailable', retry: 'safe', message: expect.stringContaining('the lookup of its name') }
   await expect(room(1_100).set('k', 1)).rejects.toMatchObject(failure)
   const answer = (lookup.mock.calls[0] as unknown[])[2] as (error: null, addresses: dns.LookupAddress[]) => void
+  await sleep(1_000) // on a busy machine, the lookup has begun too late to count as slow yet
   answer(null, [{ address: '127.0.0.1', family: 4 }])
   await Promise.all([room(60_000).set('k', 1), room(60_000).set('k', 2)])
   expect(lookup).toHaveBeenCalledOnce()
