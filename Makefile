@@ -57,7 +57,8 @@ ci: ## what .ci/run runs once it has installed the tools
 
 test-all: ## everything, before a release; `.ci/run test-all` also installs the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-go test-e2e test-typescript test-go-norace test-only-go \
-	  livekit lint-platforms test-kubernetes test-containers test-console test-generated $(ALWAYS) -- test-hostile
+	  livekit lint-platforms test-kubernetes test-containers test-console test-generated test-newest $(ALWAYS) \
+	  -- test-hostile
 
 # A test says through internal/tier when it runs, and .ci/tier runs the tests of one tier. make lint runs vet.
 GO_TEST    = go test -vet=off -timeout 30m $(TESTFLAGS)

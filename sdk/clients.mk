@@ -44,6 +44,15 @@ test-typescript-core: bin/conclave $(NPM_CI) $(CONSOLE_CI) ## the types of all T
 	cd sdk && npm run check && BROWSERS=firefox CONCLAVE=$(CURDIR)/bin/conclave npm test -- \
 	  --project @conclave/client --project @conclave/react --project @conclave/server
 
+NEWEST = $(HOME)/.cache/conclave/newest/bin
+test-newest: export CONCLAVE = $(CURDIR)/bin/conclave
+test-newest: bin/conclave $(NPM_CI) ## a sample of the clients' tests; needs sdk-build and .ci/toolchains newest
+	$(NEWEST)/node --version && $(NEWEST)/python3 --version
+	cd sdk && PATH="$(NEWEST):$$PATH" npm test -- server/test/node- server/test/rooms server/test/with-node-fetch \
+	  client/test/room.test client/test/fenced client/test/reach
+	cd sdk/python && "$$($(NEWEST)/python3 environment check)" -m pytest -q -p no:cacheprovider \
+	  $(patsubst %,tests/test_%.py,acquire blocking http_connections locks names room)
+
 # The console's types are checked while its nodes elect a leader.
 test-console: bin/conclave $(CONSOLE_CI) ## the console as it is built, in a browser
 	cd console && { npm run check & CONCLAVE=$(CURDIR)/bin/conclave npm test && wait $$!; }

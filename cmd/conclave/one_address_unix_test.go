@@ -77,7 +77,7 @@ func findProxy(t *testing.T, name string) string {
 	return ""
 }
 
-// startProxy runs nginx, HAProxy or Traefik in front of the nodes, with a configuration in the manual's terms.
+// startProxy runs nginx, HAProxy, Caddy or Traefik in front of the nodes, with a configuration in the manual's terms.
 func (b *balanced) startProxy(name, config, certs string) {
 	t, program := b.t, findProxy(b.t, name)
 	for _, n := range b.nodes {
@@ -100,8 +100,15 @@ func (b *balanced) startProxy(name, config, certs string) {
 			"--providers.file.filename=" + file,
 		}
 	}
+	if name == "caddy" {
+		_, port, _ := net.SplitHostPort(b.addr)
+		config = "{\nadmin off\nauto_https off\ndefault_bind 127.0.0.1\n}" +
+			strings.Replace(config, "rooms.example.com", "https://localhost:"+port, 1)
+		args = []string{"run", "--adapter", "caddyfile", "--config", file}
+	}
 	saveFile(t, file, config)
 	running := exec.CommandContext(t.Context(), program, args...)
+	running.Env = append(os.Environ(), "XDG_CONFIG_HOME="+t.TempDir(), "XDG_DATA_HOME="+t.TempDir()) // for Caddy
 	running.Stdout, running.Stderr, running.SysProcAttr = &b.log, &b.log, cli.ChildAttr()
 	if err := running.Start(); err != nil {
 		t.Fatal(err)
