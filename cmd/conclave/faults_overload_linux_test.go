@@ -143,7 +143,7 @@ func (l *limited) behind(proxy, config string) {
 	port := strings.Split(l.nodes[0].admin, ":")[2]
 	l.startProxy(proxy, strings.NewReplacer(
 		"port 7600 check-ssl", "port "+port, "port: 7600", "scheme: http, port: "+port,
-		" ssl crt /etc/ssl/rooms.pem alpn h2,http/1.1", "", "tls: {certResolver: acme}", "",
+		" ssl crt /etc/ssl/rooms.pem alpn http/1.1", "", "tls: {certResolver: acme, options: http1}", "",
 	).Replace(config), l.certs)
 	if proxy == "traefik" {
 		eventually(l.t, "Traefik knows its routes", func() bool {
