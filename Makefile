@@ -144,8 +144,8 @@ upgrade: ## from a release or a commit to this tree, under load: make upgrade FR
 bench: ## every benchmark of the packages
 	go test -run '^$$' -bench . -benchmem $(TESTFLAGS) ./...
 
-bench-defaults: ## a backend beside etcd and NATS, with default flags, into docs/benchmarks.md
-	cd bench && go run . -workloads defaults -raw results/defaults.json -page ../docs/benchmarks.md $(BENCHFLAGS)
+bench-defaults: ## a backend beside etcd and NATS, with default flags, into bench/results/comparison.md
+	cd bench && go run . -workloads defaults -raw results/defaults.json -page results/comparison.md $(BENCHFLAGS)
 
 bench-calls: ## 3,000 small calls on three nodes with 2 GiB, for docs/sizing.md
 	CALLS=3000 go test -count=1 -timeout 0 -v -run TestCalls_fit ./cmd/conclave
@@ -156,8 +156,8 @@ bench-overload: ## up to ten times the load that three nodes with a CPU quota ca
 bench-growth: ## how costs grow with rooms, keys, watchers and nodes, into bench/results/growth.md
 	cd bench && go run . growth -page results/growth.md -plot results/growth.svg $(BENCHFLAGS)
 
-bench-languages: bench/languages/node_modules bench/languages/.venv ## Node and Python, into docs/benchmarks.md
-	cd bench && go run . languages -page ../docs/benchmarks.md $(BENCHFLAGS)
+bench-languages: bench/languages/node_modules bench/languages/.venv ## Node and Python, into bench/results/comparison.md
+	cd bench && go run . languages -page results/comparison.md $(BENCHFLAGS)
 
 bench/languages/node_modules: bench/languages/package-lock.json
 	cd bench/languages && npm ci --no-progress
@@ -167,11 +167,11 @@ bench/languages/.venv: bench/languages/requirements.txt sdk/python/requirements/
 	python3 -m venv $@ && $@/bin/pip install --quiet -r $<
 	@touch $@
 
-bench-peers: ## side by side with etcd and NATS, into docs/benchmarks.md
-	cd bench && go run . -page ../docs/benchmarks.md -plot ../docs/benchmarks.svg $(BENCHFLAGS)
+bench-peers: ## side by side with etcd and NATS, into bench/results/comparison.md
+	cd bench && go run . -page results/comparison.md -plot ../docs/benchmarks.svg $(BENCHFLAGS)
 
 bench-network: ## the same with 2, 10 and 40 ms between the nodes; needs root
-	cd bench && go run . -workloads far -raw results/network.json -page ../docs/benchmarks.md $(BENCHFLAGS)
+	cd bench && go run . -workloads far -raw results/network.json -page results/comparison.md $(BENCHFLAGS)
 
 bench-build: ## compiles the module bench with its tests
 	cd bench && go vet ./...

@@ -26,7 +26,7 @@ await curl -sf http://192.0.2.1:9000/
 printf '%s\n' AWS_ACCESS_KEY_ID=key AWS_SECRET_ACCESS_KEY=secret AWS_REGION=eu-1 AWS_EC2_METADATA_DISABLED=true \
   AWS_ENDPOINT_URL=http://192.0.2.1:9000 >backups.env
 sed -i 's|^backup-dir:.*|backup-dir: "s3://my-bucket/rooms"|' node/conclave.yaml
-`+oneServerStep(t, "Copy backups off the machine", 0)+`
+`+manualStep(t, "one-server", "Copy backups off the machine", 0)+`
 await public rooms.example.com /readyz
 await grep 'POST /my-bucket/rooms/.*uploads' "$WORK/store.log"
 `)

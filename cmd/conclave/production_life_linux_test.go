@@ -96,11 +96,11 @@ well 1 rooms.example.com
 clients
 
 step three servers
-`+oneServerStep(t, "Grow to three", 0)+`
+`+manualStep(t, "one-server", "Grow to three", 0)+`
 says 'may fail +1 more voter'
 says 'rooms-example-com: this member is set to bootstrap a cluster alone'
 await statusz b.example.com 503
-`+oneServerStep(t, "Grow to three", 1)+`
+`+manualStep(t, "one-server", "Grow to three", 1)+`
 well 3 b.example.com
 
 step the first machine comes back with the files of the first day and a backup, and starts no second cluster
@@ -110,27 +110,27 @@ says 'rooms-example-com: nothing listens'
 rm -r /srv/rooms.example.com /var/lib/conclave-server/{data,backups}
 cp -a "$WORK/first-day" /srv/rooms.example.com
 pushd /srv/rooms.example.com
-`+oneServerPage(t, "Recover from a lost disk")+`
+`+manualStep(t, "backups", "Restore servers of init", 1)+`
 popd
 await grep 'this node is a member of a running cluster' "$WORK/rooms.example.com.log"
 says 'may fail +1 more voter'
 says 'rooms-example-com: the join list is out of date'
-`+oneServerStep(t, "Grow to three", 1)+`
+`+manualStep(t, "one-server", "Grow to three", 1)+`
 well 3 rooms.example.com
 
 step a machine is replaced under its name, and then under another
 crash c
 wipe c
 says 'c-example-com: nothing listens'
-`+oneServerStep(t, "Replace a machine", 0)+`
+`+manualStep(t, "operations", "Replace a machine", 0)+`
 well 3 c.example.com
 crash c
 says 'c-example-com: nothing listens'
 await statusz b.example.com 503
-`+oneServerPage(t, "Remove a machine")+oneServerStep(t, "Replace a machine", 1)+`
+`+manualStep(t, "operations", "Remove a machine", 0)+manualStep(t, "operations", "Replace a machine", 1)+`
 says 'may fail +1 more voter'
 says 'b-example-com: the join list is out of date.*names c.example.com:7500.*lacks d.example.com:7500'
-`+oneServerStep(t, "Replace a machine", 2)+`
+`+manualStep(t, "operations", "Replace a machine", 2)+`
 well 3 d.example.com
 
 step the secret has leaked
@@ -197,7 +197,7 @@ crash b
 crash d
 rm -r /var/lib/conclave-server/data "$(state b)/data" "$(state d)/data"
 pushd /srv/rooms.example.com
-`+oneServerPage(t, "Recover from a lost disk")+`
+`+manualStep(t, "backups", "Restore servers of init", 1)+`
 popd
 on b systemctl start conclave
 on d systemctl start conclave
@@ -226,7 +226,7 @@ on b systemctl restart conclave
 await grep 'wrote a backup.*s3://my-bucket' "$WORK/b.example.com.log"
 well 3 b.example.com
 (
-`+oneServerPage(t, "Practise a restore")+`
+`+manualStep(t, "backups", "Practise a restore", 2)+`
 ) >"$WORK/drill.log" 2>&1 &
 await prints '^"day"' conclave get life first --raw --server http://127.0.0.1:7490
 
@@ -243,7 +243,7 @@ crash d
 wipe b
 wipe d
 rm -r /srv/rooms.example.com /var/lib/conclave-server/*
-`+oneServerPage(t, "Recover from the loss of all machines")+`
+`+manualStep(t, "backups", "Restore servers of init", 0)+`
 for host in $(ls restored); do await statusz $host 200; done
 for host in $(ls restored); do ssh root@$host "cd /srv/$host && conclave init update"; done
 well 3 d.example.com

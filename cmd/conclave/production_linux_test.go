@@ -50,10 +50,10 @@ func oneServerPage(t *testing.T, heading string) string {
 	return strings.Join(commandsUnder(t, "../../docs/one-server.md", heading), "")
 }
 
-// oneServerStep returns one of the blocks of commands under a heading.
-func oneServerStep(t *testing.T, heading string, block int) string {
+// manualStep returns one of the blocks of commands under a heading.
+func manualStep(t *testing.T, page, heading string, block int) string {
 	t.Helper()
-	return commandsUnder(t, "../../docs/one-server.md", heading)[block]
+	return commandsUnder(t, "../../docs/"+page+".md", heading)[block]
 }
 
 const appPolicy = `echo 'roles: {guest: {join: true, read: vote/$user, write: vote/$user}}' >policy.yaml
@@ -83,18 +83,18 @@ systemctl restart conclave
 await public rooms.example.com /readyz
 browse
 await ls /var/lib/conclave-server/backups/conclave-rooms-example-com-*.backup
-`+oneServerStep(t, "Copy backups off the machine", 1)+`
+`+manualStep(t, "one-server", "Copy backups off the machine", 1)+`
 conclave snapshot inspect "$WORK"/machines/vault.example.com/srv/*.backup
 conclave snapshot save newest.backup
 systemctl stop conclave
 rm -r /var/lib/conclave-server/data
-`+oneServerPage(t, "Recover from a lost disk")+`
+`+manualStep(t, "backups", "Restore servers of init", 1)+`
 await prints '^"forbidden"' conclave get lobby vote/ada --raw
 conclave init update
 
 (n=0; until [ -e "$WORK/grown" ]; do conclave put lobby tick "$((++n))" >/dev/null; sleep 0.5; done) &
 writer=$!
-`+oneServerStep(t, "Grow to three", 0)+`
+`+manualStep(t, "one-server", "Grow to three", 0)+`
 await prints 'may fail +1 more voter' conclave cluster status
 await public b.example.com /readyz
 await public c.example.com /readyz

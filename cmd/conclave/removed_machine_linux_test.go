@@ -13,7 +13,7 @@ func TestProduction_a_new_CA_locks_a_removed_machine_out(t *testing.T) {
 	t.Parallel()
 	inWorld(t, lifeChecks+appPolicy+"install_conclave\n"+oneServerPage(t, "Start with three")+`
 says 'may fail +1 more voter'
-`+oneServerPage(t, "Remove a machine")+`
+`+manualStep(t, "operations", "Remove a machine", 0)+`
 on c systemctl disable --now conclave
 for host in a b; do on $host "cd /srv/$host.example.com && conclave init update"; done
 

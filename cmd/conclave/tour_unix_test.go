@@ -22,7 +22,7 @@ func TestManual_the_tours_print_what_they_show(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("this test needs curl")
 	}
-	for _, page := range []string{"README", "docs/getting-started", "docs/writes", "docs/locks", "docs/operations"} {
+	for _, page := range []string{"README", "docs/api", "docs/writes", "docs/locks", "docs/operations"} {
 		t.Run(page, func(t *testing.T) { followTour(t, fileText(t, "../..", page+".md"), "bash") })
 	}
 	// An interactive zsh, as in a Mac's terminal, has no comments, and refuses patterns that match no file.

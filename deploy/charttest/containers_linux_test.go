@@ -29,7 +29,7 @@ func TestContainers(t *testing.T) {
 		p.crash()
 		run(t, "install -o 65532 newest.backup deploy/docker/access")
 		p.drill(strings.NewReplacer("exec conclave", "exec n3", "/data/backups", "/access/newest.backup").Replace(drill))
-		p.restore(stepsOf(t, "deploy/README.md", "Restore the sample"))
+		p.restore(stepsOf(t, "docs/backups.md", "Restore the sample"))
 		p.run(". ./.env; docker compose down; podman volume rm ${COMPOSE_PROJECT_NAME}_n1 ${COMPOSE_PROJECT_NAME}_n2")
 		p.recover(strings.Replace(recovery, "--rm conclave", "--rm n3", 1))
 		eventually(t, "three nodes vote", prints(t, p.client+"cluster status", "1 more voter"))

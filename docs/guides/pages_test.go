@@ -39,10 +39,6 @@ func TestPages_quote_the_code(t *testing.T) {
 	if err != nil || len(pages) != len(plays)+11 { // also the index, and ten pages without a play
 		t.Errorf("%d pages for %d guides, %v", len(pages), len(plays), err)
 	}
-	receiver, err := os.ReadFile("result/main.go")
-	if _, blocks := page(t, "result", "go"); err != nil || !strings.HasSuffix(string(receiver), blocks[0]) {
-		t.Errorf("result/main.go does not have what its page shows: %v", err)
-	}
 	for name := range plays {
 		t.Run(name, func(t *testing.T) {
 			text, blocks := page(t, name, "go")
@@ -58,7 +54,7 @@ func TestPages_quote_the_code(t *testing.T) {
 			if !strings.Contains(text, "("+name+".go)") || !strings.Contains(index, "("+name+".md)") || !strings.Contains(text, "`go run ./docs/guides "+name+"`") {
 				t.Error("the page does not link to its code, does not say how to run it, or is not in the index")
 			}
-			for _, section := range []string{"How lost updates are avoided", "On reconnect", "Limits", "Who may write"} {
+			for _, section := range []string{"How it works", "Who may write"} {
 				if !strings.Contains(text, "\n## "+section+"\n") {
 					t.Errorf("the page has no section %q", section)
 				}

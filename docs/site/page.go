@@ -27,7 +27,7 @@ type page struct {
 
 	source   string
 	sections []section
-	groups   []group // only the page contents has them
+	groups   []group // only the pages contents and guides have them
 }
 
 type link struct{ Title, URL string }
@@ -90,13 +90,14 @@ func (p *page) outline(document ast.Node, markup []byte) {
 }
 
 func (p *page) addToGroup(block ast.Node, markup []byte) {
-	if p.source != contents || block.Kind() != ast.KindList || len(p.groups) == 0 {
+	if (p.source != contents && p.source != guides) || block.Kind() != ast.KindList || len(p.groups) == 0 {
 		return
 	}
 	g := &p.groups[len(p.groups)-1]
 	for item := block.FirstChild(); item != nil; item = item.NextSibling() {
 		if first, ok := item.FirstChild().FirstChild().(*ast.Link); ok {
-			g.Links = append(g.Links, link{plainText(first, markup), urlOf(path.Join("docs", string(first.Destination)))})
+			target := path.Join(path.Dir(p.source), string(first.Destination))
+			g.Links = append(g.Links, link{plainText(first, markup), urlOf(target)})
 		}
 	}
 }

@@ -4,11 +4,15 @@ import (
 	"encoding/json"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 )
 
 // contents is the page whose lists of links are the navigation.
 const contents = "docs/README.md"
+
+// guides is the page that lists the guides. The navigation has its lists after the first one of contents.
+const guides = "docs/guides/README.md"
 
 // urlOf returns where the site has a file of the source tree.
 func urlOf(source string) string {
@@ -61,13 +65,18 @@ func render(manual fs.FS, version string) (map[string]*file, error) {
 
 // addPages adds the pages in their layout, and the sections that the search indexes.
 func addPages(files map[string]*file, pages []*page, version string) error {
-	var navigation []group
+	var navigation, guideGroups []group
 	var sections []section
 	for _, p := range pages {
-		if sections = append(sections, p.sections...); p.source == contents {
+		sections = append(sections, p.sections...)
+		switch p.source {
+		case contents:
 			navigation = p.groups
+		case guides:
+			guideGroups = p.groups
 		}
 	}
+	navigation = slices.Insert(navigation, min(1, len(navigation)), guideGroups...)
 	for _, p := range pages {
 		files[p.URL] = newFile([]byte(p.inLayout(navigation, version)))
 	}

@@ -18,7 +18,7 @@ func TestReadme_the_module_comes_from_a_git_URL(t *testing.T) {
 	tier.Long(t)
 	t.Chdir(root)
 	repository, run := cloneOnLocalHost(t)
-	readme, err := os.ReadFile("docs/getting-started.md")
+	readme, err := os.ReadFile("docs/client.md")
 	if err != nil {
 		t.Fatal(err)
 	}

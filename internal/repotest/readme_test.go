@@ -15,7 +15,7 @@ import (
 func TestReadme_the_program_builds_outside_of_the_module(t *testing.T) {
 	tier.Long(t)
 	t.Chdir(root)
-	readme, err := os.ReadFile("docs/getting-started.md")
+	readme, err := os.ReadFile("docs/client.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -115,7 +115,7 @@ When all of them run, one node restores the backup, and the others join it.`,
 			}
 			location := append(args, s.Backups)[0]
 			if !backupfile.IsURL(location) {
-				return cli.Usagef("name an s3:// URL. To restore a file, see \"Recover from a lost disk\" in docs/one-server.md")
+				return cli.Usagef("name an s3:// URL. To restore a file, see \"Restore servers of init\" in docs/backups.md")
 			}
 			backup, err := backupfile.Find(cmd.Context(), location, backupfile.WarnOn(cmd.ErrOrStderr()))
 			if err != nil {
