@@ -116,7 +116,7 @@ type JoinOptions struct {
 	// before also keeps trying while a node does not know the token's key, or the limit "peers" is reached.
 	NextSession bool
 	// HeartbeatTimeout is the silence after which a node counts the connection as broken, and the peer's grace period
-	// begins. With 6 s and the default grace period, the locks of a dead machine are free within 25 s. The node raises it
+	// begins. With 6 s and the default grace period, a dead machine's locks are usually free in 25 s. The node raises it
 	// to at least 6 s. 0 means the node's own limit, 60 s by default, which nodes before 0.11.0 always use.
 	HeartbeatTimeout time.Duration
 	// OnStatus is called when the connection's state changes, one call after another. It may use the
