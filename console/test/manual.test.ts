@@ -83,8 +83,8 @@ test.skipIf(!hasBrowser)(
     page.on('console', message => message.type() === 'error' && faults.push(message.text()))
     page.on('pageerror', error => faults.push(error.message))
 
-    await page.goto(`${site}api.html#rate-limits`, { waitUntil: 'commit' })
-    await page.waitForURL(`${site}limits.html#rate-limits`)
+    await page.goto(`${site}operations.html#memory`, { waitUntil: 'commit' })
+    await page.waitForURL(`${site}sizing.html#memory`)
     await page.goto(site)
     await page.keyboard.press('/')
     await page.keyboard.insertText('kept messages <img src=x>')
