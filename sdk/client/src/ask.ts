@@ -3,12 +3,14 @@ import type { Core } from './core.js'
 import { ConclaveError } from './errors.js'
 import { checkOptions } from './json.js'
 import type { RequestOf, Verb } from './protocol.js'
+import { advise } from './reach.js'
 
 /** Sends a request that belongs to this peer, and waits for up to 10 s. */
 export async function ask<V extends Verb>(core: Core, body: { do: V } & RequestOf) {
   const stop = new AbortController()
   const timer = setTimeout(() => stop.abort(), 10_000)
   const error = new ConclaveError('unavailable', 'no server has responded in time', 'unknown')
+  advise(error, core.connection.options)
   try {
     return await core.connection.request<V>(body, { stop: { signal: stop.signal, error } })
   } finally {

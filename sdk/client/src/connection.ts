@@ -163,19 +163,18 @@ export class Connection {
   private async connect(opened?: WebSocketLike) {
     if (this.status === 'closed') return
     const { options } = this
-    const { servers } = options
     if (opened) this.adopt(opened)
     else this.server++
     const url = this.urlOf(this.server)
     this.attempt = new AbortController()
     const { signal } = this.attempt
-    let found: Finding = { answers: true, error: unreachable(servers) }
+    let found: Finding = { answers: true, error: unreachable(options) }
     // Firefox delays sockets to an address that has failed, each time longer, up to a minute. It delays no requests.
     if (this.unopened >= 3) {
       const stop = new AbortController()
       signal.addEventListener('abort', () => stop.abort())
       this.after(helloTimeout, () => stop.abort())
-      found = await probe(url, servers, stop.signal)
+      found = await probe(url, options, stop.signal)
       if (signal.aborted) return
       if (found.error.retry === 'never' && this.status === 'connecting') return this.close(found.error)
     }

@@ -7,6 +7,7 @@ import type { Item } from './items.js'
 import { freeze, type Obj, reuse } from './json.js'
 import { Lease } from './lease.js'
 import type { RequestOf, Schemas } from './protocol.js'
+import { advise } from './reach.js'
 import { type By, type Entry, isSamePerson, type Peer, Replica } from './replica.js'
 import { type Base, maxConditions, type Place, placeId } from './transaction.js'
 import type { Watch } from './watch.js'
@@ -127,6 +128,7 @@ export class Core extends Emitter implements Base, Handler {
         }
       },
       isReady: () => this.connection?.status === 'connected' && this.complete && !this.holdsWrites,
+      advise: e => advise(e, this.connection.options),
       report: e => this.report(e),
       savingChanged: () =>
         queueMicrotask(() => {

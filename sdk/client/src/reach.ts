@@ -1,4 +1,5 @@
 // A browser does not tell why a socket did not open. An ordinary request to the same address may.
+import type { ConnectionOptions } from './connection.js'
 import { badRequest, ConclaveError, fromWire } from './errors.js'
 
 /** Returns the addresses in a list, or in a text with commas, without spaces around them and slashes at their ends. */
@@ -23,15 +24,25 @@ export interface Finding {
 
 export const unavailable = (message: string) => new ConclaveError('unavailable', message, 'safe')
 
+/** Adds advice to a timeout. Over HTTP/2, Node's own WebSocket reconnects on the connection that has failed. */
+export function advise(error: ConclaveError, options: ConnectionOptions): ConclaveError {
+  const { process, WebSocket } = Object(globalThis)
+  if (process?.versions?.undici && options.WebSocket === WebSocket && /https:/.test(`${options.servers}`)) {
+    error.message += '; if a proxy offers HTTP/2, pass the WebSocket of the package ws'
+  }
+  return error
+}
+
 const isLocal = (host: string) => /(^|\.)localhost$|^127\.|^\[::1]$/.test(host)
 
 /** The error for servers that do not answer. A page cannot see whether the name of a server has a private address. */
-export function unreachable(servers: string[], denied = false): ConclaveError {
+export function unreachable(options: ConnectionOptions, denied = false): ConclaveError {
+  const { servers } = options
   const page = globalThis.location
   const mayNeedPermission = denied || (page?.hostname && !isLocal(page.hostname) && !servers.includes(page.origin))
   const hint = '. If they have a private address, the user must give this page the permission for local network access'
   const names = servers.map(s => s.replace(/\/\/[^/]*@/, '//')).join(', ')
-  return unavailable(`the servers could not be reached: ${names}${mayNeedPermission ? hint : ''}`)
+  return advise(unavailable(`the servers could not be reached: ${names}${mayNeedPermission ? hint : ''}`), options)
 }
 
 /** Reports whether the browser keeps this page from private addresses. Its versions have different names for that. */
@@ -45,7 +56,7 @@ async function isDenied(): Promise<boolean> {
 }
 
 /** Asks for the address of a socket without an upgrade. It never rejects. */
-export async function probe(url: string, servers: string[], signal: AbortSignal): Promise<Finding> {
+export async function probe(url: string, options: ConnectionOptions, signal: AbortSignal): Promise<Finding> {
   let answer: Response
   try {
     answer = await fetch(url, { signal })
@@ -53,7 +64,7 @@ export async function probe(url: string, servers: string[], signal: AbortSignal)
     // Node tells the cause. The app's WebSocket may know a certificate, a proxy or a password that `fetch` does not.
     const code = (e as { cause?: { code?: string } } | undefined)?.cause?.code
     const answers = url.includes('@') || (!!code && !/CONN|SOCKET|TIME|UNREACH/.test(code))
-    return { answers, error: unreachable(servers, await isDenied()) }
+    return { answers, error: unreachable(options, await isDenied()) }
   }
   const problem = await answer.json().catch(() => undefined)
   const said = `${answer.status} ${problem?.detail ?? answer.statusText}`

@@ -444,7 +444,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     connection.close(
       this.status === 'connected'
         ? unavailable('the room has not loaded in time; use watch to load a part of it, or a longer timeout')
-        : (connection.lastError ?? unreachable(connection.options.servers)),
+        : (connection.lastError ?? unreachable(connection.options)),
     )
     this.stopPage()
   }

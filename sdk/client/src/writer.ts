@@ -15,6 +15,8 @@ export interface Link {
   isReady(): boolean
   /** How long a transaction of several writes should be at most. */
   frameLength?(): number
+  /** Adds advice to a timeout. */
+  advise?(e: ConclaveError): ConclaveError
   report(e: ConclaveError): void
   /** The local copy shows other values for these places. */
   changed(places: Iterable<string>): void
@@ -378,6 +380,7 @@ export class Writer {
   private expire() {
     const due = (c: Call) => performance.now() + 5 >= c.until // a timer may be a little early by this clock
     const isHealthy = this.link.isReady()
+    const advise = (e: ConclaveError) => this.link.advise?.(e) ?? e
     const isGivenUp = (c: Call) => {
       const left = c.until + overtime - performance.now()
       if (c.settled || !c.wasDelayed || !isHealthy || left <= 5) return true
@@ -387,7 +390,9 @@ export class Writer {
     }
     this.fail(
       this.sent.filter(due).filter(isGivenUp),
-      new ConclaveError('unknown_outcome', 'no server has responded in time; the write may be applied', 'unknown'),
+      advise(
+        new ConclaveError('unknown_outcome', 'no server has responded in time; the write may be applied', 'unknown'),
+      ),
     )
     const waiting = this.unsent.filter(due)
     if (!waiting.length) return
@@ -395,7 +400,7 @@ export class Writer {
       waiting.filter(c => c.conflicts > (isHealthy ? 0 : 3)),
       contentionError(),
     )
-    this.fail(waiting, notApplied())
+    this.fail(waiting, advise(notApplied()))
     this.refresh()
   }
 

@@ -180,3 +180,15 @@ test('mistakes in writes that nobody waits for go to onError', async () => {
   await pass(1)
   expect(errors.sort()).toEqual(['TypeError', 'bad_request', 'bad_request'])
 })
+
+test.each([
+  ['https://n1', true, true],
+  ['https://n1', false, false],
+  ['http://n1', true, false],
+])("timeouts at %s, with Node's own WebSocket: %s, name the package ws: %s", async (servers, isOwn, namesWs) => {
+  if (isOwn) vi.stubGlobal('WebSocket', Socket)
+  const calls = [joinRoom('r', { servers, WebSocket: Socket }), open({ servers }).set('k', 1)]
+  const errors = Promise.all(calls.map(call => call.catch(String)))
+  await pass(60)
+  expect((await errors).map(error => `${error}`.includes('package ws'))).toEqual([namesWs, namesWs])
+})
