@@ -115,12 +115,67 @@ function decimal(token) {
   return short && `${sign}${short}e${Number(exponent) - part.length + digits.length - short.length}`;
 }
 
+function serverList(given) {
+  const servers = String(given).split(/,(?=\s*(?:https?:|,|$))/).map(s => s.trim().replace(/\/+$/, "")).filter(Boolean);
+  if (!servers.length || servers.some(s => !/^https?:\/\/[^/\s,]+(\/|$)/.test(s))) throw badRequest(`servers: each address of "${given}" must begin with http:// or https://, with commas in between`);
+  return servers;
+}
+
+function advise(error, options) {
+  const {process, WebSocket} = Object(globalThis);
+  return process?.versions?.undici && options.WebSocket === WebSocket && /https:/.test(`${options.servers}`) && (error.message += "; if a proxy offers HTTP/2, pass the WebSocket of the package ws"), 
+  error;
+}
+
+function unreachable(options, denied = !1) {
+  const {servers} = options;
+  const page = globalThis.location;
+  const mayNeedPermission = denied || page?.hostname && !isLocal(page.hostname) && !servers.includes(page.origin);
+  const names = servers.map(s => s.replace(/\/\/[^/]*@/, "//")).join(", ");
+  return advise(unavailable(`the servers could not be reached: ${names}${mayNeedPermission ? ". If they have a private address, the user must give this page the permission for local network access" : ""}`), options);
+}
+
+async function isDenied() {
+  for (const name of [ "local-network", "loopback-network", "local-network-access" ]) try {
+    if ("denied" === (await navigator.permissions.query({
+      name
+    })).state) return !0;
+  } catch {}
+  return !1;
+}
+
+async function probe(url, options, signal) {
+  let answer;
+  try {
+    answer = await fetch(url, {
+      signal
+    });
+  } catch (e) {
+    const code = e?.cause?.code;
+    return {
+      ns: url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code),
+      error: unreachable(options, await isDenied())
+    };
+  }
+  const problem = await answer.json().catch(() => {});
+  const said = `${answer.status} ${problem?.detail ?? answer.statusText}`;
+  let error = unavailable(`the server or its proxy responds: ${said}`);
+  return "upgrade" === problem?.details?.field ? error = unavailable(`the server responds, but no WebSocket gets through. A proxy must pass on the headers Upgrade and Connection. Without them the server says: ${said}`) : "never" === problem?.retry && "unauthenticated" !== problem.code && (error = fromWire({
+    ...problem,
+    message: problem.detail
+  })), {
+    ns: answer.status < 500,
+    error
+  };
+}
+
 async function ask(core, body) {
   const stop = new AbortController;
   const timer = setTimeout(() => stop.abort(), 1e4);
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
+  advise(error, core.t.options);
   try {
-    return await core.s.request(body, {
+    return await core.t.request(body, {
       Le: {
         signal: stop.signal,
         error
@@ -140,7 +195,7 @@ async function askInOrder(core, body) {
 async function askAsWrite(core, body) {
   let response;
   checkOptions(body), await core.n.call(() => {}, {}, {
-    ns: () => (response = ask(core, body)).catch(() => {})
+    is: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -151,10 +206,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Vi - (steady - last.Bi) : 0;
+  const gap = last ? wall - last.Ni - (steady - last.Vi) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Vi: wall,
-    Bi: steady
+    Ni: wall,
+    Vi: steady
   }, steady + slept;
 }
 
@@ -200,53 +255,6 @@ function race(count, open, won, failed2, ask2) {
     };
   };
   return tryNext(), cancel;
-}
-
-function serverList(given) {
-  const servers = String(given).split(/,(?=\s*(?:https?:|,|$))/).map(s => s.trim().replace(/\/+$/, "")).filter(Boolean);
-  if (!servers.length || servers.some(s => !/^https?:\/\/[^/\s,]+(\/|$)/.test(s))) throw badRequest(`servers: each address of "${given}" must begin with http:// or https://, with commas in between`);
-  return servers;
-}
-
-function unreachable(servers, denied = !1) {
-  const page = globalThis.location;
-  const mayNeedPermission = denied || page?.hostname && !isLocal(page.hostname) && !servers.includes(page.origin);
-  const names = servers.map(s => s.replace(/\/\/[^/]*@/, "//")).join(", ");
-  return unavailable(`the servers could not be reached: ${names}${mayNeedPermission ? ". If they have a private address, the user must give this page the permission for local network access" : ""}`);
-}
-
-async function isDenied() {
-  for (const name of [ "local-network", "loopback-network", "local-network-access" ]) try {
-    if ("denied" === (await navigator.permissions.query({
-      name
-    })).state) return !0;
-  } catch {}
-  return !1;
-}
-
-async function probe(url, servers, signal) {
-  let answer;
-  try {
-    answer = await fetch(url, {
-      signal
-    });
-  } catch (e) {
-    const code = e?.cause?.code;
-    return {
-      ps: url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code),
-      error: unreachable(servers, await isDenied())
-    };
-  }
-  const problem = await answer.json().catch(() => {});
-  const said = `${answer.status} ${problem?.detail ?? answer.statusText}`;
-  let error = unavailable(`the server or its proxy responds: ${said}`);
-  return "upgrade" === problem?.details?.field ? error = unavailable(`the server responds, but no WebSocket gets through. A proxy must pass on the headers Upgrade and Connection. Without them the server says: ${said}`) : "never" === problem?.retry && "unauthenticated" !== problem.code && (error = fromWire({
-    ...problem,
-    message: problem.detail
-  })), {
-    ps: answer.status < 500,
-    error
-  };
 }
 
 function tokenUser(token = "") {
@@ -348,22 +356,22 @@ function placeOf(store2, key) {
 }
 
 function refuseLate() {
-  if (!Transaction.j) throw badRequest("the transaction is over; use it only inside its function");
+  if (!Transaction.C) throw badRequest("the transaction is over; use it only inside its function");
 }
 
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.ns || call.Er;
+  const staysApart = call => call.is || call.Tr;
   const end = waiting.findIndex((c, i) => i > 0 && (c.R !== first.R || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
     const {B: tx} = flight;
-    const body = tx.Ce();
+    const body = tx.je();
     calls = flight.y;
     const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Fs + (first?.R?.length ?? 0);
     const length = 2 * body.then.length > calls.length && packing.Ne || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.Tr);
+    const fits = Math.min(length / JSON.stringify(body).length, tx.jr);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -378,16 +386,16 @@ function runAll(calls, packing) {
   };
   for (const call of calls) {
     const {length} = flight.y;
-    const mayBeFinal = packing.Rr && call.et > 0 && (!length || flight.Dt);
+    const mayBeFinal = packing.Er && call.et > 0 && (!length || flight.Dt);
     if (flight.B.size >= 100 || flight.Dt && !mayBeFinal) break;
     const tx = flight.Dt ? new Transaction(packing.h) : flight.B;
     const before2 = tx.F.length;
     const run = call.J ? {} : packing.i(tx, call);
-    const isFinal = mayBeFinal && !tx.Ce().then.length;
+    const isFinal = mayBeFinal && !tx.je().then.length;
     if (flight.Dt && !isFinal) break;
-    const mustSplit = tx.Pr || tx.ti && packing.Bs();
-    const mustWait = !isFinal && call.et > (packing._r ? 0 : 1) && tx.jr;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.Mr(), runAll(flight.y, packing);
+    const mustSplit = tx.Sr || tx.ei && packing.Bs();
+    const mustWait = !isFinal && call.et > (packing.Rr ? 0 : 1) && tx.Pr;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing._r(), runAll(flight.y, packing);
     if (packing.tt(tx, call, run), flight.y.push(call), flight.results.push(run.P), 
     flight.Ft.push(call.J ? [] : [ ...tx.I, ...tx.F.slice(before2) ]), isFinal && (flight.Dt = !0, 
     flight.B = new Transaction(packing.h)), mustSplit) break;
@@ -399,32 +407,32 @@ function judge(flight, e, pace, contention = 0) {
   const open = flight.y.filter(c => !c.J);
   const isFinal = isAtomicRefusal(flight, e);
   return isOutdated(e) && !isFinal ? afterConflict(flight, open, pace, contention) : "safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.N < 3 ? {
-    _: [],
+    M: [],
     Nt: open,
     cause: "retry",
-    A: {
+    q: {
       ...pace,
       N: pace.N + 1
     }
   } : "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code || flight.y.length < 2 ? {
-    _: [ [ open, e ] ],
+    M: [ [ open, e ] ],
     Nt: [],
-    A: pace
+    q: pace
   } : afterRefusalOfOne(flight, open, e, pace);
 }
 
 function afterConflict(flight, open, pace, contention) {
   const {y: calls, Ft: uses} = flight;
-  const spent = open.filter(c => c.et > 1 && c.oi <= contention);
+  const spent = open.filter(c => c.et > 1 && c.ri <= contention);
   const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.zs(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
   return {
-    _: bad.length ? [ [ bad, contentionError() ] ] : [],
+    M: bad.length ? [ [ bad, contentionError() ] ] : [],
     Nt: repeated,
     cause: "conflict",
-    ai: without(spent, bad),
-    A: {
+    oi: without(spent, bad),
+    q: {
       N: bad.length ? 0 : pace.N + 1,
       st: blind > 0 ? blind : pace.st
     }
@@ -439,12 +447,12 @@ function afterRefusalOfOne(flight, open, e, {N: retries, st: company}) {
   bad.length ? company = passed || Math.min(calls.length - bad.length, 32) || void 0 : isTooLarge && (company = calls.length >> 1);
   const repeated = without(open, bad);
   return {
-    _: bad.length ? [ [ bad, e ] ] : [],
+    M: bad.length ? [ [ bad, e ] ] : [],
     Nt: repeated,
     cause: "neighbour",
-    ai: bad.length || isTooLarge ? [] : repeated,
-    $r: repeated.filter(c => c.me && "step" === e.details.reason),
-    A: {
+    oi: bad.length || isTooLarge ? [] : repeated,
+    Mr: repeated.filter(c => c.me && "step" === e.details.reason),
+    q: {
       N: retries,
       st: company
     }
@@ -457,7 +465,7 @@ function without(calls, others) {
 }
 
 function condemned(flight, e) {
-  const {y: calls, Ft: uses, hi: operations} = flight;
+  const {y: calls, Ft: uses, ai: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -470,12 +478,12 @@ function condemned(flight, e) {
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.On);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.kn);
 }
 
 async function loadOlder(core, topic, limit = core.watch.$e.messages) {
-  const older = core.t.le.get(topic);
-  older && await (older.Mi ?? (older.Mi = loadPage(core, topic, older, limit)));
+  const older = core.s.le.get(topic);
+  older && await (older._i ?? (older._i = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
@@ -487,10 +495,10 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.Mi = older.Ts = void 0, e;
+    throw older._i = older.Ts = void 0, e;
   });
-  older.Mi = older.Ts = void 0;
-  const {t: replica} = core;
+  older._i = older.Ts = void 0;
+  const {s: replica} = core;
   if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
   replica.Z.set(topic, [ ...page, ...replica.Tt(topic) ]), next ? older.before = next : replica.le.delete(topic), 
@@ -553,14 +561,14 @@ function recall(room, self) {
 }
 
 function watchPage(room, core, self) {
-  const {s: connection, n: writer} = core;
+  const {t: connection, n: writer} = core;
   if (void 0 === globalThis.document || !globalThis.addEventListener) return () => {};
   const joinedAs = {
     ...self
   };
   const save = () => {
     const {resume} = connection;
-    const user = core.t.peers.get(core.self)?.user;
+    const user = core.s.peers.get(core.self)?.user;
     resume?.peer && store(room, {
       resume,
       self,
@@ -575,7 +583,7 @@ function watchPage(room, core, self) {
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    core.on = !1, writer.rt(!0), save();
+    core.rn = !1, writer.rt(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
@@ -584,14 +592,14 @@ function watchPage(room, core, self) {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.hr, {
+  }), addEventListener("offline", connection.ar, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("freeze", () => core.a("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.Mn = !1);
+    "connect-src" === e.effectiveDirective && (connection._n = !1);
   }, {
     signal
   }), () => {
@@ -635,7 +643,7 @@ function can(core, store2, action, name, isPrefix) {
   return may(action) || "write" === action && (() => name && may("read") && watch.has({
     store: store2,
     key: name
-  }) ? may(void 0 === valueAt(name) ? "create" : "change") : may("create") || may("change"))() || "claim" === action && may("delete") && (may("create") || may("change")) || "delete" === action && may("claim", !0) || "read" === action && !!name && core.t.entries.has(placeId({
+  }) ? may(void 0 === valueAt(name) ? "create" : "change") : may("create") || may("change"))() || "claim" === action && may("delete") && (may("create") || may("change")) || "delete" === action && may("claim", !0) || "read" === action && !!name && core.s.entries.has(placeId({
     store: store2,
     key: name
   })) || "tally" === action && may("read");
@@ -654,7 +662,7 @@ function warnIfHidden(core, store2, key, isPrefix) {
 }
 
 function watchTally(core, scope, listener) {
-  const {s: connection} = core;
+  const {t: connection} = core;
   let id;
   let timer;
   let isShown = !1;
@@ -665,7 +673,7 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Xi: given => id = given
+      Qi: given => id = given
     };
     connection.request({
       ...scope,
@@ -712,7 +720,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.gn(draft.u), draft;
+    return core.watch.yn(draft.u), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -721,8 +729,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.xr(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Yn(operation(verb, operand, options)));
+  const entries = prefix => (tx.Or(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Xn(operation(verb, operand, options)));
   return [ new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -734,7 +742,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.Xe = tx.je = !0;
+      draft.Xe = tx.Ce = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -820,7 +828,11 @@ var unround = (holder, member) => exactNumber(holder, member) ? marker + exactNu
 
 var stringify = value => JSON.stringify(value).replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1");
 
-var isBlind = call => !(!call.On && !call.me || call.is);
+var unavailable = message => new ConclaveError("unavailable", message, "safe");
+
+var isLocal = host => /(^|\.)localhost$|^127\.|^\[::1]$/.test(host);
+
+var isBlind = call => !(!call.kn && !call.me || call.rs);
 
 var slept = 0;
 
@@ -828,54 +840,50 @@ var last;
 
 var Liveness = class {
   constructor(watched) {
-    this.ft = watched, this.rs = 0, this.os = 0, this.H = 1 / 0, this.ye = 1 / 0, this.Ke = -1 / 0, 
-    this.xn = 0, this.Sn = -1 / 0;
-  }
-  get hs() {
-    return now() - this.os < 1.25 * this.rs;
-  }
-  get Pn() {
-    return now() < this.Sn + 6e4 ? this.xn : 0;
+    this.ft = watched, this.os = 0, this.as = 0, this.H = 1 / 0, this.ye = 1 / 0, this.Ke = -1 / 0, 
+    this.On = 0, this.xn = -1 / 0;
   }
   get cs() {
-    return Math.min(3e3, Math.max(400, 4 * this.ft.G()) * 2 ** this.Pn);
+    return now() - this.as < 1.25 * this.os;
   }
-  ls(pingEvery) {
-    this.rs = pingEvery, this.Ke = 1 / 0, this.jn();
+  get Sn() {
+    return now() < this.xn + 6e4 ? this.On : 0;
   }
-  ds() {
+  get ls() {
+    return Math.min(3e3, Math.max(400, 4 * this.ft.G()) * 2 ** this.Sn);
+  }
+  ds(pingEvery) {
+    this.os = pingEvery, this.Ke = 1 / 0, this.Pn();
+  }
+  us() {
     this.Cn(), this.Ke = -1 / 0, clearTimeout(this.b);
   }
   Cn() {
-    this.os = now(), this.H = this.ye = 1 / 0, this.as?.(), this.as = void 0;
+    this.as = now(), this.H = this.ye = 1 / 0, this.hs?.(), this.hs = void 0;
   }
-  jn() {
-    this.pt(now() + this.cs);
+  Pn() {
+    this.pt(now() + this.ls);
   }
   We(timeout2) {
-    const leavesAt = now() + this.ft.us();
-    this.H === 1 / 0 && (this.ye = leavesAt + this.cs, this.ft.zi()), this.H = Math.min(this.H, leavesAt + timeout2), 
+    const leavesAt = now() + this.ft.fs();
+    this.H === 1 / 0 && (this.ye = leavesAt + this.ls, this.ft.Bi()), this.H = Math.min(this.H, leavesAt + timeout2), 
     this.pt(Math.min(this.ye, this.H));
   }
-  Ji() {
-    this.xn = this.Pn + 1, this.Sn = now();
+  zi() {
+    this.On = this.Sn + 1, this.xn = now();
   }
   pt(time) {
-    time >= this.Ke || (clearTimeout(this.b), this.Ke = time, this.b = setTimeout(() => this.C(), Math.ceil(time - now())));
+    time >= this.Ke || (clearTimeout(this.b), this.Ke = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
   }
-  C() {
-    const {os: heardAt, ft: watched} = this;
+  j() {
+    const {as: heardAt, ft: watched} = this;
     const time = now();
-    if (this.Ke = 1 / 0, time >= this.H) return watched.Ui();
-    if (time >= this.ye && (this.ye = 1 / 0, this.as = watched.Hi()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
-    const pingAt = Math.min(Math.max(heardAt, watched.fs()) + this.cs, heardAt + this.rs + 1e3);
+    if (this.Ke = 1 / 0, time >= this.H) return watched.Ji();
+    if (time >= this.ye && (this.ye = 1 / 0, this.hs = watched.Ui()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
+    const pingAt = Math.min(Math.max(heardAt, watched.ps()) + this.ls, heardAt + this.os + 1e3);
     time >= pingAt ? this.We(5e3) : this.pt(pingAt);
   }
 };
-
-var unavailable = message => new ConclaveError("unavailable", message, "safe");
-
-var isLocal = host => /(^|\.)localhost$|^127\.|^\[::1]$/.test(host);
 
 var Requests = class {
   constructor(line) {
@@ -899,14 +907,14 @@ var Requests = class {
           do: "cancel",
           request: r.c.id
         }, {
-          Tn: !0
+          jn: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Gi() {
+  Hi() {
     for (const r of this.x) r.c && "acquire" === r.Q.do && this.vt({
       do: "cancel",
       request: r.c.id
@@ -918,13 +926,13 @@ var Requests = class {
       ...body
     }), e => this.L.k(e));
   }
-  Qi() {
+  Gi() {
     this.yt = void 0, this.mt = 8;
     const order = r => r.c?.id ?? this.ms + 1;
     for (const r of [ ...this.x ].sort((a, b) => order(a) - order(b))) this.Ie(r);
   }
   Ie(r) {
-    if (r.c) r.c.En++; else {
+    if (r.c) r.c.Tn++; else {
       const id = this.ys();
       r.c = {
         id,
@@ -932,27 +940,27 @@ var Requests = class {
           id,
           ...r.Q
         }),
-        En: 0
-      }, r.Xi?.(id);
+        Tn: 0
+      }, r.Qi?.(id);
     }
     r.S = now(), this.K(r.c.gs, e => this.x.delete(r) && r.reject(e));
   }
   K(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  Yi(frame) {
+  Xi(frame) {
     const r = [ ...this.x ].find(r2 => r2.c?.id === frame.id);
     if (r) if (frame.waiting) r.S = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
       if (this.Fe(r, e), "unavailable" !== e.code || r.once || !this.L.gt()) return;
-      this.yt ?? (this.yt = this.ms), frame.id > this.yt && this.L.Rn(e, 0);
+      this.yt ?? (this.yt = this.ms), frame.id > this.yt && this.L.En(e, 0);
     } else r.once || (this.yt = void 0), "txn" === r.Q.do && (this.mt = Math.min(512, Math.max(8, r.c.gs.length / (now() - r.S + 1)))), 
     this.x.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L.k(fromWire(frame.error));
   }
   Fe(r, e) {
-    const {En: repeats} = r.c;
+    const {Tn: repeats} = r.c;
     const wait = Number(e.details.retry_after_ms ?? 0);
-    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.Rn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.En(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.Q.do) {
       r.c = void 0, r.S = 1 / 0;
       const again = () => this.L.gt() && this.x.has(r) && !r.c && this.Ie(r);
@@ -962,13 +970,13 @@ var Requests = class {
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
     repeats && "txn" === r.Q.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  fs() {
+  ps() {
     return [ ...this.x ].reduce((oldest, r) => Math.min(oldest, r.S), 1 / 0);
   }
   Ne() {
     return 2e3 * this.mt;
   }
-  us() {
+  fs() {
     const length = [ ...this.x ].reduce((sum, r) => sum + (r.c && r.S < 1 / 0 ? r.c.gs.length : 0), 0);
     return Math.min(3e4, Math.floor(length / Math.max(8, this.mt / 2)));
   }
@@ -983,7 +991,7 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.oe = source, this.Ve = !0, this.vs = !1, this._n = !1;
+    this.oe = source, this.Ve = !0, this.vs = !1, this.Rn = !1;
   }
   async get(resumes) {
     const {oe: source} = this;
@@ -997,17 +1005,17 @@ var Tokens = class {
       } finally {
         this.re = void 0;
       }
-      if (this._n || (this._n = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.Rn || (this.Rn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return this.Be = tokenUser(token) ?? this.Be, this.bs ?? (this.bs = this.Be), token?.trim();
   }
-  Zi() {
+  Yi() {
     const isOtherUser = this.bs !== this.Be;
     return this.bs = this.Be, this.Ve = this.vs = !1, isOtherUser;
   }
   Fe(e) {
-    return "function" != typeof this.oe ? e : this.Ve && this._n && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+    return "function" != typeof this.oe ? e : this.Ve && this.Rn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
     }) : this.vs ? e : (this.vs = this.Ve, void (this.Ve = !0));
   }
@@ -1018,27 +1026,27 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 var Connection = class {
   constructor(options, handler) {
     this.options = options, this.V = handler, this.status = "connecting", this.client = randomId(), 
-    this.Je = 0, this.ge = Date.now() - now(), this.G = 1 / 0, this._ = 0, this.ws = 0, 
-    this.wt = 0, this.Mn = !0, this.An = now(), this.ks = /* @__PURE__ */ new Set, this.Ot = !1, 
-    this.hr = () => {
+    this.Je = 0, this.ge = Date.now() - now(), this.G = 1 / 0, this.M = 0, this.ws = 0, 
+    this.wt = 0, this._n = !0, this.$n = now(), this.ks = /* @__PURE__ */ new Set, this.Ot = !1, 
+    this.ar = () => {
       "connected" === this.status && this.be(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.cr) || this.Ss();
+      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.hr) || this.Ss();
     }, this.ze = new Tokens(options.token), this.O = new Requests({
       gt: () => "connected" === this.status,
       send: text => this.send(text),
-      Rn: (e, pause) => this.Ot || this.retry(e, pause),
+      En: (e, pause) => this.Ot || this.retry(e, pause),
       De: (f, ms) => this.De(f, ms),
       k: e => handler.k(e)
     }), this.X = new Liveness({
       G: () => this.G,
+      ps: () => this.O.ps(),
       fs: () => this.O.fs(),
-      us: () => this.O.us(),
-      zi: () => this.Ln(0),
-      Hi: () => this.race(this.ve + 1, socket => this.er(socket)),
-      Ui: () => this.be()
-    }), this.ve = Math.floor(Math.random() * options.servers.length), this.qn = setInterval(() => this.C(), 1e3), 
+      Bi: () => this.qn(0),
+      Ui: () => this.race(this.ve + 1, socket => this.Zi(socket)),
+      Ji: () => this.be()
+    }), this.ve = Math.floor(Math.random() * options.servers.length), this.An = setInterval(() => this.j(), 1e3), 
     queueMicrotask(() => {
       this.xt();
     });
@@ -1049,42 +1057,41 @@ var Connection = class {
   vt(body) {
     this.O.vt(body);
   }
-  get hs() {
-    return "connected" === this.status && this.X.hs;
+  get cs() {
+    return "connected" === this.status && this.X.cs;
   }
   send(text) {
     const {ae: socket} = this;
-    this.X.jn();
+    this.X.Pn();
     try {
       socket?.send(text);
     } catch {
       queueMicrotask(() => this.ae === socket && this.be());
     }
   }
-  Kn(server) {
-    const {tr: room, servers} = this.options;
+  Ln(server) {
+    const {er: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   async xt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
-    const {servers} = options;
-    opened ? this.Wn(opened) : this.ve++;
-    const url = this.Kn(this.ve);
+    opened ? this.Kn(opened) : this.ve++;
+    const url = this.Ln(this.ve);
     this.i = new AbortController;
     const {signal} = this.i;
     let found = {
-      ps: !0,
-      error: unreachable(servers)
+      ns: !0,
+      error: unreachable(options)
     };
     if (this.wt >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
-      found = await probe(url, servers, stop.signal), signal.aborted) return;
+      found = await probe(url, options, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
     const tries = ++this.wt;
-    if (!found.ps && this.Mn && 7 !== tries && tries % 16) return this.retry(found.error);
+    if (!found.ns && this._n && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = e => (this.wt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
@@ -1094,30 +1101,30 @@ var Connection = class {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.In?.(token)), options.In = void 0, opened) return this.Fn(token);
+    if (this.resume ?? (this.resume = options.Wn?.(token)), options.Wn = void 0, opened) return this.In(token);
     this.after(1e4, () => this.retry(found.error));
     const endRace = this.race(this.ve, socket => {
-      this.Wn(socket), this.Fn(token);
+      this.Kn(socket), this.In(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
     signal.aborted || (this.bt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Kn(first + index).replace(/^http/, "ws")), (socket, index) => {
+    return race(servers.length, index => new WebSocket(this.Ln(first + index).replace(/^http/, "ws")), (socket, index) => {
       this.ve = first + index, won(socket);
-    }, failed2, globalThis.location && this._ % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
+    }, failed2, globalThis.location && this.M % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  er(socket) {
+  Zi(socket) {
     if (this.Ot) return socket.close(4e3);
-    this.X.Ji(), this.f(), this.xt(socket), this.Dn(unavailable("the server has stopped responding"));
+    this.X.zi(), this.f(), this.xt(socket), this.Fn(unavailable("the server has stopped responding"));
   }
-  Fn(token) {
+  In(token) {
     const {options, client, resume} = this;
-    this.after(this._ ? 1e4 : 5e3, () => this.be()), this.wt = 0;
-    const reason = this.$n?.();
+    this.after(this.M ? 1e4 : 5e3, () => this.be()), this.wt = 0;
+    const reason = this.Mn?.();
     if (reason) return this.retry(reason);
     const rev = this.ws < 2 ? this.V.rev() : void 0;
     this.hello ?? (this.hello = {
@@ -1138,7 +1145,7 @@ var Connection = class {
       token
     }));
   }
-  Wn(socket) {
+  Kn(socket) {
     this.ae = socket;
     const isCurrent = () => this.ae === socket;
     socket.onmessage = e => {
@@ -1146,7 +1153,7 @@ var Connection = class {
         this.V.Os(), this.X.Cn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.V.sr(frame) : frame.id === this.hello?.id ? this.nr(frame) : this.O.Yi(frame), 
+          void 0 === frame.id ? this.V.tr(frame) : frame.id === this.hello?.id ? this.sr(frame) : this.O.Xi(frame), 
           frame.rev && (this.ws = 0);
         } catch (e2) {
           this.xs(e2);
@@ -1162,15 +1169,15 @@ var Connection = class {
   after(ms, f) {
     clearTimeout(this.kt), this.kt = setTimeout(f, ms);
   }
-  nr(frame) {
-    if (clearTimeout(this.kt), frame.error) return this.ir(fromWire(frame.error));
-    if (this.hello = void 0, this.ze.Zi()) {
+  sr(frame) {
+    if (clearTimeout(this.kt), frame.error) return this.nr(fromWire(frame.error));
+    if (this.hello = void 0, this.ze.Yi()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.V.rr(e), this.O.f(() => !0, mayBeApplied(e));
+      this.V.ir(e), this.O.f(() => !0, mayBeApplied(e));
     }
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.O.f(r => r.Tn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.O.f(r => r.jn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -1178,32 +1185,32 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.X.ls(ok.ping_ms ?? 2e4), this._ = 0, this.he = void 0, this.status = "connected", 
-    this.O.Qi(), this.Nn(ok.now, this.Je, 5), this.V.or(ok, anew), this.V.status("connected");
+    } : void 0, this.X.ds(ok.ping_ms ?? 2e4), this.M = 0, this.he = void 0, this.status = "connected", 
+    this.O.Gi(), this.Dn(ok.now, this.Je, 5), this.V.rr(ok, anew), this.V.status("connected");
   }
-  Nn(time, sentAt, more) {
+  Dn(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
     (most - took > this.ge || most < this.ge || took < this.G) && (this.G = took, this.ge = most - took / 2), 
-    more && this.G > 250 && this.Ln(more - 1);
+    more && this.G > 250 && this.qn(more - 1);
   }
-  Ln(more) {
+  qn(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Nn(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Dn(ok.now, sentAt, more), () => {});
   }
-  ir(e) {
+  nr(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.O.f(() => !0, sessionEnded), this.V.ar(sessionEnded), this.Ss();
+    this.O.f(() => !0, sessionEnded), this.V.or(sessionEnded), this.Ss();
     const error = "unauthenticated" === e.code ? this.ze.Fe(e) : e;
     if (!error) return this.Ss();
-    const mayBeBack = "call" === e.details.action && !resume && this._ < 7;
+    const mayBeBack = "call" === e.details.action && !resume && this.M < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
   be(code = 1006, reason = "") {
@@ -1213,31 +1220,31 @@ var Connection = class {
   }
   retry(e, atLeast = 0) {
     if (this.f(), "closed" === this.status) return;
-    const pause = this._++ ? Math.min(3300, 50 * 2 ** this._) * (.5 + Math.random()) : 50 * Math.random();
+    const pause = this.M++ ? Math.min(3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
       this.xt();
-    }), this.Dn(e);
+    }), this.Fn(e);
   }
-  Dn(e) {
+  Fn(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.he?.message;
     this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.O.f(r => r.once, unavailable(e.message)), 
     isNew && this.V.status(this.status, e);
   }
   f(code = 4e3) {
     const {ae: socket} = this;
-    this.ae = void 0, this.X.ds(), this.bt?.(), this.bt = void 0, this.i?.abort(), clearTimeout(this.kt), 
+    this.ae = void 0, this.X.us(), this.bt?.(), this.bt = void 0, this.i?.abort(), clearTimeout(this.kt), 
     socket?.close(code);
   }
   Ss() {
     this.f(), this.xt();
   }
-  get cr() {
+  get hr() {
     return !!this.i?.signal.aborted;
   }
-  C() {
+  j() {
     const time = now();
-    const slept2 = time > this.An + 3e3;
-    this.An = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.$n + 3e3;
+    this.$n = time, slept2 && "connected" === this.status && this.wake();
   }
   De(f, ms) {
     const timer = setTimeout(() => {
@@ -1255,7 +1262,7 @@ var Connection = class {
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.qn), this.ks.forEach(clearTimeout), 
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.An), this.ks.forEach(clearTimeout), 
     this.f(1e3), this.he = error, this.O.f(() => !0, error ?? roomLeft), this.V.status("closed", error));
   }
 };
@@ -1287,7 +1294,7 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.E = changed, this.ur = isDetached, this.ke = !1, this.grace = 15e3, 
+    this.t = connection, this.E = changed, this.dr = isDetached, this.ke = !1, this.grace = 15e3, 
     this.w = 0, this.St = -1 / 0, this.Ue = -1 / 0, this.ce = 1 / 0, this.Y = /* @__PURE__ */ new Map, 
     this.T = !1;
   }
@@ -1295,71 +1302,71 @@ var Lease = class {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get He() {
-    return this.ke || now() >= this.w && !this.lr;
+    return this.ke || now() >= this.w && !this.cr;
   }
-  get lr() {
-    return this.Ue <= this.St && this.s.hs;
+  get cr() {
+    return this.Ue <= this.St && this.t.cs;
   }
-  dr(sentAt) {
+  lr(sentAt) {
     return now() - sentAt < this.Pt / 2;
   }
   get Ps() {
     return this.Pt / 3;
   }
-  jt(name, probe2) {
+  Ct(name, probe2) {
     this.Y.size || (this.Ue = Math.max(this.Ue, this.St)), this.Y.set(name, probe2), 
-    this.C();
+    this.j();
   }
   f(name) {
-    this.Y.delete(name) && this.C();
+    this.Y.delete(name) && this.j();
   }
-  Ct(sentAt) {
-    this.T || sentAt <= this.St || this.ur() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
-    this.js(this.ke && now() >= this.w), this.C());
+  jt(sentAt) {
+    this.T || sentAt <= this.St || this.dr() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
+    this.Cs(this.ke && now() >= this.w), this.j());
   }
-  ls(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ke && this.Y.size || this.Ct(helloSentAt), this.Vn(), this.C();
+  ds(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.ke && this.Y.size || this.jt(helloSentAt), this.Nn(), this.j();
   }
-  ds() {
-    this.w = Math.min(this.w, now() + this.grace), this.C();
+  us() {
+    this.w = Math.min(this.w, now() + this.grace), this.j();
   }
   end(forGood = !1) {
-    this.T || (this.T = forGood), this.w = 0, this.js(!0), this.C();
+    this.T || (this.T = forGood), this.w = 0, this.Cs(!0), this.j();
   }
   Os() {
-    now() >= this.ce && this.C();
+    now() >= this.ce && this.j();
   }
-  C() {
+  j() {
     if (clearTimeout(this.b), this.ce = 1 / 0, this.T || !this.Y.size) return;
     const time = now();
-    this.He ? this.js(!0) : time >= this.w && (this.w = time + Math.min(2e3, this.Pt));
+    this.He ? this.Cs(!0) : time >= this.w && (this.w = time + Math.min(2e3, this.Pt));
     const askAt = () => this.Ue + this.Ps;
-    time >= askAt() && this.Vn(), this.ce = Math.min(this.ke ? 1 / 0 : this.w, askAt() > time ? askAt() : 1 / 0);
+    time >= askAt() && this.Nn(), this.ce = Math.min(this.ke ? 1 / 0 : this.w, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.Y.values() ]) {
       const left = probe2.Ge?.() ?? 1 / 0;
       left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Ge = void 0, this.E());
     }
-    clearTimeout(this.b), this.ce < 1 / 0 && !this.T && (this.b = setTimeout(() => this.C(), this.ce - time));
+    clearTimeout(this.b), this.ce < 1 / 0 && !this.T && (this.b = setTimeout(() => this.j(), this.ce - time));
   }
-  Vn() {
-    if ("connected" !== this.s.status || !this.Y.size) return;
+  Nn() {
+    if ("connected" !== this.t.status || !this.Y.size) return;
     const sentAt = this.Ue = now();
     for (const probe2 of this.Y.values()) this.We(probe2.Q, {
       once: !0
     }).then(valid => {
-      valid || probe2.fr?.(), this.Ct(sentAt);
+      valid || probe2.ur?.(), this.jt(sentAt);
     }, () => {});
   }
   async We(body, options, unreadable) {
     try {
-      const ok = await this.s.request(body, options);
+      const ok = await this.t.request(body, options);
       return !("valid" in ok) || ok.valid;
     } catch (e) {
       if ("forbidden" !== e.code || "validate" !== body.do) throw e;
     }
     unreadable?.();
     try {
-      return !!await this.s.request({
+      return !!await this.t.request({
         ...body,
         do: "renew"
       }, options);
@@ -1368,7 +1375,7 @@ var Lease = class {
       return !1;
     }
   }
-  js(lapsed) {
+  Cs(lapsed) {
     lapsed !== this.ke && (this.ke = lapsed, this.E());
   }
 };
@@ -1391,7 +1398,7 @@ var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
     this.locks = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
-    this.Bn = (a, b) => {
+    this.Vn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1410,16 +1417,16 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  pr(last2) {
+  fr(last2) {
     for (const [topic, list] of this.Z) list.length === last2 && this.le.set(topic, {
       before: list[0].id
     });
   }
-  Cs(e) {
+  js(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.mr(at, e);
+      return this.pr(at, e);
 
      case "message":
       return void (e.id && this.Z.set(e.topic, [ ...this.Tt(e.topic), keptMessage(e) ]));
@@ -1431,7 +1438,7 @@ var Replica = class {
       return void this.entries.delete(at);
 
      case "lock":
-      return this.yr(at, e);
+      return this.mr(at, e);
 
      case "session":
       return this.Z.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
@@ -1440,14 +1447,14 @@ var Replica = class {
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  mr(at, e) {
+  pr(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
   Tt(topic) {
     return this.Z.get(topic) ?? none;
   }
-  yr(at, e) {
+  mr(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -1464,19 +1471,19 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.$ = own, this.name = name, this.value = copy(own, name), this.Es = this.M = copy(own, name);
+    this.A = own, this.name = name, this.value = copy(own, name), this.Es = this.$ = copy(own, name);
   }
   Et() {
     this.Es = copy(this.value);
   }
   Rt() {
-    this.value = copy(this.Es), this.$ = this.M = 0;
+    this.value = copy(this.Es), this.A = this.$ = 0;
   }
   W() {
-    const own = copy(this.$, this.name);
-    const changed = !equal(own, this.M);
-    if (changed && !equal(this.value, this.M)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this.$ = this.M = 0;
+    const own = copy(this.A, this.name);
+    const changed = !equal(own, this.$);
+    if (changed && !equal(this.value, this.$)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this.A = this.$ = 0;
   }
 };
 
@@ -1486,7 +1493,7 @@ var Draft = class _Draft {
   constructor(base, beforeWrite) {
     this.h = base, this.Ms = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
     this.Rs = /* @__PURE__ */ new Set, this.xe = /* @__PURE__ */ new Map, this._s = /* @__PURE__ */ new Map, 
-    this.Jn = !1;
+    this.zn = !1;
   }
   get _t() {
     if (this.Oe) return this.Oe._t;
@@ -1530,7 +1537,7 @@ var Draft = class _Draft {
     this.Rs.add(k))), !0;
   }
   keys() {
-    return this.Jn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
+    return this.zn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
   }
   $s() {
     const all = new Map([ ...this.r ].map(([k, v]) => [ k, v?.value ]));
@@ -1541,11 +1548,11 @@ var Draft = class _Draft {
     return [ ...this.xe.values(), ...this._s.values(), ...this.r.values() ];
   }
   Et() {
-    this.zn = new Map(this.r);
+    this.Bn = new Map(this.r);
     for (const part of this.As) part?.Et();
   }
   Rt() {
-    this.r = new Map(this.zn);
+    this.r = new Map(this.Bn);
     for (const part of this.As) part?.Rt();
   }
   W() {
@@ -1564,7 +1571,7 @@ var Draft = class _Draft {
     for (const [k, v] of this.$s()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Un(patch, path, tested = !1, isReplaced = !1) {
+  Jn(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
       tested || (isInexact(value) ? patch.Qe = !0 : patch.tests.push({
         op: "test",
@@ -1575,15 +1582,15 @@ var Draft = class _Draft {
     const changes = isReplaced ? [] : [ ...this.$s() ];
     const used = [ ...this.read, ...this.xe.keys(), ...changes.map(([k]) => k) ];
     const missing = [ ...this.Rs ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Jn || missing.length > patch.Hn || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Qe = !0, 
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.zn || missing.length > patch.Un || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Qe = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Hn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Un--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.h, k));
-    for (const [k, d] of this.xe) d.Un(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
-    for (const [k, value] of changes) patch.Gn.push({
+    for (const [k, d] of this.xe) d.Jn(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
+    for (const [k, value] of changes) patch.Hn.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1605,10 +1612,10 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
     this.u = place, this.entry = entry, this.qt = fallback, this.B = tx, this.options = {}, 
-    this.read = !1, this.Mt = !1, this.Xe = !1, this.$t = !1, this.Qn = !1, this.de = [], 
+    this.read = !1, this.Mt = !1, this.Xe = !1, this.$t = !1, this.Gn = !1, this.de = [], 
     this.Ye = 0, this.Se = !1, this.At = !1;
   }
-  gr() {
+  yr() {
     const {entry, l: draft, value, r: written, Pe: writtenBefore, options, fence} = this;
     const {ee: predicted, Ye: computations, Se: expectsRefusal} = this;
     return draft?.Et(), value?.Et(), () => {
@@ -1621,17 +1628,17 @@ var KeyDraft = class {
   get qs() {
     return this.entry ? this.entry.value : this.qt;
   }
-  Yn(own) {
+  Xn(own) {
     const op = {
       initial: initialFor(own, this.qt),
       ...own,
       ...this.u,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.qs), 1 === this.de.push(op) && (this.Xn = this.Ls()), 
+    return "remove" === own.do && checkRemoval(own, this.qs), 1 === this.de.push(op) && (this.Qn = this.Ls()), 
     this.Ye++, op;
   }
-  get vr() {
+  get gr() {
     return this.Ye && this.Ye * byteLength(JSON.stringify([ this.P() ]));
   }
   Ks() {
@@ -1643,7 +1650,7 @@ var KeyDraft = class {
     this.ee = void 0, this.At = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.B.je = !0, this.te(), "deleted" === this.r && "deleted" === this.Pe && void 0 !== this.qt && (this.r = this.Pe = this.entry = this.l = void 0, 
+    this.B.Ce = !0, this.te(), "deleted" === this.r && "deleted" === this.Pe && void 0 !== this.qt && (this.r = this.Pe = this.entry = this.l = void 0, 
     this.At = !0);
     const {entry, qs: old} = this;
     if (this.read || (this.read = "deleted" === this.r && void 0 !== this.qt), !this.r) {
@@ -1655,7 +1662,7 @@ var KeyDraft = class {
     }
     return this.value?.value;
   }
-  br() {
+  vr() {
     return this.te(), this.entry && !this.r && (this.$t = !0), this.exists;
   }
   set(value, options) {
@@ -1675,7 +1682,7 @@ var KeyDraft = class {
   }
   W(hasOperations) {
     this.At || (this.At = hasOperations && !this.entry && "set" === this.Pe), this.Pe = this.r, 
-    this.de.length && !equal(this.Xn, this.Ls()) && this.Ks(), this.l?.W(), this.value?.W(), 
+    this.de.length && !equal(this.Qn, this.Ls()) && this.Ks(), this.l?.W(), this.value?.W(), 
     this.de.length && (this.ee = {
       value: this.P()
     }), this.de = [];
@@ -1687,15 +1694,15 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get wr() {
+  get br() {
     if ("set" === this.r) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
   Ws(peer, self = peer) {
-    this.te(), this.read = this.Qn = !0;
+    this.te(), this.read = this.Gn = !0;
     const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get Zn() {
+  get Yn() {
     return !this.r && (this.l ? this.l.E : !!this.value && !equal(this.value.value, this.qs));
   }
   P() {
@@ -1708,17 +1715,17 @@ var KeyDraft = class {
   }
   Ls() {
     if (this.l && !this.r) return this.l.value();
-    const value = this.r || this.Zn ? this.value?.value : this.entry?.value;
+    const value = this.r || this.Yn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  kr(ifs) {
+  wr(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.Mt || this.Qn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.Mt || this.Gn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
-  Ce(ifs, then, peeks, absentLeft) {
-    const {entry, l: draft, options, fence, r: written, Zn: changedInPlace} = this;
+  je(ifs, then, peeks, absentLeft) {
+    const {entry, l: draft, options, fence, r: written, Yn: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.kr(ifs) ? {
+    const unchanged = entry ? this.wr(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1727,11 +1734,11 @@ var KeyDraft = class {
     };
     const patch = {
       tests: [],
-      Gn: [],
+      Hn: [],
       Qe: this.read || this.Xe || !(!written || !draft),
-      Hn: absentLeft
+      Un: absentLeft
     };
-    if (draft?.Un(patch, "", patch.Qe), this.Mt && ifs.push({
+    if (draft?.Jn(patch, "", patch.Qe), this.Mt && ifs.push({
       ...this.u,
       ...unchanged
     }), !written && !changedInPlace) {
@@ -1762,7 +1769,7 @@ var KeyDraft = class {
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Gn ],
+      ops: [ ...patch.tests, ...patch.Hn ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1792,32 +1799,32 @@ var placeId = p => `${p.store}\0${p.key}`;
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.h = base, this.je = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
+    this.h = base, this.Ce = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
     this.F = [], this.Lt = /* @__PURE__ */ new Map, this.Te = /* @__PURE__ */ new Map, 
-    this.M = /* @__PURE__ */ new Map, this.Is = [], this.ei = 0, this.Or = /* @__PURE__ */ new Map, 
-    this.ti = !1, this.Fs = 0;
+    this.$ = /* @__PURE__ */ new Map, this.Is = [], this.Zn = 0, this.kr = /* @__PURE__ */ new Map, 
+    this.ei = !1, this.Fs = 0;
   }
   key(at, fence) {
     const id = placeId(at);
     const isNew = !this.I.has(id);
-    isNew && this.M.set(id, this.Kt(at)), this.I.add(id);
+    isNew && this.$.set(id, this.Kt(at)), this.I.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.D(at), this.h.Wt(at), this));
-    return isNew && this.Is.push(k.gr()), k.fence = fence ?? k.fence, k;
+    return isNew && this.Is.push(k.yr()), k.fence = fence ?? k.fence, k;
   }
   Kt(at) {
     const id = placeId(at);
-    return this.I.has(id) ? this.M.get(id) : this.si(at);
+    return this.I.has(id) ? this.$.get(id) : this.ti(at);
   }
-  si(at) {
+  ti(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.P() : this.h.D(at)?.value;
   }
   Ds(at) {
     const key = this.key(at);
-    return key.te(), key.Xe = this.je = !0, freeze(this.Kt(at));
+    return key.te(), key.Xe = this.Ce = !0, freeze(this.Kt(at));
   }
-  xr(at) {
-    this.je = !0;
+  Or(at) {
+    this.Ce = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.te();
     const entries = this.h.It(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
@@ -1845,25 +1852,25 @@ var _Transaction = class _Transaction {
     });
   }
   Ns(call) {
-    this.I.clear(), this.M.clear(), this.Is = [], this.je = !1;
+    this.I.clear(), this.$.clear(), this.Is = [], this.Ce = !1;
     const cleared = new Map(this.Te);
-    const length = this.ei = this.F.length;
-    _Transaction.j = !0;
+    const length = this.Zn = this.F.length;
+    _Transaction.C = !0;
     try {
       const result = call(this);
       for (const id of this.I) this.keys.get(id).W(this.F.length > length);
-      return this.Sr(), result;
+      return this.xr(), result;
     } catch (e) {
       for (const undo of this.Is) undo();
       throw this.F.length = length, this.Te = cleared, e;
     } finally {
-      _Transaction.j = !1;
+      _Transaction.C = !1;
     }
   }
-  Sr() {
-    const {Or: created} = this;
-    const keys = [ ...this.I ].filter(id => void 0 === this.M.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
-    this.ti || (this.ti = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
+  xr() {
+    const {kr: created} = this;
+    const keys = [ ...this.I ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
+    this.ei || (this.ei = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
     for (const {u: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
@@ -1872,11 +1879,11 @@ var _Transaction = class _Transaction {
   get Vs() {
     return this.Lt.size + this.Te.size;
   }
-  get Pr() {
+  get Sr() {
     return [ ...this.keys.values() ].some(k => k.At);
   }
-  get jr() {
-    return this.F.length === this.ei && [ ...this.I ].every(id => equal(this.M.get(id), this.keys.get(id).P()));
+  get Pr() {
+    return this.F.length === this.Zn && [ ...this.I ].every(id => equal(this.$.get(id), this.keys.get(id).P()));
   }
   Cr() {
     const {h: base, keys} = this;
@@ -1900,13 +1907,13 @@ var _Transaction = class _Transaction {
   get size() {
     return this.keys.size + this.F.length + this.Vs;
   }
-  get ni() {
+  get si() {
     return this.h.z?.includes("sums_only");
   }
-  get Tr() {
-    return (this.ni ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.vr, 0);
+  get jr() {
+    return (this.si ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.gr, 0);
   }
-  Ce() {
+  je() {
     const ifs = [ ...this.Lt.values() ];
     const then = [ ...this.Te.values() ];
     const peeks = [];
@@ -1914,7 +1921,7 @@ var _Transaction = class _Transaction {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
       const [ownIfs, ownPeeks] = isUnder(this.Lt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.Ce(ownIfs, ops, ownPeeks, this.h.z?.includes("absent_fields") ? 100 : 0);
+      k.je(ownIfs, ops, ownPeeks, this.h.z?.includes("absent_fields") ? 100 : 0);
       for (const op of ops) isUnder(this.Te) && (op.if && ownIfs.push({
         ...k.u,
         ...op.if
@@ -1926,29 +1933,29 @@ var _Transaction = class _Transaction {
         if: ifs
       },
       then,
-      ...this.ni && {
+      ...this.si && {
         sums_only: !0
       }
     };
   }
 };
 
-_Transaction.j = !1;
+_Transaction.C = !1;
 
 var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.ii = 0;
+    this.refs = /* @__PURE__ */ new Map, this.ni = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.ii) {
+    if (refs.size > this.ni) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.ii = 2 * refs.size;
+      this.ni = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -1958,23 +1965,23 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.ri = !1;
+    super(...arguments), this.ii = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.ri = !0, super.then(ok, failed2);
+    return this.ii = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.ri || report(e));
+      setTimeout(() => answer.ii || report(e));
     }), answer;
   }
 };
 
-var mustPrecede = (earlier, {B: tx, y: calls}) => earlier.F.length + earlier.Vs + tx.Vs > 0 || [ ...earlier.I ].some(id => tx.keys.has(id)) || calls.some(c => c.ns || c.pe);
+var mustPrecede = (earlier, {B: tx, y: calls}) => earlier.F.length + earlier.Vs + tx.Vs > 0 || [ ...earlier.I ].some(id => tx.keys.has(id)) || calls.some(c => c.is || c.pe);
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
@@ -1982,25 +1989,25 @@ var contentionError = () => new ConclaveError("conflict", "others keep changing 
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({hi: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({ai: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.q = link, this.d = [], this.Ee = [], this.Re = !1, this.ue = !1, 
-    this.A = {
+    this.h = base, this._ = link, this.d = [], this.Ee = [], this.Re = !1, this.ue = !1, 
+    this.q = {
       N: 0
-    }, this.Js = 0, this.it = 0, this.ci = [], this.Vt = 0, this.li = /* @__PURE__ */ new Set, 
+    }, this.Js = 0, this.it = 0, this.hi = [], this.Vt = 0, this.ci = /* @__PURE__ */ new Set, 
     this.zs = call => {
       const tx = new Transaction(this.h);
       this.i(tx, call);
-      const body = tx.Ce();
+      const body = tx.je();
       const isTest = step => /^(test|absent)$/.test(step.op);
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get di() {
+  get li() {
     return this.ue;
   }
   get re() {
@@ -2016,7 +2023,7 @@ var Writer = class {
     const {defaultDeadline, deadline = defaultDeadline ?? 1e4, optimistic = !0} = options;
     const hasDefault = void 0 !== defaultDeadline && void 0 === options.deadline;
     return Answer.of((resolve, reject) => {
-      if (Transaction.j) throw badRequest("the function that changes the state must not be async, or write elsewhere");
+      if (Transaction.C) throw badRequest("the function that changes the state must not be async, or write elsewhere");
       if (this.T) throw this.T;
       if (checkDeadline(defaultDeadline), hasDefault && this.Vt >= 1e4) throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", {
         limit: "waiting_writes",
@@ -2027,7 +2034,7 @@ var Writer = class {
         Ns: run,
         Bt: this.Bt,
         et: 0,
-        oi: hasDefault ? this.Js + 1e4 : void 0,
+        ri: hasDefault ? this.Js + 1e4 : void 0,
         optimistic,
         J: !1,
         w: performance.now() + deadline,
@@ -2037,22 +2044,22 @@ var Writer = class {
       deadline < 2 ** 31 && (call.b = setTimeout(() => this.Hs(), deadline)), this.re || (this.it = 0, 
       this.nt = void 0), this.d.push(call), call.pe || this.Gs(1), optimistic && this.Qs(call), 
       call.J || this.fe();
-    }, e => this.q.k(e));
+    }, e => this._.k(e));
   }
   Gs(change) {
-    this.Vt += change, this.q.Ar?.();
+    this.Vt += change, this._.$r?.();
   }
   i(tx, call) {
-    this.j = tx;
+    this.C = tx;
     const run = part => tx.Ns(() => {
       const result = part(tx);
-      if (call.ui?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.di?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
       return run(() => {
         for (const {Me: loss} of call.R ?? []) if (loss) throw loss;
-        call.is?.(tx);
+        call.rs?.(tx);
       }), {
         P: run(call.Ns)
       };
@@ -2061,29 +2068,29 @@ var Writer = class {
         se: [ e ]
       };
     } finally {
-      this.j = void 0;
+      this.C = void 0;
     }
   }
   tt(tx, call, {se: thrown}) {
     if (call.se = thrown, !thrown) return;
     const [e] = thrown;
-    call.optimistic = !1, (!tx.je || e instanceof ConclaveError && "bad_request" === e.code) && this.U([ call ], e);
+    call.optimistic = !1, (!tx.Ce || e instanceof ConclaveError && "bad_request" === e.code) && this.U([ call ], e);
   }
   Qs(call) {
-    this.tt(this.p, call, this.i(this.p, call)), call.se || this.q.E(this.p.I);
+    this.tt(this.p, call, this.i(this.p, call)), call.se || this._.E(this.p.I);
   }
   Xs() {
     const before2 = this.p;
     const tx = new Transaction(this.h);
     for (const call of this.c) call.optimistic && this.i(tx, call);
     for (const call of this.d) call.optimistic && this.tt(tx, call, this.i(tx, call));
-    this.p = tx, this.q.E(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    this.p = tx, this._.E(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   fe() {
-    const isReady = this.q.Ys();
+    const isReady = this._.Ys();
     if (isReady || (this.nt = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.rt(this.Re)) : void (this.ue || this._e || (this.ue = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.qr || this.A.st && this.Se(call);
+      const isWary = call => call?.Ar || this.q.st && this.Se(call);
       for (;this.Ee.length < 32 && isWary(this.d[0]); ) this.Zs(!0);
       this.Ee.length || this.Zs();
     })));
@@ -2093,51 +2100,51 @@ var Writer = class {
     return !(!call || this.i(tx, call).se) && [ ...tx.keys.values() ].some(k => k.Se);
   }
   rt(on) {
-    for (this.Re = on; on && this.q.Ys() && this.d.length; ) this.Zs();
+    for (this.Re = on; on && this._.Ys() && this.d.length; ) this.Zs();
     this.zt(), this.fe();
   }
   async Zs(expectsRefusal) {
-    const {Ee: flights, A: pace} = this;
+    const {Ee: flights, q: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.st), {
       h: !expectsRefusal && flights[flights.length - 1]?.B.Cr() || this.h,
-      Rr: !flights.length,
-      _r: pace.N > 0,
-      Ne: this.Re ? void 0 : this.q.Ne?.(),
+      Er: !flights.length,
+      Rr: pace.N > 0,
+      Ne: this.Re ? void 0 : this._.Ne?.(),
       i: (tx, call) => this.i(tx, call),
       tt: (tx, call, run) => this.tt(tx, call, run),
       Bs: () => this.Bs(),
-      Mr: () => {
+      _r: () => {
         this.it++;
       }
     });
     this.ue = !0, this.nt ?? (this.nt = performance.now()), flights.push(flight), this.d = without(this.d, flight.y);
     try {
-      const response = flight.y[0]?.ns?.() ?? this.send(flight);
+      const response = flight.y[0]?.is?.() ?? this.send(flight);
       response && await response;
     } catch (e) {
       flight.error = e;
     }
-    flight.en = !0, flights.every(f => f.en) && this.Lr();
+    flight.en = !0, flights.every(f => f.en) && this.qr();
   }
   Bs() {
     const {it: splits, d: unsent} = this;
     const hasTime = call => call.w > performance.now() + 5e3;
     const isEndless = !unsent[0].b && !this.Re;
-    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.li ].every(writer => writer.d.every(hasTime)))();
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.ci ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
     const {y: calls, B: tx, Ft: uses, results} = flight;
-    const body = tx.Ce();
+    const body = tx.je();
     const guards = calls[0]?.R;
     const hasRead = body.if;
-    if (flight.hi = body.then, calls.every(c => c.J) || !(body.then.length || hasRead || guards)) return;
+    if (flight.ai = body.then, calls.every(c => c.J) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    return this.q.send({
+    return this._.send({
       do: "txn",
       ...body
     }).then(answer => {
@@ -2146,16 +2153,16 @@ var Writer = class {
         const result = c.me && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.Fs && !calls[0].se && this.q.k(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+      tx.Fs && !calls[0].se && this._.k(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
-  Lr() {
+  qr() {
     const flights = this.Ee.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
     isContended && (this.Js += time - (this.nt ?? time)), this.nt = isContended ? time : void 0;
     for (const {y: calls, results} of flights.filter(f => !f.error)) {
-      this.A = {
+      this.q = {
         N: 0
       };
       for (const [i, c] of calls.entries()) this.W(c, () => c.resolve(results[i]));
@@ -2167,7 +2174,7 @@ var Writer = class {
     }
     this.ue = !1;
     const wentAsShown = flights.every(f => !f.error && f.y.every(c => c.optimistic));
-    this.q.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.fi) && this.Hs(), 
+    this._.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.ui) && this.Hs(), 
     this.fe(), this.zt();
   }
   Fe(flight, e, later) {
@@ -2175,20 +2182,20 @@ var Writer = class {
     const verdict = judge({
       ...flight,
       zs: this.zs
-    }, e, this.A, this.Js);
+    }, e, this.q, this.Js);
     const {Nt: repeated, cause} = verdict;
-    this.A = verdict.A, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.ui = later.concat(c.ui ?? []);
-    for (const [calls, error] of verdict._) this.U(calls, error);
-    flight.pi && this.U(repeated, flight.pi);
-    for (const c of verdict.ai ?? []) c.Er = !0;
-    for (const c of verdict.$r ?? []) c.qr = !0;
+    this.q = verdict.q, this.d = [ ...repeated, ...this.d ];
+    for (const c of repeated) c.di = later.concat(c.di ?? []);
+    for (const [calls, error] of verdict.M) this.U(calls, error);
+    flight.fi && this.U(repeated, flight.fi);
+    for (const c of verdict.oi ?? []) c.Tr = !0;
+    for (const c of verdict.Mr ?? []) c.Ar = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.et++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.fi = !0;
-    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Kr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    if (cause && "retry" !== cause) for (const c of this.d) c.ui = !0;
+    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Lr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  Kr(wait) {
-    const {N: retries} = this.A;
+  Lr(wait) {
+    const {N: retries} = this.q;
     !wait && retries <= 3 || (clearTimeout(this._e), this._e = setTimeout(() => {
       this._e = void 0, this.fe();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
@@ -2197,23 +2204,24 @@ var Writer = class {
     call.J || (call.J = !0, clearTimeout(call.b), call.pe || this.Gs(-1), call.se ? call.reject(call.se[0]) : how());
   }
   U(calls, e) {
-    for (const c of calls) c.is && "forbidden" === e?.code && (c.se = void 0), this.W(c, () => c.reject(e));
+    for (const c of calls) c.rs && "forbidden" === e?.code && (c.se = void 0), this.W(c, () => c.reject(e));
     this.d = this.d.filter(c => !c.J), this.zt();
   }
   Hs() {
     const due = c => performance.now() + 5 >= c.w;
-    const isHealthy = this.q.Ys();
+    const isHealthy = this._.Ys();
+    const advise2 = e => this._.Kr?.(e) ?? e;
     this.U(this.c.filter(due).filter(c => {
       const left = c.w + 2e3 - performance.now();
-      return !(!c.J && c.fi && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Hs(), left), 
+      return !(!c.J && c.ui && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Hs(), left), 
       1));
-    }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
+    }), advise2(new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")));
     const waiting = this.d.filter(due);
     waiting.length && (this.U(waiting.filter(c => c.et > (isHealthy ? 0 : 3)), contentionError()), 
-    this.U(waiting, notApplied()), this.Xs());
+    this.U(waiting, advise2(notApplied())), this.Xs());
   }
   f(e, matches2) {
-    for (const flight of this.Ee) flight.pi = e;
+    for (const flight of this.Ee) flight.fi = e;
     this.tn(e, matches2);
   }
   tn(e, matches2 = () => !0) {
@@ -2225,34 +2233,34 @@ var Writer = class {
   }
   Wr() {
     return new Promise(done => {
-      this.ci.push(done), this.zt();
+      this.hi.push(done), this.zt();
     });
   }
   zt() {
-    !this.Re && this.ue || this.d.length || this.ci.splice(0).forEach(done => done());
+    !this.Re && this.ue || this.d.length || this.hi.splice(0).forEach(done => done());
   }
 };
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
     super(), this.watch = watch, this.Wt = defaultAt, this.defaultDeadline = defaultDeadline, 
-    this.t = new Replica, this.ne = /* @__PURE__ */ new Map, this.nn = new WeakCache, 
-    this.rn = /* @__PURE__ */ new Map, this.mi = new WeakCache, this.yi = /* @__PURE__ */ new WeakSet, 
-    this.gi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
+    this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.nn = new WeakCache, 
+    this.versions = /* @__PURE__ */ new Map, this.pi = new WeakCache, this.mi = /* @__PURE__ */ new WeakSet, 
+    this.yi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
     this.node = "", this.z = [], this.Ir = /* @__PURE__ */ new Set, this.Ht = 0, this.p = /* @__PURE__ */ new Map, 
-    this.ot = /* @__PURE__ */ new Map, this.bi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
+    this.ot = /* @__PURE__ */ new Map, this.vi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
     this.ct = {}, this.n = new Writer(this, {
-      Ne: () => this.s.O.Ne(),
+      Ne: () => this.t.O.Ne(),
       send: async body => {
         try {
           const sentAt = now();
-          const {session} = this.t;
+          const {session} = this.s;
           const conditions = body.if ?? [];
           session && !this.self && (conditions.length < 128 ? body.if = [ ...conditions, {
             session
           } ] : this.z.includes("write_session") && (body.session = session));
-          const ok = await this.s.request(body);
-          return this.g.Ct(sentAt), ok;
+          const ok = await this.t.request(body);
+          return this.g.jt(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
           if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Qt(e, "bounds");
@@ -2263,9 +2271,10 @@ var Core = class extends Emitter {
           });
         }
       },
-      Ys: () => "connected" === this.s?.status && this.ie && !this.on,
+      Ys: () => "connected" === this.t?.status && this.ie && !this.rn,
+      Kr: e => advise(e, this.t.options),
       k: e => this.k(e),
-      Ar: () => queueMicrotask(() => {
+      $r: () => queueMicrotask(() => {
         this.Ut !== this.n.Vt > 0 && (this.Ut = !this.Ut, this.a("saving", this.Ut));
       }),
       E: places => this.update(() => {
@@ -2273,44 +2282,44 @@ var Core = class extends Emitter {
       }),
       en: keepsShown => this.update(() => {
         this.Gt = !1;
-        const ignoresOwn = keepsShown && !!this.self && !this.watch.hn;
-        this.wi(!ignoresOwn, ignoresOwn);
+        const ignoresOwn = keepsShown && !!this.self && !this.watch.an;
+        this.bi(!ignoresOwn, ignoresOwn);
       })
-    }), this.s = new Connection(options, this), this.g = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
+    }), this.t = new Connection(options, this), this.g = new Lease(this.t, () => this.a("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
   }
   D(at) {
-    return this.t.entries.get(placeId(at));
+    return this.s.entries.get(placeId(at));
   }
   It({store: store2, key}) {
-    return [ ...this.t.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
+    return [ ...this.s.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
-    return this.p.has(place) ? this.p.get(place) : this.t.entries.get(place)?.value;
+    return this.p.has(place) ? this.p.get(place) : this.s.entries.get(place)?.value;
   }
-  ki(peer) {
-    const self = this.t.peers.get(this.self);
+  wi(peer) {
+    const self = this.s.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
   Qs(place) {
-    this.cn(place);
+    this.hn(place);
     const written = this.n.Us(place);
     written ? this.p.set(place, written.P()) : this.p.delete(place);
   }
-  cn(place) {
-    this.ot.has(place) || this.ot.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.Oi(place);
+  hn(place) {
+    this.ot.has(place) || this.ot.set(place, [ this.value(place), this.s.entries.get(place) ]), 
+    this.ki(place);
   }
-  Oi(place) {
+  ki(place) {
     const store2 = storeOf(place);
-    this.rn.set(store2, (this.rn.get(store2) ?? 0) + 1);
-    for (const length of this.gi) this.yi.delete(this.mi.get(place.slice(0, length)));
+    this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
+    for (const length of this.yi) this.mi.delete(this.pi.get(place.slice(0, length)));
   }
   update(change) {
-    this.bi++;
+    this.vi++;
     try {
       change();
     } finally {
-      --this.bi || this.Fr();
+      --this.vi || this.Fr();
     }
   }
   Fr() {
@@ -2319,9 +2328,9 @@ var Core = class extends Emitter {
     for (const [place, [old, entry]] of this.ot) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
-      value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.t.entries.get(place).value = value), 
-      freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.Oi(place);
+      value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.s.entries.get(place).value = value), 
+      freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.s.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
+      this.ki(place);
     }
     const touched = [ ...this.ot.keys() ];
     this.ot.clear();
@@ -2332,8 +2341,8 @@ var Core = class extends Emitter {
     for (const s of stores) this.a(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
   }
-  xi(what) {
-    if ("connected" !== this.s.status) return Promise.resolve();
+  Oi(what) {
+    if ("connected" !== this.t.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
@@ -2348,21 +2357,21 @@ var Core = class extends Emitter {
     this.we.has("error") ? this.a("error", e) : console.error(e);
   }
   rev() {
-    return !this.ie || this.self && !this.s.resume?.peer ? void 0 : this.an;
+    return !this.ie || this.self && !this.t.resume?.peer ? void 0 : this.on;
   }
-  or(ok, anew) {
+  rr(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.vi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
+    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.gi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
     this.Ht++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.k(this.Yt("kept_messages")), 
     ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.k(this.Yt("lasting, grace and linger")), 
     anew && before2 && (this.ct.newPeer = !0, this.Dr(before2), this.a("locks lost")), 
-    !before2 && ok.peer || !this.ct.newSession || this.n.f(sessionEnded, c => c.oi), 
+    !before2 && ok.peer || !this.ct.newSession || this.n.f(sessionEnded, c => c.ri), 
     ok.stream_resumed || (this.ie = !1, this.ht.push({
       reset: "reconnected"
-    })), this.Gt = this.n.di, this.g.ls(this.s.Je, ok.grace_ms), this.Si(ok.rights);
+    })), this.Gt = this.n.li, this.g.ds(this.t.Je, ok.grace_ms), this.xi(ok.rights);
   }
   Dr(before2) {
-    const {peers} = this.t;
+    const {peers} = this.s;
     const old = peers.get(before2);
     old && this.self && (this.sn = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
@@ -2370,29 +2379,29 @@ var Core = class extends Emitter {
       state: "attached"
     }), this.a("peers"));
   }
-  Si(rights) {
+  xi(rights) {
     this.rights = rights, this.a("rights");
   }
   Os() {
     this.g.Os();
   }
-  ar(e) {
+  or(e) {
     this.ct.newSession = !0, this.g.end(), this.n.f(e), this.ie = !1, this.ht = [], 
     this.Gt = !1;
   }
-  rr(e) {
+  ir(e) {
     this.n.f(e);
   }
-  Pi() {
+  Si() {
     if (this.self) return;
-    const {session} = this.t;
-    const before2 = this.s.resume?.session;
-    this.s.resume = session ? {
+    const {session} = this.s;
+    const before2 = this.t.resume?.session;
+    this.t.resume = session ? {
       session
     } : void 0, before2 && before2 !== session && this.n.f(sessionEnded);
   }
   status(status, error) {
-    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.g.ds() : this.g.end("closed" === status), 
+    "closed" !== status && this.t.resume?.peer ? "reconnecting" === status && this.g.us() : this.g.end("closed" === status), 
     "closed" === status && this.n.end(error ?? roomLeft);
     const detail = this.ct;
     "connecting" !== status && (this.ct = {}), this.a("status", status, {
@@ -2402,34 +2411,34 @@ var Core = class extends Emitter {
       }
     }), this.n.fe();
   }
-  sr(frame) {
-    if (frame.rights) return this.Si(frame.rights);
+  tr(frame) {
+    if (frame.rights) return this.xi(frame.rights);
     if (frame.tally) return this.a("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.k(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.a("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.ht.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.an = frame.rev, 
-    frame.snapshot && (this.ie = !0)), this.update(() => this.wi()), frame.snapshot && this.ie && (this.a("complete"), 
+    this.ht.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.on = frame.rev, 
+    frame.snapshot && (this.ie = !0)), this.update(() => this.bi()), frame.snapshot && this.ie && (this.a("complete"), 
     this.n.fe());
   }
   Nr(frame) {
-    return !!this.n.di && (this.Gt || this.watch.hn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+    return !!this.n.li && (this.Gt || this.watch.an || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  wi(below, ignoresOwn) {
+  bi(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.ht[0]) && !this.Nr(frame); ) this.ht.shift(), below = this.Cs(frame, ignoresOwn) || below;
+    for (;(frame = this.ht[0]) && !this.Nr(frame); ) this.ht.shift(), below = this.js(frame, ignoresOwn) || below;
     below && this.n.Xs();
   }
-  Cs(frame, ignoresOwn) {
+  js(frame, ignoresOwn) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.cn(at);
-        const own = this.t.peers.get(this.self);
-        return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.t = next, 
-        this.sn = void 0, next.pr(this.vi), this.Ht++, this.Pi(), this.a("replaced", frame.rev), 
+        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.hn(at);
+        const own = this.s.peers.get(this.self);
+        return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.s = next, 
+        this.sn = void 0, next.fr(this.gi), this.Ht++, this.Si(), this.a("replaced", frame.rev), 
         this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2440,19 +2449,19 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.cn(at), below || (below = !(!this.n.Us(at) || ignoresOwn && e.by?.peer === this.self));
+        before2 = this.s.entries.get(at), this.hn(at), below || (below = !(!this.n.Us(at) || ignoresOwn && e.by?.peer === this.self));
       }
-      return "peer" === e.type && this.Ht++, "peer" === e.type && (e.peer.peer === this.sn || "left" === e.state && e.peer.peer === this.self) || this.t.Cs(e), 
+      return "peer" === e.type && this.Ht++, "peer" === e.type && (e.peer.peer === this.sn || "left" === e.state && e.peer.peer === this.self) || this.s.js(e), 
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && (this.Pi(), 
+    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && (this.Si(), 
     this.a("session")), "peer" === e.type && this.a("peers", e.state), "lock" === e.type && this.a("locks", e), 
     "message_deleted" !== e.type && this.a("event", e, entriesBefore[i]);
     return below;
   }
   message(m) {
-    const peer = m.from.peer && this.t.peers.get(m.from.peer);
+    const peer = m.from.peer && this.s.peers.get(m.from.peer);
     const from = {
       ...m.from,
       ...peer && {
@@ -2482,35 +2491,35 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.Ae = /* @__PURE__ */ new Map, this.qe = /* @__PURE__ */ new Map, 
-    this.ji = 0, this.ln = 0, core.o("locks lost", () => this.Ci(notInRoom)), core.o("freeze", () => {
-      this.Ae.size && (this.ln++, core.s.O.Gi(), core.s.be());
+    this.Pi = 0, this.cn = 0, core.o("locks lost", () => this.Ci(notInRoom)), core.o("freeze", () => {
+      this.Ae.size && (this.cn++, core.t.O.Hi(), core.t.be());
     }), core.o("lease", () => {
-      const {status} = core.s;
+      const {status} = core.t;
       core.g.He && this.Ci("closed" === status || core.n.T ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
       const held = this.qe.get(placeId(e));
-      endsGrant(e) && held?.fence === e.fence && held.dn(`the lock was ${e.state}`);
+      endsGrant(e) && held?.fence === e.fence && held.ln(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this.ji = rev;
-      for (const [place, held] of this.qe) this.Ti(place, held) && held.dn(gone);
-      for (const place of core.t.locks.keys()) this.un(place);
-    }), core.o("locks", e => e && this.un(placeId(e)));
+      this.Pi = rev;
+      for (const [place, held] of this.qe) this.ji(place, held) && held.ln(gone);
+      for (const place of core.s.locks.keys()) this.dn(place);
+    }), core.o("locks", e => e && this.dn(placeId(e)));
   }
-  Ei(place, fence) {
-    return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
+  Ti(place, fence) {
+    return !!this.e.s.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  Ti(place, grant) {
-    return grant.Vr && grant.fence <= this.ji && !this.Ei(place, grant.fence);
+  ji(place, grant) {
+    return grant.Vr && grant.fence <= this.Pi && !this.Ti(place, grant.fence);
   }
   Ci(why) {
-    for (const h of this.qe.values()) h.dn(why);
+    for (const h of this.qe.values()) h.ln(why);
   }
-  un(place) {
-    const {t: replica, self} = this.e;
+  dn(place) {
+    const {s: replica, self} = this.e;
     const stray = !this.Ae.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Ri(place, this.release(place, stray.fence));
+    stray && this.Ei(place, this.release(place, stray.fence));
   }
-  async Ri(place, turn) {
+  async Ei(place, turn) {
     this.Ae.set(place, turn), await turn, this.Ae.get(place) === turn && this.Ae.delete(place);
   }
   release(place, fence, wasLost) {
@@ -2529,20 +2538,20 @@ var Locks = class {
       ("not_holder" === e.code || writer.T && e !== roomLeft) && wasLost?.();
     });
   }
-  async _i(at, work, {wait = 1 / 0, signal}, lends) {
+  async Ri(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Ae.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Ri(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.Ei(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise(done => stop.signal.addEventListener("abort", () => done()));
-    const {s: connection, n: writer} = this.e;
+    const {t: connection, n: writer} = this.e;
     let grant;
     let endedFence = 0;
     const stopListening = this.e.o("lock received", e => {
@@ -2564,31 +2573,31 @@ var Locks = class {
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.Ti(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.s && this.ji(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
-        endedFence = 0, replica = this.e.t;
+        endedFence = 0, replica = this.e.s;
         const askedAt = now();
-        const {ln: freezes} = this;
+        const {cn: freezes} = this;
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.ln || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.cn || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.un(place)), e;
+      throw release(), turnOver.then(() => this.dn(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.jt(at, grant, stop, work, release, lends);
+    return this.Ct(at, grant, stop, work, release, lends);
   }
   Br(at) {
     this.qe.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
-    const {s: connection, g: lease} = this.e;
+    const {t: connection, g: lease} = this.e;
     const options = {
-      Tn: !0,
+      jn: !0,
       Le: {
         signal,
         error: timeout
@@ -2624,8 +2633,8 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Ps) || !this.Ei(placeId(at), fence);
-    for (;unsure || !lease.dr(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Ps) || !this.Ti(placeId(at), fence);
+    for (;unsure || !lease.lr(sentAt); ) {
       if (signal.aborted) throw timeout;
       if (sentAt = now(), !await lease.We({
         do: "validate",
@@ -2634,12 +2643,12 @@ var Locks = class {
       }, options, () => visible = !1)) return;
       unsure = !1;
     }
-    return lease.Ct(sentAt), {
+    return lease.jt(sentAt), {
       fence,
       Vr: visible
     };
   }
-  async jt(at, grant, stop, work, endTurn, lends) {
+  async Ct(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2659,14 +2668,14 @@ var Locks = class {
     let result;
     this.qe.set(place, {
       ...grant,
-      dn: lose
-    }), lends && core.ne.set(place, fence), core.g.jt(place, {
+      ln: lose
+    }), lends && core.ne.set(place, fence), core.g.Ct(place, {
       Q: {
         do: "validate",
         ...at,
         fence
       },
-      fr: () => lose(gone)
+      ur: () => lose(gone)
     }), core.g.He && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
@@ -2677,7 +2686,7 @@ var Locks = class {
     } catch (e) {
       throw !lends && guard.Me || e;
     } finally {
-      guard.zr = !0, core.ne.delete(place), await core.xi(release().then(endTurn));
+      guard.zr = !0, core.ne.delete(place), await core.Oi(release().then(endTurn));
     }
     if (!lends && guard.Me) throw guard.Me;
     return result;
@@ -2694,36 +2703,36 @@ var Presence = class {
   constructor(core) {
     this.e = core, this.values = /* @__PURE__ */ new Map, this.S = -1 / 0, this.lt = [], 
     this.Zt = !1, core.o("message ~presence", (data, {peer}) => {
-      peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
+      peer && core.s.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
       this.E());
     }), core.o("peers", () => {
-      for (const peer of this.values.keys()) core.t.peers.has(peer) || this.values.delete(peer);
+      for (const peer of this.values.keys()) core.s.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
       const shown = this.p();
       (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.E();
     }), core.o("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Le()), 
     core.o("snapshot", () => this.retry()), core.o("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.z.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
+      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.z.includes("presence") && core.s.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
   get others() {
     return this.list ?? (this.list = this.p());
   }
   p() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.ki(this.e.t.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.wi(this.e.s.peers.get(peer))));
   }
   E() {
     this.list = void 0, this.e.a("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    equal(own, this.$) || (this.$ = own, this.send("all"));
+    equal(own, this.A) || (this.A = own, this.send("all"));
   }
   retry() {
     this.Zt && this.send("all");
   }
   send(to, pause = this.S + 50 - now()) {
-    void 0 !== this.$ && "connected" === this.e.s.status && (this.lt = "all" === to || "all" === this.lt ? "all" : [ ...this.lt, ...to ], 
+    void 0 !== this.A && "connected" === this.e.t.status && (this.lt = "all" === to || "all" === this.lt ? "all" : [ ...this.lt, ...to ], 
     this.b ?? (this.b = setTimeout(() => this.Ie(), Math.max(0, pause))));
   }
   Ie() {
@@ -2735,15 +2744,15 @@ var Presence = class {
     const body = {
       do: "send",
       topic: "~presence",
-      data: this.$,
+      data: this.A,
       to,
       ephemeral: !0
     };
-    core.s.request(body, {
+    core.t.request(body, {
       once: !0
     }).then(() => this.Zt = !1, e => {
       if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.s.status && ("forbidden" === e.code && this.Zt || core.k(e), 
+      "connected" === core.t.status && ("forbidden" === e.code && this.Zt || core.k(e), 
       this.Zt || (this.Zt = "forbidden" === e.code));
     });
   }
@@ -2761,11 +2770,11 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.i = attempt, this.fn = free, this.$i = !1, this.Xt = () => {
+    this.e = core, this.at = at, this.i = attempt, this.un = free, this.Mi = !1, this.Xt = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.D(at)?.bound_to === core.self ? core.g.jt(name, {
+      core.self && core.D(at)?.bound_to === core.self ? core.g.Ct(name, {
         Q: {
           do: "locks",
           ...at
@@ -2774,13 +2783,13 @@ var Claim = class {
         Xr: this
       }) : core.g.f(name);
     }, this.getState = () => {
-      const holder = this.Ai(this.e.D(this.at));
+      const holder = this.$i(this.e.D(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
       const now2 = mine && (this.e.g.He || this.Ge <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.fn) || (this.fn = now2), this.fn;
+      return equal(now2, this.un) || (this.un = now2), this.un;
     }, this.take = (value, options) => this.i(async () => {
       const own = void 0 === value || "function" == typeof value?.preventDefault ? void 0 : copy(value, this.at.key);
       refuseWhile(options);
@@ -2791,8 +2800,8 @@ var Claim = class {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Ws(self.peer);
-        const holder = this.Ai(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.mn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
+        const holder = this.$i(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.pn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2827,12 +2836,12 @@ var Claim = class {
   get Ge() {
     const {c: sent} = this;
     const unanswered = sent ? sent.S + .999 * (sent.es - sent.S) - now() : 1 / 0;
-    return Math.min(this.pn, unanswered);
+    return Math.min(this.fn, unanswered);
   }
-  get pn() {
+  get fn() {
     const expiry = this.e.D(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {ge: ahead, G: roundTrip} = this.e.s;
+    const {ge: ahead, G: roundTrip} = this.e.t;
     const counted = this.dt?.Ze === expiry ? this.dt.w : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
@@ -2845,15 +2854,15 @@ var Claim = class {
       es: sent.es
     }));
   }
-  get mn() {
-    return this.pn < this.e.s.G + 250;
+  get pn() {
+    return this.fn < this.e.t.G + 250;
   }
   get Ur() {
     const {dt: counted} = this;
-    return counted && counted.Ze === this.e.D(this.at)?.expires_at ? counted.es - now() : this.pn;
+    return counted && counted.Ze === this.e.D(this.at)?.expires_at ? counted.es - now() : this.fn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.wr ?? (key.exists && !this.mn ? this.Ur : 1 / 0);
+    const kept = key.br ?? (key.exists && !this.pn ? this.Ur : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2869,10 +2878,10 @@ var Claim = class {
     return this.getState().holder;
   }
   Hr() {
-    if (this.$i || !this.self) return;
-    this.$i = !0;
+    if (this.Mi || !this.self) return;
+    this.Mi = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Ws(holder.peer, this.e.self) && !this.mn && this.bind(key, key.P()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Ws(holder.peer, this.e.self) && !this.pn && this.bind(key, key.P()));
   }
   K(run) {
     const {e: core, at} = this;
@@ -2893,13 +2902,13 @@ var Claim = class {
     }));
   }
   get self() {
-    return this.e.t.peers.get(this.e.self ?? "");
+    return this.e.s.peers.get(this.e.self ?? "");
   }
-  Ai(entry) {
+  $i(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
-    return this.e.t.peers.get(peer) ?? (author.peer === peer ? author : {
+    return this.e.s.peers.get(peer) ?? (author.peer === peer ? author : {
       peer
     });
   }
@@ -2931,7 +2940,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.yn = patterns, this.hn = !!interval2, this.hello = {
+    }), this.mn = patterns, this.an = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -2943,9 +2952,9 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.yn || !!matches(this.yn[at.store], at.key);
+    return !this.mn || !!matches(this.mn[at.store], at.key);
   }
-  gn(at) {
+  yn(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
@@ -2953,11 +2962,11 @@ var Watch = class {
   ts(topic) {
     if (!matches(this.$e.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  qi() {
+  Ai() {
     if (this.$e.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
   Gr() {
-    this.qi(), this.ts("~presence");
+    this.Ai(), this.ts("~presence");
   }
 };
 
@@ -2969,10 +2978,10 @@ var Store = class _Store {
     this.R = guards;
   }
   at(key) {
-    return this.e.watch.gn(placeOf(this.m, key));
+    return this.e.watch.yn(placeOf(this.m, key));
   }
   get(key) {
-    const {j: running} = this.e.n;
+    const {C: running} = this.e.n;
     const value = running ? running.Ds(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value && warnIfHidden(this.e, this.m, key), void 0 === value ? this.defaults?.[key] : value;
   }
@@ -2996,15 +3005,15 @@ var Store = class _Store {
     });
   }
   getState() {
-    const {j: running} = this.e.n;
-    const version = this.e.rn.get(this.m) ?? 0;
+    const {C: running} = this.e.n;
+    const version = this.e.versions.get(this.m) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Ki(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Li(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3020,14 +3029,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.j) return this.list(prefix).map(item2 => this.Ki(item2, "value", item2.key));
-    const {mi: lists, yi: freshLists, gi: prefixLengths} = this.e;
+    if (this.e.n.C) return this.list(prefix).map(item2 => this.Li(item2, "value", item2.key));
+    const {pi: lists, mi: freshLists, yi: prefixLengths} = this.e;
     const start = placeId({
       store: this.m,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Li = !0, freshLists.has(old)) return old;
+    if (this.qi = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3039,12 +3048,12 @@ var Store = class _Store {
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, m: store2} = this;
-    core.watch.gn({
+    core.watch.yn({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Bn: byAge} = core.t;
-    const {j: running} = core.n;
+    const {entries, Vn: byAge} = core.s;
+    const {C: running} = core.n;
     const start = placeId({
       store: store2,
       key: prefix
@@ -3060,8 +3069,8 @@ var Store = class _Store {
         }
       };
       const draft = running ? running.keys.get(place) : core.n.Us(place);
-      const expires_at = draft ? draft.Ze(now() + core.s.ge) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.si({
+      const expires_at = draft ? draft.Ze(now() + core.t.ge) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.ti({
         store: store2,
         key
       }) : running?.Kt({
@@ -3079,26 +3088,26 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Ki(holder, field, key) {
+  Li(holder, field, key) {
     const {n: writer} = this.e;
-    const tx = writer.j;
+    const tx = writer.C;
     const at = {
       store: this.m,
       key
     };
     const value = tx.Kt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.j === tx && tx.Ds(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.C === tx && tx.Ds(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Wi(`key ${place}`, () => listener(this.get(key)));
+    return this.Ki(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Wi(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.Li && listener()) ];
+    const stops = [ this.Ki(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.qi && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -3108,7 +3117,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Wi(topic, listener) {
+  Ki(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3126,7 +3135,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.K(key, tx => options.absent && tx.br() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.K(key, tx => options.absent && tx.vr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
@@ -3166,7 +3175,7 @@ var Store = class _Store {
         while: void 0
       });
       const fence = this.ne().get(placeId(at));
-      const value = await this.ut(tx => tx.add(tx.key(at, fence).Yn(op)), options, {
+      const value = await this.ut(tx => tx.add(tx.key(at, fence).Xn(op)), options, {
         me: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
@@ -3178,7 +3187,7 @@ var Store = class _Store {
       const place = placeId(at);
       const fence = this.ne().get(place);
       return this.ut(tx => run(tx.key(at, fence)), options, {
-        On: isBlind2 ? place : void 0
+        kn: isBlind2 ? place : void 0
       });
     });
   }
@@ -3190,7 +3199,7 @@ var Store = class _Store {
     return this.e.n.call(run, how, {
       ...traits,
       R: this.R,
-      is: precondition(options?.while, key => this.at(key), this.e)
+      rs: precondition(options?.while, key => this.at(key), this.e)
     });
   }
   ne() {
@@ -3233,10 +3242,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.i(() => locks._i(this.Ii(key), run, options, !1));
+    return this.i(() => locks.Ri(this.Wi(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.i(() => this.locks._i(this.Ii(key), lock => work(lock), options, !0));
+    return this.i(() => this.locks.Ri(this.Wi(key), lock => work(lock), options, !0));
   }
   breakLock(key, options) {
     return this.i(async () => {
@@ -3255,14 +3264,14 @@ var Store = class _Store {
       }
     });
   }
-  Ii(key) {
+  Wi(key) {
     const at = this.at(key);
     const isHeld = this.R?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
   lockOf(key) {
-    return this.e.t.locks.get(placeId(this.at(key)));
+    return this.e.s.locks.get(placeId(this.at(key)));
   }
 };
 
@@ -3294,7 +3303,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      tr: name,
+      er: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3303,31 +3312,31 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      In: token => {
+      Wn: token => {
         const saved = savedFor(token);
-        if (!saved?.user || saved.user === (this.Fi ?? saved.user)) return saved && !equal(saved.self, self) && core.a("self differs"), 
+        if (!saved?.user || saved.user === (this.Ii ?? saved.user)) return saved && !equal(saved.self, self) && core.a("self differs"), 
         saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.$ = self, this.kn = copy({
+    this.A = self, this.wn = copy({
       name: options.name,
       ref,
       data
-    }), this.bn = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.vn = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
     }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Jt = void 0)), 
-    this.wn = watchPage(name, core, self), core.o("self differs", () => this.Di({
+    this.bn = watchPage(name, core, self), core.o("self differs", () => this.Fi({
       name: "",
       data: null,
-      ...this.kn
+      ...this.wn
     }).catch(() => {}));
   }
   get status() {
-    return this.e.s.status;
+    return this.e.t.status;
   }
   get error() {
-    return this.e.s.he;
+    return this.e.t.he;
   }
   get saving() {
     return this.e.n.Vt > 0;
@@ -3336,16 +3345,16 @@ var Room = class extends Store {
     this.e.n.Gs(change);
   }
   setGate(check) {
-    this.e.s.$n = check;
+    this.e.t.Mn = check;
   }
   holdWrites(on) {
-    this.e.on = on, this.e.n.fe();
+    this.e.rn = on, this.e.n.fe();
   }
   addSuccessor(next) {
-    this.e.n.li.add(next.e.n);
+    this.e.n.ci.add(next.e.n);
   }
   expectUser(user) {
-    this.Fi = user;
+    this.Ii = user;
   }
   setAuthor(author) {
     this.e.n.Bt = author;
@@ -3363,10 +3372,10 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.an ?? 0;
+    return this.e.on ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.s.ge);
+    return Math.round(now() + this.e.t.ge);
   }
   onStatus(listener) {
     return this.e.o("status", listener);
@@ -3375,34 +3384,34 @@ var Room = class extends Store {
     return this.e.o("error", listener);
   }
   wake() {
-    this.e.s.wake();
+    this.e.t.wake();
   }
   store(name) {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Ni().peers;
+    return this.Di().peers;
   }
   get others() {
-    return this.e.watch.qi(), this.Ni().others;
+    return this.e.watch.Ai(), this.Di().others;
   }
   get peerCount() {
-    return this.e.peerCount ?? this.e.t.peers.size;
+    return this.e.peerCount ?? this.e.s.peers.size;
   }
-  Ni() {
-    const {Ht: version, t: replica} = this.e;
-    if (this.vn?.version !== version) {
+  Di() {
+    const {Ht: version, s: replica} = this.e;
+    if (this.gn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.vn = {
+      this.gn = {
         version,
         peers,
-        others: peers.filter(p => this.e.ki(p))
+        others: peers.filter(p => this.e.wi(p))
       };
     }
-    return this.vn;
+    return this.gn;
   }
   get self() {
-    return this.e.t.peers.get(this.e.self);
+    return this.e.s.peers.get(this.e.self);
   }
   onPeers(listener) {
     return this.e.o("peers", listener);
@@ -3411,10 +3420,10 @@ var Room = class extends Store {
     return this.e.o("locks", listener);
   }
   get session() {
-    return this.e.t.session;
+    return this.e.s.session;
   }
   allEntries() {
-    const {entries, Bn: byAge} = this.e.t;
+    const {entries, Vn: byAge} = this.e.s;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3424,19 +3433,19 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.i(() => this.Di(self));
+    return this.i(() => this.Fi(self));
   }
-  async Di(self) {
+  async Fi(self) {
     const own = copy(self, "self");
-    Object.assign(this.kn, own), await ask(this.e, {
+    Object.assign(this.wn, own), await ask(this.e, {
       ...own,
       do: "set_self"
-    }), Object.assign(this.$, own);
+    }), Object.assign(this.A, own);
   }
   auth(token) {
     return this.i(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
-      const {ze: tokens2} = this.e.s;
+      const {ze: tokens2} = this.e.t;
       const before2 = tokens2.oe;
       const user = tokenUser(token);
       "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.oe = token);
@@ -3455,7 +3464,7 @@ var Room = class extends Store {
         do: "end"
       }).catch(e => {
         if ("session_ended" !== e.code) throw e;
-      }), this.e.self && this.e.s.close(sessionEnded);
+      }), this.e.self && this.e.t.close(sessionEnded);
     });
   }
   removePeer(peer, options = {}) {
@@ -3489,7 +3498,7 @@ var Room = class extends Store {
         echo
       };
       if (!ephemeral) return this.ut(tx => tx.add(op), rest);
-      refuseWhile(rest), this.e.s.vt({
+      refuseWhile(rest), this.e.t.vt({
         ...op,
         ephemeral
       });
@@ -3509,13 +3518,13 @@ var Room = class extends Store {
     };
   }
   messages(topic) {
-    return this.e.watch.ts(topic), this.e.t.Tt(topic);
+    return this.e.watch.ts(topic), this.e.s.Tt(topic);
   }
   keptTopics() {
-    return [ ...this.e.t.Z ].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [ ...this.e.s.Z ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.t.le.has(topic);
+    return this.e.s.le.has(topic);
   }
   loadOlder(topic, limit) {
     return this.i(() => loadOlder(this.e, topic, limit));
@@ -3540,21 +3549,21 @@ var Room = class extends Store {
     });
   }
   setPresence(value) {
-    this.bn.set(value);
+    this.vn.set(value);
   }
   get presence() {
-    return this.e.watch.Gr(), this.bn.others;
+    return this.e.watch.Gr(), this.vn.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
   Qr() {
-    const {s: connection} = this.e;
-    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options.servers)), 
-    this.wn();
+    const {t: connection} = this.e;
+    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options)), 
+    this.bn();
   }
   async leave() {
-    this.endWrites(), await this.e.xi(this.e.n.Wr()), this.e.g.end(!0), this.wn(), await this.e.s.leave();
+    this.endWrites(), await this.e.Oi(this.e.n.Wr()), this.e.g.end(!0), this.bn(), await this.e.t.leave();
   }
 };
 

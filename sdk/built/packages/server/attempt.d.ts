@@ -5,6 +5,8 @@ export interface Outgoing {
     path: string;
     headers: Record<string, string>;
     body?: string;
+    /** The server may hold the request until a lock is free. */
+    mayWait?: boolean;
 }
 /** A request on its way. */
 export interface Attempt {
@@ -25,5 +27,7 @@ export type DirectFetch = Fetch & {
 export declare const fetchOptions: ({ method, headers, body }: Outgoing) => RequestInit;
 /** Returns the function that sends requests to a server. */
 export declare function senderFor(fetch: DirectFetch, server: string): Send;
+/** Returns advice for a timeout. Over HTTP/2, Node's `fetch` sends each retry on the connection that has failed. */
+export declare function timeoutHint(fetch: DirectFetch, server: string): string;
 /** Reports whether an error of `fetch` comes from looking up the name, connecting, or verifying the certificate. */
 export declare function failedToConnect(error: unknown): boolean;

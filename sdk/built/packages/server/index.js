@@ -7,8 +7,9 @@ import {
   direct,
   failedToConnect,
   fetchOptions,
-  senderFor
-} from "./chunk-COWP3QLS.js";
+  senderFor,
+  timeoutHint
+} from "./chunk-RPPXGPEB.js";
 
 // src/index.ts
 import { ConclaveError as ConclaveError8, DELETE as DELETE2 } from "../client/index.js";
@@ -474,7 +475,7 @@ var Transport = class {
       if (!result) {
         const most = Math.max(1, timeout + wait - age());
         const patience2 = { usual: Math.min(most, responseTimeout + asked), most };
-        const attempt = this.exchange(node, { method, path, headers, body }, patience2, call, open);
+        const attempt = this.exchange(node, { method, path, headers, body, mayWait: wait > 0 }, patience2, call, open);
         result = await this.follow(attempt, node, call, left > asked).catch((error) => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
         });
@@ -572,7 +573,7 @@ var Transport = class {
       if (Object(error).digest !== void 0 || !canBuild(server, request)) throw error;
       const step = attempt?.resolvedAt === Infinity ? "the lookup of its name" : "it";
       const late = `${step} took more than ${Math.round(performance.now() - began)} ms`;
-      const reason = gaveUp ? late : Object(error).cause ?? error;
+      const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : Object(error).cause ?? error;
       const details = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: "slow_connection" } : void 0;
       return new ConclaveError4("unavailable", `no response from ${server}: ${reason}`, retry, details);
     } finally {

@@ -1,7 +1,7 @@
 import {
   __publicField,
   direct
-} from "./chunk-COWP3QLS.js";
+} from "./chunk-RPPXGPEB.js";
 
 // src/node.ts
 import http from "node:http";
@@ -28,10 +28,54 @@ var sharedLookup = (name, options, callback) => {
   void lookup.then((answer) => callback(...answer));
 };
 
+// src/node-pool.ts
+var shortIdle = 4e3;
+var longestIdle = 3e4;
+var margin = 1e3;
+var suspectAfter = 2e3;
+var Pool = class {
+  constructor(Agent) {
+    __publicField(this, "agent");
+    __publicField(this, "lastResponses", /* @__PURE__ */ new WeakMap());
+    /** When the unanswered requests on reused connections were sent, oldest first. Waits for locks are omitted. */
+    __publicField(this, "unanswered", /* @__PURE__ */ new Map());
+    this.agent = new Agent({ keepAlive: true, timeout: shortIdle, lookup: sharedLookup });
+    this.agent.on("free", (socket) => socket.setTimeout(this.lastResponses.get(socket)?.keepFor ?? shortIdle));
+  }
+  /** Calls `open`, which must begin a request with this pool's agent. */
+  start(open, mayWait = false) {
+    const now = performance.now();
+    const [oldest = now] = this.unanswered.values();
+    if (now - oldest > suspectAfter) this.closeStale();
+    const request = open();
+    if (request.reusedSocket && !mayWait) this.unanswered.set(request, now);
+    request.on("response", ({ socket, headers }) => {
+      this.unanswered.delete(request);
+      this.lastResponses.set(socket, { at: performance.now(), keepFor: idleLimit(`${headers["keep-alive"]}`) });
+    });
+    request.on("error", () => {
+      this.unanswered.delete(request);
+      if (request.reusedSocket) this.closeStale();
+    });
+    return request;
+  }
+  closeStale() {
+    const staleBefore = performance.now() - shortIdle;
+    for (const sockets of Object.values(this.agent.freeSockets)) {
+      for (const socket of sockets ?? []) {
+        if ((this.lastResponses.get(socket)?.at ?? 0) < staleBefore) socket.destroy();
+      }
+    }
+  }
+};
+function idleLimit(hint) {
+  const seconds = /\btimeout=(\d+)/i.exec(hint)?.[1];
+  return seconds ? Math.max(1, Math.min(Number(seconds) * 1e3 - margin, longestIdle)) : shortIdle;
+}
+
 // src/node.ts
-var reuse = { keepAlive: true, timeout: 4e3, lookup: sharedLookup };
-var plainAgent;
-var tlsAgent;
+var plainPool;
+var tlsPool;
 var userAgent = "conclave-server";
 async function nodeFetch(url, init = {}) {
   const { method = "GET", body, signal } = init;
@@ -52,18 +96,19 @@ function senderTo(server) {
   const url = new URL(server);
   const isTls = url.protocol === "https:";
   if (!isTls && url.protocol !== "http:") throw new TypeError("nodeFetch takes only http:// and https:// URLs");
-  if (isTls) tlsAgent ?? (tlsAgent = new https.Agent(reuse));
-  else plainAgent ?? (plainAgent = new http.Agent(reuse));
-  const agent = isTls ? tlsAgent : plainAgent;
+  plainPool ?? (plainPool = new Pool(http.Agent));
+  tlsPool ?? (tlsPool = new Pool(https.Agent));
+  const pool = isTls ? tlsPool : plainPool;
+  const { agent } = pool;
   const host = url.hostname.replace(/^\[|\]$/g, "");
   const base = url.pathname.replace(/\/$/, "");
   const { port } = url;
   const target = { isTls, hasName: !isIP(host) };
-  return ({ method, path, headers: given, body }) => {
+  return ({ method, path, headers: given, body, mayWait }) => {
     const headers = { "user-agent": userAgent, ...given };
     if (body) headers["content-length"] = Buffer.byteLength(body);
-    const request = (isTls ? https : http).request({ host, port, method, path: base + path, headers, agent });
-    return new NodeAttempt(request, body, target);
+    const open = () => (isTls ? https : http).request({ host, port, method, path: base + path, headers, agent });
+    return new NodeAttempt(pool.start(open, mayWait), body, target);
   };
 }
 var NodeAttempt = class {

@@ -26,6 +26,10 @@ function senderFor(fetch, server) {
     return { response, abort: () => stop.abort(), isUnsent: failedToConnect };
   });
 }
+function timeoutHint(fetch, server) {
+  const mayUseHttp2 = Object(globalThis).process?.versions?.undici && !fetch[direct] && server.startsWith("https:");
+  return mayUseHttp2 ? "; if a proxy offers HTTP/2, pass nodeFetch from @conclave/server/node as the option fetch" : "";
+}
 var connectCodes = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|UND_ERR_CONNECT_TIMEOUT)$/;
 var certificateCodes = /^(CERT_|UNABLE_TO_|ERR_TLS_CERT_)|SELF_SIGNED_CERT|^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$/;
 function failedToConnect(error) {
@@ -45,5 +49,6 @@ export {
   direct,
   fetchOptions,
   senderFor,
+  timeoutHint,
   failedToConnect
 };
