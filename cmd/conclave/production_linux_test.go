@@ -165,7 +165,7 @@ sed -i s,/etc/ssl/rooms.pem,/srv/n2.pem, block.yaml
 		"Caddy": `printf '{\nacme_ca %s\nadmin off\n}\nimport block.yaml\n' "$CONCLAVE_ACME_URL" >Caddyfile
 "$proxy" run --config Caddyfile`,
 		// With a certificate at hand, Traefik orders none, which would take it up to a minute.
-		"Traefik": `echo 'tls: {certificates: [{certFile: /srv/n2.pem, keyFile: /srv/n2.pem}]}' >>block.yaml
+		"Traefik": `sed -i 's|^tls:|&\n  certificates: [{certFile: /srv/n2.pem, keyFile: /srv/n2.pem}]|' block.yaml
 tee -a pebble/root.crt "$SSL_CERT_FILE" </srv/ca.crt >/dev/null
 "$proxy" --global.checkNewVersion=false --entryPoints.websecure.address=:443 \
   --providers.file.filename=block.yaml --certificatesResolvers.acme.acme.caServer="$CONCLAVE_ACME_URL" \
