@@ -76,7 +76,7 @@ func (r *Room) newHello(token string) *wire.Hello {
 		r.hello, r.helloTaken = r.lastID, false
 	}
 	h := &wire.Hello{
-		ID: r.hello, Do: "hello", V: wire.Version, Agent: r.c.cfg.agent(), Client: r.client, Token: token,
+		ID: r.hello, Do: "hello", V: wire.Version, Agent: r.c.cfg.agent(), Client: r.client, Token: token, Floors: true,
 		Name: r.opts.Name, Ref: r.opts.Ref, Data: r.data, Observe: r.observe, Profile: r.opts.Profile,
 		Watch: r.stream.filters(), Lasting: r.opts.Lasting, HeartbeatTimeoutMs: r.opts.HeartbeatTimeout.Milliseconds(),
 	}

@@ -34,6 +34,7 @@ type request struct {
 	unsure    bool   // an earlier copy may have been applied
 	abandoned bool   // its caller has given up: it is not sent again
 	waited    bool   // an acquire that had to wait
+	isQueued  bool   // it waits under its present id
 	orphaned  bool   // an acquire that has ended with its peer
 	epoch     int    // of the peer, when it was answered
 
@@ -114,10 +115,11 @@ func (r *Room) submit(req *request) error {
 	if err := checkSize(req, id); err != nil {
 		return err
 	}
-	req.sent, req.unsure = false, false
+	req.sent, req.unsure, req.isQueued = false, false, false
 	req.done, req.ok, req.err = make(chan struct{}), nil, nil
 	r.number(req)
 	if r.conn != nil {
+		r.addFloors(req)
 		r.conn.sendRequest(req.id, req.frame)
 		req.sent = true
 	}
@@ -220,7 +222,7 @@ func (r *Room) answered(f *wire.Frame) {
 	switch {
 	case f.Waiting != nil:
 		// While it waits, it does not count for the window of the server.
-		req.waited = true
+		req.waited, req.isQueued = true, true
 		r.leaveWindow(req)
 	case f.Error == nil:
 		if !req.once && req.do != "ping" {
@@ -339,6 +341,7 @@ func (r *Room) resend(peerResumed bool) {
 		default:
 			if !req.sent {
 				req.frame = r.withSession(req) // this node may have other features than the last one
+				r.addFloors(req)
 			}
 			req.unsure = req.sent
 			req.sent = true

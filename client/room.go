@@ -75,6 +75,7 @@ type Room struct {
 	lastID  uint64
 	seen    uint64              // the highest revision that an answer has shown
 	pending map[uint64]*request // unanswered, by id
+	floors  floors
 
 	unavailableUpTo uint64 // the last id that was sent before the server was unavailable; 0 after a success
 

@@ -14,6 +14,7 @@ const maxRequest = 2 << 20
 type audit struct {
 	sent       map[int][sha256.Size]byte // the first copy of each request, by id
 	violations []error
+	floors     floorAudit
 }
 
 // socketAudit is the part of an audit that starts anew with each socket.

@@ -109,6 +109,7 @@ func (s *socket) request(data []byte) {
 	frame := parseObject(data)
 	id, kind := frame.number("id"), kindOf(frame)
 	entry := map[string]any{"kind": kind, "id": id, "repeat": s.p.audit.request(&s.audit, id, kind, data)}
+	s.p.audit.checkFloors(frame, kind, entry)
 	if kind == "hello" {
 		resume := parseObject(frame["resume"])
 		entry["client"], entry["node"] = frame["client"], s.nodeIndex
@@ -165,6 +166,7 @@ func (s *socket) response(frame object, data []byte) {
 	id, ok := frame.number("id"), parseObject(frame["ok"])
 	request := s.pending[id]
 	if frame.has("waiting") {
+		s.p.audit.floors.noteWait(id)
 		s.deliver(data)
 		s.p.note("waiting", map[string]any{})
 		return
@@ -172,6 +174,9 @@ func (s *socket) response(frame object, data []byte) {
 	delete(s.pending, id)
 	if request.kind == "hello" && ok.has("peer") {
 		s.p.peer = ok.text("peer")
+	}
+	if request.kind == "hello" {
+		s.p.audit.floors.noteWelcome(ok, s.older)
 	}
 	if s.older && ok.has("max_writes") {
 		delete(ok, "max_writes")

@@ -240,7 +240,8 @@ export class Connection {
     const rev = this.unreadable < 2 ? this.handler.rev() : undefined // a resume would bring the same frame again
     this.hello ??= { id: this.requests.nextId(), ...(resume && { resume: { ...resume, rev } }) }
     this.helloSentAt = now()
-    this.send(JSON.stringify({ do: 'hello', v: 1, agent, client, ...options.hello(), ...this.hello, token }))
+    const fixed = { do: 'hello', v: 1, agent, client, floors: true }
+    this.send(JSON.stringify({ ...fixed, ...options.hello(), ...this.hello, token }))
   }
 
   private adopt(socket: WebSocketLike) {
@@ -297,7 +298,7 @@ export class Connection {
     this.failures = 0
     this.lastError = undefined
     this.status = 'connected'
-    this.requests.resend() // before the room can add requests, which would be sent twice
+    this.requests.resend(ok.features) // before the room can add requests, which would be sent twice
     this.sample(ok.now, this.helloSentAt, 5)
     this.handler.welcome(ok, anew)
     this.handler.status('connected')

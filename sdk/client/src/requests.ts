@@ -50,6 +50,7 @@ export class Requests {
   private readonly open = new Set<Request>()
   /** The last id that was sent before the server was unavailable. */
   private unavailableUpTo?: number
+  private sendsFloors?: boolean
 
   constructor(private readonly line: Line) {}
 
@@ -86,7 +87,8 @@ export class Requests {
   }
 
   /** Sends all open requests over a new socket. Ids must grow, so those that have none yet go last. */
-  resend() {
+  resend(features?: string[]) {
+    this.sendsFloors = features?.includes('socket_floors')
     this.unavailableUpTo = undefined
     this.uplink = slowest
     const order = (r: Request) => r.sent?.id ?? this.lastId + 1
@@ -97,11 +99,26 @@ export class Requests {
     if (r.sent) r.sent.repeats++
     else {
       const id = this.nextId()
-      r.sent = { id, text: stringify({ id, ...r.body }), repeats: 0 }
+      let text = stringify({ id, ...r.body })
+      // Floors must not make a request too large.
+      if (this.sendsFloors && !r.once && text.length < 500_000) text = `${text.slice(0, -1)}${this.floorFields(id)}}`
+      r.sent = { id, text, repeats: 0 }
       r.numbered?.(id)
     }
     r.sentAt = now()
     this.write(r.sent.text, e => this.open.delete(r) && r.reject(e))
+  }
+
+  /** Returns the fields with which a new request acknowledges the responses so far (W14). */
+  private floorFields(id: number) {
+    let floor = id
+    let oldest = id
+    for (const r of this.open) {
+      if (!r.sent || r.once) continue
+      oldest = Math.min(oldest, r.sent.id)
+      if (r.sentAt < Infinity) floor = Math.min(floor, r.sent.id)
+    }
+    return `,"floor":${floor}${oldest < floor ? `,"wait_floor":${oldest}` : ''}`
   }
 
   /** Sends a frame, unless it is so large that the servers would end the connection. */

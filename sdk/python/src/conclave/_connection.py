@@ -66,6 +66,7 @@ class Connection:
         self.changed = Signal()  # of the status, and of whatever else the room's tasks wait for
         self._urls = urls
         self._hello = {"do": "hello", "v": 1, "agent": AGENT, "client": secrets.token_urlsafe(12), **hello}
+        self._hello["floors"] = True
         self._credentials = credentials
         self._connect = connect
         self._handler = handler
@@ -215,6 +216,7 @@ class Connection:
         self._liveness.start(ok["ping_ms"] / 1000)
         self._credentials.accepted()
         self.status, self.error, self._unanswered, self._failures = "connected", None, None, 0
+        self.requests.sends_floors = "socket_floors" in ok.get("features", ())
         self.requests.connected(self._send)
         self._handler.on_welcome(ok)
         self.clock.samples = 0

@@ -21,6 +21,8 @@ from ._uplink import Uplink
 #   once   is neither repeated nor sent anew.
 Kind = Literal["write", "peer", "once"]
 
+_MAX_LENGTH_WITH_FLOORS = 500_000  # floors must not make a request too large
+
 
 @dataclass(eq=False)
 class Request:
@@ -29,6 +31,7 @@ class Request:
     ids: int = 1  # one for each write that it has
     response: asyncio.Future[Object] = field(default_factory=quiet_future)
     id: int | None = None  # given when it is first sent, so that ids grow on the wire
+    floors: str = ""  # the fields that go with this id, also in a repeat
     repeats: int = 0
     late_from: float = math.inf  # since when a response is expected
     waited: bool = False  # the servers have put this acquire into a queue
@@ -53,6 +56,7 @@ class Requests:
     def __init__(self) -> None:
         self.ids = itertools.count(1)
         self.uplink = Uplink()
+        self.sends_floors = False
         self._open: dict[Request, None] = {}  # in the order of the calls
         self._by_id: dict[int, Request] = {}
         self._send: Callable[[str], None] | None = None
@@ -78,11 +82,20 @@ class Requests:
             return
         if request.id is None:
             request.id = min(itertools.islice(self.ids, request.ids))
+            request.floors = self._floors(request, request.id)
             self._by_id[request.id] = request
         else:
             request.repeats += 1
         request.late_from = now()
-        self._send(f'{{"id":{request.id},{request.body[1:]}')
+        self._send(f'{{"id":{request.id},{request.floors}{request.body[1:]}')
+
+    def _floors(self, request: Request, new_id: int) -> str:
+        """Return the fields with which a new request acknowledges the responses so far (W14)."""
+        if not self.sends_floors or request.kind == "once" or len(request.body) > _MAX_LENGTH_WITH_FLOORS:
+            return ""
+        oldest = next((i for i, r in self._by_id.items() if r.kind != "once"), new_id)
+        floor = next((i for i, r in self._by_id.items() if r.kind != "once" and r.late_from < math.inf), new_id)
+        return f'"floor":{floor},' + (f'"wait_floor":{oldest},' if oldest < floor else "")
 
     def receive(self, frame: Object) -> None:
         request = self._by_id.get(frame["id"])

@@ -188,6 +188,7 @@ final class Connection {
     let fields: [(String, JSONValue?)] = [
       ("id", JSONValue(hello.id)), ("do", "hello"), ("v", 1), ("agent", JSONValue(Self.agent)),
       ("client", JSONValue(client)), ("resume", hello.resume), ("token", token.map { JSONValue($0) }),
+      ("floors", true),
     ]
     let text = JSONValue(fields: fields + core.options.helloFields).description
     guard text.utf8.count <= 32 << 10 else {

@@ -122,7 +122,14 @@ final class Requests {
     lastID += request.ids - 1
     var body = request.body
     body["id"] = JSONValue(id)
-    let text = body.description
+    var text = body.description
+    if request.kind != .once && core.features.contains("socket_floors") {
+      let fields = floors(for: id)
+      if text.utf8.count + fields.utf8.count <= Self.maxBytes {
+        text.unicodeScalars.removeLast()
+        text += fields + "}"
+      }
+    }
     // A larger frame would end the room.
     guard text.utf8.count <= Self.maxBytes else {
       let details: JSONValue = ["max": JSONValue(Self.maxBytes), "actual": JSONValue(text.utf8.count)]
@@ -131,6 +138,14 @@ final class Requests {
     }
     request.sent = (id, text)
     core.connection.send(text)
+  }
+
+  /// Returns the fields with which a new request acknowledges the responses so far (W14).
+  private func floors(for id: Int) -> String {
+    let repeatable = open.filter { $0.kind != .once }
+    let oldest = repeatable.compactMap(\.id).min() ?? id
+    let floor = repeatable.filter { $0.dueSince < .infinity }.compactMap(\.id).min() ?? id
+    return oldest < floor ? #","floor":\#(floor),"wait_floor":\#(oldest)"# : #","floor":\#(floor)"#
   }
 
   private func refused(_ request: Request, _ error: ConclaveError) {

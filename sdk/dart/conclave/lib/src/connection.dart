@@ -187,6 +187,7 @@ final class Connection {
         'do': 'hello',
         'v': 1,
         'agent': _agent,
+        'floors': true,
         'client': _client,
         ..._identity,
         'token': ?token,
@@ -242,6 +243,7 @@ final class Connection {
     if (ok['stream_resumed'] != true) _replica.reset();
     status = ConclaveStatus.connected;
     _liveness.start(ok['ping_ms'] as int? ?? 20000);
+    requests.sendsFloors = hasFeature('socket_floors');
     requests.connected(_send, newPeer: newPeer);
     clock.samples = 0;
     if (clock.sample(ok['now'] as String, helloSentAt)) _askForTime();

@@ -6,6 +6,9 @@ import 'exception.dart';
 import 'json.dart';
 import 'uplink.dart';
 
+/// Floors must not make a request too large.
+const _maxLengthWithFloors = 500000;
+
 /// What happens to a request when it is refused or its connection breaks.
 enum Delivery {
   /// It is repeated under its id. A safe refusal of its first copy goes to the caller, who decides what is next.
@@ -31,6 +34,9 @@ final class Request {
 
   /// Assigned when the request is first sent, so that ids grow on the wire.
   int? _id;
+
+  /// The fields that go with this id, also in a repeat.
+  String _floors = '';
   int _repeats = 0;
   bool _cancelled = false;
   Timer? _pause;
@@ -58,6 +64,7 @@ final class Requests {
   ConclaveException? _ended;
   int _lastId = 0;
   Uplink uplink = Uplink();
+  bool sendsFloors = false;
 
   /// The last id that was sent before the server was unavailable.
   int? _unavailableUpTo;
@@ -136,11 +143,29 @@ final class Requests {
   }
 
   void _transmit(Request request) {
-    if (request._id != null) request._repeats++;
-    request._id ??= nextId();
+    if (request._id == null) {
+      request._id = nextId();
+      request._floors = _floorsOf(request);
+    } else {
+      request._repeats++;
+    }
     _lastId = max(_lastId, request._id! + request._ids - 1);
     request._sentAt = now();
-    _send!('{"id":${request._id},${request._body.substring(1)}');
+    _send!('{"id":${request._id},${request._floors}${request._body.substring(1)}');
+  }
+
+  /// The fields with which a new request acknowledges the responses so far (W14).
+  String _floorsOf(Request request) {
+    if (!sendsFloors || request._delivery == Delivery.once || request._body.length > _maxLengthWithFloors) return '';
+    var floor = request._id!;
+    var oldest = floor;
+    for (final other in _open) {
+      final id = other._id;
+      if (id == null || other._delivery == Delivery.once) continue;
+      oldest = min(oldest, id);
+      if (other._sentAt != null) floor = min(floor, id);
+    }
+    return oldest < floor ? '"floor":$floor,"wait_floor":$oldest,' : '"floor":$floor,';
   }
 
   void _refused(Request request, ConclaveException e) {

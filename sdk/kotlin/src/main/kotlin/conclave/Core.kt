@@ -129,6 +129,7 @@ internal class Core(private val room: String, options: RoomOptions) {
         writer.welcome = welcome
         keepsMessages = welcome.lists("features", "kept_messages")
         older.keptLast = watch.messages.takeUnless { welcome.lists("ignored", "kept_last") }
+        requests.sendsFloors = welcome.lists("features", "socket_floors")
         requests.connected(socket)
         lease.connected(helloSentAt, welcome.long("grace_ms"))
         clock.connected(welcome, helloSentAt)

@@ -9,6 +9,9 @@ import kotlin.random.Random
 
 private const val MAX_REQUEST_BYTES = 2 shl 20
 
+/** Floors must not make a request too large. */
+private const val MAX_LENGTH_WITH_FLOORS = 500_000
+
 /** How long a request without a response is repeated on new sockets. */
 internal enum class Lifetime { SOCKET, PEER, SESSION }
 
@@ -30,6 +33,7 @@ internal class Requests(private val onSent: () -> Unit) {
     private var lastId = 0L
     private val open = LinkedHashMap<Long, Request>()
     private var socket: Socket? = null
+    var sendsFloors = false
     var uplink = Uplink()
         private set
 
@@ -42,7 +46,9 @@ internal class Requests(private val onSent: () -> Unit) {
     fun start(body: JsonObject, lifetime: Lifetime, ids: Int = 1): Request {
         val id = nextId()
         lastId += ids - 1 // It takes one for each write.
-        val request = Request(id, JsonObject(mapOf("id" to JsonPrimitive(id)) + body).toText(), lifetime)
+        val text = JsonObject(mapOf("id" to JsonPrimitive(id)) + body).toText()
+        val hasFloors = sendsFloors && lifetime != Lifetime.SOCKET && text.length <= MAX_LENGTH_WITH_FLOORS
+        val request = Request(id, if (hasFloors) text.dropLast(1) + floors(id) + "}" else text, lifetime)
         val size = request.text.utf8Size()
         if (size > MAX_REQUEST_BYTES) {
             val details = fields("max" to MAX_REQUEST_BYTES, "actual" to size)
@@ -57,6 +63,14 @@ internal class Requests(private val onSent: () -> Unit) {
         socket?.send(request.text)
         onSent()
         return request
+    }
+
+    /** Returns the fields with which a new request acknowledges the responses so far (W14). */
+    private fun floors(id: Long): String {
+        val repeatable = open.values.asSequence().filter { it.lifetime != Lifetime.SOCKET }
+        val oldest = repeatable.firstOrNull()?.id ?: id
+        val floor = repeatable.firstOrNull { it.dueSince != null }?.id ?: id
+        return if (oldest < floor) ""","floor":$floor,"wait_floor":$oldest""" else ""","floor":$floor"""
     }
 
     suspend fun once(body: JsonObject) = start(body, Lifetime.SOCKET).response.await()

@@ -104,6 +104,7 @@ public class RoomOptions internal constructor() {
 
     internal fun hello() = fields(
         "do" to "hello",
+        "floors" to true,
         "v" to 1,
         "agent" to "kotlin/0.12.0",
         "name" to name,
