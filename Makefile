@@ -147,8 +147,8 @@ bench: ## every benchmark of the packages
 bench-defaults: ## a backend beside etcd and NATS, with default flags, into bench/results/comparison.md
 	cd bench && go run . -workloads defaults -raw results/defaults.json -page results/comparison.md $(BENCHFLAGS)
 
-bench-calls: ## 3,000 small calls on three nodes with 2 GiB, for docs/sizing.md
-	CALLS=3000 go test -count=1 -timeout 0 -v -run TestCalls_fit ./cmd/conclave
+bench-calls: ## 5,000 small calls on three nodes with 1 GiB, for docs/sizing.md
+	TLS=1 CALLS=$(or $(CALLS),5000) go test -count=1 -timeout 0 -v -run 'TestCalls_capacity/$(RUN)' ./cmd/conclave
 
 bench-overload: ## up to ten times the load that three nodes with a CPU quota can admit; needs root and the proxies
 	BENCH_OVERLOAD=1 go test -count=1 -timeout 0 -v -run 'TestBenchOverload/$(RUN)' ./cmd/conclave

@@ -23,7 +23,7 @@ import (
 // callsPolicy has the reserve of the policy that `conclave init` writes.
 const callsPolicy = `{"reserve":"10%", "roles":{"guest":{"join":true, "peers":true, "read":"*", "write":"*", "lock":"*"}}}`
 
-// product is a cluster with tokens and 2 GiB for each node, and a backend that saves the final state of each call.
+// product is a cluster with tokens and a memory limit, and a backend that saves the final state of each call.
 type product struct {
 	*testCluster
 	operator *client.HTTP
@@ -33,7 +33,9 @@ type product struct {
 	saved map[string]bool // the rooms whose final state has arrived
 }
 
-func startProduct(t *testing.T, nodes int) *product {
+func startProduct(t *testing.T, nodes int) *product { return startProductWith(t, nodes, "2GiB") }
+
+func startProductWith(t *testing.T, nodes int, memory string) *product {
 	p := &product{testCluster: prepareCluster(t, nodes), saved: map[string]bool{}}
 	dir, appSecret := t.TempDir(), strings.Repeat("0123456789abcdef", 3)
 	keys := filepath.Join(dir, "keys")
@@ -48,7 +50,7 @@ func startProduct(t *testing.T, nodes int) *product {
 	for _, n := range p.nodes {
 		n.token = cfg.Token
 		if runtime.GOOS != "windows" {
-			n.within = []string{"env", "GOMEMLIMIT=2GiB"}
+			n.within = []string{"env", "GOMEMLIMIT=" + memory}
 		}
 	}
 	p.found("--auth", "jwt", "--keys", keys)
@@ -83,7 +85,10 @@ func (p *product) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // bench runs `conclave bench calls`, and starts injecting the faults when the first calls begin. It then checks that
 // every final state arrives, and that the cluster's usage returns to zero.
-func (p *product) bench(flags string, faults func()) {
+func (p *product) bench(flags string, faults func()) { p.benchIn(1, flags, faults) }
+
+// benchIn is bench with several processes, which each get the flags.
+func (p *product) benchIn(processes int, flags string, faults func()) {
 	t := p.t
 	args := strings.Fields("bench calls --role guest --server " + strings.Join(p.urls(0), ",") + " " + flags)
 	if runtime.GOOS == "linux" { // elsewhere loopback has one address
@@ -92,24 +97,32 @@ func (p *product) bench(flags string, faults func()) {
 	if allCertificates != "" {
 		args = append(args, "--ca", filepath.Join(allCertificates, trustedFile))
 	}
-	var out lockedBuffer
-	bench := exec.CommandContext(t.Context(), binary, args...)
-	bench.Env, bench.Stdout, bench.Stderr, bench.SysProcAttr = append(os.Environ(), p.env...), &out, &out, cli.ChildAttr()
-	if err := bench.Start(); err != nil {
-		t.Fatal(err)
+	outputs, loads := make([]lockedBuffer, processes), make([]*exec.Cmd, processes)
+	for i := range loads {
+		bench := exec.CommandContext(t.Context(), binary, args...)
+		bench.Env, bench.SysProcAttr = append(os.Environ(), p.env...), cli.ChildAttr()
+		bench.Stdout, bench.Stderr = &outputs[i], &outputs[i]
+		if err := bench.Start(); err != nil {
+			t.Fatal(err)
+		}
+		loads[i] = bench
 	}
 	if faults != nil {
 		eventually(t, "a call has begun", func() bool { return p.used().Peers > 0 })
 		faults()
 	}
-	if err := bench.Wait(); err != nil {
-		t.Fatalf("%v: %s", err, out.String())
-	}
-	t.Logf("conclave bench calls %s\n%s", flags, out.String())
-	var calls int
-	_, count, _ := strings.Cut(out.String(), "\ncalls ")
-	if _, err := fmt.Sscan(count, &calls); err != nil {
-		t.Fatal(err)
+	calls := 0
+	for i, bench := range loads {
+		if err := bench.Wait(); err != nil {
+			t.Fatalf("%v: %s", err, outputs[i].String())
+		}
+		t.Logf("conclave bench calls %s\n%s", flags, outputs[i].String())
+		var own int
+		_, count, _ := strings.Cut(outputs[i].String(), "\ncalls ")
+		if _, err := fmt.Sscan(count, &own); err != nil {
+			t.Fatal(err)
+		}
+		calls += own
 	}
 	if !within(patience+time.Duration(calls)*20*time.Millisecond, func() bool { return p.used() == wire.Totals{} }) {
 		t.Errorf("after the last call, the cluster counts %+v", p.used())
@@ -153,7 +166,7 @@ func TestCalls_survive_a_killed_leader_and_a_rolling_restart(t *testing.T) {
 	})
 }
 
-// `make bench-calls` runs this with 3,000 calls.
+// CALLS=3000 runs this at a larger scale.
 func TestCalls_fit_on_default_flags(t *testing.T) {
 	tier.Long(t)
 	calls := sizeOf(t, "CALLS", 6)
