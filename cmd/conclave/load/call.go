@@ -16,6 +16,10 @@ import (
 
 const peoplePerCall = 4
 
+// dialsAtOnce bounds the new clients that ask for the server's version. Each opens another connection for every second
+// that it waits, so hundreds of TLS handshakes at once would only slow each other down.
+const dialsAtOnce = 8
+
 // changedKeys is the prefix of the keys that --writes changes.
 const changedKeys = "live/"
 
@@ -114,10 +118,12 @@ func (c *call) join(ctx context.Context, i int) (err error) {
 		if len(c.from) > 0 {
 			cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: c.from[person%len(c.from)]}}).DialContext
 		}
+		c.dialing <- struct{}{}
 		d.client, err = client.Dial(ctx, cfg)
 		for errors.Is(err, client.ErrUnavailable) && ctx.Err() == nil { // Dial gives up sooner than --patience
 			d.client, err = client.Dial(ctx, cfg)
 		}
+		<-c.dialing
 		if err != nil {
 			return err
 		}

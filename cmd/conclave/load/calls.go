@@ -34,6 +34,7 @@ type calls struct {
 	name    string       // identifies this run, and is the prefix of its rooms' names
 	begun   atomic.Int64 // the number of calls so far
 	slots   []callSlot
+	dialing chan struct{}  // has dialsAtOnce slots
 	watches sync.WaitGroup // the goroutines that read the people's watches
 
 	brokenSockets, lostPeers atomic.Int64
@@ -48,7 +49,7 @@ type callSlot struct {
 
 // newBenchCalls makes `bench calls`.
 func newBenchCalls(b *bench) *cobra.Command {
-	c := calls{bench: b}
+	c := calls{bench: b, dialing: make(chan struct{}, dialsAtOnce)}
 	cmd := &cobra.Command{
 		Use:   "calls",
 		Short: "Many small calls that begin and end, with one backend: whether they fit, and how long requests take",
