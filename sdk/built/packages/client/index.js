@@ -206,10 +206,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Ni - (steady - last.Vi) : 0;
+  const gap = last ? wall - last.Vi - (steady - last.Bi) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Ni: wall,
-    Vi: steady
+    Vi: wall,
+    Bi: steady
   }, steady + slept;
 }
 
@@ -361,17 +361,17 @@ function refuseLate() {
 
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.is || call.Tr;
-  const end = waiting.findIndex((c, i) => i > 0 && (c.R !== first.R || staysApart(c) || staysApart(first)));
+  const staysApart = call => call.is || call._r;
+  const end = waiting.findIndex((c, i) => i > 0 && (c._ !== first._ || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
     const {B: tx} = flight;
     const body = tx.je();
     calls = flight.y;
-    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Fs + (first?.R?.length ?? 0);
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Fs + (first?._?.length ?? 0);
     const length = 2 * body.then.length > calls.length && packing.Ne || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.jr);
+    const fits = Math.min(length / JSON.stringify(body).length, tx.Er);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -380,25 +380,25 @@ function pack(waiting, packing) {
 function runAll(calls, packing) {
   const flight = {
     y: [],
-    B: new Transaction(packing.h),
+    B: new Transaction(packing.c),
     results: [],
     Ft: []
   };
   for (const call of calls) {
     const {length} = flight.y;
-    const mayBeFinal = packing.Er && call.et > 0 && (!length || flight.Dt);
+    const mayBeFinal = packing.Rr && call.et > 0 && (!length || flight.Dt);
     if (flight.B.size >= 100 || flight.Dt && !mayBeFinal) break;
-    const tx = flight.Dt ? new Transaction(packing.h) : flight.B;
+    const tx = flight.Dt ? new Transaction(packing.c) : flight.B;
     const before2 = tx.F.length;
     const run = call.J ? {} : packing.i(tx, call);
     const isFinal = mayBeFinal && !tx.je().then.length;
     if (flight.Dt && !isFinal) break;
-    const mustSplit = tx.Sr || tx.ei && packing.Bs();
-    const mustWait = !isFinal && call.et > (packing.Rr ? 0 : 1) && tx.Pr;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing._r(), runAll(flight.y, packing);
+    const mustSplit = tx.Cr || tx.ti && packing.Bs();
+    const mustWait = !isFinal && call.et > (packing.Mr ? 0 : 1) && tx.jr;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.$r(), runAll(flight.y, packing);
     if (packing.tt(tx, call, run), flight.y.push(call), flight.results.push(run.P), 
     flight.Ft.push(call.J ? [] : [ ...tx.I, ...tx.F.slice(before2) ]), isFinal && (flight.Dt = !0, 
-    flight.B = new Transaction(packing.h)), mustSplit) break;
+    flight.B = new Transaction(packing.c)), mustSplit) break;
   }
   return flight;
 }
@@ -423,7 +423,7 @@ function judge(flight, e, pace, contention = 0) {
 
 function afterConflict(flight, open, pace, contention) {
   const {y: calls, Ft: uses} = flight;
-  const spent = open.filter(c => c.et > 1 && c.ri <= contention);
+  const spent = open.filter(c => c.et > 1 && c.oi <= contention);
   const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.zs(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
@@ -431,7 +431,7 @@ function afterConflict(flight, open, pace, contention) {
     M: bad.length ? [ [ bad, contentionError() ] ] : [],
     Nt: repeated,
     cause: "conflict",
-    oi: without(spent, bad),
+    ai: without(spent, bad),
     q: {
       N: bad.length ? 0 : pace.N + 1,
       st: blind > 0 ? blind : pace.st
@@ -450,8 +450,8 @@ function afterRefusalOfOne(flight, open, e, {N: retries, st: company}) {
     M: bad.length ? [ [ bad, e ] ] : [],
     Nt: repeated,
     cause: "neighbour",
-    oi: bad.length || isTooLarge ? [] : repeated,
-    Mr: repeated.filter(c => c.me && "step" === e.details.reason),
+    ai: bad.length || isTooLarge ? [] : repeated,
+    Ar: repeated.filter(c => c.me && "step" === e.details.reason),
     q: {
       N: retries,
       st: company
@@ -465,7 +465,7 @@ function without(calls, others) {
 }
 
 function condemned(flight, e) {
-  const {y: calls, Ft: uses, ai: operations} = flight;
+  const {y: calls, Ft: uses, hi: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -483,7 +483,7 @@ function condemned(flight, e) {
 
 async function loadOlder(core, topic, limit = core.watch.$e.messages) {
   const older = core.s.le.get(topic);
-  older && await (older._i ?? (older._i = loadPage(core, topic, older, limit)));
+  older && await (older.Mi ?? (older.Mi = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
@@ -495,14 +495,14 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older._i = older.Ts = void 0, e;
+    throw older.Mi = older.Ts = void 0, e;
   });
-  older._i = older.Ts = void 0;
+  older.Mi = older.Ts = void 0;
   const {s: replica} = core;
   if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
   replica.Z.set(topic, [ ...page, ...replica.Tt(topic) ]), next ? older.before = next : replica.le.delete(topic), 
-  core.a(`kept ${topic}`);
+  core.h(`kept ${topic}`);
 }
 
 function warnOfUnknown(options) {
@@ -592,14 +592,14 @@ function watchPage(room, core, self) {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.ar, {
+  }), addEventListener("offline", connection.cr, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
-  }), document.addEventListener("freeze", () => core.a("freeze"), {
+  }), document.addEventListener("freeze", () => core.h("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection._n = !1);
+    "connect-src" === e.effectiveDirective && (connection.Mn = !1);
   }, {
     signal
   }), () => {
@@ -650,7 +650,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Ir: warned2} = core;
+  const {Dr: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -673,7 +673,7 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Qi: given => id = given
+      Yi: given => id = given
     };
     connection.request({
       ...scope,
@@ -729,8 +729,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.Or(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Xn(operation(verb, operand, options)));
+  const entries = prefix => (tx.Sr(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Yn(operation(verb, operand, options)));
   return [ new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -775,7 +775,7 @@ function refusePromise(returned) {
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const {timeout: timeout2 = 1e4} = options;
-  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Qr(), timeout2);
+  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Yr(), timeout2);
   try {
     return await room.ready;
   } finally {
@@ -866,10 +866,10 @@ var Liveness = class {
   }
   We(timeout2) {
     const leavesAt = now() + this.ft.fs();
-    this.H === 1 / 0 && (this.ye = leavesAt + this.ls, this.ft.Bi()), this.H = Math.min(this.H, leavesAt + timeout2), 
+    this.H === 1 / 0 && (this.ye = leavesAt + this.ls, this.ft.zi()), this.H = Math.min(this.H, leavesAt + timeout2), 
     this.pt(Math.min(this.ye, this.H));
   }
-  zi() {
+  Ji() {
     this.On = this.Sn + 1, this.xn = now();
   }
   pt(time) {
@@ -878,8 +878,8 @@ var Liveness = class {
   j() {
     const {as: heardAt, ft: watched} = this;
     const time = now();
-    if (this.Ke = 1 / 0, time >= this.H) return watched.Ji();
-    if (time >= this.ye && (this.ye = 1 / 0, this.hs = watched.Ui()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
+    if (this.Ke = 1 / 0, time >= this.H) return watched.Ui();
+    if (time >= this.ye && (this.ye = 1 / 0, this.hs = watched.Hi()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
     const pingAt = Math.min(Math.max(heardAt, watched.ps()) + this.ls, heardAt + this.os + 1e3);
     time >= pingAt ? this.We(5e3) : this.pt(pingAt);
   }
@@ -903,21 +903,21 @@ var Requests = class {
       };
       const {Le: stop} = options;
       this.x.add(r), this.L.gt() && this.Ie(r), stop?.signal.addEventListener("abort", () => {
-        this.x.delete(r) && (reject(stop.error), r.c && "acquire" === body.do && this.add({
+        this.x.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
           do: "cancel",
-          request: r.c.id
+          request: r.a.id
         }, {
-          jn: !0
+          Tn: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Hi() {
-    for (const r of this.x) r.c && "acquire" === r.Q.do && this.vt({
+  Gi() {
+    for (const r of this.x) r.a && "acquire" === r.Q.do && this.vt({
       do: "cancel",
-      request: r.c.id
+      request: r.a.id
     });
   }
   vt(body) {
@@ -926,44 +926,52 @@ var Requests = class {
       ...body
     }), e => this.L.k(e));
   }
-  Gi() {
-    this.yt = void 0, this.mt = 8;
-    const order = r => r.c?.id ?? this.ms + 1;
+  Qi(features) {
+    this.jn = features?.includes("socket_floors"), this.yt = void 0, this.mt = 8;
+    const order = r => r.a?.id ?? this.ms + 1;
     for (const r of [ ...this.x ].sort((a, b) => order(a) - order(b))) this.Ie(r);
   }
   Ie(r) {
-    if (r.c) r.c.Tn++; else {
+    if (r.a) r.a.En++; else {
       const id = this.ys();
-      r.c = {
+      let text = stringify({
         id,
-        gs: stringify({
-          id,
-          ...r.Q
-        }),
-        Tn: 0
-      }, r.Qi?.(id);
+        ...r.Q
+      });
+      this.jn && !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.Xi(id)}}`), 
+      r.a = {
+        id,
+        gs: text,
+        En: 0
+      }, r.Yi?.(id);
     }
-    r.S = now(), this.K(r.c.gs, e => this.x.delete(r) && r.reject(e));
+    r.S = now(), this.K(r.a.gs, e => this.x.delete(r) && r.reject(e));
+  }
+  Xi(id) {
+    let floor = id;
+    let oldest = id;
+    for (const r of this.x) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.S < 1 / 0 && (floor = Math.min(floor, r.a.id)));
+    return `,"floor":${floor}${oldest < floor ? `,"wait_floor":${oldest}` : ""}`;
   }
   K(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  Xi(frame) {
-    const r = [ ...this.x ].find(r2 => r2.c?.id === frame.id);
+  Zi(frame) {
+    const r = [ ...this.x ].find(r2 => r2.a?.id === frame.id);
     if (r) if (frame.waiting) r.S = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
       if (this.Fe(r, e), "unavailable" !== e.code || r.once || !this.L.gt()) return;
-      this.yt ?? (this.yt = this.ms), frame.id > this.yt && this.L.En(e, 0);
-    } else r.once || (this.yt = void 0), "txn" === r.Q.do && (this.mt = Math.min(512, Math.max(8, r.c.gs.length / (now() - r.S + 1)))), 
+      this.yt ?? (this.yt = this.ms), frame.id > this.yt && this.L._n(e, 0);
+    } else r.once || (this.yt = void 0), "txn" === r.Q.do && (this.mt = Math.min(512, Math.max(8, r.a.gs.length / (now() - r.S + 1)))), 
     this.x.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L.k(fromWire(frame.error));
   }
   Fe(r, e) {
-    const {Tn: repeats} = r.c;
+    const {En: repeats} = r.a;
     const wait = Number(e.details.retry_after_ms ?? 0);
-    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.En(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L._n(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.Q.do) {
-      r.c = void 0, r.S = 1 / 0;
-      const again = () => this.L.gt() && this.x.has(r) && !r.c && this.Ie(r);
+      r.a = void 0, r.S = 1 / 0;
+      const again = () => this.L.gt() && this.x.has(r) && !r.a && this.Ie(r);
       return this.L.De(again, (50 + wait) * (1 + Math.random()));
     }
     this.x.delete(r);
@@ -977,7 +985,7 @@ var Requests = class {
     return 2e3 * this.mt;
   }
   fs() {
-    const length = [ ...this.x ].reduce((sum, r) => sum + (r.c && r.S < 1 / 0 ? r.c.gs.length : 0), 0);
+    const length = [ ...this.x ].reduce((sum, r) => sum + (r.a && r.S < 1 / 0 ? r.a.gs.length : 0), 0);
     return Math.min(3e4, Math.floor(length / Math.max(8, this.mt / 2)));
   }
   f(which, e) {
@@ -1010,7 +1018,7 @@ var Tokens = class {
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return this.Be = tokenUser(token) ?? this.Be, this.bs ?? (this.bs = this.Be), token?.trim();
   }
-  Yi() {
+  er() {
     const isOtherUser = this.bs !== this.Be;
     return this.bs = this.Be, this.Ve = this.vs = !1, isOtherUser;
   }
@@ -1027,26 +1035,26 @@ var Connection = class {
   constructor(options, handler) {
     this.options = options, this.V = handler, this.status = "connecting", this.client = randomId(), 
     this.Je = 0, this.ge = Date.now() - now(), this.G = 1 / 0, this.M = 0, this.ws = 0, 
-    this.wt = 0, this._n = !0, this.$n = now(), this.ks = /* @__PURE__ */ new Set, this.Ot = !1, 
-    this.ar = () => {
+    this.wt = 0, this.Mn = !0, this.An = now(), this.ks = /* @__PURE__ */ new Set, this.Ot = !1, 
+    this.cr = () => {
       "connected" === this.status && this.be(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.hr) || this.Ss();
+      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.lr) || this.Ss();
     }, this.ze = new Tokens(options.token), this.O = new Requests({
       gt: () => "connected" === this.status,
       send: text => this.send(text),
-      En: (e, pause) => this.Ot || this.retry(e, pause),
+      _n: (e, pause) => this.Ot || this.retry(e, pause),
       De: (f, ms) => this.De(f, ms),
       k: e => handler.k(e)
     }), this.X = new Liveness({
       G: () => this.G,
       ps: () => this.O.ps(),
       fs: () => this.O.fs(),
-      Bi: () => this.qn(0),
-      Ui: () => this.race(this.ve + 1, socket => this.Zi(socket)),
-      Ji: () => this.be()
-    }), this.ve = Math.floor(Math.random() * options.servers.length), this.An = setInterval(() => this.j(), 1e3), 
+      zi: () => this.Ln(0),
+      Hi: () => this.race(this.ve + 1, socket => this.tr(socket)),
+      Ui: () => this.be()
+    }), this.ve = Math.floor(Math.random() * options.servers.length), this.qn = setInterval(() => this.j(), 1e3), 
     queueMicrotask(() => {
       this.xt();
     });
@@ -1069,15 +1077,15 @@ var Connection = class {
       queueMicrotask(() => this.ae === socket && this.be());
     }
   }
-  Ln(server) {
-    const {er: room, servers} = this.options;
+  Kn(server) {
+    const {sr: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   async xt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
-    opened ? this.Kn(opened) : this.ve++;
-    const url = this.Ln(this.ve);
+    opened ? this.Wn(opened) : this.ve++;
+    const url = this.Kn(this.ve);
     this.i = new AbortController;
     const {signal} = this.i;
     let found = {
@@ -1091,7 +1099,7 @@ var Connection = class {
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
     const tries = ++this.wt;
-    if (!found.ns && this._n && 7 !== tries && tries % 16) return this.retry(found.error);
+    if (!found.ns && this.Mn && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = e => (this.wt--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
@@ -1101,30 +1109,30 @@ var Connection = class {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.Wn?.(token)), options.Wn = void 0, opened) return this.In(token);
+    if (this.resume ?? (this.resume = options.In?.(token)), options.In = void 0, opened) return this.Fn(token);
     this.after(1e4, () => this.retry(found.error));
     const endRace = this.race(this.ve, socket => {
-      this.Kn(socket), this.In(token);
+      this.Wn(socket), this.Fn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
     signal.aborted || (this.bt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Ln(first + index).replace(/^http/, "ws")), (socket, index) => {
+    return race(servers.length, index => new WebSocket(this.Kn(first + index).replace(/^http/, "ws")), (socket, index) => {
       this.ve = first + index, won(socket);
     }, failed2, globalThis.location && this.M % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  Zi(socket) {
+  tr(socket) {
     if (this.Ot) return socket.close(4e3);
-    this.X.zi(), this.f(), this.xt(socket), this.Fn(unavailable("the server has stopped responding"));
+    this.X.Ji(), this.f(), this.xt(socket), this.Dn(unavailable("the server has stopped responding"));
   }
-  In(token) {
+  Fn(token) {
     const {options, client, resume} = this;
     this.after(this.M ? 1e4 : 5e3, () => this.be()), this.wt = 0;
-    const reason = this.Mn?.();
+    const reason = this.$n?.();
     if (reason) return this.retry(reason);
     const rev = this.ws < 2 ? this.V.rev() : void 0;
     this.hello ?? (this.hello = {
@@ -1135,17 +1143,22 @@ var Connection = class {
           rev
         }
       }
-    }), this.Je = now(), this.send(JSON.stringify({
+    }), this.Je = now();
+    const fixed = {
       do: "hello",
       v: 1,
       agent: "js/0.12.0",
       client,
+      floors: !0
+    };
+    this.send(JSON.stringify({
+      ...fixed,
       ...options.hello(),
       ...this.hello,
       token
     }));
   }
-  Kn(socket) {
+  Wn(socket) {
     this.ae = socket;
     const isCurrent = () => this.ae === socket;
     socket.onmessage = e => {
@@ -1153,7 +1166,7 @@ var Connection = class {
         this.V.Os(), this.X.Cn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.V.tr(frame) : frame.id === this.hello?.id ? this.sr(frame) : this.O.Xi(frame), 
+          void 0 === frame.id ? this.V.nr(frame) : frame.id === this.hello?.id ? this.ir(frame) : this.O.Zi(frame), 
           frame.rev && (this.ws = 0);
         } catch (e2) {
           this.xs(e2);
@@ -1169,15 +1182,15 @@ var Connection = class {
   after(ms, f) {
     clearTimeout(this.kt), this.kt = setTimeout(f, ms);
   }
-  sr(frame) {
-    if (clearTimeout(this.kt), frame.error) return this.nr(fromWire(frame.error));
-    if (this.hello = void 0, this.ze.Yi()) {
+  ir(frame) {
+    if (clearTimeout(this.kt), frame.error) return this.rr(fromWire(frame.error));
+    if (this.hello = void 0, this.ze.er()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.V.ir(e), this.O.f(() => !0, mayBeApplied(e));
+      this.V.or(e), this.O.f(() => !0, mayBeApplied(e));
     }
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.O.f(r => r.jn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.O.f(r => r.Tn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -1186,28 +1199,28 @@ var Connection = class {
       session: ok.session,
       ...asPeer
     } : void 0, this.X.ds(ok.ping_ms ?? 2e4), this.M = 0, this.he = void 0, this.status = "connected", 
-    this.O.Gi(), this.Dn(ok.now, this.Je, 5), this.V.rr(ok, anew), this.V.status("connected");
+    this.O.Qi(ok.features), this.Nn(ok.now, this.Je, 5), this.V.ar(ok, anew), this.V.status("connected");
   }
-  Dn(time, sentAt, more) {
+  Nn(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
     (most - took > this.ge || most < this.ge || took < this.G) && (this.G = took, this.ge = most - took / 2), 
-    more && this.G > 250 && this.qn(more - 1);
+    more && this.G > 250 && this.Ln(more - 1);
   }
-  qn(more) {
+  Ln(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Dn(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Nn(ok.now, sentAt, more), () => {});
   }
-  nr(e) {
+  rr(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.O.f(() => !0, sessionEnded), this.V.or(sessionEnded), this.Ss();
+    this.O.f(() => !0, sessionEnded), this.V.hr(sessionEnded), this.Ss();
     const error = "unauthenticated" === e.code ? this.ze.Fe(e) : e;
     if (!error) return this.Ss();
     const mayBeBack = "call" === e.details.action && !resume && this.M < 7;
@@ -1223,9 +1236,9 @@ var Connection = class {
     const pause = this.M++ ? Math.min(3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
       this.xt();
-    }), this.Fn(e);
+    }), this.Dn(e);
   }
-  Fn(e) {
+  Dn(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.he?.message;
     this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.O.f(r => r.once, unavailable(e.message)), 
     isNew && this.V.status(this.status, e);
@@ -1238,13 +1251,13 @@ var Connection = class {
   Ss() {
     this.f(), this.xt();
   }
-  get hr() {
+  get lr() {
     return !!this.i?.signal.aborted;
   }
   j() {
     const time = now();
-    const slept2 = time > this.$n + 3e3;
-    this.$n = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.An + 3e3;
+    this.An = time, slept2 && "connected" === this.status && this.wake();
   }
   De(f, ms) {
     const timer = setTimeout(() => {
@@ -1262,7 +1275,7 @@ var Connection = class {
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.An), this.ks.forEach(clearTimeout), 
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.qn), this.ks.forEach(clearTimeout), 
     this.f(1e3), this.he = error, this.O.f(() => !0, error ?? roomLeft), this.V.status("closed", error));
   }
 };
@@ -1287,14 +1300,14 @@ var Emitter = class {
       set.delete(f), set.size || this.we.get(topic) !== set || this.we.delete(topic);
     };
   }
-  a(topic, ...args) {
+  h(topic, ...args) {
     for (const f of [ ...this.we.get(topic) ?? [] ]) callListener(f, args);
   }
 };
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.t = connection, this.E = changed, this.dr = isDetached, this.ke = !1, this.grace = 15e3, 
+    this.t = connection, this.E = changed, this.fr = isDetached, this.ke = !1, this.grace = 15e3, 
     this.w = 0, this.St = -1 / 0, this.Ue = -1 / 0, this.ce = 1 / 0, this.Y = /* @__PURE__ */ new Map, 
     this.T = !1;
   }
@@ -1302,12 +1315,12 @@ var Lease = class {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get He() {
-    return this.ke || now() >= this.w && !this.cr;
+    return this.ke || now() >= this.w && !this.dr;
   }
-  get cr() {
+  get dr() {
     return this.Ue <= this.St && this.t.cs;
   }
-  lr(sentAt) {
+  ur(sentAt) {
     return now() - sentAt < this.Pt / 2;
   }
   get Ps() {
@@ -1321,11 +1334,11 @@ var Lease = class {
     this.Y.delete(name) && this.j();
   }
   jt(sentAt) {
-    this.T || sentAt <= this.St || this.dr() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
+    this.T || sentAt <= this.St || this.fr() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
     this.Cs(this.ke && now() >= this.w), this.j());
   }
   ds(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ke && this.Y.size || this.jt(helloSentAt), this.Nn(), this.j();
+    this.grace = grace, this.ke && this.Y.size || this.jt(helloSentAt), this.Vn(), this.j();
   }
   us() {
     this.w = Math.min(this.w, now() + this.grace), this.j();
@@ -1341,20 +1354,20 @@ var Lease = class {
     const time = now();
     this.He ? this.Cs(!0) : time >= this.w && (this.w = time + Math.min(2e3, this.Pt));
     const askAt = () => this.Ue + this.Ps;
-    time >= askAt() && this.Nn(), this.ce = Math.min(this.ke ? 1 / 0 : this.w, askAt() > time ? askAt() : 1 / 0);
+    time >= askAt() && this.Vn(), this.ce = Math.min(this.ke ? 1 / 0 : this.w, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.Y.values() ]) {
       const left = probe2.Ge?.() ?? 1 / 0;
       left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Ge = void 0, this.E());
     }
     clearTimeout(this.b), this.ce < 1 / 0 && !this.T && (this.b = setTimeout(() => this.j(), this.ce - time));
   }
-  Nn() {
+  Vn() {
     if ("connected" !== this.t.status || !this.Y.size) return;
     const sentAt = this.Ue = now();
     for (const probe2 of this.Y.values()) this.We(probe2.Q, {
       once: !0
     }).then(valid => {
-      valid || probe2.ur?.(), this.jt(sentAt);
+      valid || probe2.pr?.(), this.jt(sentAt);
     }, () => {});
   }
   async We(body, options, unreadable) {
@@ -1398,7 +1411,7 @@ var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
     this.locks = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
-    this.Vn = (a, b) => {
+    this.Bn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1417,7 +1430,7 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  fr(last2) {
+  mr(last2) {
     for (const [topic, list] of this.Z) list.length === last2 && this.le.set(topic, {
       before: list[0].id
     });
@@ -1426,7 +1439,7 @@ var Replica = class {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.pr(at, e);
+      return this.yr(at, e);
 
      case "message":
       return void (e.id && this.Z.set(e.topic, [ ...this.Tt(e.topic), keptMessage(e) ]));
@@ -1438,7 +1451,7 @@ var Replica = class {
       return void this.entries.delete(at);
 
      case "lock":
-      return this.mr(at, e);
+      return this.gr(at, e);
 
      case "session":
       return this.Z.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
@@ -1447,14 +1460,14 @@ var Replica = class {
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  pr(at, e) {
+  yr(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
   Tt(topic) {
     return this.Z.get(topic) ?? none;
   }
-  mr(at, e) {
+  gr(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -1476,7 +1489,7 @@ var Assigned = class {
   Et() {
     this.Es = copy(this.value);
   }
-  Rt() {
+  _t() {
     this.value = copy(this.Es), this.A = this.$ = 0;
   }
   W() {
@@ -1491,12 +1504,12 @@ var inexactError = () => badRequest("a number with more digits than JavaScript c
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.h = base, this.Ms = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.Rs = /* @__PURE__ */ new Set, this.xe = /* @__PURE__ */ new Map, this._s = /* @__PURE__ */ new Map, 
-    this.zn = !1;
+    this.c = base, this.Ms = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this._s = /* @__PURE__ */ new Set, this.xe = /* @__PURE__ */ new Map, this.Rs = /* @__PURE__ */ new Map, 
+    this.Jn = !1;
   }
-  get _t() {
-    if (this.Oe) return this.Oe._t;
+  get Rt() {
+    if (this.Oe) return this.Oe.Rt;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.l.get(k),
       set: (_, k, v) => lent.l.set(k, v),
@@ -1515,17 +1528,17 @@ var Draft = class _Draft {
       }
     });
     const lent = {
-      _t: proxy,
+      Rt: proxy,
       l: this
     };
     return this.Oe = lent, proxy;
   }
   get(k, onlyOwn) {
     if (this.r.has(k)) return this.r.get(k)?.value;
-    if (!has(this.h, k)) return this.Rs.add(k), onlyOwn ? void 0 : Object.prototype[k];
-    const v = this.h[k];
-    return isObject(v) ? getOrMake(this.xe, k, () => new _Draft(v, this.Ms))._t : (checkRead(this.h, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this._s, k, () => new Assigned(v, k)).value : v);
+    if (!has(this.c, k)) return this._s.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    const v = this.c[k];
+    return isObject(v) ? getOrMake(this.xe, k, () => new _Draft(v, this.Ms)).Rt : (checkRead(this.c, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.Rs, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
@@ -1533,27 +1546,27 @@ var Draft = class _Draft {
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.Ms?.(), has(this.h, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
-    this.Rs.add(k))), !0;
+    return "symbol" == typeof k || (this.Ms?.(), has(this.c, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
+    this._s.add(k))), !0;
   }
   keys() {
-    return this.zn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
+    return this.Jn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
   }
   $s() {
     const all = new Map([ ...this.r ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this._s) all.has(k) || equal(value, this.h[k]) || all.set(k, value);
+    for (const [k, {value}] of this.Rs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
   get As() {
-    return [ ...this.xe.values(), ...this._s.values(), ...this.r.values() ];
+    return [ ...this.xe.values(), ...this.Rs.values(), ...this.r.values() ];
   }
   Et() {
-    this.Bn = new Map(this.r);
+    this.zn = new Map(this.r);
     for (const part of this.As) part?.Et();
   }
-  Rt() {
-    this.r = new Map(this.Bn);
-    for (const part of this.As) part?.Rt();
+  _t() {
+    this.r = new Map(this.zn);
+    for (const part of this.As) part?._t();
   }
   W() {
     for (const part of this.As) part?.W();
@@ -1563,15 +1576,15 @@ var Draft = class _Draft {
     return this.$s().size > 0 || [ ...this.xe ].some(([k, d]) => !this.r.has(k) && d.E);
   }
   value() {
-    if (!this.E) return this.h;
+    if (!this.E) return this.c;
     const result = {
-      ...this.h
+      ...this.c
     };
     for (const [k, d] of this.xe) put(result, k, d.value());
     for (const [k, v] of this.$s()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Jn(patch, path, tested = !1, isReplaced = !1) {
+  Un(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
       tested || (isInexact(value) ? patch.Qe = !0 : patch.tests.push({
         op: "test",
@@ -1581,16 +1594,16 @@ var Draft = class _Draft {
     };
     const changes = isReplaced ? [] : [ ...this.$s() ];
     const used = [ ...this.read, ...this.xe.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this.Rs ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.zn || missing.length > patch.Un || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Qe = !0, 
+    const missing = [ ...this._s ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Jn || missing.length > patch.Hn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Qe = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Un--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Hn--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
-    for (const k of this.read) test(pointer(path, k), unround(this.h, k));
-    for (const [k, d] of this.xe) d.Jn(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
-    for (const [k, value] of changes) patch.Hn.push({
+    for (const k of this.read) test(pointer(path, k), unround(this.c, k));
+    for (const [k, d] of this.xe) d.Un(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
+    for (const [k, value] of changes) patch.Gn.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1612,33 +1625,33 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
     this.u = place, this.entry = entry, this.qt = fallback, this.B = tx, this.options = {}, 
-    this.read = !1, this.Mt = !1, this.Xe = !1, this.$t = !1, this.Gn = !1, this.de = [], 
+    this.read = !1, this.Mt = !1, this.Xe = !1, this.$t = !1, this.Qn = !1, this.de = [], 
     this.Ye = 0, this.Se = !1, this.At = !1;
   }
-  yr() {
+  vr() {
     const {entry, l: draft, value, r: written, Pe: writtenBefore, options, fence} = this;
     const {ee: predicted, Ye: computations, Se: expectsRefusal} = this;
     return draft?.Et(), value?.Et(), () => {
       this.entry = entry, this.l ?? (this.l = draft), this.value = value, this.r = written, 
       this.Pe = writtenBefore, this.options = options, this.ee = predicted, this.Ye = computations, 
-      this.Se = expectsRefusal, this.fence = fence, this.de = [], value?.Rt(), this.l?.Rt(), 
+      this.Se = expectsRefusal, this.fence = fence, this.de = [], value?._t(), this.l?._t(), 
       this.l?.W();
     };
   }
   get qs() {
     return this.entry ? this.entry.value : this.qt;
   }
-  Xn(own) {
+  Yn(own) {
     const op = {
       initial: initialFor(own, this.qt),
       ...own,
       ...this.u,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.qs), 1 === this.de.push(op) && (this.Qn = this.Ls()), 
+    return "remove" === own.do && checkRemoval(own, this.qs), 1 === this.de.push(op) && (this.Xn = this.Ls()), 
     this.Ye++, op;
   }
-  get gr() {
+  get br() {
     return this.Ye && this.Ye * byteLength(JSON.stringify([ this.P() ]));
   }
   Ks() {
@@ -1657,12 +1670,12 @@ var KeyDraft = class {
       const beforeWrite = () => {
         refuseLate(), this.Ks();
       };
-      if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite)))._t;
+      if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite))).Rt;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.u.key)));
     }
     return this.value?.value;
   }
-  vr() {
+  wr() {
     return this.te(), this.entry && !this.r && (this.$t = !0), this.exists;
   }
   set(value, options) {
@@ -1682,7 +1695,7 @@ var KeyDraft = class {
   }
   W(hasOperations) {
     this.At || (this.At = hasOperations && !this.entry && "set" === this.Pe), this.Pe = this.r, 
-    this.de.length && !equal(this.Qn, this.Ls()) && this.Ks(), this.l?.W(), this.value?.W(), 
+    this.de.length && !equal(this.Xn, this.Ls()) && this.Ks(), this.l?.W(), this.value?.W(), 
     this.de.length && (this.ee = {
       value: this.P()
     }), this.de = [];
@@ -1694,15 +1707,15 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get br() {
+  get kr() {
     if ("set" === this.r) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
   Ws(peer, self = peer) {
-    this.te(), this.read = this.Gn = !0;
+    this.te(), this.read = this.Qn = !0;
     const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get Yn() {
+  get Zn() {
     return !this.r && (this.l ? this.l.E : !!this.value && !equal(this.value.value, this.qs));
   }
   P() {
@@ -1715,17 +1728,17 @@ var KeyDraft = class {
   }
   Ls() {
     if (this.l && !this.r) return this.l.value();
-    const value = this.r || this.Yn ? this.value?.value : this.entry?.value;
+    const value = this.r || this.Zn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  wr(ifs) {
+  Or(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.Mt || this.Gn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.Mt || this.Qn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
   je(ifs, then, peeks, absentLeft) {
-    const {entry, l: draft, options, fence, r: written, Yn: changedInPlace} = this;
+    const {entry, l: draft, options, fence, r: written, Zn: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.wr(ifs) ? {
+    const unchanged = entry ? this.Or(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1734,11 +1747,11 @@ var KeyDraft = class {
     };
     const patch = {
       tests: [],
-      Hn: [],
+      Gn: [],
       Qe: this.read || this.Xe || !(!written || !draft),
-      Un: absentLeft
+      Hn: absentLeft
     };
-    if (draft?.Jn(patch, "", patch.Qe), this.Mt && ifs.push({
+    if (draft?.Un(patch, "", patch.Qe), this.Mt && ifs.push({
       ...this.u,
       ...unchanged
     }), !written && !changedInPlace) {
@@ -1769,7 +1782,7 @@ var KeyDraft = class {
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Hn ],
+      ops: [ ...patch.tests, ...patch.Gn ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1799,34 +1812,34 @@ var placeId = p => `${p.store}\0${p.key}`;
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.h = base, this.Ce = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
+    this.c = base, this.Ce = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
     this.F = [], this.Lt = /* @__PURE__ */ new Map, this.Te = /* @__PURE__ */ new Map, 
-    this.$ = /* @__PURE__ */ new Map, this.Is = [], this.Zn = 0, this.kr = /* @__PURE__ */ new Map, 
-    this.ei = !1, this.Fs = 0;
+    this.$ = /* @__PURE__ */ new Map, this.Is = [], this.ei = 0, this.xr = /* @__PURE__ */ new Map, 
+    this.ti = !1, this.Fs = 0;
   }
   key(at, fence) {
     const id = placeId(at);
     const isNew = !this.I.has(id);
     isNew && this.$.set(id, this.Kt(at)), this.I.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.D(at), this.h.Wt(at), this));
-    return isNew && this.Is.push(k.yr()), k.fence = fence ?? k.fence, k;
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.D(at), this.c.Wt(at), this));
+    return isNew && this.Is.push(k.vr()), k.fence = fence ?? k.fence, k;
   }
   Kt(at) {
     const id = placeId(at);
-    return this.I.has(id) ? this.$.get(id) : this.ti(at);
+    return this.I.has(id) ? this.$.get(id) : this.si(at);
   }
-  ti(at) {
+  si(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.P() : this.h.D(at)?.value;
+    return key ? key.P() : this.c.D(at)?.value;
   }
   Ds(at) {
     const key = this.key(at);
     return key.te(), key.Xe = this.Ce = !0, freeze(this.Kt(at));
   }
-  Or(at) {
+  Sr(at) {
     this.Ce = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.te();
-    const entries = this.h.It(at);
+    const entries = this.c.It(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
     this.Lt.set(placeId(at), {
       store: at.store,
@@ -1838,7 +1851,7 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.h.It(at)) this.key({
+    for (const {key} of this.c.It(at)) this.key({
       store: store2,
       key
     });
@@ -1854,12 +1867,12 @@ var _Transaction = class _Transaction {
   Ns(call) {
     this.I.clear(), this.$.clear(), this.Is = [], this.Ce = !1;
     const cleared = new Map(this.Te);
-    const length = this.Zn = this.F.length;
+    const length = this.ei = this.F.length;
     _Transaction.C = !0;
     try {
       const result = call(this);
       for (const id of this.I) this.keys.get(id).W(this.F.length > length);
-      return this.xr(), result;
+      return this.Pr(), result;
     } catch (e) {
       for (const undo of this.Is) undo();
       throw this.F.length = length, this.Te = cleared, e;
@@ -1867,10 +1880,10 @@ var _Transaction = class _Transaction {
       _Transaction.C = !1;
     }
   }
-  xr() {
-    const {kr: created} = this;
+  Pr() {
+    const {xr: created} = this;
     const keys = [ ...this.I ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
-    this.ei || (this.ei = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
+    this.ti || (this.ti = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
     for (const {u: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
@@ -1879,14 +1892,14 @@ var _Transaction = class _Transaction {
   get Vs() {
     return this.Lt.size + this.Te.size;
   }
-  get Sr() {
+  get Cr() {
     return [ ...this.keys.values() ].some(k => k.At);
   }
-  get Pr() {
-    return this.F.length === this.Zn && [ ...this.I ].every(id => equal(this.$.get(id), this.keys.get(id).P()));
+  get jr() {
+    return this.F.length === this.ei && [ ...this.I ].every(id => equal(this.$.get(id), this.keys.get(id).P()));
   }
-  Cr() {
-    const {h: base, keys} = this;
+  Tr() {
+    const {c: base, keys} = this;
     return {
       Wt: at => base.Wt(at),
       z: base.z,
@@ -1907,11 +1920,11 @@ var _Transaction = class _Transaction {
   get size() {
     return this.keys.size + this.F.length + this.Vs;
   }
-  get si() {
-    return this.h.z?.includes("sums_only");
+  get ni() {
+    return this.c.z?.includes("sums_only");
   }
-  get jr() {
-    return (this.si ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.gr, 0);
+  get Er() {
+    return (this.ni ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.br, 0);
   }
   je() {
     const ifs = [ ...this.Lt.values() ];
@@ -1921,7 +1934,7 @@ var _Transaction = class _Transaction {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
       const [ownIfs, ownPeeks] = isUnder(this.Lt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.je(ownIfs, ops, ownPeeks, this.h.z?.includes("absent_fields") ? 100 : 0);
+      k.je(ownIfs, ops, ownPeeks, this.c.z?.includes("absent_fields") ? 100 : 0);
       for (const op of ops) isUnder(this.Te) && (op.if && ownIfs.push({
         ...k.u,
         ...op.if
@@ -1933,7 +1946,7 @@ var _Transaction = class _Transaction {
         if: ifs
       },
       then,
-      ...this.si && {
+      ...this.ni && {
         sums_only: !0
       }
     };
@@ -1946,16 +1959,16 @@ var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.ni = 0;
+    this.refs = /* @__PURE__ */ new Map, this.ii = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.ni) {
+    if (refs.size > this.ii) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.ni = 2 * refs.size;
+      this.ii = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -1965,18 +1978,18 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.ii = !1;
+    super(...arguments), this.ri = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.ii = !0, super.then(ok, failed2);
+    return this.ri = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.ii || report(e));
+      setTimeout(() => answer.ri || report(e));
     }), answer;
   }
 };
@@ -1989,31 +2002,31 @@ var contentionError = () => new ConclaveError("conflict", "others keep changing 
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({ai: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({hi: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this._ = link, this.d = [], this.Ee = [], this.Re = !1, this.ue = !1, 
+    this.c = base, this.R = link, this.d = [], this.Ee = [], this._e = !1, this.ue = !1, 
     this.q = {
       N: 0
-    }, this.Js = 0, this.it = 0, this.hi = [], this.Vt = 0, this.ci = /* @__PURE__ */ new Set, 
+    }, this.Js = 0, this.it = 0, this.ci = [], this.Vt = 0, this.li = /* @__PURE__ */ new Set, 
     this.zs = call => {
-      const tx = new Transaction(this.h);
+      const tx = new Transaction(this.c);
       this.i(tx, call);
       const body = tx.je();
       const isTest = step => /^(test|absent)$/.test(step.op);
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get li() {
+  get di() {
     return this.ue;
   }
   get re() {
     return this.ue || this.d.length > 0;
   }
-  get c() {
+  get a() {
     return this.Ee.flatMap(f => f.y);
   }
   Us(place) {
@@ -2034,7 +2047,7 @@ var Writer = class {
         Ns: run,
         Bt: this.Bt,
         et: 0,
-        ri: hasDefault ? this.Js + 1e4 : void 0,
+        oi: hasDefault ? this.Js + 1e4 : void 0,
         optimistic,
         J: !1,
         w: performance.now() + deadline,
@@ -2044,21 +2057,21 @@ var Writer = class {
       deadline < 2 ** 31 && (call.b = setTimeout(() => this.Hs(), deadline)), this.re || (this.it = 0, 
       this.nt = void 0), this.d.push(call), call.pe || this.Gs(1), optimistic && this.Qs(call), 
       call.J || this.fe();
-    }, e => this._.k(e));
+    }, e => this.R.k(e));
   }
   Gs(change) {
-    this.Vt += change, this._.$r?.();
+    this.Vt += change, this.R.qr?.();
   }
   i(tx, call) {
     this.C = tx;
     const run = part => tx.Ns(() => {
       const result = part(tx);
-      if (call.di?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.ui?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
       return run(() => {
-        for (const {Me: loss} of call.R ?? []) if (loss) throw loss;
+        for (const {Me: loss} of call._ ?? []) if (loss) throw loss;
         call.rs?.(tx);
       }), {
         P: run(call.Ns)
@@ -2077,43 +2090,43 @@ var Writer = class {
     call.optimistic = !1, (!tx.Ce || e instanceof ConclaveError && "bad_request" === e.code) && this.U([ call ], e);
   }
   Qs(call) {
-    this.tt(this.p, call, this.i(this.p, call)), call.se || this._.E(this.p.I);
+    this.tt(this.p, call, this.i(this.p, call)), call.se || this.R.E(this.p.I);
   }
   Xs() {
     const before2 = this.p;
-    const tx = new Transaction(this.h);
-    for (const call of this.c) call.optimistic && this.i(tx, call);
+    const tx = new Transaction(this.c);
+    for (const call of this.a) call.optimistic && this.i(tx, call);
     for (const call of this.d) call.optimistic && this.tt(tx, call, this.i(tx, call));
-    this.p = tx, this._.E(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    this.p = tx, this.R.E(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   fe() {
-    const isReady = this._.Ys();
-    if (isReady || (this.nt = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.rt(this.Re)) : void (this.ue || this._e || (this.ue = !0, 
+    const isReady = this.R.Ys();
+    if (isReady || (this.nt = void 0), isReady && this.d.length) return this._e ? queueMicrotask(() => this.rt(this._e)) : void (this.ue || this.Re || (this.ue = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.Ar || this.q.st && this.Se(call);
+      const isWary = call => call?.Lr || this.q.st && this.Se(call);
       for (;this.Ee.length < 32 && isWary(this.d[0]); ) this.Zs(!0);
       this.Ee.length || this.Zs();
     })));
   }
   Se(call) {
-    const tx = new Transaction(this.h);
+    const tx = new Transaction(this.c);
     return !(!call || this.i(tx, call).se) && [ ...tx.keys.values() ].some(k => k.Se);
   }
   rt(on) {
-    for (this.Re = on; on && this._.Ys() && this.d.length; ) this.Zs();
+    for (this._e = on; on && this.R.Ys() && this.d.length; ) this.Zs();
     this.zt(), this.fe();
   }
   async Zs(expectsRefusal) {
     const {Ee: flights, q: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.st), {
-      h: !expectsRefusal && flights[flights.length - 1]?.B.Cr() || this.h,
-      Er: !flights.length,
-      Rr: pace.N > 0,
-      Ne: this.Re ? void 0 : this._.Ne?.(),
+      c: !expectsRefusal && flights[flights.length - 1]?.B.Tr() || this.c,
+      Rr: !flights.length,
+      Mr: pace.N > 0,
+      Ne: this._e ? void 0 : this.R.Ne?.(),
       i: (tx, call) => this.i(tx, call),
       tt: (tx, call, run) => this.tt(tx, call, run),
       Bs: () => this.Bs(),
-      _r: () => {
+      $r: () => {
         this.it++;
       }
     });
@@ -2124,27 +2137,27 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.en = !0, flights.every(f => f.en) && this.qr();
+    flight.en = !0, flights.every(f => f.en) && this.Kr();
   }
   Bs() {
     const {it: splits, d: unsent} = this;
     const hasTime = call => call.w > performance.now() + 5e3;
-    const isEndless = !unsent[0].b && !this.Re;
-    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.ci ].every(writer => writer.d.every(hasTime)))();
+    const isEndless = !unsent[0].b && !this._e;
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.li ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
     const {y: calls, B: tx, Ft: uses, results} = flight;
     const body = tx.je();
-    const guards = calls[0]?.R;
+    const guards = calls[0]?._;
     const hasRead = body.if;
-    if (flight.ai = body.then, calls.every(c => c.J) || !(body.then.length || hasRead || guards)) return;
+    if (flight.hi = body.then, calls.every(c => c.J) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    return this._.send({
+    return this.R.send({
       do: "txn",
       ...body
     }).then(answer => {
@@ -2153,10 +2166,10 @@ var Writer = class {
         const result = c.me && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.Fs && !calls[0].se && this._.k(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+      tx.Fs && !calls[0].se && this.R.k(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
-  qr() {
+  Kr() {
     const flights = this.Ee.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
@@ -2174,7 +2187,7 @@ var Writer = class {
     }
     this.ue = !1;
     const wentAsShown = flights.every(f => !f.error && f.y.every(c => c.optimistic));
-    this._.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.ui) && this.Hs(), 
+    this.R.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.fi) && this.Hs(), 
     this.fe(), this.zt();
   }
   Fe(flight, e, later) {
@@ -2185,19 +2198,19 @@ var Writer = class {
     }, e, this.q, this.Js);
     const {Nt: repeated, cause} = verdict;
     this.q = verdict.q, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.di = later.concat(c.di ?? []);
+    for (const c of repeated) c.ui = later.concat(c.ui ?? []);
     for (const [calls, error] of verdict.M) this.U(calls, error);
-    flight.fi && this.U(repeated, flight.fi);
-    for (const c of verdict.oi ?? []) c.Tr = !0;
-    for (const c of verdict.Mr ?? []) c.Ar = !0;
+    flight.pi && this.U(repeated, flight.pi);
+    for (const c of verdict.ai ?? []) c._r = !0;
+    for (const c of verdict.Ar ?? []) c.Lr = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.et++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.ui = !0;
-    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Lr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    if (cause && "retry" !== cause) for (const c of this.d) c.fi = !0;
+    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Wr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  Lr(wait) {
+  Wr(wait) {
     const {N: retries} = this.q;
-    !wait && retries <= 3 || (clearTimeout(this._e), this._e = setTimeout(() => {
-      this._e = void 0, this.fe();
+    !wait && retries <= 3 || (clearTimeout(this.Re), this.Re = setTimeout(() => {
+      this.Re = void 0, this.fe();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
   W(call, how) {
@@ -2209,11 +2222,11 @@ var Writer = class {
   }
   Hs() {
     const due = c => performance.now() + 5 >= c.w;
-    const isHealthy = this._.Ys();
-    const advise2 = e => this._.Kr?.(e) ?? e;
-    this.U(this.c.filter(due).filter(c => {
+    const isHealthy = this.R.Ys();
+    const advise2 = e => this.R.Ir?.(e) ?? e;
+    this.U(this.a.filter(due).filter(c => {
       const left = c.w + 2e3 - performance.now();
-      return !(!c.J && c.ui && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Hs(), left), 
+      return !(!c.J && c.fi && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Hs(), left), 
       1));
     }), advise2(new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")));
     const waiting = this.d.filter(due);
@@ -2221,23 +2234,23 @@ var Writer = class {
     this.U(waiting, advise2(notApplied())), this.Xs());
   }
   f(e, matches2) {
-    for (const flight of this.Ee) flight.fi = e;
+    for (const flight of this.Ee) flight.pi = e;
     this.tn(e, matches2);
   }
   tn(e, matches2 = () => !0) {
     this.U(this.d.filter(matches2), e), this.Xs();
   }
   end(e) {
-    this.T = e, clearTimeout(this._e), this._e = void 0, this.U(this.c, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.T = e, clearTimeout(this.Re), this.Re = void 0, this.U(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
     this.tn(e);
   }
-  Wr() {
+  Fr() {
     return new Promise(done => {
-      this.hi.push(done), this.zt();
+      this.ci.push(done), this.zt();
     });
   }
   zt() {
-    !this.Re && this.ue || this.d.length || this.hi.splice(0).forEach(done => done());
+    !this._e && this.ue || this.d.length || this.ci.splice(0).forEach(done => done());
   }
 };
 
@@ -2245,10 +2258,10 @@ var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
     super(), this.watch = watch, this.Wt = defaultAt, this.defaultDeadline = defaultDeadline, 
     this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.nn = new WeakCache, 
-    this.versions = /* @__PURE__ */ new Map, this.pi = new WeakCache, this.mi = /* @__PURE__ */ new WeakSet, 
-    this.yi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
-    this.node = "", this.z = [], this.Ir = /* @__PURE__ */ new Set, this.Ht = 0, this.p = /* @__PURE__ */ new Map, 
-    this.ot = /* @__PURE__ */ new Map, this.vi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
+    this.versions = /* @__PURE__ */ new Map, this.mi = new WeakCache, this.yi = /* @__PURE__ */ new WeakSet, 
+    this.gi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
+    this.node = "", this.z = [], this.Dr = /* @__PURE__ */ new Set, this.Ht = 0, this.p = /* @__PURE__ */ new Map, 
+    this.ot = /* @__PURE__ */ new Map, this.bi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
     this.ct = {}, this.n = new Writer(this, {
       Ne: () => this.t.O.Ne(),
       send: async body => {
@@ -2272,10 +2285,10 @@ var Core = class extends Emitter {
         }
       },
       Ys: () => "connected" === this.t?.status && this.ie && !this.rn,
-      Kr: e => advise(e, this.t.options),
+      Ir: e => advise(e, this.t.options),
       k: e => this.k(e),
-      $r: () => queueMicrotask(() => {
-        this.Ut !== this.n.Vt > 0 && (this.Ut = !this.Ut, this.a("saving", this.Ut));
+      qr: () => queueMicrotask(() => {
+        this.Ut !== this.n.Vt > 0 && (this.Ut = !this.Ut, this.h("saving", this.Ut));
       }),
       E: places => this.update(() => {
         for (const p of places) this.Qs(p);
@@ -2283,9 +2296,9 @@ var Core = class extends Emitter {
       en: keepsShown => this.update(() => {
         this.Gt = !1;
         const ignoresOwn = keepsShown && !!this.self && !this.watch.an;
-        this.bi(!ignoresOwn, ignoresOwn);
+        this.wi(!ignoresOwn, ignoresOwn);
       })
-    }), this.t = new Connection(options, this), this.g = new Lease(this.t, () => this.a("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
+    }), this.t = new Connection(options, this), this.g = new Lease(this.t, () => this.h("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
   }
   D(at) {
     return this.s.entries.get(placeId(at));
@@ -2296,7 +2309,7 @@ var Core = class extends Emitter {
   value(place) {
     return this.p.has(place) ? this.p.get(place) : this.s.entries.get(place)?.value;
   }
-  wi(peer) {
+  ki(peer) {
     const self = this.s.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
@@ -2307,22 +2320,22 @@ var Core = class extends Emitter {
   }
   hn(place) {
     this.ot.has(place) || this.ot.set(place, [ this.value(place), this.s.entries.get(place) ]), 
-    this.ki(place);
+    this.Oi(place);
   }
-  ki(place) {
+  Oi(place) {
     const store2 = storeOf(place);
     this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
-    for (const length of this.yi) this.mi.delete(this.pi.get(place.slice(0, length)));
+    for (const length of this.gi) this.yi.delete(this.mi.get(place.slice(0, length)));
   }
   update(change) {
-    this.vi++;
+    this.bi++;
     try {
       change();
     } finally {
-      --this.vi || this.Fr();
+      --this.bi || this.Nr();
     }
   }
-  Fr() {
+  Nr() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
     for (const [place, [old, entry]] of this.ot) {
@@ -2330,18 +2343,18 @@ var Core = class extends Emitter {
       const value = reuse(old, fresh);
       value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.s.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.s.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.ki(place);
+      this.Oi(place);
     }
     const touched = [ ...this.ot.keys() ];
     this.ot.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of touched) this.nn.get(p)?.Xt();
-    for (const p of changed) this.a(`key ${p}`);
-    for (const p of touched) this.a(`entry ${p}`);
-    for (const s of stores) this.a(`store ${s}`);
-    for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
+    for (const p of changed) this.h(`key ${p}`);
+    for (const p of touched) this.h(`entry ${p}`);
+    for (const s of stores) this.h(`store ${s}`);
+    for (const s of rewritten) stores.has(s) || this.h(`metadata ${s}`);
   }
-  Oi(what) {
+  xi(what) {
     if ("connected" !== this.t.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
@@ -2354,45 +2367,45 @@ var Core = class extends Emitter {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   k(e) {
-    this.we.has("error") ? this.a("error", e) : console.error(e);
+    this.we.has("error") ? this.h("error", e) : console.error(e);
   }
   rev() {
     return !this.ie || this.self && !this.t.resume?.peer ? void 0 : this.on;
   }
-  rr(ok, anew) {
+  ar(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.gi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
+    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.vi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
     this.Ht++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.k(this.Yt("kept_messages")), 
     ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.k(this.Yt("lasting, grace and linger")), 
-    anew && before2 && (this.ct.newPeer = !0, this.Dr(before2), this.a("locks lost")), 
-    !before2 && ok.peer || !this.ct.newSession || this.n.f(sessionEnded, c => c.ri), 
+    anew && before2 && (this.ct.newPeer = !0, this.Vr(before2), this.h("locks lost")), 
+    !before2 && ok.peer || !this.ct.newSession || this.n.f(sessionEnded, c => c.oi), 
     ok.stream_resumed || (this.ie = !1, this.ht.push({
       reset: "reconnected"
-    })), this.Gt = this.n.li, this.g.ds(this.t.Je, ok.grace_ms), this.xi(ok.rights);
+    })), this.Gt = this.n.di, this.g.ds(this.t.Je, ok.grace_ms), this.Si(ok.rights);
   }
-  Dr(before2) {
+  Vr(before2) {
     const {peers} = this.s;
     const old = peers.get(before2);
     old && this.self && (this.sn = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
       peer: this.self,
       state: "attached"
-    }), this.a("peers"));
+    }), this.h("peers"));
   }
-  xi(rights) {
-    this.rights = rights, this.a("rights");
+  Si(rights) {
+    this.rights = rights, this.h("rights");
   }
   Os() {
     this.g.Os();
   }
-  or(e) {
+  hr(e) {
     this.ct.newSession = !0, this.g.end(), this.n.f(e), this.ie = !1, this.ht = [], 
     this.Gt = !1;
   }
-  ir(e) {
+  or(e) {
     this.n.f(e);
   }
-  Si() {
+  Pi() {
     if (this.self) return;
     const {session} = this.s;
     const before2 = this.t.resume?.session;
@@ -2404,29 +2417,29 @@ var Core = class extends Emitter {
     "closed" !== status && this.t.resume?.peer ? "reconnecting" === status && this.g.us() : this.g.end("closed" === status), 
     "closed" === status && this.n.end(error ?? roomLeft);
     const detail = this.ct;
-    "connecting" !== status && (this.ct = {}), this.a("status", status, {
+    "connecting" !== status && (this.ct = {}), this.h("status", status, {
       ...detail,
       ...error && {
         error
       }
     }), this.n.fe();
   }
-  tr(frame) {
-    if (frame.rights) return this.xi(frame.rights);
-    if (frame.tally) return this.a("tally", frame);
+  nr(frame) {
+    if (frame.rights) return this.Si(frame.rights);
+    if (frame.tally) return this.h("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.k(new ConclaveError("forbidden", "peerCount needs the right peers")), 
-    this.peerCount = frame.peer_count, this.a("peers");
-    for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
+    this.peerCount = frame.peer_count, this.h("peers");
+    for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
     this.ht.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.on = frame.rev, 
-    frame.snapshot && (this.ie = !0)), this.update(() => this.bi()), frame.snapshot && this.ie && (this.a("complete"), 
+    frame.snapshot && (this.ie = !0)), this.update(() => this.wi()), frame.snapshot && this.ie && (this.h("complete"), 
     this.n.fe());
   }
-  Nr(frame) {
-    return !!this.n.li && (this.Gt || this.watch.an || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Br(frame) {
+    return !!this.n.di && (this.Gt || this.watch.an || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  bi(below, ignoresOwn) {
+  wi(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.ht[0]) && !this.Nr(frame); ) this.ht.shift(), below = this.js(frame, ignoresOwn) || below;
+    for (;(frame = this.ht[0]) && !this.Br(frame); ) this.ht.shift(), below = this.js(frame, ignoresOwn) || below;
     below && this.n.Xs();
   }
   js(frame, ignoresOwn) {
@@ -2438,8 +2451,8 @@ var Core = class extends Emitter {
         for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.hn(at);
         const own = this.s.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.s = next, 
-        this.sn = void 0, next.fr(this.gi), this.Ht++, this.Si(), this.a("replaced", frame.rev), 
-        this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
+        this.sn = void 0, next.mr(this.vi), this.Ht++, this.Pi(), this.h("replaced", frame.rev), 
+        this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
     }
@@ -2455,9 +2468,9 @@ var Core = class extends Emitter {
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && (this.Si(), 
-    this.a("session")), "peer" === e.type && this.a("peers", e.state), "lock" === e.type && this.a("locks", e), 
-    "message_deleted" !== e.type && this.a("event", e, entriesBefore[i]);
+    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.Pi(), 
+    this.h("session")), "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
+    "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
     return below;
   }
   message(m) {
@@ -2474,7 +2487,7 @@ var Core = class extends Emitter {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
     }
-    this.a(`message ${m.topic}`, m.data, from);
+    this.h(`message ${m.topic}`, m.data, from);
   }
 };
 
@@ -2491,35 +2504,35 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.Ae = /* @__PURE__ */ new Map, this.qe = /* @__PURE__ */ new Map, 
-    this.Pi = 0, this.cn = 0, core.o("locks lost", () => this.Ci(notInRoom)), core.o("freeze", () => {
-      this.Ae.size && (this.cn++, core.t.O.Hi(), core.t.be());
+    this.Ci = 0, this.cn = 0, core.o("locks lost", () => this.ji(notInRoom)), core.o("freeze", () => {
+      this.Ae.size && (this.cn++, core.t.O.Gi(), core.t.be());
     }), core.o("lease", () => {
       const {status} = core.t;
-      core.g.He && this.Ci("closed" === status || core.n.T ? notInRoom : unconfirmed);
+      core.g.He && this.ji("closed" === status || core.n.T ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
       const held = this.qe.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.ln(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this.Pi = rev;
-      for (const [place, held] of this.qe) this.ji(place, held) && held.ln(gone);
+      this.Ci = rev;
+      for (const [place, held] of this.qe) this.Ti(place, held) && held.ln(gone);
       for (const place of core.s.locks.keys()) this.dn(place);
     }), core.o("locks", e => e && this.dn(placeId(e)));
   }
-  Ti(place, fence) {
+  Ei(place, fence) {
     return !!this.e.s.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  ji(place, grant) {
-    return grant.Vr && grant.fence <= this.Pi && !this.Ti(place, grant.fence);
+  Ti(place, grant) {
+    return grant.zr && grant.fence <= this.Ci && !this.Ei(place, grant.fence);
   }
-  Ci(why) {
+  ji(why) {
     for (const h of this.qe.values()) h.ln(why);
   }
   dn(place) {
     const {s: replica, self} = this.e;
     const stray = !this.Ae.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Ei(place, this.release(place, stray.fence));
+    stray && this._i(place, this.release(place, stray.fence));
   }
-  async Ei(place, turn) {
+  async _i(place, turn) {
     this.Ae.set(place, turn), await turn, this.Ae.get(place) === turn && this.Ae.delete(place);
   }
   release(place, fence, wasLost) {
@@ -2544,7 +2557,7 @@ var Locks = class {
     const before2 = this.Ae.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Ei(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this._i(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2560,7 +2573,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.De(() => queued && this.Br(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.De(() => queued && this.Jr(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.re && !signal?.aborted) {
@@ -2573,7 +2586,7 @@ var Locks = class {
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.s && this.ji(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.s && this.Ti(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.s;
         const askedAt = now();
@@ -2591,13 +2604,13 @@ var Locks = class {
     }
     return this.Ct(at, grant, stop, work, release, lends);
   }
-  Br(at) {
+  Jr(at) {
     this.qe.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {t: connection, g: lease} = this.e;
     const options = {
-      jn: !0,
+      Tn: !0,
       Le: {
         signal,
         error: timeout
@@ -2633,8 +2646,8 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Ps) || !this.Ti(placeId(at), fence);
-    for (;unsure || !lease.lr(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Ps) || !this.Ei(placeId(at), fence);
+    for (;unsure || !lease.ur(sentAt); ) {
       if (signal.aborted) throw timeout;
       if (sentAt = now(), !await lease.We({
         do: "validate",
@@ -2645,7 +2658,7 @@ var Locks = class {
     }
     return lease.jt(sentAt), {
       fence,
-      Vr: visible
+      zr: visible
     };
   }
   async Ct(at, grant, stop, work, endTurn, lends) {
@@ -2675,7 +2688,7 @@ var Locks = class {
         ...at,
         fence
       },
-      ur: () => lose(gone)
+      pr: () => lose(gone)
     }), core.g.He && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
@@ -2686,7 +2699,7 @@ var Locks = class {
     } catch (e) {
       throw !lends && guard.Me || e;
     } finally {
-      guard.zr = !0, core.ne.delete(place), await core.Oi(release().then(endTurn));
+      guard.Ur = !0, core.ne.delete(place), await core.xi(release().then(endTurn));
     }
     if (!lends && guard.Me) throw guard.Me;
     return result;
@@ -2719,10 +2732,10 @@ var Presence = class {
     return this.list ?? (this.list = this.p());
   }
   p() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.wi(this.e.s.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.ki(this.e.s.peers.get(peer))));
   }
   E() {
-    this.list = void 0, this.e.a("presence");
+    this.list = void 0, this.e.h("presence");
   }
   set(value) {
     const own = copy(value, "presence");
@@ -2770,7 +2783,7 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.i = attempt, this.un = free, this.Mi = !1, this.Xt = () => {
+    this.e = core, this.at = at, this.i = attempt, this.un = free, this.$i = !1, this.Xt = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
@@ -2780,10 +2793,10 @@ var Claim = class {
           ...at
         },
         Ge: () => this.Ge,
-        Xr: this
+        Zr: this
       }) : core.g.f(name);
     }, this.getState = () => {
-      const holder = this.$i(this.e.D(this.at));
+      const holder = this.Ai(this.e.D(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
       const now2 = mine && (this.e.g.He || this.Ge <= 0) ? free : {
         mine,
@@ -2800,8 +2813,8 @@ var Claim = class {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Ws(self.peer);
-        const holder = this.$i(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.c || this.pn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
+        const holder = this.Ai(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.pn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2824,7 +2837,7 @@ var Claim = class {
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Hr(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Qr(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.o(topic, tell));
@@ -2834,7 +2847,7 @@ var Claim = class {
     }, queueMicrotask(this.Xt);
   }
   get Ge() {
-    const {c: sent} = this;
+    const {a: sent} = this;
     const unanswered = sent ? sent.S + .999 * (sent.es - sent.S) - now() : 1 / 0;
     return Math.min(this.fn, unanswered);
   }
@@ -2846,9 +2859,9 @@ var Claim = class {
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
-    const {e: core, c: sent} = this;
+    const {e: core, a: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.D(this.at) ?? {};
-    sent && sent.Jr !== rev && (this.c = void 0, expiry && expiry !== this.dt?.Ze && by?.peer === core.self && (this.dt = {
+    sent && sent.Hr !== rev && (this.a = void 0, expiry && expiry !== this.dt?.Ze && by?.peer === core.self && (this.dt = {
       Ze: expiry,
       w: sent.S + .999 * (Date.parse(expiry) - Date.parse(at)),
       es: sent.es
@@ -2857,12 +2870,12 @@ var Claim = class {
   get pn() {
     return this.fn < this.e.t.G + 250;
   }
-  get Ur() {
+  get Gr() {
     const {dt: counted} = this;
     return counted && counted.Ze === this.e.D(this.at)?.expires_at ? counted.es - now() : this.fn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.br ?? (key.exists && !this.pn ? this.Ur : 1 / 0);
+    const kept = key.kr ?? (key.exists && !this.pn ? this.Gr : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2877,9 +2890,9 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Hr() {
-    if (this.Mi || !this.self) return;
-    this.Mi = !0;
+  Qr() {
+    if (this.$i || !this.self) return;
+    this.$i = !0;
     const {mine, holder} = this;
     !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Ws(holder.peer, this.e.self) && !this.pn && this.bind(key, key.P()));
   }
@@ -2888,8 +2901,8 @@ var Claim = class {
     const fence = core.ne.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
-      key.entry === core.D(at) && (this.c = sent = {
-        Jr: key.entry?.rev,
+      key.entry === core.D(at) && (this.a = sent = {
+        Hr: key.entry?.rev,
         S: now(),
         es: now() + ttl
       }, queueMicrotask(this.Xt));
@@ -2897,14 +2910,14 @@ var Claim = class {
     return this.i(() => core.n.call(tx => attempt(tx.key(at, fence)), {
       optimistic: !1
     }).catch(e => {
-      throw this.c === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.c = void 0, 
-      this.Xt(), core.a("lease")), e;
+      throw this.a === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.a = void 0, 
+      this.Xt(), core.h("lease")), e;
     }));
   }
   get self() {
     return this.e.s.peers.get(this.e.self ?? "");
   }
-  $i(entry) {
+  Ai(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2962,11 +2975,11 @@ var Watch = class {
   ts(topic) {
     if (!matches(this.$e.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Ai() {
+  qi() {
     if (this.$e.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Gr() {
-    this.Ai(), this.ts("~presence");
+  Xr() {
+    this.qi(), this.ts("~presence");
   }
 };
 
@@ -2975,7 +2988,7 @@ var DELETE = Symbol.for("conclave.delete");
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.e = core, this.locks = locks, this.m = storeName, this.defaults = defaults, 
-    this.R = guards;
+    this._ = guards;
   }
   at(key) {
     return this.e.watch.yn(placeOf(this.m, key));
@@ -3013,7 +3026,7 @@ var Store = class _Store {
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Li(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Ki(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3029,14 +3042,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.C) return this.list(prefix).map(item2 => this.Li(item2, "value", item2.key));
-    const {pi: lists, mi: freshLists, yi: prefixLengths} = this.e;
+    if (this.e.n.C) return this.list(prefix).map(item2 => this.Ki(item2, "value", item2.key));
+    const {mi: lists, yi: freshLists, gi: prefixLengths} = this.e;
     const start = placeId({
       store: this.m,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.qi = !0, freshLists.has(old)) return old;
+    if (this.Li = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3052,7 +3065,7 @@ var Store = class _Store {
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Vn: byAge} = core.s;
+    const {entries, Bn: byAge} = core.s;
     const {C: running} = core.n;
     const start = placeId({
       store: store2,
@@ -3070,7 +3083,7 @@ var Store = class _Store {
       };
       const draft = running ? running.keys.get(place) : core.n.Us(place);
       const expires_at = draft ? draft.Ze(now() + core.t.ge) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.ti({
+      const pending = withOwnWrites ? running?.si({
         store: store2,
         key
       }) : running?.Kt({
@@ -3088,7 +3101,7 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Li(holder, field, key) {
+  Ki(holder, field, key) {
     const {n: writer} = this.e;
     const tx = writer.C;
     const at = {
@@ -3104,10 +3117,10 @@ var Store = class _Store {
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Ki(`key ${place}`, () => listener(this.get(key)));
+    return this.Wi(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Ki(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.qi && listener()) ];
+    const stops = [ this.Wi(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.Li && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -3117,7 +3130,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Ki(topic, listener) {
+  Wi(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3135,7 +3148,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.K(key, tx => options.absent && tx.vr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.K(key, tx => options.absent && tx.wr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
@@ -3175,7 +3188,7 @@ var Store = class _Store {
         while: void 0
       });
       const fence = this.ne().get(placeId(at));
-      const value = await this.ut(tx => tx.add(tx.key(at, fence).Xn(op)), options, {
+      const value = await this.ut(tx => tx.add(tx.key(at, fence).Yn(op)), options, {
         me: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
@@ -3198,13 +3211,13 @@ var Store = class _Store {
     };
     return this.e.n.call(run, how, {
       ...traits,
-      R: this.R,
+      _: this._,
       rs: precondition(options?.while, key => this.at(key), this.e)
     });
   }
   ne() {
     const fences = new Map(this.e.ne);
-    for (const {at, fence, Me: loss, zr: hasEnded} of this.R ?? []) {
+    for (const {at, fence, Me: loss, Ur: hasEnded} of this._ ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3226,7 +3239,7 @@ var Store = class _Store {
     });
   }
   claim(key) {
-    if (this.R) throw badRequest("the handle of a lock has no claims; use the room");
+    if (this._) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
     return core.nn.get(placeId(at)) ?? core.nn.set(placeId(at), new Claim(core, at, make => this.i(make)));
@@ -3234,7 +3247,7 @@ var Store = class _Store {
   fenced(key, work, options = {}) {
     const {e: core, locks, m: storeName, defaults} = this;
     const run = (lock, guard) => {
-      const guards = [ ...this.R ?? [], guard ];
+      const guards = [ ...this._ ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       return work({
         ...lock,
@@ -3242,14 +3255,14 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.i(() => locks.Ri(this.Wi(key), run, options, !1));
+    return this.i(() => locks.Ri(this.Ii(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Ri(this.Wi(key), lock => work(lock), options, !0));
+    return this.i(() => this.locks.Ri(this.Ii(key), lock => work(lock), options, !0));
   }
   breakLock(key, options) {
     return this.i(async () => {
-      if (this.R) throw badRequest("the handle of a lock cannot break locks; use the room");
+      if (this._) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         const at = placeOf(this.m, key);
         return await askAsWrite(this.e, {
@@ -3264,9 +3277,9 @@ var Store = class _Store {
       }
     });
   }
-  Wi(key) {
+  Ii(key) {
     const at = this.at(key);
-    const isHeld = this.R?.some(g => placeId(g.at) === placeId(at));
+    const isHeld = this._?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
@@ -3303,7 +3316,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      er: name,
+      sr: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3312,9 +3325,9 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      Wn: token => {
+      In: token => {
         const saved = savedFor(token);
-        if (!saved?.user || saved.user === (this.Ii ?? saved.user)) return saved && !equal(saved.self, self) && core.a("self differs"), 
+        if (!saved?.user || saved.user === (this.Fi ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
         saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
@@ -3326,7 +3339,7 @@ var Room = class extends Store {
     }), this.vn = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
     }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Jt = void 0)), 
-    this.bn = watchPage(name, core, self), core.o("self differs", () => this.Fi({
+    this.bn = watchPage(name, core, self), core.o("self differs", () => this.Di({
       name: "",
       data: null,
       ...this.wn
@@ -3345,16 +3358,16 @@ var Room = class extends Store {
     this.e.n.Gs(change);
   }
   setGate(check) {
-    this.e.t.Mn = check;
+    this.e.t.$n = check;
   }
   holdWrites(on) {
     this.e.rn = on, this.e.n.fe();
   }
   addSuccessor(next) {
-    this.e.n.ci.add(next.e.n);
+    this.e.n.li.add(next.e.n);
   }
   expectUser(user) {
-    this.Ii = user;
+    this.Fi = user;
   }
   setAuthor(author) {
     this.e.n.Bt = author;
@@ -3390,22 +3403,22 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Di().peers;
+    return this.Ni().peers;
   }
   get others() {
-    return this.e.watch.Ai(), this.Di().others;
+    return this.e.watch.qi(), this.Ni().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.s.peers.size;
   }
-  Di() {
+  Ni() {
     const {Ht: version, s: replica} = this.e;
     if (this.gn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
       this.gn = {
         version,
         peers,
-        others: peers.filter(p => this.e.wi(p))
+        others: peers.filter(p => this.e.ki(p))
       };
     }
     return this.gn;
@@ -3423,7 +3436,7 @@ var Room = class extends Store {
     return this.e.s.session;
   }
   allEntries() {
-    const {entries, Vn: byAge} = this.e.s;
+    const {entries, Bn: byAge} = this.e.s;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3433,9 +3446,9 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.i(() => this.Fi(self));
+    return this.i(() => this.Di(self));
   }
-  async Fi(self) {
+  async Di(self) {
     const own = copy(self, "self");
     Object.assign(this.wn, own), await ask(this.e, {
       ...own,
@@ -3552,18 +3565,18 @@ var Room = class extends Store {
     this.vn.set(value);
   }
   get presence() {
-    return this.e.watch.Gr(), this.vn.others;
+    return this.e.watch.Xr(), this.vn.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
-  Qr() {
+  Yr() {
     const {t: connection} = this.e;
     connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options)), 
     this.bn();
   }
   async leave() {
-    this.endWrites(), await this.e.Oi(this.e.n.Wr()), this.e.g.end(!0), this.bn(), await this.e.t.leave();
+    this.endWrites(), await this.e.xi(this.e.n.Fr()), this.e.g.end(!0), this.bn(), await this.e.t.leave();
   }
 };
 
