@@ -17,7 +17,8 @@
 //     tally.go.
 //   - Writes: txn.go, edit.go (several keys), field_condition.go, prefix_condition.go. Computed values: compute*.go,
 //     add.go, patch*.go.
-//   - Responses kept for retries: remembered*.go, departed_clients.go, answer*.go, request_floor.go, ending.go.
+//   - Responses kept for retries: remembered*.go, departed_clients.go, answer*.go, *_floor.go, ending.go. Their
+//     memory: client_reservation.go, surplus.go.
 //   - Locks, with the rules of package lock: locking.go, lock_*.go, short_grace.go.
 //   - Sessions and peers: lifecycle.go, lasting*.go, linger.go, peer.go, user.go, call.go (a call server's events).
 //   - Time: expiry.go ends what is due, and deadlines.go tells the leader when to ask.

@@ -12,7 +12,8 @@ const (
 	// compactTime is the age from which frames are replaced, and how often that happens in one ring, in ms of cluster time.
 	compactTime = 2000
 
-	// maxCompacted is about how many events one publication looks at, beyond twice as many as it has appended.
+	// maxCompacted is about how many events of a ring one turn looks at. A publication has as many, plus twice those
+	// that it has appended.
 	maxCompacted = 4096
 )
 
@@ -137,12 +138,10 @@ func (q *idleRings) compactDue(now int64, budget int) {
 		if r.compactAt > now {
 			return
 		}
-		var done bool
-		budget, done = r.compact(now-compactTime, budget)
+		// A ring that is not done goes to the back, or its readers could keep all others waiting.
+		left, done := r.compact(now-compactTime, maxCompacted)
+		budget -= maxCompacted - left
 		q.resize(r)
-		if !done && budget <= 0 {
-			return // the next publication goes on with this ring
-		}
 		q.cancelCompaction(r)
 		if !done {
 			q.compactLater(r, now)
