@@ -26,7 +26,10 @@ func TestOverload_DelaysWritesButKeepsPeersAndLocks(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		c, h := s.join("r", ""), s.overHTTP()
-		var pen wire.Grant
+		var pen, ink wire.Grant
+		c.must(&ink, "acquire", `"key":"ink"`)
+		const txn, put = "/v1/rooms/r/txn", `{"then":[{"do":"put","key":"k","value":1}]}`
+		h.do("POST", txn, put, "Idempotency-Key", "first").want(200)
 		c.must(&pen, "acquire", `"key":"pen","ttl_ms":60000`)
 		const job, asOwner = "/v1/rooms/r/locks/default/job", `{"ttl_ms":60000,"owner":"a"}`
 		h.do("POST", job, asOwner).want(200)
@@ -35,6 +38,7 @@ func TestOverload_DelaysWritesButKeepsPeersAndLocks(t *testing.T) {
 
 		for do, fields := range map[string]string{
 			"put": `"key":"k","value":1`, "add": `"key":"n","by":1`, "writes": `"writes":[{"do":"delete","key":"k"}]`,
+			"txn":     `"then":[{"do":"release","key":"free","fence":1}]`,
 			"acquire": `"key":"other"`, "set_self": `"name":"Ada"`, "send": `"topic":"t","data":1`,
 		} {
 			if e := c.fails(wire.RateLimited, do, fields); e.Details["limit"] != "overload" || waitOf(e) <= 0 {
@@ -42,6 +46,8 @@ func TestOverload_DelaysWritesButKeepsPeersAndLocks(t *testing.T) {
 			}
 		}
 		h.do("POST", job, `{"ttl_ms":60000,"owner":"b"}`).refused("rate_limited")
+		h.do("POST", txn, put, "Idempotency-Key", "second").refused("rate_limited")
+		h.do("POST", txn, put, "Idempotency-Key", "first").want(200)
 		if got := s.store.View().Rev(); got != rev {
 			t.Errorf("refused writes have moved the revision from %d to %d", rev, got)
 		}
@@ -52,6 +58,7 @@ func TestOverload_DelaysWritesButKeepsPeersAndLocks(t *testing.T) {
 		for _, do := range []string{"validate", "renew", "release"} {
 			c.must(nil, do, fmt.Sprintf(`"key":"pen","fence":%d`, pen.Fence))
 		}
+		c.must(nil, "txn", fmt.Sprintf(`"then":[{"do":"delete","key":"k"},{"do":"release","key":"ink","fence":%d}]`, ink.Fence))
 		back := s.dial("r")
 		back.id = 10
 		back.sendHello("")

@@ -80,7 +80,7 @@ func (r *Room) leaveWindow(req *request) {
 func (r *Room) run(ctx context.Context, req *request, out any) error {
 	if req.pauses() {
 		defer r.pause.end(req)
-		if err := r.pause.wait(ctx, r.Done(), req); err != nil {
+		if err := r.awaitPause(ctx, req); err != nil {
 			return err
 		}
 	}
@@ -184,7 +184,7 @@ func (r *Room) await(ctx context.Context, req *request) (json.RawMessage, error)
 		r.throttled.note(r.log, e)
 		if isOverload(e) && req.pauses() {
 			r.pause.begin(e, pauseFor(e, n))
-			if err := r.pause.wait(ctx, r.Done(), req); err != nil {
+			if err := r.awaitPause(ctx, req); err != nil {
 				return nil, err
 			}
 		} else if sleep(ctx, pauseFor(e, n)) != nil {

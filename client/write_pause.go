@@ -34,6 +34,28 @@ func isOverload(e *wire.Error) bool {
 	return e.Code == wire.RateLimited && e.Details["limit"] == "overload"
 }
 
+// awaitPause waits for a write's turn. Meanwhile the write has no place in the window, which releases and reads need.
+func (r *Room) awaitPause(ctx context.Context, req *request) error {
+	if !r.pause.isOn() {
+		return nil
+	}
+	r.leaveWindow(req)
+	if err := r.pause.wait(ctx, r.Done(), req); err != nil {
+		return err
+	}
+	if err := r.window.enter(ctx); err != nil {
+		return &InterruptedError{Do: req.do, Err: err}
+	}
+	req.placed.Store(true)
+	return nil
+}
+
+func (p *writePause) isOn() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.turns != nil
+}
+
 // begin starts or extends the pause.
 func (p *writePause) begin(cause *wire.Error, length time.Duration) {
 	p.mu.Lock()

@@ -63,14 +63,21 @@ func TestRoom_AnOverloadPausesAllWritesButNoRead(t *testing.T) {
 		k.refuse(k.next("put"), wire.Errorf(wire.RateLimited, "overloaded").
 			With("limit", "overload").With("retry_after_ms", 3000))
 		synctest.Wait()
-		second, ping := async(put), async(func() (uint64, error) { return r.Ping(t.Context()) })
+		writes := []*result[*Written]{first}
+		for range r.window.size {
+			writes = append(writes, async(put))
+		}
+		synctest.Wait()
+		ping := async(func() (uint64, error) { return r.Ping(t.Context()) })
 		k.ok(k.next("ping"), `{"rev":1}`)
 		if _, err := ping.wait(); err != nil {
 			t.Error(err)
 		}
 		k.silent(2900 * time.Millisecond)
-		for _, write := range []*result[*Written]{first, second} {
+		for range writes {
 			k.ok(k.next("put"), `{"rev":2,"version":1}`)
+		}
+		for _, write := range writes {
 			if _, err := write.wait(); err != nil {
 				t.Error(err)
 			}

@@ -43,6 +43,8 @@ type Gate struct {
 	rooms    usage     // empty unless the node is overloaded
 	// The refused writes of busy and of quiet rooms have been told to return up to these times.
 	busyReturn, quietReturn time.Time
+	// Writes that only their weight admits may use half of the node's rate. They have used it up to this time.
+	favouredUntil time.Time
 }
 
 // SetOpen records how many commands have no outcome yet, and since when the oldest of them waits.
@@ -111,8 +113,13 @@ func (g *Gate) Admit(now time.Time, room string, lacksCPU bool) (pause time.Dura
 	if lacksCPU {
 		queue = min(queue, b.unloaded+queueFor)
 	}
+	if float64(b.open) < max(fewOpen, b.rate()*queue.Seconds()) {
+		return 0
+	}
 	queue = min(time.Duration(weight*float64(queue)), g.Deadline*5/8)
-	if float64(b.open) < max(weight*fewOpen, b.rate()*queue.Seconds()) {
+	ahead := max(g.favouredUntil.Sub(now), 0)
+	if float64(b.open) < max(weight*fewOpen, b.rate()*queue.Seconds()) && ahead < queue {
+		g.favouredUntil = now.Add(ahead + time.Duration(float64(2*time.Second)/b.rate()))
 		return 0
 	}
 	if weight >= quietWeight {

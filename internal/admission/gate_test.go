@@ -146,3 +146,23 @@ func TestGate_FinishesWhatItAdmitsInTime(t *testing.T) {
 		})
 	}
 }
+
+// Beside a few very busy rooms, all others are below the average.
+func TestGate_KeepsItsBoundWhenMostRoomsAreQuiet(t *testing.T) {
+	n := newNode()
+	var c counts
+	for round := range 3000 {
+		for i := range 2 * capacity {
+			n.arrived++
+			if (i+round)%5 < 2 {
+				n.write(fmt.Sprint("busy", n.arrived%7))
+			} else {
+				n.write(fmt.Sprint(n.arrived % 499))
+			}
+		}
+		c = n.play(load{lasts: tick, finish: capacity})
+	}
+	if c.longestWait > 2*queueFor {
+		t.Errorf("after 30 s, a write waits for %v", c.longestWait)
+	}
+}

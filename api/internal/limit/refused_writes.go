@@ -17,6 +17,9 @@ const (
 	givingWay = 4
 )
 
+// ErrOverload matches the errors of Overload.
+var ErrOverload error = &wire.Error{Code: wire.RateLimited, Details: map[string]any{"limit": countOverload}}
+
 // RefusesWrites reports whether the node keeps refusing writes for lack of time.
 func (s *Limits) RefusesWrites() bool { return s.refusedWrites.lasts() }
 

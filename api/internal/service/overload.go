@@ -1,6 +1,7 @@
 package service
 
 import (
+	"slices"
 	"time"
 
 	"conclave/api/internal/limit"
@@ -44,17 +45,24 @@ func (s *Service) shed(c *fsm.Command, a Arrival) *wire.Error {
 // mayShed reports whether a refusal would only delay a command. Clients reconnect after a refused repeat, and the
 // commands that keep or end a peer or a lock must not wait.
 func (s *Service) mayShed(c *fsm.Command, a Arrival) bool {
-	if a.Repeat || releasesLock(c) {
-		return false
-	}
-	if c.Kind != fsm.CommandAcquire {
-		return c.Kind == fsm.CommandTxn || c.Kind == fsm.CommandSetPeer || c.Kind == fsm.CommandOpen
-	}
 	session := s.node.View().Session(c.Room)
-	if session == nil || c.Client != "" {
+	switch {
+	case a.Repeat, releasesLock(c), session.RemembersKey(c), session != nil && continuesLock(session, c):
+		return false
+	case c.Kind == fsm.CommandTxn, c.Kind == fsm.CommandAcquire, c.Kind == fsm.CommandSetPeer:
 		return true
 	}
-	// Over HTTP, a further acquire keeps its owner's place in the queue, or learns of its grant.
-	l, owner := session.Lock(c.Acquire.Store, c.Acquire.Key), c.Caller.LockOwner()
-	return l == nil || !l.Waits(owner) && l.Holder(owner) == nil
+	return c.Kind == fsm.CommandOpen
+}
+
+// continuesLock reports whether a command is a transaction that releases a held lock, or a further acquire over HTTP,
+// which keeps its owner's place in the queue or learns of its grant.
+func continuesLock(session *fsm.Session, c *fsm.Command) bool {
+	if c.Kind == fsm.CommandAcquire && c.Client == "" {
+		l, owner := session.Lock(c.Acquire.Store, c.Acquire.Key), c.Caller.LockOwner()
+		return l != nil && (l.Waits(owner) || l.Holder(owner) != nil)
+	}
+	return c.Txn != nil && slices.ContainsFunc(c.Txn.Then, func(op fsm.Operation) bool {
+		return op.Kind == fsm.OpRelease && session.Lock(op.Store, op.Key).HolderWith(op.Fence) != nil
+	})
 }

@@ -11,7 +11,7 @@ import (
 // plainWrites are the verbs that an overloaded node refuses without decoding them. With clients that ignore the pause,
 // the refusals outnumber the writes, so they must be cheap.
 var plainWrites = func() map[string]bool {
-	plain := map[string]bool{"put": true, "delete": true, "merge": true, "replace": true, "txn": true, "writes": true}
+	plain := map[string]bool{"put": true, "delete": true, "merge": true, "replace": true, "writes": true}
 	for verb := range fsm.ComputingVerbs() {
 		plain[verb.Name] = true
 	}
@@ -36,10 +36,15 @@ func (rd *reader) shed(r *request) bool {
 	k.pushAnswer(r, func() error {
 		return k.writer.respond(r, 0, func(b []byte) []byte { return limit.AppendOverload(append(b, `,"error":`...), pause) })
 	})
+	rd.giveWay()
+	return true
+}
+
+// giveWay follows a refusal for overload; see limit.Limits.GiveWay.
+func (rd *reader) giveWay() {
 	if began := time.Now(); began.Sub(rd.gaveWay) > readsOnFor {
-		k.handler.limits.GiveWay()
+		rd.k.handler.limits.GiveWay()
 		rd.Waited(began)
 		rd.gaveWay = time.Now()
 	}
-	return true
 }

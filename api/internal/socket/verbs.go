@@ -3,6 +3,7 @@ package socket
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"net/http"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/series"
 	"conclave/api/internal/service"
@@ -164,6 +166,9 @@ func (k *Socket) admit(r *request, c *fsm.Command) bool {
 	})
 	if err != nil {
 		k.refuse(r, k.clientError(r, err))
+		if errors.Is(err, limit.ErrOverload) {
+			k.reader.giveWay()
+		}
 	}
 	return err == nil
 }
