@@ -24,7 +24,17 @@ const leaderTTL = 3 * time.Second
 func Lead(
 	ctx context.Context, room *client.Room, name string, work func(ctx context.Context, term *client.Lock) error,
 ) error {
-	return room.WithLock(ctx, "leader", work, client.TTL(leaderTTL), client.LockData(name))
+	for {
+		elected := false
+		err := room.WithLock(ctx, "leader", func(ctx context.Context, term *client.Lock) error {
+			elected = true
+			return work(ctx, term)
+		}, client.TTL(leaderTTL), client.LockData(name))
+		if elected || !errors.Is(err, client.ErrNotHolder) || room.Err() != nil {
+			return err
+		}
+		// The candidate was offline for longer than the grace period, and has lost its place in the queue.
+	}
 }
 
 // Decide writes a key as the leader. The servers refuse the write if the term is over, even if this leader does not

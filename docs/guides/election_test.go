@@ -145,3 +145,45 @@ func raceElection(t *testing.T, th *theatre) {
 		t.Errorf("the follower saw the terms %v of %v", seen, terms)
 	}
 }
+
+func TestLead_a_candidate_outlasts_its_grace_period(t *testing.T) {
+	th, ctx := newTheatre(t), patience(t)
+	h, err := client.NewHTTP(client.Config{Servers: th.nodes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+	if _, err := h.OpenRoom(ctx, "outage", client.Grace(0)); err != nil {
+		t.Fatal(err)
+	}
+	first, err := h.Lock(ctx, "outage", "leader", client.TTL(time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitCandidates := func(want int) {
+		for ; ; time.Sleep(10 * time.Millisecond) {
+			lock, err := h.LockInfo(ctx, "outage", "leader")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(lock.Queue) == want {
+				return
+			}
+		}
+	}
+	peer, wires := th.wired(t, "outage", 0)
+	ended := make(chan error, 1)
+	go func() {
+		ended <- Lead(ctx, peer, "Bob", func(context.Context, *client.Lock) error { return ErrDeposed })
+	}()
+	awaitCandidates(1)
+	wires.sever()
+	awaitCandidates(0)
+	if err := first.Unlock(ctx); err != nil {
+		t.Fatal(err)
+	}
+	wires.mend()
+	if err := <-ended; !errors.Is(err, ErrDeposed) {
+		t.Errorf("got %v, want the error of the leader's work", err)
+	}
+}
