@@ -8,6 +8,10 @@ const (
 	// client's record.
 	smallShare = 2 << 10
 
+	// finishedShare replaces clientShare once the peer has left at its own request, which follows its last response. It
+	// is below any head, and only marks such a client.
+	finishedShare = 1
+
 	// clientRecordBytes is the memory of a client without its names and responses, with the sums for its address.
 	clientRecordBytes = 576
 
@@ -20,7 +24,7 @@ func (m *client) head() int { return min(clientHead, clientRecordBytes+len(m.key
 
 // guaranteed returns how many bytes of its newest responses a client keeps even in a full cluster.
 func (m *client) guaranteed() int {
-	if m.departed || m.reserved == smallShare {
+	if m.reserved != clientShare {
 		return smallShare - m.head()
 	}
 	return clientShare
@@ -72,6 +76,17 @@ func (c *change) reserve(m *client, bytes int) {
 	before := m.charge()
 	m.reserved = int32(bytes)
 	c.chargeVisitor(before, m.charge())
+}
+
+// finishClient lets the old responses of a departed client give way. A client whose peer has expired keeps them instead,
+// because it may come back to repeat a request.
+func (c *change) finishClient(p *Peer) {
+	m, ok := c.ses.remembered.clients.get(place(p.User, p.Client))
+	if ok && m.departed && m.peer == p.ID && m.reserved == clientShare {
+		m = c.writeClient(m.key, 0, m.address)
+		c.reserve(m, finishedShare)
+		c.countSurplus(m)
+	}
 }
 
 // resumeClient gives a peer's reservation to the client that resumes it, which may have another name. old is the peer

@@ -235,6 +235,9 @@ func (c *change) leave(p *Peer, reason string) {
 		c.unbind(p.ID)
 		c.endPeerLocks(p.ID, reason, false)
 		c.releaseClient(p)
+		if reason == "left" {
+			c.finishClient(p)
+		}
 	}
 	s := c.write()
 	if old, ok := writable(&s.peers, c.s.gen).Delete(p.ID); ok {

@@ -19,7 +19,7 @@ type client struct {
 	newest    uint64      // the greatest request id so far
 	forgotten uint64      // the greatest request id that was dropped or acknowledged: unknown ids up to it are refused
 	departed  bool        // its peer has left: see departed_clients.go
-	reserved  int32       // smallShare or clientShare; 0 before responsesGiveWay
+	reserved  int32       // smallShare, clientShare or finishedShare; 0 before responsesGiveWay
 	surplus   *surplus    // its entry in State.surplus, or nil
 }
 

@@ -132,6 +132,28 @@ func TestG9_InAFullClusterTheOutcomesOf128WritesSurviveOtherClients(t *testing.T
 	}
 }
 
+func TestG9_AnOlderClientKeepsItsOutcomesInAFullClusterUnlessItHasLeft(t *testing.T) {
+	for reason, wantKept := range map[string]bool{"grace": true, "left": false} {
+		w := newWorld(t)
+		v := w.arrive("r", "ada")
+		var lost []Command
+		for range 128 {
+			lost = append(lost, v.put("1"))
+		}
+		w.do(lost...)
+		w.must(Command{Kind: CommandLeave, Room: "r", Caller: v.caller, Target: v.caller.Peer, Reason: reason})
+		w.leaveFree(0)
+		w.restart()
+		checkSurplus(t, w.s)
+		w.leaveFree(1 << 20)
+		back := w.must(v.hello())
+		lost[0].Caller.Peer, lost[0].Caller.Gen = back.Peer, back.Gen
+		if r := w.one(lost[0]); r.Repeated != wantKept || isForgotten(r) == wantKept || v.memory().reserved != clientShare {
+			t.Errorf("after %q, the repeat got %+v", reason, r)
+		}
+	}
+}
+
 func TestG9_AForgottenConflictStillSkipsTheWritesAfterIt(t *testing.T) {
 	w := newWorld(t)
 	v := w.arrive("r", "ada")
