@@ -12,6 +12,16 @@ export const join = (name: string) => joinRoom<State>('standup', { ...options, n
 // Its signal aborts if somebody else may lead, and from then on the servers refuse the writes of its store.
 export type Term = FencedLock<State>
 
-export const lead = (room: Room<State>, work: (term: Term) => Promise<unknown>) => room.fenced('leader', work)
+export function lead(room: Room<State>, work: (term: Term) => Promise<unknown>): Promise<unknown> {
+  let elected = false
+  const run = (term: Term) => {
+    elected = true
+    return work(term)
+  }
+  return room.fenced('leader', run).catch(error => {
+    if (elected || error.code !== 'lock_timeout') throw error
+    return lead(room, work) // a long outage has ended the wait
+  })
+}
 
 export const showSlide = (term: Term, slide: number) => term.store.set('slide', slide)

@@ -275,6 +275,18 @@ const rows: Record<string, Row> = {
     check: (s, code) => expect([code, s.host.get('slide')]).toEqual(s.isLong ? ['stale_fence', 7] : [undefined, 2]),
     winners: lockHolders,
   },
+  'election: a candidate still stands': {
+    policy: 'election',
+    before: async s => {
+      void holdLock(s, 'host', 'leader')
+      await until(() => s.notes.host)
+      s.notes.led = lead(s.ada, term => showSlide(term, 2))
+      await until(() => s.host.lockOf('leader')?.waiting)
+    },
+    step: s => s.host.breakLock('leader'),
+    act: s => s.notes.led,
+    check: (s, outcome) => expect([outcome, s.host.get('slide')]).toEqual([undefined, 2]),
+  },
   'election: a deposed leader writes nothing': {
     policy: 'election',
     before: s => lineUp(s, 'leader', 'ada'),
