@@ -77,6 +77,27 @@ func TestHTTP_a_wait_that_may_still_be_granted_has_an_unknown_outcome(t *testing
 	})
 }
 
+func TestLock_a_wait_behind_an_unanswered_call_names_no_holder(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		s.setDown(true)
+		k.drop()
+		time.Sleep(time.Millisecond)
+		first := async(func() (*Lock, error) { return r.Lock(t.Context(), "job", Wait(4*time.Second)) })
+		time.Sleep(time.Millisecond)
+		_, err := r.Lock(t.Context(), "job", Wait(3*time.Second))
+		if !errors.Is(err, ErrLockTimeout) || !strings.Contains(err.Error(), "no server has responded") {
+			t.Errorf("got %v", err)
+		}
+		_, _ = first.wait()
+		s.setDown(false)
+		k = s.connection()
+		k.welcome("p1", true)
+		time.Sleep(time.Millisecond)
+		k.leave(r)
+	})
+}
+
 func TestLock_a_limited_wait_ends_during_an_outage(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
 		r, k := s.join(c, JoinOptions{})

@@ -120,12 +120,17 @@ func (r *Room) grantInTime(ctx context.Context, name lockName, o lockOptions, un
 	if ctx.Err() != nil || !errors.Is(cause, context.DeadlineExceeded) {
 		return l, err
 	}
-	err = wire.Errorf(wire.LockTimeout, "the wait for %q is over, and no server has responded", name.key).
-		With("reason", "timeout")
+	err = unansweredWait(name)
 	if isUndoing {
 		return nil, &undoing{err}
 	}
 	return nil, err
+}
+
+// unansweredWait is the error of a wait that has ended without a response, so the lock may be free.
+func unansweredWait(name lockName) error {
+	return wire.Errorf(wire.LockTimeout, "the wait for %q is over, and no server has responded", name.key).
+		With("reason", "timeout")
 }
 
 // grant asks the servers for the lock until it is certain that the lock is held.

@@ -46,12 +46,15 @@ func (r *Room) takeTurn(ctx context.Context, name lockName, wait time.Duration) 
 	if err == nil {
 		return nil
 	}
+	isHeld := r.isKnownHeld(t)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.dropTurn(name, t)
 	switch {
 	case ctx.Err() != nil:
 		return &InterruptedError{Do: "acquire", Err: ctx.Err(), Last: r.away}
+	case wait > 0 && !isHeld:
+		return unansweredWait(name)
 	case wait > 0:
 		return wire.Errorf(wire.LockTimeout, "%q is held within this room", name.key)
 	}
