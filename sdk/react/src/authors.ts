@@ -21,6 +21,8 @@ export function authorsOf(room: Room): Authors {
 
 /** Records the `tokenKey` under which each write to a room is made, so that no other user's token sends it. */
 class Authors {
+  /** Why the room takes no drafts, if it has no user. */
+  refusal?: ConclaveError
   private tokenKey: unknown
   /** The user whose token has last arrived under each `tokenKey`. */
   private readonly confirmed = new Map<unknown, string>()

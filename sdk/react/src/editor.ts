@@ -62,6 +62,12 @@ export class Editor {
   }
 
   type(text: string) {
+    const { refusal } = authorsOf(this.room)
+    if (refusal) {
+      // Such a room never connects, and a login replaces this editor along with its state.
+      if (this.state.rejected === undefined) console.error(`${lossMessage(this.key)}: ${refusal.message}`)
+      return this.set({ rejected: text })
+    }
     if (this.state.draft === undefined) this.replaceable = new Set([asText(this.store.get(this.key))])
     authorsOf(this.room).addDraft(this.reject)
     this.set({ draft: text })
@@ -91,9 +97,7 @@ export class Editor {
   private readonly reject = () => {
     const mayBeUnseen = !this.listeners.size || (this.room.status === 'closed' && !this.room.error)
     const { draft, rejected } = this.state
-    if (draft !== undefined && mayBeUnseen) {
-      console.error(`Conclave: what was typed for the key ${JSON.stringify(this.key)} could not be saved`)
-    }
+    if (draft !== undefined && mayBeUnseen) console.error(lossMessage(this.key))
     this.set({ draft: undefined, rejected: draft ?? rejected })
   }
 
@@ -182,6 +186,9 @@ export class Editor {
     this.lastWrite = write
   }
 }
+
+const lossMessage = (key: string): string =>
+  `Conclave: what was typed for the key ${JSON.stringify(key)} could not be saved`
 
 const canRetry = ({ code, retry }: ConclaveError) =>
   retry !== 'never' || code === 'stale_fence' || code === 'locked' || code === 'unknown_outcome'

@@ -72,7 +72,9 @@ export class ManagedRoom {
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
     authorsOf(this.room).setTokenKey(request.tokenKey)
     if (request.user === null) {
-      internals(this.room).endWrites(new ConclaveError('unauthenticated', 'nobody is logged in: tokenUser is empty'))
+      const error = new ConclaveError('unauthenticated', 'nobody is logged in: tokenUser is empty')
+      internals(this.room).endWrites(error)
+      authorsOf(this.room).refusal = error
     } else if (request.user !== undefined) internals(this.room).expectUser(request.user)
     this.predecessors = new Predecessors(this.room)
     internals(this.room).setGate(() => {

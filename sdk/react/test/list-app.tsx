@@ -78,6 +78,6 @@ export const outcomeOf = (write: Promise<unknown>) =>
   )
 
 export function Notes() {
-  const { field } = useEditLock('notes')
-  return <textarea {...field} />
+  const { field, rejected } = useEditLock('notes')
+  return <textarea {...field} data-rejected={rejected} />
 }

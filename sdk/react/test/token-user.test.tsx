@@ -86,6 +86,20 @@ test.each([null, undefined])('while the user is %s, no token is fetched and writ
   await until(() => page() === 'connected: ')
 })
 
+test('text that is typed without a user is rejected at once', async () => {
+  const props = { room: 'nobody-types', token, optional: true, children: <Notes /> }
+  const { rerender } = render(app({ ...props, tokenUser: null }))
+  const field = (): HTMLTextAreaElement => document.querySelector('textarea')!
+  fireEvent.change(field(), { target: { value: 'early' } })
+  expect([field().value, field().dataset.rejected, room.saving]).toEqual(['', 'early', false])
+  expect(logged).toContain('could not be saved: nobody is logged in')
+  rerender(app({ ...props, tokenUser: 'ada' }))
+  await until(() => page() === 'connected: ')
+  expect(await authors(props.room)).toEqual([])
+  fireEvent.change(field(), { target: { value: 'later' } })
+  await until(async () => (await authors(props.room)).join() === 'ada')
+})
+
 test('ids are compared as strings, and tokenKey changes only the role', async () => {
   const { rerender } = render(app({ room: 'number', token: () => host('0'), tokenUser: 0 }))
   await until(() => page() === 'connected: ')
