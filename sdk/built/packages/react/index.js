@@ -123,6 +123,8 @@ function authorsOf(room) {
 var Authors = class {
   constructor(room) {
     this.room = room;
+    /** Why the room takes no drafts, if it has no user. */
+    __publicField(this, "refusal");
     __publicField(this, "tokenKey");
     /** The user whose token has last arrived under each `tokenKey`. */
     __publicField(this, "confirmed", /* @__PURE__ */ new Map());
@@ -267,13 +269,16 @@ var Editor = class {
     __publicField(this, "reject", () => {
       const mayBeUnseen = !this.listeners.size || this.room.status === "closed" && !this.room.error;
       const { draft, rejected } = this.state;
-      if (draft !== void 0 && mayBeUnseen) {
-        console.error(`Conclave: what was typed for the key ${JSON.stringify(this.key)} could not be saved`);
-      }
+      if (draft !== void 0 && mayBeUnseen) console.error(lossMessage(this.key));
       this.set({ draft: void 0, rejected: draft ?? rejected });
     });
   }
   type(text) {
+    const { refusal } = authorsOf(this.room);
+    if (refusal) {
+      if (this.state.rejected === void 0) console.error(`${lossMessage(this.key)}: ${refusal.message}`);
+      return this.set({ rejected: text });
+    }
     if (this.state.draft === void 0) this.replaceable = /* @__PURE__ */ new Set([asText(this.store.get(this.key))]);
     authorsOf(this.room).addDraft(this.reject);
     this.set({ draft: text });
@@ -368,6 +373,7 @@ var Editor = class {
     this.lastWrite = write;
   }
 };
+var lossMessage = (key) => `Conclave: what was typed for the key ${JSON.stringify(key)} could not be saved`;
 var canRetry = ({ code, retry }) => retry !== "never" || code === "stale_fence" || code === "locked" || code === "unknown_outcome";
 function connectedOrClosed(room) {
   return new Promise((resolve) => {
@@ -741,7 +747,9 @@ var ManagedRoom = class {
     Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
     authorsOf(this.room).setTokenKey(request.tokenKey);
     if (request.user === null) {
-      internals(this.room).endWrites(new ConclaveError3("unauthenticated", "nobody is logged in: tokenUser is empty"));
+      const error = new ConclaveError3("unauthenticated", "nobody is logged in: tokenUser is empty");
+      internals(this.room).endWrites(error);
+      authorsOf(this.room).refusal = error;
     } else if (request.user !== void 0) internals(this.room).expectUser(request.user);
     this.predecessors = new Predecessors(this.room);
     internals(this.room).setGate(() => {
