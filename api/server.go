@@ -66,6 +66,7 @@ func New(cfg Config, node Node) *Server {
 		TokenQuota: limit.Quota{PerS: cfg.TokenWritesPerS, Burst: cfg.TokenWritesBurst}, Log: cfg.Logger,
 		Wall: cfg.wall, NeedsPolicy: cfg.NeedsPolicy, LimitsBackends: limitsBackends, LogRefusals: cfg.LogRefusals,
 	}, node, limits)
+	limits.OnDropped = svc.DroppedConnections
 	hub := watch.NewHub(watch.Config{
 		MaxSockets: cfg.MaxSockets, AddressShare: cfg.AddressShare, Backlog: cfg.Backlog, Pace: cfg.Pace,
 		Exposed: cfg.Exposed, Tracer: cfg.Tracer,

@@ -36,11 +36,12 @@ type Gate struct {
 
 	alert atomic.Bool // the node is overloaded, or has manyOpen commands
 
-	mu       sync.Mutex
-	backlog  backlog
-	until    time.Time // when the overload ends; zero if there is none
-	lacksCPU bool      // as of the last write during the overload
-	rooms    usage     // empty unless the node is overloaded
+	mu        sync.Mutex
+	backlog   backlog
+	until     time.Time // when the overload ends; zero if there is none
+	lacksCPU  bool      // as of the last write during the overload
+	droppedAt time.Time // see DroppedConnections
+	rooms     usage     // empty unless the node is overloaded
 	// The refused writes of busy and of quiet rooms have been told to return up to these times.
 	busyReturn, quietReturn time.Time
 	// Writes that only their weight admits may use half of the node's rate. They have used it up to this time.
@@ -80,11 +81,18 @@ func (g *Gate) Overloaded(now time.Time) bool {
 	return g.isOverloaded(now)
 }
 
-// Starved reports whether the node is overloaded, and lacks CPU time itself.
+// DroppedConnections records that the node has had no time for some connections.
+func (g *Gate) DroppedConnections(now time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.droppedAt = now
+}
+
+// Starved reports whether the node has lately refused writes or connections because it lacks CPU time itself.
 func (g *Gate) Starved(now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.isOverloaded(now) && g.lacksCPU
+	return g.isOverloaded(now) && g.lacksCPU || now.Sub(g.droppedAt) < longestPause
 }
 
 // Changed records that a room was written through any node.

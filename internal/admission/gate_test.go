@@ -166,3 +166,11 @@ func TestGate_KeepsItsBoundWhenMostRoomsAreQuiet(t *testing.T) {
 		t.Errorf("after 30 s, a write waits for %v", c.longestWait)
 	}
 }
+
+func TestGate_DroppedConnectionsStarveANodeButRefuseNoWrite(t *testing.T) {
+	n := newNode()
+	n.DroppedConnections(n.now)
+	if !n.Starved(n.now) || n.Overloaded(n.now) || n.Starved(n.now.Add(longestPause)) {
+		t.Error("want a node that is starved for a while, and takes all writes")
+	}
+}

@@ -188,4 +188,7 @@ func (e *entrance) noteDropped(n uint32) {
 	e.droppedAt = time.Now()
 	e.limits.metrics.Dropped.Add(float64(n))
 	e.limits.overload.note(e.droppedAt)
+	if e.limits.OnDropped != nil {
+		e.limits.OnDropped(e.droppedAt)
+	}
 }

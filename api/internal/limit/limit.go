@@ -38,6 +38,9 @@ type Limits struct {
 	Requests  *Budget // memory of requests under way
 	Answers   *Budget // memory of answers that clients are reading
 
+	// OnDropped, unless it is nil, is called when the entrance drops connections. Set it before the node listens.
+	OnDropped func(time.Time)
+
 	cfg       Config
 	metrics   *metrics.Set
 	accounts  *accounts

@@ -31,6 +31,9 @@ func (s *Service) PauseFor(room string) time.Duration {
 	return pause
 }
 
+// DroppedConnections lets the node report to the leader that it is busy.
+func (s *Service) DroppedConnections(now time.Time) { s.gate.DroppedConnections(now) }
+
 // shed refuses a command that the node has no time for.
 func (s *Service) shed(c *fsm.Command, a Arrival) *wire.Error {
 	if a.HasTime || !s.gate.Alert() || !s.mayShed(c, a) {

@@ -93,6 +93,11 @@ func TestTracker_Judge(t *testing.T) {
 			[]Condition{OK, Behind, OK},
 			"", "",
 		},
+		"a follower's disk seems slow, and it is busy like the leader": {
+			func(w *world) { w.reports[1].Typical, w.reports[1].Overloaded, w.reports[0].Overloaded = slow, true, true },
+			[]Condition{OK, SlowDisk, OK},
+			"", "",
+		},
 		"the only busy node is behind": {
 			func(w *world) { w.reports[1].Applied, w.reports[1].Overloaded = 1, true },
 			[]Condition{OK, StaysBehind, OK},

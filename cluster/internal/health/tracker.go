@@ -264,7 +264,9 @@ func (t *Tracker) troubleLasts(v Verdict) bool {
 func (t *Tracker) othersServeBetter(v Verdict, all Verdicts) bool {
 	running := all.where(func(o Verdict) bool { return o.Condition <= Unknown })
 	better := running.where(func(o Verdict) bool { return o.Healthy() || o.Condition == Unknown })
-	switch behind, takes := t.staysBehind(t.records[v.ID]) && !v.SharesLoad, v.Report.diskTime(); {
+	switch behind, takes := t.staysBehind(t.records[v.ID]), v.Report.diskTime(); {
+	case v.SharesLoad && !v.Report.Aside: // its writes to the disk wait for the CPU too
+		return false
 	case v.Condition == SlowDisk, v.Condition == DiskHangs && v.Report.Aside, behind && takes > slowWrite(t.timeout):
 		better = better.where(func(o Verdict) bool { return o.outpaces(takes) || o.Condition == Unknown })
 	case behind:
