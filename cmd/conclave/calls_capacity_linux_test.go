@@ -24,7 +24,7 @@ func TestCalls_capacity_of_1_GiB(t *testing.T) {
 
 	t.Run("busy and replaced", func(t *testing.T) {
 		run := startCapacityRun(t, calls)
-		pace := sizeOf(t, "MS_PER_CALL", 40) // of the replacement, which does not slow down with the cluster
+		pace := sizeOf(t, "MS_PER_CALL", 50) // of the replacement, which does not slow down with the cluster
 		busy := max(10*time.Second, time.Duration(calls)*60*time.Millisecond)
 		run.play(fmt.Sprintf("--writes 0.05 --duration %v --over %dms", busy, pace*calls), func() {
 			time.Sleep(busy * 9 / 10)

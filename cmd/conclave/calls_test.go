@@ -101,6 +101,7 @@ func (p *product) benchIn(processes int, flags string, faults func()) {
 	for i := range loads {
 		bench := exec.CommandContext(t.Context(), binary, args...)
 		bench.Env, bench.SysProcAttr = append(os.Environ(), p.env...), cli.ChildAttr()
+		bench.Env = append(bench.Env, "GOGC=400") // each collection stalls thousands of clients at once
 		bench.Stdout, bench.Stderr = &outputs[i], &outputs[i]
 		if err := bench.Start(); err != nil {
 			t.Fatal(err)

@@ -132,16 +132,7 @@ func benchBursts(t *testing.T) {
 		}
 		benchBurst(t, strings.TrimSpace(string(source)))
 	})
-	t.Run("writes_without_a_quota", func(t *testing.T) {
-		l := startLimited(t, 3)
-		r := l.startWriters("../..", 2500, 20)(burstPhase{
-			Rate: float64(sizeOf(t, "RATE", 3000)), Workers: 10_000, For: 3 * time.Minute,
-		})
-		t.Logf("%+v; %d refusals", r, l.refused())
-		if r.Broken+r.LostPeers+r.LostLocks > 0 {
-			t.Error("sockets, peers or locks were lost")
-		}
-	})
+	t.Run("writes_on_raw_sockets", benchRawBurst)
 }
 
 // benchBurst offers multiples of their capacity to three nodes with a fifth of a core each.

@@ -115,8 +115,13 @@ func (c *call) join(ctx context.Context, i int) (err error) {
 	if d.client == nil {
 		first := person % len(cfg.Servers)
 		cfg.Servers = slices.Concat(cfg.Servers[first:], cfg.Servers[:first])
+		dialer := new(net.Dialer)
 		if len(c.from) > 0 {
-			cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: c.from[person%len(c.from)]}}).DialContext
+			dialer.LocalAddr = &net.TCPAddr{IP: c.from[person%len(c.from)]}
+			cfg.DialContext = dialer.DialContext
+		}
+		if c.writes+c.presence > 0 {
+			cfg.DialContext = c.handshakes.dialWith(dialer)
 		}
 		c.dialing <- struct{}{}
 		d.client, err = client.Dial(ctx, cfg)

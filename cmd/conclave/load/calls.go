@@ -37,6 +37,7 @@ type calls struct {
 	dialing chan struct{}  // has dialsAtOnce slots
 	watches sync.WaitGroup // the goroutines that read the people's watches
 
+	handshakes               handshakes
 	brokenSockets, lostPeers atomic.Int64
 }
 
