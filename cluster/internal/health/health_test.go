@@ -94,7 +94,9 @@ func TestTracker_Judge(t *testing.T) {
 			"", "",
 		},
 		"a follower's disk seems slow, and it is busy like the leader": {
-			func(w *world) { w.reports[1].Typical, w.reports[1].Overloaded, w.reports[0].Overloaded = slow, true, true },
+			func(w *world) {
+				w.reports[1].Typical, w.reports[1].Overloaded, w.reports[0].Overloaded = slow, true, true
+			},
 			[]Condition{OK, SlowDisk, OK},
 			"", "",
 		},
