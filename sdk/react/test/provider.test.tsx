@@ -185,7 +185,8 @@ test('name and data follow their props, also when they change during an outage',
   rerender(as('Ada', { color: 'red' }))
   rerender(as('Ada', { color: 'blue' }))
   await until(() => JSON.stringify(room.self?.data) === '{"color":"blue"}')
-  expect(sent('set_self')).toEqual([{ id: expect.any(Number), do: 'set_self', data: { color: 'blue' } }])
+  const numbers = { id: expect.any(Number), floor: expect.any(Number) }
+  expect(sent('set_self')).toEqual([{ ...numbers, do: 'set_self', data: { color: 'blue' } }])
   network.down = true
   network.cut()
   rerender(as('Ada L.'))
