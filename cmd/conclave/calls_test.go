@@ -21,22 +21,26 @@ import (
 )
 
 // callsPolicy has the reserve of the policy that `conclave init` writes.
-const callsPolicy = `{"reserve":"10%", "roles":{"guest":{"join":true, "peers":true, "read":"*", "write":"*", "lock":"*"}}}`
+const callsPolicy = `{"reserve":"10%", "roles":{"guest":{"join":true, "peers":true, "read":"*", "write":"*", "lock":"*",
+	"send":"~presence", "receive":"~presence"}}}`
 
 // product is a cluster with tokens and a memory limit, and a backend that saves the final state of each call.
 type product struct {
 	*testCluster
-	operator *client.HTTP
-	env      []string // with the app's key and an operator's token
+	operator  *client.HTTP
+	env       []string // with the app's key and an operator's token
+	saveTakes time.Duration
 
 	mu    sync.Mutex
 	saved map[string]bool // the rooms whose final state has arrived
 }
 
-func startProduct(t *testing.T, nodes int) *product { return startProductWith(t, nodes, "2GiB") }
+func startProduct(t *testing.T, nodes int) *product {
+	return startProductWith(t, nodes, "2GiB", 200*time.Millisecond)
+}
 
-func startProductWith(t *testing.T, nodes int, memory string) *product {
-	p := &product{testCluster: prepareCluster(t, nodes), saved: map[string]bool{}}
+func startProductWith(t *testing.T, nodes int, memory string, saveTakes time.Duration) *product {
+	p := &product{testCluster: prepareCluster(t, nodes), saveTakes: saveTakes, saved: map[string]bool{}}
 	dir, appSecret := t.TempDir(), strings.Repeat("0123456789abcdef", 3)
 	keys := filepath.Join(dir, "keys")
 	_, secret, _ := runWithInput(t.Context(), "", "webhook", "secret")
@@ -68,14 +72,14 @@ func startProductWith(t *testing.T, nodes int, memory string) *product {
 	return p
 }
 
-// ServeHTTP is a healthy receiver, which takes 200 ms.
+// ServeHTTP is a healthy receiver.
 func (p *product) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var event wire.WebhookEvent
 	if json.NewDecoder(r.Body).Decode(&event) != nil { // its sender was killed
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
-	time.Sleep(200 * time.Millisecond)
+	time.Sleep(p.saveTakes)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, whole := event.Data.Stores["default"]["over"]; whole {

@@ -19,9 +19,10 @@ import (
 
 // burstPhase and burstResult are the input and the output of testdata/burst.
 type burstPhase struct {
-	Rate    float64
-	Workers int
-	For     time.Duration
+	Rate     float64
+	Workers  int
+	For      time.Duration
+	Presence bool
 }
 
 type burstResult struct {
@@ -29,6 +30,7 @@ type burstResult struct {
 	QuietOffered, QuietFailed    int
 	Median, QuietMedian          time.Duration
 	Broken, LostPeers, LostLocks int
+	Received                     int
 }
 
 // startWriters builds testdata/burst with the Go client of a source tree, and returns when its people have joined.
@@ -133,6 +135,24 @@ func benchBursts(t *testing.T) {
 		benchBurst(t, strings.TrimSpace(string(source)))
 	})
 	t.Run("writes_on_raw_sockets", benchRawBurst)
+	t.Run("rates", benchRates)
+}
+
+// benchRates measures what three nodes with a fifth of a core each carry, for docs/sizing.md.
+func benchRates(t *testing.T) {
+	const seconds, others = 8, 3
+	l := startLimited(t, 3)
+	play := l.startWriters("../..", sizeOf(t, "CALLS", 500), 1)
+	l.limitCPU(sizeOf(t, "PERCENT", 20))
+	for range 3 {
+		writes := play(burstPhase{Workers: 300, For: seconds * time.Second})
+		presence := play(burstPhase{Workers: 300, For: seconds * time.Second, Presence: true})
+		t.Logf("in a second: %d writes, or %d presence messages that reach the others (of %d)",
+			writes.Applied/seconds, presence.Received/others/seconds, presence.Applied/seconds)
+		if writes.Failed+presence.Failed > 0 {
+			t.Errorf("%d writes and %d messages have failed", writes.Failed, presence.Failed)
+		}
+	}
 }
 
 // benchBurst offers multiples of their capacity to three nodes with a fifth of a core each.

@@ -46,6 +46,7 @@ type participant struct {
 	watch    *client.Watch
 	versions map[string]uint64 // of the entries that its watch has shown; nil before the snapshot
 	followed chan error        // gets the result of follow, which owns versions until then
+	leaving  atomic.Bool
 }
 
 // timed runs one step of the call within --patience, and records its time in a row of the report.
@@ -133,7 +134,7 @@ func (c *call) join(ctx context.Context, i int) (err error) {
 			return err
 		}
 	}
-	if p.room, err = d.client.Join(ctx, room, client.JoinOptions{OnStatus: c.countLosses()}); err != nil {
+	if p.room, err = d.client.Join(ctx, room, client.JoinOptions{OnStatus: c.countLosses(p)}); err != nil {
 		return err
 	}
 	if p.watch, err = p.room.Watch(ctx, client.Filter{}); err != nil {
@@ -168,6 +169,7 @@ func (c *call) finish(ctx context.Context) error {
 		if err := c.timed(ctx, "see", func(ctx context.Context) error { return c.seeEnd(ctx, &c.people[i]) }); err != nil {
 			return err
 		}
+		c.people[i].leaving.Store(true)
 		return c.timed(ctx, "leave", c.people[i].room.Leave)
 	})
 }

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -246,18 +247,20 @@ func (c *calls) replace(ctx context.Context, slot int) error {
 	return nil
 }
 
-// endAll ends the rooms of all calls. If the run has had no errors so far, the people leave first.
+// endAll ends the rooms of all calls. If the run has had no errors so far, the people leave first. The lingering rooms
+// end before that, as they would by themselves, so that an outbox need not hold two final states for each call.
 func (c *calls) endAll(ctx context.Context, sound bool) (err error) {
+	running := map[int]bool{}
+	for i := range c.slots {
+		if call := c.slots[i].call; call != nil {
+			running[call.number] = true
+		}
+	}
+	lingering := c.endRooms(ctx, func(number int) bool { return !running[number] })
 	if sound {
 		err = InParallel(c.atOnce, func(i int) error { return c.slots[i].call.finish(ctx) })
 	}
-	ended := InParallel(int(c.begun.Load()), func(i int) error {
-		err := c.backend.EndRoom(ctx, c.roomOf(i))
-		if errors.Is(err, client.ErrNoSession) {
-			return nil
-		}
-		return err
-	})
+	ended := c.endRooms(ctx, func(number int) bool { return running[number] })
 	_ = InParallel(c.atOnce*peoplePerCall, func(i int) error {
 		if d := &c.slots[i/peoplePerCall].devices[i%peoplePerCall]; d.client != nil {
 			d.client.Close()
@@ -265,7 +268,19 @@ func (c *calls) endAll(ctx context.Context, sound bool) (err error) {
 		return nil
 	})
 	c.watches.Wait()
-	return errors.Join(err, ended)
+	return errors.Join(err, cmp.Or(lingering, ended))
+}
+
+func (c *calls) endRooms(ctx context.Context, which func(number int) bool) error {
+	return InParallel(int(c.begun.Load()), func(i int) error {
+		if !which(i) {
+			return nil
+		}
+		if err := c.backend.EndRoom(ctx, c.roomOf(i)); !errors.Is(err, client.ErrNoSession) {
+			return err
+		}
+		return nil
+	})
 }
 
 func (c *calls) roomOf(number int) string { return fmt.Sprintf("%s-%d", c.name, number) }

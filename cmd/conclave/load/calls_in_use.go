@@ -94,13 +94,13 @@ func (c *call) showPresence(ctx context.Context, person, round int) error {
 }
 
 // countLosses returns an OnStatus that counts one person's broken sockets and lost peers.
-func (c *calls) countLosses() func(client.Status) {
+func (c *calls) countLosses(p *participant) func(client.Status) {
 	var was client.State
 	return func(now client.Status) {
 		if was == client.Attached && now.State == client.Backoff {
 			c.brokenSockets.Add(1)
 		}
-		if now.Rejoined {
+		if now.Rejoined && !p.leaving.Load() { // a client that has missed the response to its leave rejoins to learn it
 			c.lostPeers.Add(1)
 		}
 		was = now.State

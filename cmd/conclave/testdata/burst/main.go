@@ -37,9 +37,10 @@ type setUp struct {
 
 // phase offers Rate writes a second, however slow the cluster is. With Workers, so many are in flight at most.
 type phase struct {
-	Rate    float64
-	Workers int
-	For     time.Duration
+	Rate     float64
+	Workers  int
+	For      time.Duration
+	Presence bool // messages take the place of the writes
 }
 
 type result struct {
@@ -48,12 +49,14 @@ type result struct {
 	Median, QuietMedian       time.Duration
 	Broken, LostPeers         int
 	LostLocks                 int
+	Received                  int // presence messages
 }
 
 type crowd struct {
 	busy, quiet       []*client.Room
 	locks             []*client.Lock // of the quiet rooms, and of every tenth call
 	broken, lostPeers atomic.Int64
+	received          atomic.Int64
 }
 
 func must(err error) {
@@ -123,7 +126,8 @@ func (c *crowd) join(ctx context.Context, device *client.Client, name string) (*
 		return nil, err
 	}
 	go func() {
-		for range watch.All(ctx) {
+		for u := range watch.All(ctx) {
+			c.received.Add(int64(len(u.Ephemeral)))
 		}
 	}()
 	return room, nil
@@ -133,6 +137,7 @@ func (c *crowd) play(p phase) result {
 	quiet := make(chan result)
 	go func() { quiet <- write(c.quiet, phase{Rate: float64(len(c.quiet)) / quietPause.Seconds(), For: p.For}) }()
 	r := write(c.busy, p)
+	r.Received = int(c.received.Swap(0))
 	q := <-quiet
 	r.QuietOffered, r.QuietFailed, r.QuietMedian = q.Offered, q.Failed, q.Median
 	held := len(c.locks)
@@ -156,7 +161,12 @@ func write(people []*client.Room, p phase) (r result) {
 			sent := time.Now()
 			ctx, cancel := context.WithTimeout(context.Background(), writeDeadline)
 			defer cancel()
-			_, err := people[i%len(people)].Put(ctx, fmt.Sprint("state/", i%len(people)), i)
+			var err error
+			if room := people[i%len(people)]; p.Presence {
+				_, err = room.Send(ctx, "~presence", i, client.Ephemeral())
+			} else {
+				_, err = room.Put(ctx, fmt.Sprint("state/", i%len(people)), i)
+			}
 			if p.Workers > 0 {
 				<-inFlight
 			}
