@@ -147,10 +147,10 @@ func benchRates(t *testing.T) {
 	for range 3 {
 		writes := play(burstPhase{Workers: 300, For: seconds * time.Second})
 		presence := play(burstPhase{Workers: 300, For: seconds * time.Second, Presence: true})
-		t.Logf("in a second: %d writes, or %d presence messages that reach the others (of %d)",
-			writes.Applied/seconds, presence.Received/others/seconds, presence.Applied/seconds)
-		if writes.Failed+presence.Failed > 0 {
-			t.Errorf("%d writes and %d messages have failed", writes.Failed, presence.Failed)
+		t.Logf("in a second: %d writes, or %d presence messages that reach the others; %+v",
+			writes.Applied/seconds, presence.Received/others/seconds, presence)
+		if writes.Failed+presence.LostPeers+presence.LostLocks > 0 { // a presence message is not repeated, and may fail
+			t.Errorf("writes, peers or locks were lost: %+v, %+v", writes, presence)
 		}
 	}
 }

@@ -198,12 +198,13 @@ func (c *call) seeEnd(ctx context.Context, p *participant) error {
 
 // follow reads a person's watch up to the end of the call, and fails if it has skipped or repeated a change.
 func (p *participant) follow(ctx context.Context) error {
+	firstPeer := p.room.Peer()
 	for p.versions["over"] == 0 {
 		u, err := p.watch.Next(ctx)
 		switch {
 		case err != nil:
 			return err
-		case u.Reset != "":
+		case u.Reset != "" && p.room.Peer() == firstPeer: // a new peer starts with a snapshot, and is counted as lost
 			return fmt.Errorf("events are missing: the watch was reset (%s)", u.Reset)
 		case u.Snapshot != nil:
 			p.versions = map[string]uint64{}

@@ -2,12 +2,19 @@ package load
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
+	"time"
 )
 
 // handshakesAtOnce is how many new connections to one server may wait for its first bytes.
 const handshakesAtOnce = 24
+
+// longestTurnWait keeps the queue short. In a long one, each client would get its turn just before it gives up.
+const longestTurnWait = 500 * time.Millisecond
+
+var errNoTurn = errors.New("the benchmark is opening too many connections at once")
 
 // handshakes bounds the connections that calls in use are opening. A short stall makes every client with a request dial
 // another node. Real people do that on their own machines, but here the handshakes would starve all other clients.
@@ -22,6 +29,8 @@ func (h *handshakes) dialWith(d *net.Dialer) func(context.Context, string, strin
 		open, _ := stored.(chan struct{})
 		select {
 		case open <- struct{}{}:
+		case <-time.After(longestTurnWait):
+			return nil, errNoTurn
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
