@@ -68,6 +68,11 @@ func (c *change) countSurplus(m *client) {
 	if m.surplus != nil && *m.surplus == now {
 		return
 	}
+	if was := m.surplus; was != nil && now.hasPlaceOf(was) { // the usual case for a client with many requests in flight
+		m.surplus = new(now)
+		c.s.setSurplus(m.surplus, now.bytes-was.bytes)
+		return
+	}
 	c.s.removeSurplus(m.surplus)
 	m.surplus = nil
 	if now.bytes > 0 {
@@ -76,10 +81,20 @@ func (c *change) countSurplus(m *client) {
 	}
 }
 
-func (s *State) addSurplus(x *surplus) {
+// hasPlaceOf reports whether two entries differ at most in their size.
+func (x *surplus) hasPlaceOf(other *surplus) bool {
+	resized := *x
+	resized.bytes = other.bytes
+	return resized == *other
+}
+
+func (s *State) addSurplus(x *surplus) { s.setSurplus(x, x.bytes) }
+
+// setSurplus adds or replaces an entry, by which its pool grows so much.
+func (s *State) setSurplus(x *surplus, growth int) {
 	p, key := s.poolOf(x), x.key()
-	p.bytes += x.bytes
-	p.callers.add(s.gen, "", x.address, x.bytes)
+	p.bytes += growth
+	p.callers.add(s.gen, "", x.address, growth)
 	writable(&p.byAge, s.gen).Set(key, x)
 	writable(&p.byCaller, s.gen).Set(place(x.address, key), x)
 }
