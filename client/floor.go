@@ -8,6 +8,9 @@ import (
 // floorBytes is enough for the id and both floors of a request.
 const floorBytes = 96
 
+// manyPending is the number of pending requests above which a write leaves out floors that have not risen.
+const manyPending = 16
+
 // floors tell the servers which responses they may drop (docs/writing-a-client.md, W14). They only rise.
 type floors struct {
 	floor     uint64 // below it, every write has had a response, or waits for a lock
@@ -19,12 +22,15 @@ func (r *Room) addFloors(req *request) {
 	if req.read || req.once || len(req.frame) > maxRequest-floorBytes || !slices.Contains(r.features, "socket_floors") {
 		return
 	}
-	f := &r.floors
+	f, sent := &r.floors, r.floors
 	for f.floor < req.id && (!r.mayRepeat(f.floor) || r.pending[f.floor].isQueued) {
 		f.floor++
 	}
 	for f.waitFloor < f.floor && !r.mayRepeat(f.waitFloor) {
 		f.waitFloor++
+	}
+	if *f == sent && len(r.pending) > manyPending {
+		return
 	}
 	frame := append(make([]byte, 0, len(req.frame)+floorBytes/2), req.frame[:len(req.frame)-1]...)
 	frame = strconv.AppendUint(append(frame, `,"floor":`...), f.floor, 10)
