@@ -121,7 +121,7 @@ func (c *call) join(ctx context.Context, i int) (err error) {
 			dialer.LocalAddr = &net.TCPAddr{IP: c.from[person%len(c.from)]}
 			cfg.DialContext = dialer.DialContext
 		}
-		if c.writes+c.presence > 0 {
+		if c.areInUse() {
 			cfg.DialContext = c.handshakes.dialWith(dialer)
 		}
 		c.dialing <- struct{}{}
@@ -141,7 +141,7 @@ func (c *call) join(ctx context.Context, i int) (err error) {
 		return err
 	}
 	p.followed = make(chan error, 1)
-	c.watches.Go(func() { p.followed <- p.follow(context.WithoutCancel(ctx)) })
+	c.watches.Go(func() { p.followed <- p.follow(context.WithoutCancel(ctx), c.areInUse()) })
 	return nil
 }
 
@@ -197,14 +197,15 @@ func (c *call) seeEnd(ctx context.Context, p *participant) error {
 }
 
 // follow reads a person's watch up to the end of the call, and fails if it has skipped or repeated a change.
-func (p *participant) follow(ctx context.Context) error {
+// With mayRejoin, a person who has lost its peer continues from a snapshot.
+func (p *participant) follow(ctx context.Context, mayRejoin bool) error {
 	firstPeer := p.room.Peer()
 	for p.versions["over"] == 0 {
 		u, err := p.watch.Next(ctx)
 		switch {
 		case err != nil:
 			return err
-		case u.Reset != "" && p.room.Peer() == firstPeer: // a new peer starts with a snapshot, and is counted as lost
+		case u.Reset != "" && (!mayRejoin || p.room.Peer() == firstPeer):
 			return fmt.Errorf("events are missing: the watch was reset (%s)", u.Reset)
 		case u.Snapshot != nil:
 			p.versions = map[string]uint64{}

@@ -22,6 +22,8 @@ var errTooManyUnanswered = errors.New("too many requests have no response")
 // activity is one thing that a person does in a call. round counts how often that person's turn has come.
 type activity func(c *call, ctx context.Context, person, round int) error
 
+func (c *calls) areInUse() bool { return c.writes+c.presence > 0 }
+
 // use lets the people write and send presence for --duration, and waits for all responses.
 func (c *calls) use(ctx context.Context) {
 	var both sync.WaitGroup
