@@ -141,7 +141,13 @@ func (c *crowd) play(p phase) result {
 	q := <-quiet
 	r.QuietOffered, r.QuietFailed, r.QuietMedian = q.Offered, q.Failed, q.Median
 	held := len(c.locks)
-	c.locks = slices.DeleteFunc(c.locks, func(l *client.Lock) bool { return l.Err() != nil })
+	c.locks = slices.DeleteFunc(c.locks, func(l *client.Lock) bool {
+		err := l.Err()
+		if err != nil {
+			log.Printf("%s has lost its lock: %v", l.Owner(), err)
+		}
+		return err != nil
+	})
 	r.Broken, r.LostPeers, r.LostLocks = int(c.broken.Swap(0)), int(c.lostPeers.Swap(0)), held-len(c.locks)
 	return r
 }
