@@ -1,6 +1,7 @@
 package limit
 
 import (
+	"math/rand/v2"
 	"runtime"
 	"strconv"
 	"time"
@@ -15,6 +16,8 @@ const (
 
 	// givingWay is how many refused sockets may read on in each round of Go's scheduler, for each processor.
 	givingWay = 4
+	// longestGiveWay bounds how long a socket's pings and renewals stay unread. Clients close a socket 5 s after a ping.
+	longestGiveWay = 2 * time.Second
 )
 
 // ErrOverload matches the errors of Overload.
@@ -32,9 +35,12 @@ func (s *Limits) NoteRefusedWrite() {
 // GiveWay lets other goroutines run before a refused socket is read again. Otherwise each step of Raft would wait for
 // a request of every such socket, and the admitted writes would expire. It returns at once if nothing else has to run.
 func (s *Limits) GiveWay() {
-	s.givingWay <- struct{}{}
-	runtime.Gosched()
-	<-s.givingWay
+	select {
+	case s.givingWay <- struct{}{}:
+		runtime.Gosched()
+		<-s.givingWay
+	case <-time.After(longestGiveWay - rand.N(longestGiveWay/2)): // sockets that were refused together return apart
+	}
 }
 
 // Overload returns the error of a write that the node has no time for.
