@@ -180,7 +180,9 @@ func write(people []*client.Room, p phase) (r result) {
 			defer mu.Unlock()
 			times = append(times, time.Since(sent))
 			if err != nil {
-				r.Failed++
+				if r.Failed++; r.Failed == 1 {
+					log.Print("the first failure: ", err)
+				}
 			} else if time.Since(began) < p.For {
 				r.Applied++
 			}
