@@ -71,6 +71,7 @@ func New(cfg Config, node Node) *Server {
 		MaxSockets: cfg.MaxSockets, AddressShare: cfg.AddressShare, Backlog: cfg.Backlog, Pace: cfg.Pace,
 		Exposed: cfg.Exposed, Tracer: cfg.Tracer,
 	}, node, svc, limits, m)
+	limits.Throttle.OnStrain(func() { svc.NoteStrain(hub.Places) })
 	front := web.New(web.Config{
 		Origins: cfg.Origins, Hosts: cfg.Hosts, Dev: cfg.Dev, MonitorSecrets: cfg.MonitorSecrets, Exposed: cfg.Exposed,
 		Tracer: cfg.Tracer, MetersBackends: metersBackends,

@@ -99,7 +99,9 @@ func (h termHealth) all() health.Verdicts {
 		}
 		o.Members = append(o.Members, m)
 	}
-	return h.Judge(time.Now(), o)
+	all := h.Judge(time.Now(), o)
+	h.vitals.linkHealth.ShareLoad(all.Of(string(h.vitals.self.ServerID())).SharesLoad) // in case it is deposed
+	return all
 }
 
 func (h termHealth) of(id raft.ServerID) health.Verdict { return h.all().Of(string(id)) }

@@ -40,7 +40,7 @@ type Gate struct {
 	backlog   backlog
 	until     time.Time // when the overload ends; zero if there is none
 	lacksCPU  bool      // as of the last write during the overload
-	droppedAt time.Time // see DroppedConnections
+	starvedAt time.Time // see NoteStarved
 	rooms     usage     // empty unless the node is overloaded
 	// The refused writes of busy and of quiet rooms have been told to return up to these times.
 	busyReturn, quietReturn time.Time
@@ -81,18 +81,18 @@ func (g *Gate) Overloaded(now time.Time) bool {
 	return g.isOverloaded(now)
 }
 
-// DroppedConnections records that the node has had no time for some connections.
-func (g *Gate) DroppedConnections(now time.Time) {
+// NoteStarved records that the node lacks CPU time for its connections, although it may refuse no write.
+func (g *Gate) NoteStarved(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.droppedAt = now
+	g.starvedAt = now
 }
 
-// Starved reports whether the node has lately refused writes or connections because it lacks CPU time itself.
+// Starved reports whether the node itself has lately lacked CPU time for its writes or connections.
 func (g *Gate) Starved(now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.isOverloaded(now) && g.lacksCPU || now.Sub(g.droppedAt) < longestPause
+	return g.isOverloaded(now) && g.lacksCPU || now.Sub(g.starvedAt) < longestPause
 }
 
 // Changed records that a room was written through any node.

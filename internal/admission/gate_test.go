@@ -169,7 +169,7 @@ func TestGate_KeepsItsBoundWhenMostRoomsAreQuiet(t *testing.T) {
 
 func TestGate_DroppedConnectionsStarveANodeButRefuseNoWrite(t *testing.T) {
 	n := newNode()
-	n.DroppedConnections(n.now)
+	n.NoteStarved(n.now)
 	if !n.Starved(n.now) || n.Overloaded(n.now) || n.Starved(n.now.Add(longestPause)) {
 		t.Error("want a node that is starved for a while, and takes all writes")
 	}

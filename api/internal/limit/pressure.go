@@ -32,6 +32,7 @@ type pressure struct {
 
 	// Whoever has set probing owns these.
 	late          int // probes in a row
+	strain        strain
 	measuredSince time.Duration
 	usedBefore    time.Duration // at measuredSince
 }
@@ -76,6 +77,7 @@ func (p *pressure) note(late time.Duration) {
 		p.pause.Store(&pause{p.clock(), length})
 	}
 	p.probe.Store(nil)
+	p.strain.note(p.clock(), late)
 	if p.late++; late < lateAbove {
 		p.late = 0
 	}

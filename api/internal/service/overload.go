@@ -32,7 +32,18 @@ func (s *Service) PauseFor(room string) time.Duration {
 }
 
 // DroppedConnections lets the node report to the leader that it is busy.
-func (s *Service) DroppedConnections(now time.Time) { s.gate.DroppedConnections(now) }
+func (s *Service) DroppedConnections(now time.Time) { s.gate.NoteStarved(now) }
+
+// manySockets take more than a second of a core to reconnect.
+const manySockets = 1000
+
+// NoteStrain lets a node that keeps lacking CPU time report that it is busy before it refuses anything, if it has many
+// sockets. Otherwise a garbage collection could make it send them all to nodes that have no time either.
+func (s *Service) NoteStrain(sockets *limit.Places) {
+	if taken, _ := sockets.Count(); taken >= manySockets {
+		s.gate.NoteStarved(time.Now())
+	}
+}
 
 // shed refuses a command that the node has no time for.
 func (s *Service) shed(c *fsm.Command, a Arrival) *wire.Error {

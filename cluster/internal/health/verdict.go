@@ -72,7 +72,7 @@ type Report struct {
 
 	Late         time.Duration  // see Lateness
 	LateAsLeader *time.Duration // nil if it does not tell
-	Overloaded   bool           // it has lately refused writes or connections for lack of CPU time
+	Overloaded   bool           // it has lately lacked CPU time for its writes or connections
 
 	Aside         bool // it takes no clients because of an earlier verdict
 	LosesPackets  bool // its large messages do not reach the leader
