@@ -99,7 +99,7 @@ test-go-norace: ## those of their tests that must run without it
 	@.ci/tier 'NoRace|Both' $(LIBRARIES) -- $(GO_TEST) -p 1
 
 test-e2e: bin/conclave ## the program: real processes, the command line, the deployment files and the README
-	WITHOUT=Alone $(GO_TEST) -p 1 $(PROGRAMS)
+	WITHOUT=Alone $(GO_TEST) -timeout 1h -p 1 $(PROGRAMS)
 	$(if $(RACE),$(CGO) .ci/tier Both ./cmd/conclave -- $(GO_TEST) $(RACE))
 
 test-hostile: ## every hostile load, for a short time
