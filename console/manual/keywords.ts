@@ -167,7 +167,7 @@ export const keywords: Record<string, string> = {
   'guides/breakout.html#breakout-rooms': 'move a user to another room, split into groups, teams',
   'operations.html#move-a-node': 'move the cluster to other machines or another cloud',
   'tls.html#tls': 'enable HTTPS, wss, mixed content, certificate has expired',
-  'benchmarks.html#throughput-and-latency': 'performance, how fast',
+  'benchmarks.html#throughput-and-latency': 'performance, how fast, what throughput to expect',
   'tasks.html#control-who-can-join': 'lobby, approve guests, private room, password, lock the room, room is full',
   'tasks.html#join-several-rooms': 'multiple rooms on one page',
   'tasks.html#follow-changes-from-your-backend': 'listen on the server, bot, AI agent',
