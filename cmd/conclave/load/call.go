@@ -43,6 +43,7 @@ type device struct {
 // participant is a person in a call.
 type participant struct {
 	room     *client.Room
+	joinedAs string // its first peer
 	watch    *client.Watch
 	versions map[string]uint64 // of the entries that its watch has shown; nil before the snapshot
 	followed chan error        // gets the result of follow, which owns versions until then
@@ -137,6 +138,7 @@ func (c *call) join(ctx context.Context, i int) (err error) {
 	if p.room, err = d.client.Join(ctx, room, client.JoinOptions{OnStatus: c.countLosses(p)}); err != nil {
 		return err
 	}
+	p.joinedAs = p.room.Peer()
 	if p.watch, err = p.room.Watch(ctx, client.Filter{}); err != nil {
 		return err
 	}
@@ -199,13 +201,12 @@ func (c *call) seeEnd(ctx context.Context, p *participant) error {
 // follow reads a person's watch up to the end of the call, and fails if it has skipped or repeated a change.
 // With mayRejoin, a person who has lost its peer continues from a snapshot.
 func (p *participant) follow(ctx context.Context, mayRejoin bool) error {
-	firstPeer := p.room.Peer()
 	for p.versions["over"] == 0 {
 		u, err := p.watch.Next(ctx)
 		switch {
 		case err != nil:
 			return err
-		case u.Reset != "" && (!mayRejoin || p.room.Peer() == firstPeer):
+		case u.Reset != "" && (!mayRejoin || p.room.Peer() == p.joinedAs):
 			return fmt.Errorf("events are missing: the watch was reset (%s)", u.Reset)
 		case u.Snapshot != nil:
 			p.versions = map[string]uint64{}
