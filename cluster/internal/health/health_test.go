@@ -46,7 +46,7 @@ func (w *world) loseLarge(reachEachOther bool) {
 }
 
 func TestTracker_Judge(t *testing.T) {
-	const slow = 700 * time.Millisecond
+	const slow, late = 700 * time.Millisecond, 35 * time.Millisecond
 	for name, test := range map[string]struct {
 		fault            func(w *world)
 		want             []Condition
@@ -99,6 +99,19 @@ func TestTracker_Judge(t *testing.T) {
 			},
 			[]Condition{OK, SlowDisk, OK},
 			"", "",
+		},
+		"a follower's disk is slower than the late timers of two nodes explain": {
+			func(w *world) { w.reports[1].Typical, w.reports[1].Late, w.reports[0].Late = slow, late, late },
+			[]Condition{SlowMachine, SlowDisk, OK},
+			"b", "c",
+		},
+		"a follower's disk hangs, and it is busy like the leader": {
+			func(w *world) {
+				w.reports[1].Applied, w.reports[1].Pending, w.reports[1].Disk = 1, 3500*time.Millisecond, 3500*time.Millisecond
+				w.reports[1].Overloaded, w.reports[0].Overloaded = true, true
+			},
+			[]Condition{OK, DiskHangs, OK},
+			"b", "",
 		},
 		"the only busy node is behind": {
 			func(w *world) { w.reports[1].Applied, w.reports[1].Overloaded = 1, true },

@@ -265,7 +265,7 @@ func (t *Tracker) othersServeBetter(v Verdict, all Verdicts) bool {
 	running := all.where(func(o Verdict) bool { return o.Condition <= Unknown })
 	better := running.where(func(o Verdict) bool { return o.Healthy() || o.Condition == Unknown })
 	switch behind, takes := t.staysBehind(t.records[v.ID]), v.Report.diskTime(); {
-	case v.SharesLoad && !v.Report.Aside: // its writes to the disk wait for the CPU too
+	case v.SharesLoad && !v.Report.Aside && v.Report.loadExplainsDisk(t.timeout):
 		return false
 	case v.Condition == SlowDisk, v.Condition == DiskHangs && v.Report.Aside, behind && takes > slowWrite(t.timeout):
 		better = better.where(func(o Verdict) bool { return o.outpaces(takes) || o.Condition == Unknown })

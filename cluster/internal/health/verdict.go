@@ -124,6 +124,16 @@ func (r Report) IsBusy() bool { return r.Overloaded || r.Late > SlowAbove }
 
 func (r Report) diskTime() time.Duration { return max(r.Disk, r.Typical) }
 
+// loadExplainsDisk reports whether the node's writes take no longer than their waits for the CPU explain. Lateness is a
+// median of ten seconds, so it understates those waits on a node that has just become overloaded.
+func (r Report) loadExplainsDisk(timeout time.Duration) bool {
+	waits := turnsPerWrite * r.Late
+	if r.Overloaded {
+		waits = max(waits, DeadAfter*timeout)
+	}
+	return r.diskTime()-waits <= slowWrite(timeout)
+}
+
 // slowWrite is the time above which a write is slow. A short timeout does not make ordinary disks slow.
 func slowWrite(timeout time.Duration) time.Duration { return max(timeout/5, 100*time.Millisecond) }
 
