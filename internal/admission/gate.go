@@ -25,7 +25,7 @@ const (
 	manyOpen = 260
 	// longestPause is the most that a refused write is told to wait, and so the time that a burst takes to die away.
 	longestPause = 12 * time.Second
-	// calmAfter ends an overload. It counts from the time at which the last refused write may return.
+	// calmAfter ends an overload at the latest. It counts from the time at which the last refused write may return.
 	calmAfter = 3 * time.Second
 )
 
@@ -141,11 +141,17 @@ func (g *Gate) Admit(now time.Time, room string, lacksCPU bool) (pause time.Dura
 func (g *Gate) schedule(now time.Time, last *time.Time) time.Duration {
 	gap := time.Duration(float64(2*time.Second) / max(g.backlog.peakRate, fewOpen))
 	pause := min(max(last.Sub(now), queueFor)+gap, longestPause)
+	g.prolong(now, pause)
 	*last = now.Add(pause)
-	if calm := last.Add(calmAfter); calm.After(g.until) {
-		g.until = calm
-	}
 	return pause
+}
+
+// prolong keeps an overload going for as long as refused writes are waiting for at least half of the time. Otherwise
+// short peaks that could not start an overload would never let one end. The caller holds mu.
+func (g *Gate) prolong(now time.Time, pause time.Duration) {
+	if added := pause - max(g.busyReturn.Sub(now), g.quietReturn.Sub(now), 0); added > 0 {
+		g.until = now.Add(min(g.until.Sub(now)+2*added, pause+calmAfter))
+	}
 }
 
 // isOverloaded also ends an overload whose time is over. The caller holds mu.

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -144,6 +145,26 @@ func TestGate_FinishesWhatItAdmitsInTime(t *testing.T) {
 				t.Error("the overload has outlasted its cause")
 			}
 		})
+	}
+}
+
+func TestGate_AnOverloadEndsUnderPeaksThatWouldNotStartOne(t *testing.T) {
+	for name, period := range map[string][]load{
+		"800 writes together every 2 s": {
+			{lasts: tick, arrive: 800, finish: capacity}, {lasts: 2*time.Second - tick, finish: capacity},
+		},
+		"a pause of 400 ms every 3 s": {
+			{lasts: 400 * time.Millisecond, arrive: 14}, {lasts: 2600 * time.Millisecond, arrive: 14, finish: capacity},
+		},
+	} {
+		n, peaks := newNode(), slices.Repeat(period, 12)
+		before := n.play(peaks...)
+		burst := n.play(load{lasts: 30 * time.Second, arrive: 40, finish: capacity})
+		n.play(peaks...)
+		if after := n.play(peaks...); before.refused > 0 || burst.refused == 0 || after.refused > 0 {
+			t.Errorf("%s: %d refusals before the burst, %d in it, and %d long after it",
+				name, before.refused, burst.refused, after.refused)
+		}
 	}
 }
 
