@@ -22,6 +22,7 @@ type request struct {
 	read    bool   // it changes nothing
 	acquire bool   // it ends with the peer
 	once    bool   // it is never sent again
+	unlocks bool   // it is a transaction that releases a lock
 
 	placed  atomic.Bool // it has a place in the window, which leaveWindow gives back
 	hasTurn bool        // in the room's writePause; only the caller's goroutine uses it
@@ -62,12 +63,19 @@ func (r *Room) ask(ctx context.Context, req *request, out any) error {
 	r.mu.Lock()
 	req.session = r.endedSessions
 	r.mu.Unlock()
+	if err := r.enterWindow(ctx, req); err != nil {
+		return err
+	}
+	defer r.leaveWindow(req)
+	return r.run(ctx, req, out)
+}
+
+func (r *Room) enterWindow(ctx context.Context, req *request) error {
 	if err := r.window.enter(ctx); err != nil {
 		return &InterruptedError{Do: req.do, Err: err}
 	}
 	req.placed.Store(true)
-	defer r.leaveWindow(req)
-	return r.run(ctx, req, out)
+	return nil
 }
 
 func (r *Room) leaveWindow(req *request) {
@@ -182,9 +190,8 @@ func (r *Room) await(ctx context.Context, req *request) (json.RawMessage, error)
 			return nil, req.err
 		}
 		r.throttled.note(r.log, e)
-		if isOverload(e) && req.pauses() {
-			r.pause.begin(e, pauseFor(e, n))
-			if err := r.awaitPause(ctx, req); err != nil {
+		if isOverload(e) && !req.read {
+			if err := r.awaitRetry(ctx, req, e, pauseFor(e, n)); err != nil {
 				return nil, err
 			}
 		} else if sleep(ctx, pauseFor(e, n)) != nil {

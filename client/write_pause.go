@@ -20,14 +20,14 @@ type writePause struct {
 	writers int     // that hold a turn or wait for one
 }
 
-// pauses reports whether a request waits for the room's pause. An overloaded node never refuses the verbs below, and an
-// acquire would keep its turn for as long as it waits for its lock.
+// pauses reports whether a request waits for the room's pause. An overloaded node never refuses the verbs below, nor the
+// release of a lock in a transaction. An acquire would keep its turn for as long as it waits for its lock.
 func (req *request) pauses() bool {
 	switch req.do {
 	case "release", "cancel", "leave", "auth", "remove_peer", "end":
 		return false
 	}
-	return !req.read && !req.once && !req.acquire
+	return !req.read && !req.once && !req.acquire && !req.unlocks
 }
 
 func isOverload(e *wire.Error) bool {
@@ -43,11 +43,21 @@ func (r *Room) awaitPause(ctx context.Context, req *request) error {
 	if err := r.pause.wait(ctx, r.Done(), req); err != nil {
 		return err
 	}
-	if err := r.window.enter(ctx); err != nil {
-		return &InterruptedError{Do: req.do, Err: err}
+	return r.enterWindow(ctx, req)
+}
+
+// awaitRetry waits until a request that an overloaded node has refused may be sent again. Meanwhile it has no place in
+// the window either.
+func (r *Room) awaitRetry(ctx context.Context, req *request, cause *wire.Error, pause time.Duration) error {
+	if req.pauses() {
+		r.pause.begin(cause, pause)
+		return r.awaitPause(ctx, req)
 	}
-	req.placed.Store(true)
-	return nil
+	r.leaveWindow(req)
+	if sleep(ctx, pause) != nil {
+		return &InterruptedError{Do: req.do, Err: ctx.Err(), Last: cause}
+	}
+	return r.enterWindow(ctx, req)
 }
 
 func (p *writePause) isOn() bool {

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -60,8 +61,7 @@ func TestRoom_AnOverloadPausesAllWritesButNoRead(t *testing.T) {
 		r, k := s.join(c, JoinOptions{})
 		put := func() (*Written, error) { return r.Put(t.Context(), "k", 1) }
 		first := async(put)
-		k.refuse(k.next("put"), wire.Errorf(wire.RateLimited, "overloaded").
-			With("limit", "overload").With("retry_after_ms", 3000))
+		k.refuse(k.next("put"), overloadedFor(3000))
 		synctest.Wait()
 		writes := []*result[*Written]{first}
 		for range r.window.size {
@@ -81,6 +81,57 @@ func TestRoom_AnOverloadPausesAllWritesButNoRead(t *testing.T) {
 			if _, err := write.wait(); err != nil {
 				t.Error(err)
 			}
+		}
+		s.end(r, k)
+	})
+}
+
+func overloadedFor(ms int) *wire.Error {
+	return wire.Errorf(wire.RateLimited, "overloaded").With("limit", "overload").With("retry_after_ms", ms)
+}
+
+func TestRoom_AcquiresThatAnOverloadDelaysHoldUpNoRelease(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		held := take(t, r, k, "7")
+		began := time.Now()
+		var acquires []*result[*Lock]
+		for i := range r.window.size {
+			acquires = append(acquires, async(func() (*Lock, error) { return r.TryLock(t.Context(), fmt.Sprint("order", i)) }))
+			k.refuse(k.next("acquire"), overloadedFor(2000))
+		}
+		synctest.Wait()
+		unlock := async(func() (any, error) { return nil, held.Unlock(t.Context()) })
+		k.ok(k.next("release"), `{"rev":8}`)
+		if _, err := unlock.wait(); err != nil || time.Since(began) > time.Second {
+			t.Errorf("the release has ended after %v: %v", time.Since(began), err)
+		}
+		for range acquires {
+			k.refuse(k.next("acquire"), wire.Errorf(wire.Locked, "held"))
+		}
+		for _, acquire := range acquires {
+			if _, err := acquire.wait(); !errors.Is(err, ErrLocked) {
+				t.Errorf("got %v, want the outcome of the retry", err)
+			}
+		}
+		s.end(r, k)
+	})
+}
+
+func TestRoom_ATransactionThatReleasesDoesNotWaitForThePause(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		put := async(func() (*Written, error) { return r.Put(t.Context(), "k", 1) })
+		k.refuse(k.next("put"), overloadedFor(2000))
+		synctest.Wait()
+		txn := async(func() (*TxnResult, error) { return r.Txn(t.Context(), Txn{Then: []Op{ReleaseOp("stage", 7)}}) })
+		k.ok(k.next("txn"), `{"rev":8,"applied":true}`)
+		if _, err := txn.wait(); err != nil {
+			t.Error(err)
+		}
+		k.ok(k.next("put"), `{"rev":9,"version":1}`)
+		if _, err := put.wait(); err != nil {
+			t.Error(err)
 		}
 		s.end(r, k)
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"conclave/client/wire"
 )
@@ -171,11 +172,16 @@ func (r *Room) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
 	r.c.shortTimes.check(r.log, 0, t.Else...)
 	r.noteReleases(t.Then)
 	r.noteReleases(t.Else)
-	result := new(TxnResult)
-	if err := r.do(ctx, "txn", struct {
+	req, err := newRequest("txn", struct {
 		Do string `json:"do"`
 		wire.Txn
-	}{"txn", withThen(t)}, result); err != nil {
+	}{"txn", withThen(t)})
+	if err != nil {
+		return nil, err
+	}
+	req.unlocks = slices.ContainsFunc(t.Then, func(op Op) bool { return op.Do == "release" })
+	result := new(TxnResult)
+	if err := r.ask(ctx, req, result); err != nil {
 		return nil, err
 	}
 	r.saw(result.Rev)
