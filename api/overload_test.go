@@ -75,9 +75,9 @@ func TestOverload_TheWarningNamesWritesAndEndsWithThem(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		c := s.join("r", "")
 		s.store.flood()
-		for range 12 {
+		for range 60 { // an overload lasts only while refused writes are waiting most of the time
 			c.fails(wire.RateLimited, "put", `"key":"k","value":1`)
-			time.Sleep(time.Second)
+			time.Sleep(200 * time.Millisecond)
 		}
 		if got := s.OverloadWarning(); !strings.Contains(got, "clients write more") || strings.Contains(got, "connect") {
 			t.Errorf("the warning is %q", got)
