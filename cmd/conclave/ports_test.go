@@ -3,8 +3,10 @@ package main
 import (
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -35,18 +37,31 @@ func freePorts(t *testing.T, n int) int {
 			}
 			continue
 		}
-		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", loopbackAddr(p.next))
-		if p.next++; err != nil {
+		usable := canListen(t, p.next)
+		if p.next++; !usable {
 			free = 0
 			continue
 		}
-		l.Close()
 		if free++; free == n {
 			return p.next - n
 		}
 	}
 	t.Fatal("no free ports found")
 	return 0
+}
+
+// canListen tries a port. No other test may fork meanwhile: its child would keep the port until it calls exec, which
+// on a busy machine can take longer than the start of a node.
+func canListen(t *testing.T, port int) bool {
+	if runtime.GOOS == "linux" { // on macOS, Listen takes this lock itself
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", loopbackAddr(port))
+	if err == nil {
+		l.Close()
+	}
+	return err == nil
 }
 
 func freeAddr(t *testing.T) string {
