@@ -5,6 +5,7 @@ type outbox struct {
 	waiting tree[*Notice]
 	kept    tree[*Notice] // see FateKept
 	outboxSize
+	finalBytes int // the part of bytes in notices of NoticeEnded that wait
 
 	// These are computed from the notices, to find whoever holds the most: see outbox.victim.
 	usage    ranking       // of holders in the group "", and of each holder's rooms in the group of its name
@@ -79,6 +80,8 @@ func (o *outbox) remove(gen uint64, from *tree[*Notice], number uint64) *Notice 
 func (o *outbox) count(gen uint64, n *Notice, bytes int) {
 	if o.bytes += bytes; n.KeptAt != 0 {
 		o.keptBytes += bytes
+	} else if n.Type == NoticeEnded {
+		o.finalBytes += bytes
 	}
 	o.usage.add(gen, "", n.holder(), bytes)
 	o.usage.add(gen, n.holder(), n.Room, bytes)

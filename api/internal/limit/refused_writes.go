@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -13,6 +14,7 @@ const (
 	// countOverload names the refusals for lack of time, in the metric and in their details.
 	countOverload   = "overload"
 	overloadMessage = "the node is overloaded with writes; repeat the request later"
+	countOutbox     = "outbox"
 
 	// givingWay is how many refused sockets may read on in each round of Go's scheduler, for each processor.
 	givingWay = 4
@@ -47,6 +49,13 @@ func (s *Limits) GiveWay() {
 func Overload(pause time.Duration) *wire.Error {
 	return wire.Errorf(wire.RateLimited, overloadMessage).
 		With("limit", countOverload).With("retry_after_ms", int(pause.Milliseconds()))
+}
+
+// RefuseForOutbox counts and returns the refusal of a room's end for which a webhook's outbox has no space yet.
+func (s *Limits) RefuseForOutbox(cause error) *wire.Error {
+	s.metrics.Refused.WithLabelValues(countOutbox).Inc()
+	return wire.Errorf(wire.RateLimited, "%s: %v; repeat the request later", countOutbox, cause).
+		With("limit", countOutbox).With("retry_after_ms", protocol.RetryAfter)
 }
 
 // AppendOverload appends the JSON of Overload, without allocating.

@@ -95,7 +95,8 @@ func New(certificates map[string]func() time.Time) *Set {
 		Refused: counter("conclave_rate_limited_total",
 			"Requests refused by a rate limit. Limits of writes: peer, token, "+
 				"hello (of a connection). Limits of work: work (of a peer), token_work, address_work, room_work, "+
-				"node_work. Limit of reads: bytes_out (of an address). Writes that the node had no time for: overload.", "kind"),
+				"node_work. Limit of reads: bytes_out (of an address). Writes that the node had no time for: overload. "+
+				"Ends of rooms that a webhook had no space for: outbox.", "kind"),
 		batches: counter("conclave_batches_total",
 			"Batches of commands in the log: applied, or why they were not.", "status"),
 		commands: counter("conclave_commands_total", "Commands applied, from all nodes.").WithLabelValues(),

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 
 	"conclave/api/internal/limit"
+	"conclave/api/internal/pacing"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/recent"
 	"conclave/internal/admission"
@@ -42,6 +43,7 @@ type Service struct {
 	limits   *limit.Limits
 	backlog  backlog
 	gate     *admission.Gate
+	pacer    *pacing.Pacer
 	refusals refusalLog
 	log      *slog.Logger
 	auth     Authenticator
@@ -55,6 +57,6 @@ func New(cfg Config, node Node, limits *limit.Limits) *Service {
 		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall),
 		TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
 		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
-		gate: gateOf(node),
+		gate: gateOf(node), pacer: pacing.New(node.View),
 	}
 }

@@ -83,7 +83,7 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.node.Do(in.Request().Context(), cmd)
+	r, err := s.svc.DoPaced(in.Request().Context(), cmd)
 	r = s.svc.HideSession(cmd, r)
 	s.svc.Settle(cmd, t, r)
 	if err := protocol.Outcome(r, err); err != nil {
