@@ -61,7 +61,7 @@ type capacityRun struct {
 }
 
 func startCapacityRun(t *testing.T, calls int) *capacityRun {
-	p := startProductWith(t, 3, "1GiB", 10*time.Millisecond)
+	p := startProductWith(t, 3, "1GiB", 200*time.Millisecond)
 	scraper := &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: p.nodes[0].trusted()}}
 	t.Cleanup(scraper.CloseIdleConnections)
 	return &capacityRun{p, calls - calls%loadProcesses, scraper}

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -249,20 +248,17 @@ func (c *calls) replace(ctx context.Context, slot int) error {
 	return nil
 }
 
-// endAll ends the rooms of all calls. If the run has had no errors so far, the people leave first. The lingering rooms
-// end before that, as they would by themselves, so that an outbox need not hold two final states for each call.
+// endAll ends the rooms of all calls, running or lingering. If the run has had no errors so far, the people leave first.
 func (c *calls) endAll(ctx context.Context, sound bool) (err error) {
-	running := map[int]bool{}
-	for i := range c.slots {
-		if call := c.slots[i].call; call != nil {
-			running[call.number] = true
-		}
-	}
-	lingering := c.endRooms(ctx, func(number int) bool { return !running[number] })
 	if sound {
 		err = InParallel(c.atOnce, func(i int) error { return c.slots[i].call.finish(ctx) })
 	}
-	ended := c.endRooms(ctx, func(number int) bool { return running[number] })
+	ended := InParallel(int(c.begun.Load()), func(i int) error {
+		if err := c.backend.EndRoom(ctx, c.roomOf(i)); !errors.Is(err, client.ErrNoSession) {
+			return err
+		}
+		return nil
+	})
 	_ = InParallel(c.atOnce*peoplePerCall, func(i int) error {
 		if d := &c.slots[i/peoplePerCall].devices[i%peoplePerCall]; d.client != nil {
 			d.client.Close()
@@ -270,19 +266,7 @@ func (c *calls) endAll(ctx context.Context, sound bool) (err error) {
 		return nil
 	})
 	c.watches.Wait()
-	return errors.Join(err, cmp.Or(lingering, ended))
-}
-
-func (c *calls) endRooms(ctx context.Context, which func(number int) bool) error {
-	return InParallel(int(c.begun.Load()), func(i int) error {
-		if !which(i) {
-			return nil
-		}
-		if err := c.backend.EndRoom(ctx, c.roomOf(i)); !errors.Is(err, client.ErrNoSession) {
-			return err
-		}
-		return nil
-	})
+	return errors.Join(err, ended)
 }
 
 func (c *calls) roomOf(number int) string { return fmt.Sprintf("%s-%d", c.name, number) }
