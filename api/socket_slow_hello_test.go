@@ -40,3 +40,23 @@ func testSocket_IsNotClosedForGoodWhileTheNodeWorksOnItsHello(t *testing.T) {
 		t.Errorf("got %+v", f.Error)
 	}
 }
+
+// After an outage, the token of a client whose peer has expired may take longer than the time for a hello.
+func TestSocket_IsNotClosedForGoodWhileAReturningClientFetchesItsToken(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		keys := newKeyFile(t)
+		s := newSocketServer(t, Config{Auth: keys.Verifier, Pace: protocol.Pace{Greeting: 2 * time.Second}})
+		const resume = `"v":1,"resume":{"session":"s1-4f0b1e","peer":"p1","key":"k0"}`
+		slow, wrong, began := s.dial("r"), s.dial("r"), time.Now()
+		wrong.fails(wire.Unauthenticated, "hello", resume)
+		wrong.fails(wire.Unauthenticated, "hello", resume+`,"token":"bad"`)
+		slow.fails(wire.Unauthenticated, "hello", resume)
+		time.Sleep(1900 * time.Millisecond)
+		slow.fails(wire.Unauthenticated, "hello", resume)
+		s.wantClose(slow, wire.CloseSlow)
+		s.wantClose(wrong, wire.CloseUnauthenticated)
+		if took := time.Since(began); took >= 3900*time.Millisecond {
+			t.Errorf("a repeated hello has kept its socket open for %v", took)
+		}
+	})
+}

@@ -126,7 +126,9 @@ func (rd *reader) answerHello(r *request) {
 	// An overloaded node must not blame the client with a final close code. Each step has a deadline of its own.
 	k.helloTimer.pause(true)
 	if err := (&handshake{hello: h, k: k, r: r}).run(); err != nil {
-		rd.refuseHello(r, k.clientError(r, err))
+		e := k.clientError(r, err)
+		k.helloTimer.noteDenial(e, h.resume != nil)
+		rd.refuseHello(r, e)
 		k.helloTimer.pause(false)
 		return
 	}
@@ -150,7 +152,7 @@ func (rd *reader) withExample(bad *wire.Error) *wire.Error {
 // socket is closed.
 func (rd *reader) refuseHello(r *request, e *wire.Error) {
 	k := rd.k
-	k.helloTimer.noteRefusal(e.Code == wire.Unauthenticated)
+	k.helloTimer.noteRefusal()
 	k.logRefusal(e)
 	k.refuse(r, e)
 	switch {
@@ -186,7 +188,8 @@ type helloTimer struct {
 	since    time.Time
 	paused   bool // the node is working on a hello, or one has succeeded
 	known    bool // a hello came with a valid token, or needed none
-	stranger bool // the token of a hello was refused
+	denied   bool // a hello was refused for its token, or for the lack of one
+	stranger bool // and it was not just a resume without a token
 }
 
 func (t *helloTimer) pause(paused bool) {
@@ -198,17 +201,30 @@ func (t *helloTimer) pause(paused bool) {
 func (t *helloTimer) noteKnown() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.known, t.stranger = true, false
+	t.known, t.denied, t.stranger = true, false, false
 }
 
-// noteRefusal starts the time again for a known client. One whose token was refused gets that time only once.
-func (t *helloTimer) noteRefusal(ofToken bool) {
+// noteRefusal starts the time again for a known client.
+func (t *helloTimer) noteRefusal() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.known || ofToken && !t.stranger {
+	if t.known {
 		t.since = time.Now()
 	}
-	t.stranger = t.stranger || ofToken
+}
+
+// noteDenial starts the time again after the first unauthenticated. Clients resume without a token, and fetch one only
+// if their peer is gone. That can be slow after an outage, and must not end their room.
+func (t *helloTimer) noteDenial(e *wire.Error, resumes bool) {
+	if e.Code != wire.Unauthenticated {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.denied {
+		t.since = time.Now()
+	}
+	t.denied, t.stranger = true, t.stranger || !resumes || e.Details["reason"] != "missing"
 }
 
 // overdue returns the close code and its text if the time is over, and otherwise 0.
