@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // endingRooms is a backend that ends more rooms than the outboxes can hold.
@@ -39,7 +41,9 @@ func newEndingRooms(t *testing.T, rooms, hooks int, more string, receive http.Ha
 
 func callPath(i int) string { return fmt.Sprint("/v1/rooms/call-", i) }
 
-func slowReceiver(http.ResponseWriter, *http.Request) { time.Sleep(200 * time.Millisecond) }
+func receiverTaking(d time.Duration) http.HandlerFunc {
+	return func(http.ResponseWriter, *http.Request) { time.Sleep(d) }
+}
 
 // endAll ends the rooms with so many requests at once, and returns how many were refused and repeated.
 func (e *endingRooms) endAll(rooms, atOnce int) int64 {
@@ -68,72 +72,110 @@ func (e *endingRooms) timeToEnd(path string) time.Duration {
 	return time.Since(began)
 }
 
+func (e *endingRooms) wantAllDelivered(rooms int) {
+	time.Sleep(time.Minute)
+	for _, name := range e.hooks {
+		if w := e.store.View().Webhook(name); w.Counts.Delivered < uint64(rooms) || w.Counts.Full != 0 {
+			e.t.Errorf("%s: %+v", name, w.Counts)
+		}
+	}
+}
+
 func TestWebhooks_EndsKeepThePaceOfTheReceiver(t *testing.T) {
+	tier.Long(t)
 	const rooms = 400
 	for name, c := range map[string]struct {
 		hooks, atOnce int
+		takes         time.Duration
+		more          string
 		refusals      bool
 	}{
-		"a backend waits":          {1, 32, false},
-		"webhooks share the space": {3, 32, false},
-		"too many at once repeat":  {1, rooms, true},
+		"a backend waits":          {1, 32, 200 * time.Millisecond, "", false},
+		"webhooks share the space": {3, 32, 200 * time.Millisecond, "", false},
+		"each end sends twice":     {1, 32, 200 * time.Millisecond, `,"events":["key.ended","session.ended"],"watch":["k"]`, false},
+		"too many at once repeat":  {1, rooms, 200 * time.Millisecond, "", true},
+		"a very slow receiver":     {1, 32, 4 * time.Second, "", true},
 	} {
 		memnet.Run(t, name, func(t *testing.T) {
-			e := newEndingRooms(t, rooms, c.hooks, "", slowReceiver)
+			e := newEndingRooms(t, rooms, c.hooks, c.more, receiverTaking(c.takes))
 			if refused := e.endAll(rooms, c.atOnce); refused > 0 != c.refusals {
 				t.Errorf("%d requests were refused", refused)
 			}
-			time.Sleep(5 * time.Second)
-			for _, name := range e.hooks {
-				if w := e.store.View().Webhook(name); w.Counts.Delivered != rooms || w.Counts.Full != 0 {
-					t.Errorf("%s: %+v", name, w.Counts)
-				}
+			e.wantAllDelivered(rooms)
+		})
+	}
+}
+
+func TestWebhooks_AStuckBacklogHoldsUpEndsOnlyOnce(t *testing.T) {
+	tier.Long(t)
+	const rooms = 400
+	var count atomic.Int64
+	for name, c := range map[string]struct {
+		receive http.HandlerFunc
+		limit   time.Duration
+	}{
+		"a dead receiver": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, 7 * time.Second},
+		"a receiver that falls silent": {func(_ http.ResponseWriter, r *http.Request) {
+			if _, _ = io.Copy(io.Discard, r.Body); count.Add(1) > 50 {
+				<-r.Context().Done()
+			}
+		}, 18 * time.Second},
+	} {
+		memnet.Run(t, name, func(t *testing.T) {
+			e := newEndingRooms(t, rooms, 1, "", c.receive)
+			began := time.Now()
+			if refused := e.endAll(rooms, 4); refused == 0 || time.Since(began) > c.limit {
+				t.Errorf("%d ends were refused, and all took %v", refused, time.Since(began))
 			}
 		})
 	}
 }
 
-func TestWebhooks_ADeadReceiverHoldsUpEndsOnlyBriefly(t *testing.T) {
+func TestWebhooks_OthersDoNotWaitBehindABackend(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		const rooms = 400
-		e := newEndingRooms(t, rooms, 1, "", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) })
-		e.do("PUT", "/v1/rooms/other", "{}", e.operator...).want(201)
-		began, delayed := time.Now(), 0
-		for i := range rooms {
-			took := e.timeToEnd(callPath(i))
-			if took > 300*time.Millisecond {
-				t.Fatalf("a single end took %v", took)
-			}
-			if took == 0 {
-				continue
-			}
-			if delayed++; delayed == 1 && e.timeToEnd("/v1/rooms/other") != 0 {
-				t.Error("a room without a webhook has waited")
+		e := newEndingRooms(t, rooms, 1, "", receiverTaking(time.Second))
+		e.do("PUT", "/v1/policy?rooms=call-b*", `{"roles":{"guest":{"join":true}}}`, e.operator...).want(200)
+		others := []string{"/v1/rooms/call-b", "/v1/rooms/no-webhook"}
+		for _, path := range others {
+			e.do("PUT", path, "{}", e.operator...).want(201)
+		}
+		var backend sync.WaitGroup
+		backend.Go(func() { e.endAll(rooms, 100) })
+		time.Sleep(1500 * time.Millisecond)
+		for _, path := range others {
+			if took := e.timeToEnd(path); took != 0 {
+				t.Errorf("the end of %s took %v", path, took)
 			}
 		}
-		if took := time.Since(began); delayed == 0 || took > 16*time.Second {
-			t.Errorf("%d ends were delayed, and all took %v", delayed, took)
-		}
+		backend.Wait()
+		e.wantAllDelivered(rooms + 1)
 	})
 }
 
-func TestWebhooks_EndsDoNotWaitForOtherEventsOrAPause(t *testing.T) {
-	const rooms = 400
-	memnet.Run(t, "other events", func(t *testing.T) {
-		e := newEndingRooms(t, rooms, 1, `,"events":["session.started","session.ended"]`, slowReceiver)
-		if _, bytes := e.store.View().Webhook(e.hooks[0]).Outbox(); bytes < 256<<10 {
-			t.Fatalf("the outbox has only %d bytes", bytes)
-		}
-		if took := e.timeToEnd(callPath(0)); took != 0 {
-			t.Errorf("the end took %v", took)
-		}
-	})
-	memnet.Run(t, "a pause", func(t *testing.T) {
-		e := newEndingRooms(t, rooms, 1, "", slowReceiver)
-		e.do("POST", "/v1/webhooks/"+e.hooks[0]+"/pause", "", e.operator...).want(200)
-		began := time.Now()
-		if refused := e.endAll(rooms, 32); refused > 0 || time.Since(began) != 0 {
-			t.Errorf("%d ends were refused, and all took %v", refused, time.Since(began))
-		}
-	})
+func TestWebhooks_EndsWaitOnlyIfThatSavesFinalStates(t *testing.T) {
+	tier.Long(t)
+	for name, c := range map[string]struct {
+		rooms, ends int
+		more        string
+		paused      bool
+	}{
+		"they fit":                     {130, 130, "", false},
+		"other events fill the outbox": {500, 20, `,"events":["session.started","session.ended"]`, false},
+		"the webhook is paused":        {400, 400, "", true},
+	} {
+		memnet.Run(t, name, func(t *testing.T) {
+			e := newEndingRooms(t, c.rooms, 1, c.more, receiverTaking(time.Second))
+			if c.paused {
+				e.do("POST", "/v1/webhooks/"+e.hooks[0]+"/pause", "", e.operator...).want(200)
+			}
+			began := time.Now()
+			if e.endAll(c.ends, 1); time.Since(began) != 0 {
+				t.Errorf("the ends took %v", time.Since(began))
+			}
+			if _, bytes := e.store.View().Webhook(e.hooks[0]).Outbox(); bytes < 300<<10 {
+				t.Errorf("the outbox has only %d bytes", bytes)
+			}
+		})
+	}
 }

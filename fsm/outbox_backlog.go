@@ -1,38 +1,50 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"conclave/access"
 )
 
-// Backlog is how much of a webhook's outbox the final states take that still wait for its receiver. Other notices are
-// left out, because users can cause them at will.
+// Backlog is what waits in a webhook's outbox, in bytes, as the end of one room would find it.
 type Backlog struct {
-	Webhook   string
-	Bytes     int
-	Capacity  int    // how many of these bytes the outbox can hold beside the other outboxes
-	Delivered uint64 // see Deliveries
+	Webhook     string
+	Waiting     int
+	FinalStates int  // the part of Waiting in notices of NoticeEnded
+	OfTenant    int  // what the room's tenant has in the outbox
+	Capacity    int  // how much may wait beside the other outboxes
+	Failing     bool // the last attempt has failed
 }
 
-// Backlogs returns those of the webhooks that would now send the final state of a room, sorted by name.
-func (v *View) Backlogs(room string) (all []Backlog) {
+// Backlogs returns those of the webhooks that would now send the final state of a session, sorted by name. adds
+// estimates the bytes that its end would add to all outboxes together.
+func (v *View) Backlogs(ses *Session) (all []Backlog, adds int) {
 	s := v.s
 	s.webhooks.scan("", "", func(_ string, w *Webhook) bool {
-		if w.Paused || !access.Fits(w.Settings.Rooms, room) || !slices.Contains(w.Settings.Events, NoticeEnded) {
+		if !access.Fits(w.Settings.Rooms, ses.Room) {
 			return true
 		}
-		// The largest outbox loses first, so each is sure of an equal share.
-		shared, others := s.allOutboxesLimit(), s.outboxes.bytes-s.outboxes.keptBytes-(w.outbox.bytes-w.outbox.keptBytes)
-		capacity := min(s.outboxLimit(w), max(shared-others, shared/s.webhooks.len()))
-		if slices.Contains(w.Settings.Events, NoticeEmpty) {
-			capacity /= 2 // the end of a running call sends its state twice
+		for _, t := range w.Settings.Events {
+			if t == NoticeEnded || t == NoticeKeyEnded || t == NoticeEmpty && ses.peers.len() > 0 {
+				adds += 2*noticeHead + ses.held.Bytes
+			}
 		}
-		all = append(all, Backlog{w.Name, w.outbox.finalBytes, capacity, w.Counts.Delivered})
+		if w.Paused || !slices.Contains(w.Settings.Events, NoticeEnded) {
+			return true
+		}
+		o, c := &w.outbox, change{s: s}
+		ofTenant, _ := o.tenants.sums.get(place("", cmp.Or(c.tenantOf(ses), noTenant)))
+		// The largest outbox loses first, so each is sure of an equal share.
+		shared, others := s.allOutboxesLimit(), s.outboxes.waitingBytes()-o.waitingBytes()
+		all = append(all, Backlog{
+			Webhook: w.Name, Waiting: o.waitingBytes(), FinalStates: o.finalBytes, OfTenant: ofTenant,
+			Capacity: min(s.outboxLimit(w), max(shared-others, shared/s.webhooks.len())),
+			Failing:  w.Last.At != 0 && !w.Last.OK(),
+		})
 		return true
 	})
-	return all
+	return all, adds
 }
 
-// FinalStateBytes returns about how many bytes the end of a session adds to an outbox, at most.
-func (s *Session) FinalStateBytes() int { return 2*noticeHead + s.held.Bytes }
+func (s outboxSize) waitingBytes() int { return s.bytes - s.keptBytes }

@@ -178,8 +178,11 @@ func (c *change) tenantOf(ses *Session) string {
 	return ""
 }
 
-// tenant returns the name of a notice's tenant in outbox.tenants, which is never empty.
-func (n *Notice) tenant() string { return cmp.Or(n.Tenant, "*") }
+// noTenant stands for the rooms without a policy in outbox.tenants, whose names are never empty.
+const noTenant = "*"
+
+// tenant returns the name of a notice's tenant in outbox.tenants.
+func (n *Notice) tenant() string { return cmp.Or(n.Tenant, noTenant) }
 
 // holderKey is the key of a notice in outbox.byHolder. Those that are kept come first, then those of NoticeKeyEnded,
 // which users can cause at will, and then the others. Each kind begins with its oldest.

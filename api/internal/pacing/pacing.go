@@ -1,8 +1,8 @@
 // Package pacing slows down requests that end rooms to the pace of the webhooks' receivers. Otherwise a backend could
 // end rooms faster than their final states are delivered, and a full outbox would drop some.
 //
-// Paced requests fill half of an outbox. The other half is left for the ends that cannot wait, such as those by timers.
-// The package decides from the node's own view, changes no state, and owns no goroutine.
+// A request waits only while an outbox is nearly full and its backlog shrinks. The package decides from the node's own
+// view, changes no state, and owns no goroutine.
 package pacing
 
 import (
@@ -16,125 +16,99 @@ import (
 )
 
 const (
-	// longestTurn bounds the wait of the first request in a queue, so that a single end succeeds behind any backlog.
-	longestTurn = 250 * time.Millisecond
-	// longestQueueing bounds the wait behind other requests. It is well below the timeouts of clients and proxies.
-	longestQueueing = 2 * time.Second
-	// stalledAfter is the time without a delivery from which waiting is pointless. It outlasts a change of leader, and the
-	// receiver's time for a response.
-	stalledAfter = 15 * time.Second
-
-	checkEvery = 5 * time.Millisecond
+	// longestWait is well below the timeouts of clients and proxies.
+	longestWait = 2 * time.Second
+	checkEvery  = 5 * time.Millisecond
 )
 
-// ErrCrowded means that a request has waited for too long behind others.
+// ErrCrowded means that a request has waited in vain.
 var ErrCrowded = errors.New("rooms end faster than a webhook's receiver takes their final states")
 
-// Pacer paces the requests of one node. Any number of goroutines may use it.
+// Pacer paces the requests of one node. The zero value is ready, and any number of goroutines may use it.
 type Pacer struct {
+	mu       sync.Mutex
+	outboxes map[string]*outbox // by webhook
+}
+
+// request is a command that ends a session, with the source of the node's state.
+type request struct {
 	view func() *fsm.View
-
-	mu     sync.Mutex
-	queues map[string]*queue // by webhook
+	*fsm.Command
 }
 
-// queue has the requests of one webhook.
-type queue struct {
-	webhook string
-	turn    chan struct{} // is full while a request waits for space
-
-	// Pacer.mu guards the rest.
-	pending     int // the bytes of the ends that have passed, and are not applied yet
-	delivered   uint64
-	deliveredAt time.Time // when delivered was first seen with a backlog, zero if it was not
-}
-
-// New returns a Pacer that reads the node's state from view.
-func New(view func() *fsm.View) *Pacer { return &Pacer{view: view, queues: map[string]*queue{}} }
-
-// Await waits until a room may end. Unless it fails, the caller must call done once the end is applied or has failed.
-func (p *Pacer) Await(ctx context.Context, room string) (done func(), err error) {
-	v := p.view()
-	session := v.Session(room)
-	if session == nil {
-		return func() {}, nil
-	}
-	queueing, cancel := context.WithTimeoutCause(ctx, longestQueueing, ErrCrowded)
+// Await waits until a command may end its session. Unless it fails, the caller must call done once the command is
+// applied or has failed.
+func (p *Pacer) Await(ctx context.Context, view func() *fsm.View, c *fsm.Command) (done func(), err error) {
+	end := request{view, c}
+	ctx, cancel := context.WithTimeoutCause(ctx, longestWait, ErrCrowded)
 	defer cancel()
-	bytes := session.FinalStateBytes()
-	var passed []*queue
-	done = func() {
-		for _, q := range passed {
-			p.addPending(q, -bytes)
-		}
+	done, crowded := p.tryPass(end, nil)
+	for crowded != nil && ctx.Err() == nil {
+		done, crowded = p.queueAt(ctx, crowded, end)
 	}
-	for _, b := range v.Backlogs(room) {
-		q := p.queueOf(v, b.Webhook)
-		if err := p.pass(queueing, q, room, bytes); err != nil {
-			done()
-			return nil, err
-		}
-		passed = append(passed, q)
+	if crowded != nil {
+		return nil, context.Cause(ctx)
 	}
 	return done, nil
 }
 
-func (p *Pacer) queueOf(v *fsm.View, webhook string) *queue {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.queues[webhook] == nil {
-		maps.DeleteFunc(p.queues, func(name string, _ *queue) bool { return v.Webhook(name) == nil })
-		p.queues[webhook] = &queue{webhook: webhook, turn: make(chan struct{}, 1)}
-	}
-	return p.queues[webhook]
-}
-
-// pass waits for space in one outbox, and counts the bytes as pending.
-func (p *Pacer) pass(ctx context.Context, q *queue, room string, bytes int) error {
-	if len(q.turn) == 0 && p.tryPass(q, room, bytes) {
-		return nil
-	}
+// queueAt is tryPass, once an outbox no longer stands in the way or ctx has ended. Requests are served in order.
+func (p *Pacer) queueAt(ctx context.Context, o *outbox, end request) (done func(), crowded *outbox) {
 	select {
-	case q.turn <- struct{}{}:
-		defer func() { <-q.turn }()
+	case o.turn <- struct{}{}:
+		defer func() { <-o.turn }()
 	case <-ctx.Done():
-		return context.Cause(ctx)
+		return nil, o
 	}
-	for end := time.Now().Add(longestTurn); time.Now().Before(end); time.Sleep(checkEvery) {
-		if p.tryPass(q, room, bytes) {
-			return nil
+	for {
+		if done, crowded = p.tryPass(end, o); crowded != o || ctx.Err() != nil {
+			return done, crowded
 		}
+		time.Sleep(checkEvery)
 	}
-	p.addPending(q, bytes)
-	return nil
 }
 
-func (p *Pacer) addPending(q *queue, bytes int) {
+// tryPass counts an end as pending in all its outboxes, or returns one that it must wait for. hasTurn is the outbox in
+// whose queue the request is first, if any.
+func (p *Pacer) tryPass(end request, hasTurn *outbox) (done func(), crowded *outbox) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	q.pending += bytes
-}
-
-// tryPass counts the bytes as pending, unless the backlog is too long and the receiver is working it off.
-func (p *Pacer) tryPass(q *queue, room string, bytes int) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	v := p.view() // under the lock, so that it has the ends that are no longer pending
-	for _, b := range v.Backlogs(room) {
-		// Every other node may have let as many ends pass.
-		crowded := b.Webhook == q.webhook && b.Bytes+q.pending*max(1, len(v.Nodes())) > b.Capacity/2
-		if crowded && v.Session(room) != nil && !q.stalled(b.Delivered) {
-			return false
+	v := end.view() // under the lock, so that it has the ends that are no longer pending
+	session := v.Session(end.Room)
+	if session == nil || end.Session != "" && end.Session != session.ID {
+		return func() {}, nil
+	}
+	backlogs, bytes := v.Backlogs(session)
+	nodes := max(1, len(v.Nodes()))
+	var all []*outbox
+	for _, b := range backlogs {
+		o := p.outboxOf(v, b.Webhook)
+		if !o.admits(b, bytes, nodes, o != hasTurn && len(o.turn) > 0) {
+			return nil, o
+		}
+		all = append(all, o)
+	}
+	count := func(more int) {
+		for _, o := range all {
+			o.pending += more
 		}
 	}
-	q.pending += bytes
-	return true
+	count(bytes)
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		count(-bytes)
+	}, nil
 }
 
-// stalled reports whether the count of deliveries has stood still for too long.
-func (q *queue) stalled(delivered uint64) bool {
-	if q.deliveredAt.IsZero() || delivered != q.delivered {
-		q.delivered, q.deliveredAt = delivered, time.Now()
+// outboxOf needs mu.
+func (p *Pacer) outboxOf(v *fsm.View, webhook string) *outbox {
+	if p.outboxes == nil {
+		p.outboxes = map[string]*outbox{}
 	}
-	return time.Since(q.deliveredAt) >= stalledAfter
+	if p.outboxes[webhook] == nil {
+		maps.DeleteFunc(p.outboxes, func(name string, _ *outbox) bool { return v.Webhook(name) == nil })
+		p.outboxes[webhook] = &outbox{turn: make(chan struct{}, 1)}
+	}
+	return p.outboxes[webhook]
 }

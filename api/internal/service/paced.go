@@ -17,7 +17,7 @@ func (s *Service) DoPaced(ctx context.Context, c *fsm.Command) (*fsm.Result, err
 		return s.node.Do(ctx, c)
 	}
 	began := time.Now()
-	done, err := s.pacer.Await(ctx, c.Room)
+	done, err := s.pacer.Await(ctx, s.node.View, c)
 	limit.StopwatchOf(ctx).Waited(began)
 	if errors.Is(err, pacing.ErrCrowded) {
 		return nil, s.limits.RefuseForOutbox(err)

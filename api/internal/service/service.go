@@ -43,7 +43,7 @@ type Service struct {
 	limits   *limit.Limits
 	backlog  backlog
 	gate     *admission.Gate
-	pacer    *pacing.Pacer
+	pacer    pacing.Pacer
 	refusals refusalLog
 	log      *slog.Logger
 	auth     Authenticator
@@ -57,6 +57,6 @@ func New(cfg Config, node Node, limits *limit.Limits) *Service {
 		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall),
 		TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
 		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
-		gate: gateOf(node), pacer: pacing.New(node.View),
+		gate: gateOf(node),
 	}
 }
