@@ -7,6 +7,9 @@ toolchain go1.26.12
 // npm packages may have Go files.
 ignore ./sdk/node_modules
 
+// Only the user of the Compose sample may read this directory, and ./... would fail on it.
+ignore ./deploy/docker/access
+
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/MicahParks/keyfunc/v3 v3.9.2

@@ -40,7 +40,7 @@ func TestDeploy_the_samples_require_tokens_and_their_keys(t *testing.T) {
 		if _, n := start(dir); n.wait() != 2 || !strings.Contains(n.log.String(), "keys.yaml") {
 			t.Errorf("%s: without a keys file, want exit code 2 and its name, got: %s", sample, n.log.String())
 		}
-		c, n := start(filepath.Join(dir, "access"))
+		c, n := start(filepath.Join(dir, "conclave-access"))
 		eventually(t, "the node is ready", func() bool { return strings.Contains(n.log.String(), " ready\n") })
 		if body := bodyOf(n.url() + "/v1/rooms"); !strings.Contains(body, http.StatusText(http.StatusUnauthorized)) {
 			t.Errorf("%s: a request without a token got %s", sample, body)

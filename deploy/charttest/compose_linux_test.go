@@ -35,7 +35,7 @@ func TestCompose_restore_and_lost_majority(t *testing.T) {
 
 	t.Log("== the sample")
 	run(t, stepsOf(t, "deploy/README.md", "Keys and policy")+
-		"mkdir sample; cp -r access repo/deploy/docker/compose.yaml sample; cd sample; "+up)
+		"mkdir sample; cp -r conclave-access sample/access; cp repo/deploy/docker/compose.yaml sample; cd sample; "+up)
 	restoreAndRecover(t, "--server 127.0.0.1:7400 --operator-key operator.key",
 		"cp newest.backup sample/access; cd sample\n"+stepsOf(t, "docs/backups.md", "Restore the sample"),
 		"cd sample; "+down+"; rm -r projects/*/n[12]\n"+strings.Replace(recovery, "--rm conclave", "--rm n3", 1))

@@ -100,7 +100,8 @@ func TestChart_from_install_to_uninstall(t *testing.T) {
 	uninstall(t)
 }
 
-// enterWorkspace changes to a new directory with links to the repository and the binary.
+// enterWorkspace changes to a new directory with links to the repository and the binary, and with the directories that
+// the manual's steps meet at the top of a clone.
 func enterWorkspace(t *testing.T) {
 	if os.Getenv(isolated) == "" {
 		cannotRun(t, "network namespaces need root")
@@ -109,6 +110,7 @@ func enterWorkspace(t *testing.T) {
 	binary := cmp.Or(os.Getenv("CONCLAVE"), filepath.Join(repo, "bin/conclave"))
 	t.Chdir(t.TempDir())
 	run(t, fmt.Sprintf("ln -s %q repo; test -x %q; ln -s %[2]q conclave", repo, binary))
+	run(t, "for name in $(git -C repo ls-tree -d --name-only HEAD); do mkdir $name; done")
 }
 
 // runManual runs the commands with which the manual creates the namespace and the secrets.
@@ -124,7 +126,7 @@ func runManual(t *testing.T) {
 // createSecrets runs the commands of the manual, and prepares a client.
 func createSecrets(t *testing.T) {
 	runManual(t)
-	run(t, `./conclave token new --keys access/keys.yaml --key app --user app --role server --room '*' > app.token
+	run(t, `./conclave token new --keys conclave-access/keys.yaml --key app --user app --role server --room '*' > app.token
 		ip netns add client
 		ip link add client type veth peer name eth0 netns client
 		ip link set client master pods up

@@ -59,10 +59,10 @@ func TestChart_works_with_Traefik_and_Prometheus(t *testing.T) {
 			--set 'httpRoute.enabled=true,httpRoute.hostnames={route.example.com}' \
 			--set-json 'httpRoute.parentRefs=[{"group": "gateway.networking.k8s.io", "kind": "Gateway", "name": "public"}]'
 		echo '`+gatewayAndEndpoints+`' | kubectl create -f -
-		./conclave token new --keys access/keys.yaml --key app --user app --role server --room '*' > app.token`)
+		./conclave token new --keys conclave-access/keys.yaml --key app --user app --role server --room '*' > app.token`)
 	background(t, `./conclave serve --id conclave-0 --data data --bootstrap-expect 1 --cert certs/conclave-0.pem
-		--http 10.245.0.2:7400 --admin 10.245.0.2:7600 --auth jwt --keys access/keys.yaml --policy access/policy.yaml
-		--monitor-secret-file access/monitor.secret`)
+		--http 10.245.0.2:7400 --admin 10.245.0.2:7600 --auth jwt --keys conclave-access/keys.yaml
+		--policy conclave-access/policy.yaml --monitor-secret-file conclave-access/monitor.secret`)
 	background(t, `traefik --global.checkNewVersion=false --entryPoints.web.address=:8000 --log.level=INFO
 		--entryPoints.websecure.address=:8443 --entryPoints.websecure.http.tls=true
 		--providers.kubernetesIngress --providers.kubernetesCRD --providers.kubernetesGateway`)

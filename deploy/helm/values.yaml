@@ -92,7 +92,9 @@ httpRoute:
   # A config map with the ca.crt that verifies the nodes. The default is NAME-ca.
   caConfigMap: ""
 
-# Each node writes scheduled backups. Without a url, copy them out of the cluster.
+# Each node writes scheduled backups. Without a url, they stay in the cluster. To save one outside of it, run
+#   kubectl port-forward -n conclave conclave-0 7600
+#   conclave snapshot save rooms.backup --server localhost:7600 --ca certs/ca.crt   # in a second terminal
 backups:
   enabled: true
   every: 1h
