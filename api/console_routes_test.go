@@ -67,7 +67,8 @@ func testHistory_AllEvents(t *testing.T) {
 		if e.At == "" {
 			t.Errorf("%+v has no time", e)
 		}
-		got = append(got, fmt.Sprintf("%s: %s %s%s%s %s>%s", by.User, e.Type, e.State, e.Topic, e.User, e.Previous, e.Value))
+		got = append(got, fmt.Sprintf("%s: %s %s%s%s %s>%s",
+			by.User, e.Type, e.State, e.Topic, e.User, string(e.Previous), string(e.Value)))
 	}
 	want := []string{
 		"ada: session started >", "ada: peer joined >", "ada: put  >1", "ada: put  1>2", "ada: delete  2>",

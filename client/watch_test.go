@@ -66,7 +66,7 @@ func tell(u Update) string {
 		}
 	}
 	for _, e := range u.Events {
-		fmt.Fprintf(&b, " %s %s%s=%s", e.Type, e.Key, e.State, e.Value)
+		fmt.Fprintf(&b, " %s %s%s=%s", e.Type, e.Key, e.State, string(e.Value))
 	}
 	return b.String()
 }

@@ -302,6 +302,9 @@ func marshalPlain(v any) ([]byte, error) {
 // whyNotJSON says what to change. Shells often remove quotes, and only an error from here can say so.
 func whyNotJSON(value []byte, wrong *json.SyntaxError, system string) string {
 	at := max(0, int(wrong.Offset)-1)
+	for at > 0 && !utf8.RuneStart(value[at]) { // from Go 1.27 on, the offset follows the character's last byte
+		at--
+	}
 	line := 1 + bytes.Count(value[:at], []byte("\n"))
 	switch {
 	case len(bytes.TrimSpace(value)) == 0:
