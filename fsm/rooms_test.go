@@ -64,7 +64,7 @@ func heapBytes() uint64 {
 }
 
 // TestState_ManyRooms_NoRace prints what rooms cost in memory, in a snapshot and in
-// reading it again: with ROOMS=100000 the figures of docs/sizing.md.
+// reading it again. ROOMS sets their number.
 func TestState_ManyRooms_NoRace(t *testing.T) {
 	tier.NoRace(t)
 	rooms := 2000

@@ -57,7 +57,7 @@ func (s *survivor) join(t *testing.T, via *client.Client, room string) error {
 }
 
 // All sockets are at the leader when it is killed. Each comes back through another node as the same peer, and sees
-// every change once and in order. No write fails meanwhile. CLIENTS=10000 makes the figures of docs/sizing.md.
+// every change once and in order. No write fails meanwhile. CLIENTS sets the number of sockets.
 func TestG7_all_sockets_of_a_lost_node_come_back(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
