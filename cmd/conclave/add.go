@@ -54,7 +54,7 @@ and prints "conflict".`,
 			}
 			p.warnAfterWrite(cmd, h, args[0], done.Rev)
 			if raw {
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s\n", done.Value)
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s\n", string(done.Value))
 				return err
 			}
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) { printComputed(w, done) })

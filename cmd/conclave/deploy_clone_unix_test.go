@@ -41,8 +41,7 @@ func TestDeploy_the_steps_work_in_a_clone_and_their_secrets_are_ignored(t *testi
 			}
 			return strings.Fields(string(out))
 		}
-		sh(`for name in "$REPO"/*/go.mod "$REPO"/*/*.go; do mkdir -p "$(basename "$(dirname "$name")")"; done
-			mkdir -p deploy/docker
+		sh(`mkdir $(cd "$REPO" && ls -d */ | grep -vx -e conclave-access/ -e certs/) deploy/docker
 			cp "$REPO/deploy/docker/compose.yaml" deploy/docker
 			cp "$REPO/.gitignore" .
 			git init -q && git add .`)
