@@ -1147,7 +1147,7 @@ var Connection = class {
     const fixed = {
       do: "hello",
       v: 1,
-      agent: "js/0.12.0",
+      agent: "js/0.13.0",
       client,
       floors: !0
     };
