@@ -45,8 +45,10 @@ test-typescript-core: bin/conclave $(NPM_CI) $(CONSOLE_CI) ## the types of all T
 	  --project @conclave/client --project @conclave/react --project @conclave/server
 
 NEWEST = $(HOME)/.cache/conclave/newest/bin
+NEWEST_GO = go1.27.5
 test-newest: export CONCLAVE = $(CURDIR)/bin/conclave
-test-newest: bin/conclave $(NPM_CI) ## a sample of the clients' tests; needs sdk-build and .ci/toolchains newest
+test-newest: bin/conclave $(NPM_CI) ## the newest Go, Node and Python; needs sdk-build and .ci/toolchains newest
+	env -u CONCLAVE GOTOOLCHAIN=$(NEWEST_GO) $(MAKE) test
 	$(NEWEST)/node --version && $(NEWEST)/python3 --version
 	cd sdk && PATH="$(NEWEST):$$PATH" npm test -- server/test/node- server/test/rooms server/test/with-node-fetch \
 	  client/test/room.test client/test/fenced client/test/reach
