@@ -94,6 +94,8 @@ export class Connection {
   trustsProbe = true
   /** Called before each `hello`. If it returns an error, the attempt fails with it, and is retried. */
   reasonToWait?: () => ConclaveError | undefined
+  /** Returns the error of an attempt that gets no token in time, unless the app's function is the cause. */
+  whyNoToken?: () => ConclaveError | undefined
   private checkedAt = now()
   private readonly timers = new Set<ReturnType<typeof setTimeout>>()
   private stepTimer?: ReturnType<typeof setTimeout>
@@ -186,7 +188,8 @@ export class Connection {
       this.unopened--
       return e.retry === 'safe' ? this.retry(e) : this.close(e)
     }
-    this.after(helloTimeout, () => failed(unavailable("the app's token function has not returned")))
+    const noToken = () => this.whyNoToken?.() ?? unavailable("the app's token function has not returned")
+    this.after(helloTimeout, () => failed(noToken()))
     try {
       token = await this.tokens.get(!!this.resume?.key)
     } catch (e) {

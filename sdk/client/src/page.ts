@@ -4,9 +4,9 @@ import { store, takeStored } from './saved.js'
 
 /**
  * Sends the last writes and stores the peer when the page goes, and looks after the connection when it comes back.
- * Returns a function that ends this.
+ * `putBack` stores the peers of the page before again. Returns a function that ends this.
  */
-export function watchPage(room: string, core: Core, self: Obj): () => void {
+export function watchPage(room: string, core: Core, self: Obj, putBack: () => void): () => void {
   const { connection, writer } = core
   if (typeof globalThis.document === 'undefined' || !globalThis.addEventListener) return () => undefined
   const joinedAs = { ...self }
@@ -19,6 +19,7 @@ export function watchPage(room: string, core: Core, self: Obj): () => void {
   const hide = () => {
     core.holdsWrites = false
     writer.hurry(true)
+    if (connection.options.recall) putBack() // no token has arrived, so no peer was resumed
     save()
   }
   // Firefox closes the socket when a navigation begins, long before `pagehide`, so the waiting writes are sent on

@@ -63,7 +63,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     const watch = new Watch(options.watch ?? {})
     const self: Obj = copy({ name: options.name, ref, data, observe, profile }, 'options')
     const defaults = freeze({ __proto__: null, ...copy(options.defaults ?? {}, 'defaults') } as Obj) as Partial<S>
-    const savedFor = recall(name, self)
+    const recalled = recall(name, self)
     const core: Core = new Core(
       {
         room: name,
@@ -72,7 +72,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
         token: options.token,
         hello: () => ({ ...self, ...lifetime, ...watch.hello }),
         recall: token => {
-          const saved = savedFor(token)
+          const saved = recalled.peerFor(token)
           if (saved?.user && saved.user !== (this.expectedUser ?? saved.user)) return undefined
           if (saved && !equal(saved.self, self)) core.emit('self differs')
           return saved?.resume
@@ -94,7 +94,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
       .catch(() => undefined)
       .then(() => this.rendered)
       .then(() => setTimeout(() => (core.earlyMessages = undefined)))
-    this.stopPage = watchPage(name, core, self)
+    this.stopPage = watchPage(name, core, self, recalled.putBack)
     core.on('self differs', () => this.changeSelf({ name: '', data: null, ...this.wanted }).catch(() => undefined))
   }
 
@@ -121,6 +121,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   /** @internal Lets `@conclave/react` keep the room from connecting for as long as `check` returns a reason. */
   setGate(check: () => ConclaveError | undefined): void {
     this.core.connection.reasonToWait = check
+  }
+
+  /** @internal Lets `@conclave/react` say why there is no token, when it has not called a function of the app. */
+  explainMissingToken(reason: () => ConclaveError | undefined): void {
+    this.core.connection.whyNoToken = reason
   }
 
   /** @internal While this is on, writes wait as they do offline. `pagehide` turns it off. */

@@ -39,8 +39,16 @@ export function store(room: string, saved: Saved, stays: boolean) {
   } catch {} // the page that is loaded next is a new peer
 }
 
-/** Finds the peer that this person was in the page before. The result is a function of the person's first token. */
-export function recall(room: string, self: Obj): (token?: string) => Saved | undefined {
+/** What one connection finds of the page before. */
+interface Recalled {
+  /** Returns the peer that this person was, given the person's first token. */
+  peerFor(token?: string): Saved | undefined
+  /** Stores the peers again that are not in use. Call it if the page goes before the first token has arrived. */
+  putBack(): void
+}
+
+/** Finds the peer that this person was in the page before. */
+export function recall(room: string, self: Obj): Recalled {
   const stored = takeStored(room)
   if (stored.length) before.set(room, { count: stored.length, free: stored })
   const { count, free } = before.get(room) ?? { count: 0, free: [] }
@@ -55,7 +63,12 @@ export function recall(room: string, self: Obj): (token?: string) => Saved | und
     return found
   }
   // Tokens arrive in any order. So wait for one only if it is needed to tell people apart.
-  if (free.some(s => s.user !== free[0]!.user)) return token => take(tokenUser(token))
-  const found = take()
-  return () => found
+  const needsToken = free.some(s => s.user !== free[0]!.user)
+  const found = needsToken ? undefined : take()
+  return {
+    peerFor: token => (needsToken ? take(tokenUser(token)) : found),
+    putBack() {
+      for (const saved of found ? [found, ...free] : free) store(room, saved, true)
+    },
+  }
 }

@@ -6,6 +6,7 @@ interface Internals {
   countDraft(change: number): void
   endWrites(error?: ConclaveError): void
   expectUser(user: string): void
+  explainMissingToken(reason: () => ConclaveError | undefined): void
   failWrites(error: ConclaveError, matches: (tokenKeys: unknown[]) => boolean): void
   holdWrites(on: boolean): void
   setAuthor(tokenKeys: unknown[]): void

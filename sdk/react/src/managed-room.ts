@@ -9,6 +9,7 @@ import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js
 /** How long the token function may take when it is asked who the user is. */
 const tokenTimeout = 10_000
 const tokenRetryDelay = 2_000
+const nobodyLoggedIn = 'nobody is logged in: tokenUser is empty'
 
 /**
  * A room that follows the props of a provider. It opens no socket before the first `update`, so a render may create
@@ -72,10 +73,11 @@ export class ManagedRoom {
     Object.assign(this.room, { rendered: new Promise<void>(resolve => (this.markRendered = resolve)) })
     authorsOf(this.room).setTokenKey(request.tokenKey)
     if (request.user === null) {
-      const error = new ConclaveError('unauthenticated', 'nobody is logged in: tokenUser is empty')
+      const error = new ConclaveError('unauthenticated', nobodyLoggedIn)
       internals(this.room).endWrites(error)
       authorsOf(this.room).refusal = error
     } else if (request.user !== undefined) internals(this.room).expectUser(request.user)
+    internals(this.room).explainMissingToken(() => this.whyNoToken())
     this.predecessors = new Predecessors(this.room)
     internals(this.room).setGate(() => {
       const reason = this.waitForUser() ?? this.predecessors.connectAll()
@@ -231,6 +233,12 @@ export class ManagedRoom {
     const isAwaited = [this, ...this.successors].some(room => !room.released && room.request.user === this.request.user)
     if (!isAwaited) this.logOut()
     throw new Error(message)
+  }
+
+  /** Returns the reason why `nextToken` waits without calling a token function. */
+  private whyNoToken(): ConclaveError | undefined {
+    if (this.request.user === null) return new ConclaveError('unauthenticated', nobodyLoggedIn, 'safe')
+    return this.waitsForToken ? new ConclaveError('unavailable', 'the token prop is still empty', 'safe') : undefined
   }
 
   /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */

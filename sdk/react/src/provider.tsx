@@ -15,6 +15,23 @@ import type { RoomRequest } from './request.js'
 import { RoomSlot } from './room-slot.js'
 import { useReason } from './watch.js'
 
+/**
+ * The props of `RoomProvider`.
+ *
+ * ### Without `tokenUser`
+ *
+ * The provider then infers the user from `tokenKey`, which should be the user id, or begin with that id and a space.
+ * That lets a provider that is mounted again offline show its earlier room. It also lets an `optional` provider save
+ * its writes if it unmounts before its first token. **If people share a device, also pass the id as React's `key`.**
+ *
+ * - After a change of `tokenKey`, children keep the previous room until the token arrives. While that room is
+ *   connected, their writes are saved as its user. Otherwise they wait, and fail if the token is another user's.
+ * - Once a token has matched `tokenKey`, that user's waiting writes fail rather than go out as the next user's. To
+ *   recognize users after a reload, a provider with `deadline` or `optional` keeps hashes of the last 100 ids in
+ *   `localStorage`, under `conclave-users`.
+ * - An unrecognized `tokenKey` may be a placeholder such as "loading", so its writes count as those of the room's user,
+ *   with a warning in the console. Do not use a real id as a placeholder.
+ */
 export type RoomProviderProps<S extends object> = RoomOptions<S> & {
   /** The name of the room. */
   room: string
@@ -40,18 +57,7 @@ export type RoomProviderProps<S extends object> = RoomOptions<S> & {
    * If `token` is a function, it is called again whenever this value changes, for example with the user's role. A new
    * function alone has no effect, because an inline function is new in each render.
    *
-   * Without `tokenUser`, the provider also infers from this value who has made a write:
-   *
-   * - After a change, children keep the previous room until the function returns. While that room is connected, their
-   *   writes are saved as its user. Otherwise they wait, and fail if the new token is another user's.
-   * - A user is recognized once a token's user id has matched `tokenKey`, or its beginning up to a space. That user's
-   *   waiting writes then fail rather than go out as the next user's. To recognize users after a reload, a provider
-   *   with `deadline` or `optional` keeps hashes of the last 100 ids in `localStorage`, under `conclave-users`.
-   * - An unrecognized value may be a placeholder such as "loading", so its writes count as those of the room's user,
-   *   with a warning in the console. Do not use a real user id as a placeholder. If people share a device, also pass
-   *   the user's id as React's `key`.
-   * - Only if the value names the user can a provider that is mounted again offline show its earlier room, and an
-   *   `optional` provider that unmounts before its first token save its writes.
+   * Without `tokenUser`, the provider also infers from this value who has made a write: see `RoomProviderProps`.
    */
   tokenKey?: string | number | boolean | null
   ref?: never

@@ -8,7 +8,7 @@ import { Network } from '../../test/flaky.js'
 import { createRoomHooks, type RoomProviderProps } from '../src/index.js'
 import { clusterWithTokens, read, sign, until } from './support.js'
 
-export const { RoomProvider, useEntries, useRoom, useStatus, useEditLock } = createRoomHooks()
+export const { RoomProvider, useEntries, useRoom, useStatus, useEditLock, useConnectionError } = createRoomHooks()
 
 export let cluster: Cluster
 export let network: Network

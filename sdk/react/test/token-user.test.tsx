@@ -4,7 +4,19 @@ import { act, fireEvent, render } from '@testing-library/react'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { Cluster } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
-import { addOffline, app, cluster, goOnline, host, Notes, network, outcomeOf, page, room } from './list-app.js'
+import {
+  addOffline,
+  app,
+  cluster,
+  goOnline,
+  host,
+  Notes,
+  network,
+  outcomeOf,
+  page,
+  room,
+  useConnectionError,
+} from './list-app.js'
 import { read, sign, until } from './support.js'
 
 const mismatch = 'the token is for the user "bob", but tokenUser is "ada"'
@@ -86,6 +98,20 @@ test.each([null, undefined])('while the user is %s, no token is fetched and writ
   await until(() => page() === 'connected: ')
 })
 
+test.each([
+  ['nobody is logged in: tokenUser is empty', { token, tokenUser: null }],
+  ['the token prop is still empty', { token: undefined, tokenUser: 'ada' }],
+  ["the app's token function has not returned", { token: () => new Promise<string>(() => undefined), tokenUser: 'ada' }],
+])('without a token, the connection error is: %s', async (message, props) => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const Reason = () => <output>{useConnectionError()?.message}</output>
+  render(app({ room: 'reason', optional: true, children: <Reason />, ...props }))
+  expect(document.querySelector('output')!.textContent).toBe('')
+  await act(() => vi.advanceTimersByTimeAsync(10_001))
+  expect(document.querySelector('output')!.textContent).toBe(message)
+})
+
 test('text that is typed without a user is rejected at once', async () => {
   const props = { room: 'nobody-types', token, optional: true, children: <Notes /> }
   const { rerender } = render(app({ ...props, tokenUser: null }))
@@ -145,6 +171,27 @@ test('a reloaded page keeps its peer although its user is unknown at first', asy
   const peer = await reload('reload')
   const { rerender } = render(app({ room: 'reload', token, tokenUser: undefined }))
   rerender(app({ room: 'reload', token, tokenUser: 'ada' }))
+  await until(() => page() === 'connected: ')
+  expect(room.self?.peer).toBe(peer)
+})
+
+test.each([
+  ['user', { token, tokenUser: undefined }],
+  ['token', { token: () => new Promise<string>(() => undefined), tokenUser: 'ada' }],
+])('a page keeps its peer if it is reloaded again while its %s is loading', async (what, loading) => {
+  const name = `reload-twice-${what}`
+  const peer = await reload(name)
+  const item = `conclave ${name}`
+  // The first page's room must be gone, or it would store its peer again. Its leave also clears the storage.
+  const stored = sessionStorage.getItem(item)!
+  await room.leave()
+  sessionStorage.setItem(item, stored)
+  const { unmount } = render(app({ room: name, ...loading }))
+  expect(sessionStorage.getItem(item)).toBeNull() // a duplicate of the tab would be a new peer
+  window.dispatchEvent(new Event('pagehide'))
+  unmount()
+  expect(sessionStorage.getItem(item)).toContain(`"peer":"${peer}"`)
+  render(app({ room: name, token, tokenUser: 'ada' }))
   await until(() => page() === 'connected: ')
   expect(room.self?.peer).toBe(peer)
 })

@@ -206,10 +206,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Vi - (steady - last.Bi) : 0;
+  const gap = last ? wall - last.Bi - (steady - last.zi) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Vi: wall,
-    Bi: steady
+    Bi: wall,
+    zi: steady
   }, steady + slept;
 }
 
@@ -362,16 +362,16 @@ function refuseLate() {
 function pack(waiting, packing) {
   const first = waiting[0];
   const staysApart = call => call.is || call._r;
-  const end = waiting.findIndex((c, i) => i > 0 && (c._ !== first._ || staysApart(c) || staysApart(first)));
+  const end = waiting.findIndex((c, i) => i > 0 && (c.R !== first.R || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
     const {B: tx} = flight;
     const body = tx.je();
     calls = flight.y;
-    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Fs + (first?._?.length ?? 0);
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Ds + (first?.R?.length ?? 0);
     const length = 2 * body.then.length > calls.length && packing.Ne || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.Er);
+    const fits = Math.min(length / JSON.stringify(body).length, tx.Rr);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -386,16 +386,16 @@ function runAll(calls, packing) {
   };
   for (const call of calls) {
     const {length} = flight.y;
-    const mayBeFinal = packing.Rr && call.et > 0 && (!length || flight.Dt);
+    const mayBeFinal = packing.Mr && call.et > 0 && (!length || flight.Dt);
     if (flight.B.size >= 100 || flight.Dt && !mayBeFinal) break;
     const tx = flight.Dt ? new Transaction(packing.c) : flight.B;
     const before2 = tx.F.length;
     const run = call.J ? {} : packing.i(tx, call);
     const isFinal = mayBeFinal && !tx.je().then.length;
     if (flight.Dt && !isFinal) break;
-    const mustSplit = tx.Cr || tx.ti && packing.Bs();
-    const mustWait = !isFinal && call.et > (packing.Mr ? 0 : 1) && tx.jr;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.$r(), runAll(flight.y, packing);
+    const mustSplit = tx.jr || tx.si && packing.zs();
+    const mustWait = !isFinal && call.et > (packing.$r ? 0 : 1) && tx.Tr;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ar(), runAll(flight.y, packing);
     if (packing.tt(tx, call, run), flight.y.push(call), flight.results.push(run.P), 
     flight.Ft.push(call.J ? [] : [ ...tx.I, ...tx.F.slice(before2) ]), isFinal && (flight.Dt = !0, 
     flight.B = new Transaction(packing.c)), mustSplit) break;
@@ -423,15 +423,15 @@ function judge(flight, e, pace, contention = 0) {
 
 function afterConflict(flight, open, pace, contention) {
   const {y: calls, Ft: uses} = flight;
-  const spent = open.filter(c => c.et > 1 && c.oi <= contention);
-  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.zs(c) ]))).size < 2 ? spent : [];
+  const spent = open.filter(c => c.et > 1 && c.ai <= contention);
+  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Js(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
   return {
     M: bad.length ? [ [ bad, contentionError() ] ] : [],
     Nt: repeated,
     cause: "conflict",
-    ai: without(spent, bad),
+    hi: without(spent, bad),
     q: {
       N: bad.length ? 0 : pace.N + 1,
       st: blind > 0 ? blind : pace.st
@@ -450,8 +450,8 @@ function afterRefusalOfOne(flight, open, e, {N: retries, st: company}) {
     M: bad.length ? [ [ bad, e ] ] : [],
     Nt: repeated,
     cause: "neighbour",
-    ai: bad.length || isTooLarge ? [] : repeated,
-    Ar: repeated.filter(c => c.me && "step" === e.details.reason),
+    hi: bad.length || isTooLarge ? [] : repeated,
+    qr: repeated.filter(c => c.me && "step" === e.details.reason),
     q: {
       N: retries,
       st: company
@@ -465,7 +465,7 @@ function without(calls, others) {
 }
 
 function condemned(flight, e) {
-  const {y: calls, Ft: uses, hi: operations} = flight;
+  const {y: calls, Ft: uses, ci: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -478,16 +478,16 @@ function condemned(flight, e) {
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.kn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.On);
 }
 
 async function loadOlder(core, topic, limit = core.watch.$e.messages) {
   const older = core.s.le.get(topic);
-  older && await (older.Mi ?? (older.Mi = loadPage(core, topic, older, limit)));
+  older && await (older.$i ?? (older.$i = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Ts = /* @__PURE__ */ new Set;
+  const deleted = older.Es = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -495,9 +495,9 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.Mi = older.Ts = void 0, e;
+    throw older.$i = older.Es = void 0, e;
   });
-  older.Mi = older.Ts = void 0;
+  older.$i = older.Es = void 0;
   const {s: replica} = core;
   if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
@@ -555,12 +555,17 @@ function recall(room, self) {
     const found2 = fit.find(s => equal(s.joinedAs, self)) ?? fit.find(s => [ s.self, s.joinedAs ?? s.self ].some(was => was.name === self.name)) ?? (self.ref || user || 1 === count ? fit[0] : void 0);
     return found2 && free2.splice(free2.indexOf(found2), 1), found2;
   };
-  if (free2.some(s => s.user !== free2[0].user)) return token => take(tokenUser(token));
-  const found = take();
-  return () => found;
+  const needsToken = free2.some(s => s.user !== free2[0].user);
+  const found = needsToken ? void 0 : take();
+  return {
+    peerFor: token => needsToken ? take(tokenUser(token)) : found,
+    putBack() {
+      for (const saved of found ? [ found, ...free2 ] : free2) store(room, saved, !0);
+    }
+  };
 }
 
-function watchPage(room, core, self) {
+function watchPage(room, core, self, putBack) {
   const {t: connection, n: writer} = core;
   if (void 0 === globalThis.document || !globalThis.addEventListener) return () => {};
   const joinedAs = {
@@ -583,7 +588,7 @@ function watchPage(room, core, self) {
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    core.rn = !1, writer.rt(!0), save();
+    core.on = !1, writer.rt(!0), connection.options.Os && putBack(), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
@@ -592,14 +597,14 @@ function watchPage(room, core, self) {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.cr, {
+  }), addEventListener("offline", connection.lr, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("freeze", () => core.h("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.Mn = !1);
+    "connect-src" === e.effectiveDirective && (connection.$n = !1);
   }, {
     signal
   }), () => {
@@ -614,7 +619,7 @@ function precondition(values, placeOf2, base) {
   return tx => {
     for (const [at, value] of wanted) {
       const {key} = at;
-      const found = tx.Ds(at);
+      const found = tx.Ns(at);
       if (tx.key(at).Mt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Wt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
@@ -650,7 +655,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Dr: warned2} = core;
+  const {Nr: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -673,7 +678,7 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Yi: given => id = given
+      Zi: given => id = given
     };
     connection.request({
       ...scope,
@@ -720,7 +725,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.yn(draft.u), draft;
+    return core.watch.gn(draft.u), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -729,8 +734,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.Sr(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Yn(operation(verb, operand, options)));
+  const entries = prefix => (tx.Pr(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Zn(operation(verb, operand, options)));
   return [ new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -775,7 +780,7 @@ function refusePromise(returned) {
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const {timeout: timeout2 = 1e4} = options;
-  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Yr(), timeout2);
+  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Zr(), timeout2);
   try {
     return await room.ready;
   } finally {
@@ -832,7 +837,7 @@ var unavailable = message => new ConclaveError("unavailable", message, "safe");
 
 var isLocal = host => /(^|\.)localhost$|^127\.|^\[::1]$/.test(host);
 
-var isBlind = call => !(!call.kn && !call.me || call.rs);
+var isBlind = call => !(!call.On && !call.me || call.rs);
 
 var slept = 0;
 
@@ -841,36 +846,36 @@ var last;
 var Liveness = class {
   constructor(watched) {
     this.ft = watched, this.os = 0, this.as = 0, this.H = 1 / 0, this.ye = 1 / 0, this.Ke = -1 / 0, 
-    this.On = 0, this.xn = -1 / 0;
+    this.xn = 0, this.Sn = -1 / 0;
   }
   get cs() {
     return now() - this.as < 1.25 * this.os;
   }
-  get Sn() {
-    return now() < this.xn + 6e4 ? this.On : 0;
+  get Pn() {
+    return now() < this.Sn + 6e4 ? this.xn : 0;
   }
   get ls() {
-    return Math.min(3e3, Math.max(400, 4 * this.ft.G()) * 2 ** this.Sn);
+    return Math.min(3e3, Math.max(400, 4 * this.ft.G()) * 2 ** this.Pn);
   }
   ds(pingEvery) {
-    this.os = pingEvery, this.Ke = 1 / 0, this.Pn();
+    this.os = pingEvery, this.Ke = 1 / 0, this.Cn();
   }
   us() {
-    this.Cn(), this.Ke = -1 / 0, clearTimeout(this.b);
+    this.jn(), this.Ke = -1 / 0, clearTimeout(this.b);
   }
-  Cn() {
+  jn() {
     this.as = now(), this.H = this.ye = 1 / 0, this.hs?.(), this.hs = void 0;
   }
-  Pn() {
+  Cn() {
     this.pt(now() + this.ls);
   }
   We(timeout2) {
     const leavesAt = now() + this.ft.fs();
-    this.H === 1 / 0 && (this.ye = leavesAt + this.ls, this.ft.zi()), this.H = Math.min(this.H, leavesAt + timeout2), 
+    this.H === 1 / 0 && (this.ye = leavesAt + this.ls, this.ft.Ji()), this.H = Math.min(this.H, leavesAt + timeout2), 
     this.pt(Math.min(this.ye, this.H));
   }
-  Ji() {
-    this.On = this.Sn + 1, this.xn = now();
+  Ui() {
+    this.xn = this.Pn + 1, this.Sn = now();
   }
   pt(time) {
     time >= this.Ke || (clearTimeout(this.b), this.Ke = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
@@ -878,8 +883,8 @@ var Liveness = class {
   j() {
     const {as: heardAt, ft: watched} = this;
     const time = now();
-    if (this.Ke = 1 / 0, time >= this.H) return watched.Ui();
-    if (time >= this.ye && (this.ye = 1 / 0, this.hs = watched.Hi()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
+    if (this.Ke = 1 / 0, time >= this.H) return watched.Hi();
+    if (time >= this.ye && (this.ye = 1 / 0, this.hs = watched.Gi()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
     const pingAt = Math.min(Math.max(heardAt, watched.ps()) + this.ls, heardAt + this.os + 1e3);
     time >= pingAt ? this.We(5e3) : this.pt(pingAt);
   }
@@ -907,14 +912,14 @@ var Requests = class {
           do: "cancel",
           request: r.a.id
         }, {
-          Tn: !0
+          En: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Gi() {
+  Qi() {
     for (const r of this.x) r.a && "acquire" === r.Q.do && this.vt({
       do: "cancel",
       request: r.a.id
@@ -926,28 +931,28 @@ var Requests = class {
       ...body
     }), e => this.L.k(e));
   }
-  Qi(features) {
-    this.jn = features?.includes("socket_floors"), this.yt = void 0, this.mt = 8;
+  Xi(features) {
+    this.Tn = features?.includes("socket_floors"), this.yt = void 0, this.mt = 8;
     const order = r => r.a?.id ?? this.ms + 1;
     for (const r of [ ...this.x ].sort((a, b) => order(a) - order(b))) this.Ie(r);
   }
   Ie(r) {
-    if (r.a) r.a.En++; else {
+    if (r.a) r.a.Rn++; else {
       const id = this.ys();
       let text = stringify({
         id,
         ...r.Q
       });
-      this.jn && !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.Xi(id)}}`), 
+      this.Tn && !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.Yi(id)}}`), 
       r.a = {
         id,
         gs: text,
-        En: 0
-      }, r.Yi?.(id);
+        Rn: 0
+      }, r.Zi?.(id);
     }
     r.S = now(), this.K(r.a.gs, e => this.x.delete(r) && r.reject(e));
   }
-  Xi(id) {
+  Yi(id) {
     let floor = id;
     let oldest = id;
     for (const r of this.x) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.S < 1 / 0 && (floor = Math.min(floor, r.a.id)));
@@ -956,7 +961,7 @@ var Requests = class {
   K(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  Zi(frame) {
+  er(frame) {
     const r = [ ...this.x ].find(r2 => r2.a?.id === frame.id);
     if (r) if (frame.waiting) r.S = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
@@ -966,7 +971,7 @@ var Requests = class {
     this.x.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L.k(fromWire(frame.error));
   }
   Fe(r, e) {
-    const {En: repeats} = r.a;
+    const {Rn: repeats} = r.a;
     const wait = Number(e.details.retry_after_ms ?? 0);
     if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L._n(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.Q.do) {
@@ -999,7 +1004,7 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.oe = source, this.Ve = !0, this.vs = !1, this.Rn = !1;
+    this.oe = source, this.Ve = !0, this.vs = !1, this.Mn = !1;
   }
   async get(resumes) {
     const {oe: source} = this;
@@ -1013,17 +1018,17 @@ var Tokens = class {
       } finally {
         this.re = void 0;
       }
-      if (this.Rn || (this.Rn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.Mn || (this.Mn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return this.Be = tokenUser(token) ?? this.Be, this.bs ?? (this.bs = this.Be), token?.trim();
   }
-  er() {
+  tr() {
     const isOtherUser = this.bs !== this.Be;
     return this.bs = this.Be, this.Ve = this.vs = !1, isOtherUser;
   }
   Fe(e) {
-    return "function" != typeof this.oe ? e : this.Ve && this.Rn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+    return "function" != typeof this.oe ? e : this.Ve && this.Mn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
     }) : this.vs ? e : (this.vs = this.Ve, void (this.Ve = !0));
   }
@@ -1035,12 +1040,12 @@ var Connection = class {
   constructor(options, handler) {
     this.options = options, this.V = handler, this.status = "connecting", this.client = randomId(), 
     this.Je = 0, this.ge = Date.now() - now(), this.G = 1 / 0, this.M = 0, this.ws = 0, 
-    this.wt = 0, this.Mn = !0, this.An = now(), this.ks = /* @__PURE__ */ new Set, this.Ot = !1, 
-    this.cr = () => {
+    this.wt = 0, this.$n = !0, this.Ln = now(), this.ks = /* @__PURE__ */ new Set, this.Ot = !1, 
+    this.lr = () => {
       "connected" === this.status && this.be(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.lr) || this.Ss();
+      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.dr) || this.Ps();
     }, this.ze = new Tokens(options.token), this.O = new Requests({
       gt: () => "connected" === this.status,
       send: text => this.send(text),
@@ -1051,10 +1056,10 @@ var Connection = class {
       G: () => this.G,
       ps: () => this.O.ps(),
       fs: () => this.O.fs(),
-      zi: () => this.Ln(0),
-      Hi: () => this.race(this.ve + 1, socket => this.tr(socket)),
-      Ui: () => this.be()
-    }), this.ve = Math.floor(Math.random() * options.servers.length), this.qn = setInterval(() => this.j(), 1e3), 
+      Ji: () => this.Wn(0),
+      Gi: () => this.race(this.ve + 1, socket => this.sr(socket)),
+      Hi: () => this.be()
+    }), this.ve = Math.floor(Math.random() * options.servers.length), this.Kn = setInterval(() => this.j(), 1e3), 
     queueMicrotask(() => {
       this.xt();
     });
@@ -1070,22 +1075,22 @@ var Connection = class {
   }
   send(text) {
     const {ae: socket} = this;
-    this.X.Pn();
+    this.X.Cn();
     try {
       socket?.send(text);
     } catch {
       queueMicrotask(() => this.ae === socket && this.be());
     }
   }
-  Kn(server) {
-    const {sr: room, servers} = this.options;
+  In(server) {
+    const {nr: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   async xt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
-    opened ? this.Wn(opened) : this.ve++;
-    const url = this.Kn(this.ve);
+    opened ? this.Fn(opened) : this.ve++;
+    const url = this.In(this.ve);
     this.i = new AbortController;
     const {signal} = this.i;
     let found = {
@@ -1099,40 +1104,41 @@ var Connection = class {
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
     const tries = ++this.wt;
-    if (!found.ns && this.Mn && 7 !== tries && tries % 16) return this.retry(found.error);
+    if (!found.ns && this.$n && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = e => (this.wt--, "safe" === e.retry ? this.retry(e) : this.close(e));
-    this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
+    const noToken = () => this.qn?.() ?? unavailable("the app's token function has not returned");
+    this.after(1e4, () => failed2(noToken()));
     try {
       token = await this.ze.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.In?.(token)), options.In = void 0, opened) return this.Fn(token);
+    if (this.resume ?? (this.resume = options.Os?.(token)), options.Os = void 0, opened) return this.Dn(token);
     this.after(1e4, () => this.retry(found.error));
     const endRace = this.race(this.ve, socket => {
-      this.Wn(socket), this.Fn(token);
+      this.Fn(socket), this.Dn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
     signal.aborted || (this.bt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Kn(first + index).replace(/^http/, "ws")), (socket, index) => {
+    return race(servers.length, index => new WebSocket(this.In(first + index).replace(/^http/, "ws")), (socket, index) => {
       this.ve = first + index, won(socket);
     }, failed2, globalThis.location && this.M % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  tr(socket) {
+  sr(socket) {
     if (this.Ot) return socket.close(4e3);
-    this.X.Ji(), this.f(), this.xt(socket), this.Dn(unavailable("the server has stopped responding"));
+    this.X.Ui(), this.f(), this.xt(socket), this.Nn(unavailable("the server has stopped responding"));
   }
-  Fn(token) {
+  Dn(token) {
     const {options, client, resume} = this;
     this.after(this.M ? 1e4 : 5e3, () => this.be()), this.wt = 0;
-    const reason = this.$n?.();
+    const reason = this.An?.();
     if (reason) return this.retry(reason);
     const rev = this.ws < 2 ? this.V.rev() : void 0;
     this.hello ?? (this.hello = {
@@ -1158,39 +1164,39 @@ var Connection = class {
       token
     }));
   }
-  Wn(socket) {
+  Fn(socket) {
     this.ae = socket;
     const isCurrent = () => this.ae === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.V.Os(), this.X.Cn();
+        this.V.xs(), this.X.jn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.V.nr(frame) : frame.id === this.hello?.id ? this.ir(frame) : this.O.Zi(frame), 
+          void 0 === frame.id ? this.V.ir(frame) : frame.id === this.hello?.id ? this.rr(frame) : this.O.er(frame), 
           frame.rev && (this.ws = 0);
         } catch (e2) {
-          this.xs(e2);
+          this.Ss(e2);
         }
       }
-    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.xs(e.error), 
-    socket.onclose = e => isCurrent() && (1009 === e.code ? this.xs(e.reason) : this.be(e.code, e.reason));
+    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Ss(e.error), 
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Ss(e.reason) : this.be(e.code, e.reason));
   }
-  xs(cause) {
+  Ss(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
     "connected" === this.status && ++this.ws > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
     clearTimeout(this.kt), this.kt = setTimeout(f, ms);
   }
-  ir(frame) {
-    if (clearTimeout(this.kt), frame.error) return this.rr(fromWire(frame.error));
-    if (this.hello = void 0, this.ze.er()) {
+  rr(frame) {
+    if (clearTimeout(this.kt), frame.error) return this.or(fromWire(frame.error));
+    if (this.hello = void 0, this.ze.tr()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.V.or(e), this.O.f(() => !0, mayBeApplied(e));
+      this.V.ar(e), this.O.f(() => !0, mayBeApplied(e));
     }
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.O.f(r => r.Tn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.O.f(r => r.En, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -1199,30 +1205,30 @@ var Connection = class {
       session: ok.session,
       ...asPeer
     } : void 0, this.X.ds(ok.ping_ms ?? 2e4), this.M = 0, this.he = void 0, this.status = "connected", 
-    this.O.Qi(ok.features), this.Nn(ok.now, this.Je, 5), this.V.ar(ok, anew), this.V.status("connected");
+    this.O.Xi(ok.features), this.Vn(ok.now, this.Je, 5), this.V.hr(ok, anew), this.V.status("connected");
   }
-  Nn(time, sentAt, more) {
+  Vn(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
     (most - took > this.ge || most < this.ge || took < this.G) && (this.G = took, this.ge = most - took / 2), 
-    more && this.G > 250 && this.Ln(more - 1);
+    more && this.G > 250 && this.Wn(more - 1);
   }
-  Ln(more) {
+  Wn(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Nn(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Vn(ok.now, sentAt, more), () => {});
   }
-  rr(e) {
+  or(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.O.f(() => !0, sessionEnded), this.V.hr(sessionEnded), this.Ss();
+    this.O.f(() => !0, sessionEnded), this.V.cr(sessionEnded), this.Ps();
     const error = "unauthenticated" === e.code ? this.ze.Fe(e) : e;
-    if (!error) return this.Ss();
+    if (!error) return this.Ps();
     const mayBeBack = "call" === e.details.action && !resume && this.M < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
@@ -1236,9 +1242,9 @@ var Connection = class {
     const pause = this.M++ ? Math.min(3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
       this.xt();
-    }), this.Dn(e);
+    }), this.Nn(e);
   }
-  Dn(e) {
+  Nn(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.he?.message;
     this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.O.f(r => r.once, unavailable(e.message)), 
     isNew && this.V.status(this.status, e);
@@ -1248,16 +1254,16 @@ var Connection = class {
     this.ae = void 0, this.X.us(), this.bt?.(), this.bt = void 0, this.i?.abort(), clearTimeout(this.kt), 
     socket?.close(code);
   }
-  Ss() {
+  Ps() {
     this.f(), this.xt();
   }
-  get lr() {
+  get dr() {
     return !!this.i?.signal.aborted;
   }
   j() {
     const time = now();
-    const slept2 = time > this.An + 3e3;
-    this.An = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.Ln + 3e3;
+    this.Ln = time, slept2 && "connected" === this.status && this.wake();
   }
   De(f, ms) {
     const timer = setTimeout(() => {
@@ -1275,7 +1281,7 @@ var Connection = class {
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.qn), this.ks.forEach(clearTimeout), 
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.Kn), this.ks.forEach(clearTimeout), 
     this.f(1e3), this.he = error, this.O.f(() => !0, error ?? roomLeft), this.V.status("closed", error));
   }
 };
@@ -1307,7 +1313,7 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.t = connection, this.E = changed, this.fr = isDetached, this.ke = !1, this.grace = 15e3, 
+    this.t = connection, this.E = changed, this.pr = isDetached, this.ke = !1, this.grace = 15e3, 
     this.w = 0, this.St = -1 / 0, this.Ue = -1 / 0, this.ce = 1 / 0, this.Y = /* @__PURE__ */ new Map, 
     this.T = !1;
   }
@@ -1315,15 +1321,15 @@ var Lease = class {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get He() {
-    return this.ke || now() >= this.w && !this.dr;
+    return this.ke || now() >= this.w && !this.ur;
   }
-  get dr() {
+  get ur() {
     return this.Ue <= this.St && this.t.cs;
   }
-  ur(sentAt) {
+  fr(sentAt) {
     return now() - sentAt < this.Pt / 2;
   }
-  get Ps() {
+  get Cs() {
     return this.Pt / 3;
   }
   Ct(name, probe2) {
@@ -1334,40 +1340,40 @@ var Lease = class {
     this.Y.delete(name) && this.j();
   }
   jt(sentAt) {
-    this.T || sentAt <= this.St || this.fr() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
-    this.Cs(this.ke && now() >= this.w), this.j());
+    this.T || sentAt <= this.St || this.pr() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
+    this.js(this.ke && now() >= this.w), this.j());
   }
   ds(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ke && this.Y.size || this.jt(helloSentAt), this.Vn(), this.j();
+    this.grace = grace, this.ke && this.Y.size || this.jt(helloSentAt), this.Bn(), this.j();
   }
   us() {
     this.w = Math.min(this.w, now() + this.grace), this.j();
   }
   end(forGood = !1) {
-    this.T || (this.T = forGood), this.w = 0, this.Cs(!0), this.j();
+    this.T || (this.T = forGood), this.w = 0, this.js(!0), this.j();
   }
-  Os() {
+  xs() {
     now() >= this.ce && this.j();
   }
   j() {
     if (clearTimeout(this.b), this.ce = 1 / 0, this.T || !this.Y.size) return;
     const time = now();
-    this.He ? this.Cs(!0) : time >= this.w && (this.w = time + Math.min(2e3, this.Pt));
-    const askAt = () => this.Ue + this.Ps;
-    time >= askAt() && this.Vn(), this.ce = Math.min(this.ke ? 1 / 0 : this.w, askAt() > time ? askAt() : 1 / 0);
+    this.He ? this.js(!0) : time >= this.w && (this.w = time + Math.min(2e3, this.Pt));
+    const askAt = () => this.Ue + this.Cs;
+    time >= askAt() && this.Bn(), this.ce = Math.min(this.ke ? 1 / 0 : this.w, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.Y.values() ]) {
       const left = probe2.Ge?.() ?? 1 / 0;
       left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Ge = void 0, this.E());
     }
     clearTimeout(this.b), this.ce < 1 / 0 && !this.T && (this.b = setTimeout(() => this.j(), this.ce - time));
   }
-  Vn() {
+  Bn() {
     if ("connected" !== this.t.status || !this.Y.size) return;
     const sentAt = this.Ue = now();
     for (const probe2 of this.Y.values()) this.We(probe2.Q, {
       once: !0
     }).then(valid => {
-      valid || probe2.pr?.(), this.jt(sentAt);
+      valid || probe2.mr?.(), this.jt(sentAt);
     }, () => {});
   }
   async We(body, options, unreadable) {
@@ -1388,7 +1394,7 @@ var Lease = class {
       return !1;
     }
   }
-  Cs(lapsed) {
+  js(lapsed) {
     lapsed !== this.ke && (this.ke = lapsed, this.E());
   }
 };
@@ -1411,7 +1417,7 @@ var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
     this.locks = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
-    this.Bn = (a, b) => {
+    this.zn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1430,28 +1436,28 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  mr(last2) {
+  yr(last2) {
     for (const [topic, list] of this.Z) list.length === last2 && this.le.set(topic, {
       before: list[0].id
     });
   }
-  js(e) {
+  Ts(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.yr(at, e);
+      return this.gr(at, e);
 
      case "message":
       return void (e.id && this.Z.set(e.topic, [ ...this.Tt(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.le.get(e.topic)?.Ts?.add(e.id), void this.Z.set(e.topic, this.Tt(e.topic).filter(m => m.id !== e.id));
+      return this.le.get(e.topic)?.Es?.add(e.id), void this.Z.set(e.topic, this.Tt(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.gr(at, e);
+      return this.vr(at, e);
 
      case "session":
       return this.Z.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
@@ -1460,14 +1466,14 @@ var Replica = class {
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  yr(at, e) {
+  gr(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
   Tt(topic) {
     return this.Z.get(topic) ?? none;
   }
-  gr(at, e) {
+  vr(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -1484,13 +1490,13 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.A = own, this.name = name, this.value = copy(own, name), this.Es = this.$ = copy(own, name);
+    this.A = own, this.name = name, this.value = copy(own, name), this.Rs = this.$ = copy(own, name);
   }
   Et() {
-    this.Es = copy(this.value);
+    this.Rs = copy(this.value);
   }
-  _t() {
-    this.value = copy(this.Es), this.A = this.$ = 0;
+  Rt() {
+    this.value = copy(this.Rs), this.A = this.$ = 0;
   }
   W() {
     const own = copy(this.A, this.name);
@@ -1504,12 +1510,12 @@ var inexactError = () => badRequest("a number with more digits than JavaScript c
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.c = base, this.Ms = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this._s = /* @__PURE__ */ new Set, this.xe = /* @__PURE__ */ new Map, this.Rs = /* @__PURE__ */ new Map, 
-    this.Jn = !1;
+    this.c = base, this.$s = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this._s = /* @__PURE__ */ new Set, this.xe = /* @__PURE__ */ new Map, this.Ms = /* @__PURE__ */ new Map, 
+    this.Un = !1;
   }
-  get Rt() {
-    if (this.Oe) return this.Oe.Rt;
+  get _t() {
+    if (this.Oe) return this.Oe._t;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.l.get(k),
       set: (_, k, v) => lent.l.set(k, v),
@@ -1528,7 +1534,7 @@ var Draft = class _Draft {
       }
     });
     const lent = {
-      Rt: proxy,
+      _t: proxy,
       l: this
     };
     return this.Oe = lent, proxy;
@@ -1537,43 +1543,43 @@ var Draft = class _Draft {
     if (this.r.has(k)) return this.r.get(k)?.value;
     if (!has(this.c, k)) return this._s.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.c[k];
-    return isObject(v) ? getOrMake(this.xe, k, () => new _Draft(v, this.Ms)).Rt : (checkRead(this.c, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.Rs, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.xe, k, () => new _Draft(v, this.$s))._t : (checkRead(this.c, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.Ms, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.Ms?.(), this.r.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.$s?.(), this.r.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.Ms?.(), has(this.c, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
+    return "symbol" == typeof k || (this.$s?.(), has(this.c, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
     this._s.add(k))), !0;
   }
   keys() {
-    return this.Jn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
+    return this.Un = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
   }
-  $s() {
+  As() {
     const all = new Map([ ...this.r ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.Rs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
+    for (const [k, {value}] of this.Ms) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
-  get As() {
-    return [ ...this.xe.values(), ...this.Rs.values(), ...this.r.values() ];
+  get qs() {
+    return [ ...this.xe.values(), ...this.Ms.values(), ...this.r.values() ];
   }
   Et() {
-    this.zn = new Map(this.r);
-    for (const part of this.As) part?.Et();
+    this.Jn = new Map(this.r);
+    for (const part of this.qs) part?.Et();
   }
-  _t() {
-    this.r = new Map(this.zn);
-    for (const part of this.As) part?._t();
+  Rt() {
+    this.r = new Map(this.Jn);
+    for (const part of this.qs) part?.Rt();
   }
   W() {
-    for (const part of this.As) part?.W();
+    for (const part of this.qs) part?.W();
     this.Oe && (this.Oe.l = new _Draft(this.value())), this.Oe = void 0;
   }
   get E() {
-    return this.$s().size > 0 || [ ...this.xe ].some(([k, d]) => !this.r.has(k) && d.E);
+    return this.As().size > 0 || [ ...this.xe ].some(([k, d]) => !this.r.has(k) && d.E);
   }
   value() {
     if (!this.E) return this.c;
@@ -1581,10 +1587,10 @@ var Draft = class _Draft {
       ...this.c
     };
     for (const [k, d] of this.xe) put(result, k, d.value());
-    for (const [k, v] of this.$s()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, v] of this.As()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Un(patch, path, tested = !1, isReplaced = !1) {
+  Hn(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
       tested || (isInexact(value) ? patch.Qe = !0 : patch.tests.push({
         op: "test",
@@ -1592,18 +1598,18 @@ var Draft = class _Draft {
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.$s() ];
+    const changes = isReplaced ? [] : [ ...this.As() ];
     const used = [ ...this.read, ...this.xe.keys(), ...changes.map(([k]) => k) ];
     const missing = [ ...this._s ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Jn || missing.length > patch.Hn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Qe = !0, 
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Un || missing.length > patch.Gn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Qe = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Hn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Gn--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.xe) d.Un(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
-    for (const [k, value] of changes) patch.Gn.push({
+    for (const [k, d] of this.xe) d.Hn(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
+    for (const [k, value] of changes) patch.Qn.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1625,57 +1631,57 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
     this.u = place, this.entry = entry, this.qt = fallback, this.B = tx, this.options = {}, 
-    this.read = !1, this.Mt = !1, this.Xe = !1, this.$t = !1, this.Qn = !1, this.de = [], 
+    this.read = !1, this.Mt = !1, this.Xe = !1, this.$t = !1, this.Xn = !1, this.de = [], 
     this.Ye = 0, this.Se = !1, this.At = !1;
   }
-  vr() {
+  br() {
     const {entry, l: draft, value, r: written, Pe: writtenBefore, options, fence} = this;
     const {ee: predicted, Ye: computations, Se: expectsRefusal} = this;
     return draft?.Et(), value?.Et(), () => {
       this.entry = entry, this.l ?? (this.l = draft), this.value = value, this.r = written, 
       this.Pe = writtenBefore, this.options = options, this.ee = predicted, this.Ye = computations, 
-      this.Se = expectsRefusal, this.fence = fence, this.de = [], value?._t(), this.l?._t(), 
+      this.Se = expectsRefusal, this.fence = fence, this.de = [], value?.Rt(), this.l?.Rt(), 
       this.l?.W();
     };
   }
-  get qs() {
+  get Ls() {
     return this.entry ? this.entry.value : this.qt;
   }
-  Yn(own) {
+  Zn(own) {
     const op = {
       initial: initialFor(own, this.qt),
       ...own,
       ...this.u,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.qs), 1 === this.de.push(op) && (this.Xn = this.Ls()), 
+    return "remove" === own.do && checkRemoval(own, this.Ls), 1 === this.de.push(op) && (this.Yn = this.Ks()), 
     this.Ye++, op;
   }
-  get br() {
+  get wr() {
     return this.Ye && this.Ye * byteLength(JSON.stringify([ this.P() ]));
   }
-  Ks() {
+  Ws() {
     if (this.de.length) throw badRequest(`${this.u.key} cannot be used after an atomic operation on it`);
   }
   te() {
-    if (this.Ks(), !this.ee) return;
+    if (this.Ws(), !this.ee) return;
     const {value} = this.ee;
     this.ee = void 0, this.At = !0, void 0 !== value && this.assign(value);
   }
   get() {
     this.B.Ce = !0, this.te(), "deleted" === this.r && "deleted" === this.Pe && void 0 !== this.qt && (this.r = this.Pe = this.entry = this.l = void 0, 
     this.At = !0);
-    const {entry, qs: old} = this;
+    const {entry, Ls: old} = this;
     if (this.read || (this.read = "deleted" === this.r && void 0 !== this.qt), !this.r) {
       const beforeWrite = () => {
-        refuseLate(), this.Ks();
+        refuseLate(), this.Ws();
       };
-      if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite))).Rt;
+      if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite)))._t;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.u.key)));
     }
     return this.value?.value;
   }
-  wr() {
+  kr() {
     return this.te(), this.entry && !this.r && (this.$t = !0), this.exists;
   }
   set(value, options) {
@@ -1695,7 +1701,7 @@ var KeyDraft = class {
   }
   W(hasOperations) {
     this.At || (this.At = hasOperations && !this.entry && "set" === this.Pe), this.Pe = this.r, 
-    this.de.length && !equal(this.Xn, this.Ls()) && this.Ks(), this.l?.W(), this.value?.W(), 
+    this.de.length && !equal(this.Yn, this.Ks()) && this.Ws(), this.l?.W(), this.value?.W(), 
     this.de.length && (this.ee = {
       value: this.P()
     }), this.de = [];
@@ -1707,38 +1713,38 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get kr() {
+  get Or() {
     if ("set" === this.r) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
-  Ws(peer, self = peer) {
-    this.te(), this.read = this.Qn = !0;
+  Is(peer, self = peer) {
+    this.te(), this.read = this.Xn = !0;
     const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get Zn() {
-    return !this.r && (this.l ? this.l.E : !!this.value && !equal(this.value.value, this.qs));
+  get ei() {
+    return !this.r && (this.l ? this.l.E : !!this.value && !equal(this.value.value, this.Ls));
   }
   P() {
-    let value = this.ee ? this.ee.value : this.Ls();
+    let value = this.ee ? this.ee.value : this.Ks();
     for (const op of this.de) {
       const next = predict(op, void 0 === value ? op.initial : value);
       void 0 !== next ? value = next : this.Se || (this.Se = "remove" !== op.do);
     }
     return value;
   }
-  Ls() {
+  Ks() {
     if (this.l && !this.r) return this.l.value();
-    const value = this.r || this.Zn ? this.value?.value : this.entry?.value;
+    const value = this.r || this.ei ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  Or(ifs) {
+  xr(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.Mt || this.Qn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.Mt || this.Xn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
   je(ifs, then, peeks, absentLeft) {
-    const {entry, l: draft, options, fence, r: written, Zn: changedInPlace} = this;
+    const {entry, l: draft, options, fence, r: written, ei: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.Or(ifs) ? {
+    const unchanged = entry ? this.xr(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1747,11 +1753,11 @@ var KeyDraft = class {
     };
     const patch = {
       tests: [],
-      Gn: [],
+      Qn: [],
       Qe: this.read || this.Xe || !(!written || !draft),
-      Hn: absentLeft
+      Gn: absentLeft
     };
-    if (draft?.Un(patch, "", patch.Qe), this.Mt && ifs.push({
+    if (draft?.Hn(patch, "", patch.Qe), this.Mt && ifs.push({
       ...this.u,
       ...unchanged
     }), !written && !changedInPlace) {
@@ -1782,7 +1788,7 @@ var KeyDraft = class {
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Gn ],
+      ops: [ ...patch.tests, ...patch.Qn ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1814,29 +1820,29 @@ var _Transaction = class _Transaction {
   constructor(base) {
     this.c = base, this.Ce = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
     this.F = [], this.Lt = /* @__PURE__ */ new Map, this.Te = /* @__PURE__ */ new Map, 
-    this.$ = /* @__PURE__ */ new Map, this.Is = [], this.ei = 0, this.xr = /* @__PURE__ */ new Map, 
-    this.ti = !1, this.Fs = 0;
+    this.$ = /* @__PURE__ */ new Map, this.Fs = [], this.ti = 0, this.Sr = /* @__PURE__ */ new Map, 
+    this.si = !1, this.Ds = 0;
   }
   key(at, fence) {
     const id = placeId(at);
     const isNew = !this.I.has(id);
     isNew && this.$.set(id, this.Kt(at)), this.I.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.D(at), this.c.Wt(at), this));
-    return isNew && this.Is.push(k.vr()), k.fence = fence ?? k.fence, k;
+    return isNew && this.Fs.push(k.br()), k.fence = fence ?? k.fence, k;
   }
   Kt(at) {
     const id = placeId(at);
-    return this.I.has(id) ? this.$.get(id) : this.si(at);
+    return this.I.has(id) ? this.$.get(id) : this.ni(at);
   }
-  si(at) {
+  ni(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.P() : this.c.D(at)?.value;
   }
-  Ds(at) {
+  Ns(at) {
     const key = this.key(at);
     return key.te(), key.Xe = this.Ce = !0, freeze(this.Kt(at));
   }
-  Sr(at) {
+  Pr(at) {
     this.Ce = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.te();
     const entries = this.c.It(at);
@@ -1864,41 +1870,41 @@ var _Transaction = class _Transaction {
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  Ns(call) {
-    this.I.clear(), this.$.clear(), this.Is = [], this.Ce = !1;
+  Vs(call) {
+    this.I.clear(), this.$.clear(), this.Fs = [], this.Ce = !1;
     const cleared = new Map(this.Te);
-    const length = this.ei = this.F.length;
+    const length = this.ti = this.F.length;
     _Transaction.C = !0;
     try {
       const result = call(this);
       for (const id of this.I) this.keys.get(id).W(this.F.length > length);
-      return this.Pr(), result;
+      return this.Cr(), result;
     } catch (e) {
-      for (const undo of this.Is) undo();
+      for (const undo of this.Fs) undo();
       throw this.F.length = length, this.Te = cleared, e;
     } finally {
       _Transaction.C = !1;
     }
   }
-  Pr() {
-    const {xr: created} = this;
+  Cr() {
+    const {Sr: created} = this;
     const keys = [ ...this.I ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
-    this.ti || (this.ti = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
+    this.si || (this.si = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
     for (const {u: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
     this.F.push(op);
   }
-  get Vs() {
+  get Bs() {
     return this.Lt.size + this.Te.size;
   }
-  get Cr() {
+  get jr() {
     return [ ...this.keys.values() ].some(k => k.At);
   }
-  get jr() {
-    return this.F.length === this.ei && [ ...this.I ].every(id => equal(this.$.get(id), this.keys.get(id).P()));
+  get Tr() {
+    return this.F.length === this.ti && [ ...this.I ].every(id => equal(this.$.get(id), this.keys.get(id).P()));
   }
-  Tr() {
+  Er() {
     const {c: base, keys} = this;
     return {
       Wt: at => base.Wt(at),
@@ -1918,13 +1924,13 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.F.length + this.Vs;
+    return this.keys.size + this.F.length + this.Bs;
   }
-  get ni() {
+  get ii() {
     return this.c.z?.includes("sums_only");
   }
-  get Er() {
-    return (this.ni ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.br, 0);
+  get Rr() {
+    return (this.ii ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.wr, 0);
   }
   je() {
     const ifs = [ ...this.Lt.values() ];
@@ -1940,13 +1946,13 @@ var _Transaction = class _Transaction {
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Fs = peeks.length, then.push(...this.F), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Ds = peeks.length, then.push(...this.F), 
     {
       ...ifs.length && {
         if: ifs
       },
       then,
-      ...this.ni && {
+      ...this.ii && {
         sums_only: !0
       }
     };
@@ -1959,16 +1965,16 @@ var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.ii = 0;
+    this.refs = /* @__PURE__ */ new Map, this.ri = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.ii) {
+    if (refs.size > this.ri) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.ii = 2 * refs.size;
+      this.ri = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -1978,23 +1984,23 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.ri = !1;
+    super(...arguments), this.oi = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.ri = !0, super.then(ok, failed2);
+    return this.oi = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.ri || report(e));
+      setTimeout(() => answer.oi || report(e));
     }), answer;
   }
 };
 
-var mustPrecede = (earlier, {B: tx, y: calls}) => earlier.F.length + earlier.Vs + tx.Vs > 0 || [ ...earlier.I ].some(id => tx.keys.has(id)) || calls.some(c => c.is || c.pe);
+var mustPrecede = (earlier, {B: tx, y: calls}) => earlier.F.length + earlier.Bs + tx.Bs > 0 || [ ...earlier.I ].some(id => tx.keys.has(id)) || calls.some(c => c.is || c.pe);
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
@@ -2002,17 +2008,17 @@ var contentionError = () => new ConclaveError("conflict", "others keep changing 
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({hi: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({ci: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.c = base, this.R = link, this.d = [], this.Ee = [], this._e = !1, this.ue = !1, 
+    this.c = base, this._ = link, this.d = [], this.Ee = [], this.Re = !1, this.ue = !1, 
     this.q = {
       N: 0
-    }, this.Js = 0, this.it = 0, this.ci = [], this.Vt = 0, this.li = /* @__PURE__ */ new Set, 
-    this.zs = call => {
+    }, this.Us = 0, this.it = 0, this.li = [], this.Vt = 0, this.di = /* @__PURE__ */ new Set, 
+    this.Js = call => {
       const tx = new Transaction(this.c);
       this.i(tx, call);
       const body = tx.je();
@@ -2020,7 +2026,7 @@ var Writer = class {
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get di() {
+  get ui() {
     return this.ue;
   }
   get re() {
@@ -2029,7 +2035,7 @@ var Writer = class {
   get a() {
     return this.Ee.flatMap(f => f.y);
   }
-  Us(place) {
+  Hs(place) {
     return this.p.keys.get(place);
   }
   call(run, options = {}, traits) {
@@ -2044,37 +2050,37 @@ var Writer = class {
       });
       const call = {
         ...traits,
-        Ns: run,
+        Vs: run,
         Bt: this.Bt,
         et: 0,
-        oi: hasDefault ? this.Js + 1e4 : void 0,
+        ai: hasDefault ? this.Us + 1e4 : void 0,
         optimistic,
         J: !1,
         w: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Hs(), deadline)), this.re || (this.it = 0, 
-      this.nt = void 0), this.d.push(call), call.pe || this.Gs(1), optimistic && this.Qs(call), 
+      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Gs(), deadline)), this.re || (this.it = 0, 
+      this.nt = void 0), this.d.push(call), call.pe || this.Qs(1), optimistic && this.Xs(call), 
       call.J || this.fe();
-    }, e => this.R.k(e));
+    }, e => this._.k(e));
   }
-  Gs(change) {
-    this.Vt += change, this.R.qr?.();
+  Qs(change) {
+    this.Vt += change, this._.Lr?.();
   }
   i(tx, call) {
     this.C = tx;
-    const run = part => tx.Ns(() => {
+    const run = part => tx.Vs(() => {
       const result = part(tx);
-      if (call.ui?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.fi?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
       return run(() => {
-        for (const {Me: loss} of call._ ?? []) if (loss) throw loss;
+        for (const {Me: loss} of call.R ?? []) if (loss) throw loss;
         call.rs?.(tx);
       }), {
-        P: run(call.Ns)
+        P: run(call.Vs)
       };
     } catch (e) {
       return {
@@ -2089,23 +2095,23 @@ var Writer = class {
     const [e] = thrown;
     call.optimistic = !1, (!tx.Ce || e instanceof ConclaveError && "bad_request" === e.code) && this.U([ call ], e);
   }
-  Qs(call) {
-    this.tt(this.p, call, this.i(this.p, call)), call.se || this.R.E(this.p.I);
+  Xs(call) {
+    this.tt(this.p, call, this.i(this.p, call)), call.se || this._.E(this.p.I);
   }
-  Xs() {
+  Ys() {
     const before2 = this.p;
     const tx = new Transaction(this.c);
     for (const call of this.a) call.optimistic && this.i(tx, call);
     for (const call of this.d) call.optimistic && this.tt(tx, call, this.i(tx, call));
-    this.p = tx, this.R.E(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    this.p = tx, this._.E(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   fe() {
-    const isReady = this.R.Ys();
-    if (isReady || (this.nt = void 0), isReady && this.d.length) return this._e ? queueMicrotask(() => this.rt(this._e)) : void (this.ue || this.Re || (this.ue = !0, 
+    const isReady = this._.Zs();
+    if (isReady || (this.nt = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.rt(this.Re)) : void (this.ue || this._e || (this.ue = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.Lr || this.q.st && this.Se(call);
-      for (;this.Ee.length < 32 && isWary(this.d[0]); ) this.Zs(!0);
-      this.Ee.length || this.Zs();
+      const isWary = call => call?.Kr || this.q.st && this.Se(call);
+      for (;this.Ee.length < 32 && isWary(this.d[0]); ) this.en(!0);
+      this.Ee.length || this.en();
     })));
   }
   Se(call) {
@@ -2113,20 +2119,20 @@ var Writer = class {
     return !(!call || this.i(tx, call).se) && [ ...tx.keys.values() ].some(k => k.Se);
   }
   rt(on) {
-    for (this._e = on; on && this.R.Ys() && this.d.length; ) this.Zs();
+    for (this.Re = on; on && this._.Zs() && this.d.length; ) this.en();
     this.zt(), this.fe();
   }
-  async Zs(expectsRefusal) {
+  async en(expectsRefusal) {
     const {Ee: flights, q: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.st), {
-      c: !expectsRefusal && flights[flights.length - 1]?.B.Tr() || this.c,
-      Rr: !flights.length,
-      Mr: pace.N > 0,
-      Ne: this._e ? void 0 : this.R.Ne?.(),
+      c: !expectsRefusal && flights[flights.length - 1]?.B.Er() || this.c,
+      Mr: !flights.length,
+      $r: pace.N > 0,
+      Ne: this.Re ? void 0 : this._.Ne?.(),
       i: (tx, call) => this.i(tx, call),
       tt: (tx, call, run) => this.tt(tx, call, run),
-      Bs: () => this.Bs(),
-      $r: () => {
+      zs: () => this.zs(),
+      Ar: () => {
         this.it++;
       }
     });
@@ -2137,27 +2143,27 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.en = !0, flights.every(f => f.en) && this.Kr();
+    flight.tn = !0, flights.every(f => f.tn) && this.Wr();
   }
-  Bs() {
+  zs() {
     const {it: splits, d: unsent} = this;
     const hasTime = call => call.w > performance.now() + 5e3;
-    const isEndless = !unsent[0].b && !this._e;
-    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.li ].every(writer => writer.d.every(hasTime)))();
+    const isEndless = !unsent[0].b && !this.Re;
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.di ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
     const {y: calls, B: tx, Ft: uses, results} = flight;
     const body = tx.je();
-    const guards = calls[0]?._;
+    const guards = calls[0]?.R;
     const hasRead = body.if;
-    if (flight.hi = body.then, calls.every(c => c.J) || !(body.then.length || hasRead || guards)) return;
+    if (flight.ci = body.then, calls.every(c => c.J) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    return this.R.send({
+    return this._.send({
       do: "txn",
       ...body
     }).then(answer => {
@@ -2166,14 +2172,14 @@ var Writer = class {
         const result = c.me && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.Fs && !calls[0].se && this.R.k(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+      tx.Ds && !calls[0].se && this._.k(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
-  Kr() {
+  Wr() {
     const flights = this.Ee.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
-    isContended && (this.Js += time - (this.nt ?? time)), this.nt = isContended ? time : void 0;
+    isContended && (this.Us += time - (this.nt ?? time)), this.nt = isContended ? time : void 0;
     for (const {y: calls, results} of flights.filter(f => !f.error)) {
       this.q = {
         N: 0
@@ -2187,81 +2193,81 @@ var Writer = class {
     }
     this.ue = !1;
     const wentAsShown = flights.every(f => !f.error && f.y.every(c => c.optimistic));
-    this.R.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.fi) && this.Hs(), 
+    this._.tn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.pi) && this.Gs(), 
     this.fe(), this.zt();
   }
   Fe(flight, e, later) {
     if (later.length && "safe" === e.retry) return this.U(flight.y, e);
     const verdict = judge({
       ...flight,
-      zs: this.zs
-    }, e, this.q, this.Js);
+      Js: this.Js
+    }, e, this.q, this.Us);
     const {Nt: repeated, cause} = verdict;
     this.q = verdict.q, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.ui = later.concat(c.ui ?? []);
+    for (const c of repeated) c.fi = later.concat(c.fi ?? []);
     for (const [calls, error] of verdict.M) this.U(calls, error);
-    flight.pi && this.U(repeated, flight.pi);
-    for (const c of verdict.ai ?? []) c._r = !0;
-    for (const c of verdict.Ar ?? []) c.Lr = !0;
+    flight.mi && this.U(repeated, flight.mi);
+    for (const c of verdict.hi ?? []) c._r = !0;
+    for (const c of verdict.qr ?? []) c.Kr = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.et++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.fi = !0;
-    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Wr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    if (cause && "retry" !== cause) for (const c of this.d) c.pi = !0;
+    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Ir("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  Wr(wait) {
+  Ir(wait) {
     const {N: retries} = this.q;
-    !wait && retries <= 3 || (clearTimeout(this.Re), this.Re = setTimeout(() => {
-      this.Re = void 0, this.fe();
+    !wait && retries <= 3 || (clearTimeout(this._e), this._e = setTimeout(() => {
+      this._e = void 0, this.fe();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
   W(call, how) {
-    call.J || (call.J = !0, clearTimeout(call.b), call.pe || this.Gs(-1), call.se ? call.reject(call.se[0]) : how());
+    call.J || (call.J = !0, clearTimeout(call.b), call.pe || this.Qs(-1), call.se ? call.reject(call.se[0]) : how());
   }
   U(calls, e) {
     for (const c of calls) c.rs && "forbidden" === e?.code && (c.se = void 0), this.W(c, () => c.reject(e));
     this.d = this.d.filter(c => !c.J), this.zt();
   }
-  Hs() {
+  Gs() {
     const due = c => performance.now() + 5 >= c.w;
-    const isHealthy = this.R.Ys();
-    const advise2 = e => this.R.Ir?.(e) ?? e;
+    const isHealthy = this._.Zs();
+    const advise2 = e => this._.Fr?.(e) ?? e;
     this.U(this.a.filter(due).filter(c => {
       const left = c.w + 2e3 - performance.now();
-      return !(!c.J && c.fi && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Hs(), left), 
+      return !(!c.J && c.pi && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Gs(), left), 
       1));
     }), advise2(new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")));
     const waiting = this.d.filter(due);
     waiting.length && (this.U(waiting.filter(c => c.et > (isHealthy ? 0 : 3)), contentionError()), 
-    this.U(waiting, advise2(notApplied())), this.Xs());
+    this.U(waiting, advise2(notApplied())), this.Ys());
   }
   f(e, matches2) {
-    for (const flight of this.Ee) flight.pi = e;
-    this.tn(e, matches2);
+    for (const flight of this.Ee) flight.mi = e;
+    this.sn(e, matches2);
   }
-  tn(e, matches2 = () => !0) {
-    this.U(this.d.filter(matches2), e), this.Xs();
+  sn(e, matches2 = () => !0) {
+    this.U(this.d.filter(matches2), e), this.Ys();
   }
   end(e) {
-    this.T = e, clearTimeout(this.Re), this.Re = void 0, this.U(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.tn(e);
+    this.T = e, clearTimeout(this._e), this._e = void 0, this.U(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.sn(e);
   }
-  Fr() {
+  Dr() {
     return new Promise(done => {
-      this.ci.push(done), this.zt();
+      this.li.push(done), this.zt();
     });
   }
   zt() {
-    !this._e && this.ue || this.d.length || this.ci.splice(0).forEach(done => done());
+    !this.Re && this.ue || this.d.length || this.li.splice(0).forEach(done => done());
   }
 };
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
     super(), this.watch = watch, this.Wt = defaultAt, this.defaultDeadline = defaultDeadline, 
-    this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.nn = new WeakCache, 
-    this.versions = /* @__PURE__ */ new Map, this.mi = new WeakCache, this.yi = /* @__PURE__ */ new WeakSet, 
-    this.gi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
-    this.node = "", this.z = [], this.Dr = /* @__PURE__ */ new Set, this.Ht = 0, this.p = /* @__PURE__ */ new Map, 
-    this.ot = /* @__PURE__ */ new Map, this.bi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
+    this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.rn = new WeakCache, 
+    this.versions = /* @__PURE__ */ new Map, this.yi = new WeakCache, this.gi = /* @__PURE__ */ new WeakSet, 
+    this.vi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
+    this.node = "", this.z = [], this.Nr = /* @__PURE__ */ new Set, this.Ht = 0, this.p = /* @__PURE__ */ new Map, 
+    this.ot = /* @__PURE__ */ new Map, this.wi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
     this.ct = {}, this.n = new Writer(this, {
       Ne: () => this.t.O.Ne(),
       send: async body => {
@@ -2284,19 +2290,19 @@ var Core = class extends Emitter {
           });
         }
       },
-      Ys: () => "connected" === this.t?.status && this.ie && !this.rn,
-      Ir: e => advise(e, this.t.options),
+      Zs: () => "connected" === this.t?.status && this.ie && !this.on,
+      Fr: e => advise(e, this.t.options),
       k: e => this.k(e),
-      qr: () => queueMicrotask(() => {
+      Lr: () => queueMicrotask(() => {
         this.Ut !== this.n.Vt > 0 && (this.Ut = !this.Ut, this.h("saving", this.Ut));
       }),
       E: places => this.update(() => {
-        for (const p of places) this.Qs(p);
+        for (const p of places) this.Xs(p);
       }),
-      en: keepsShown => this.update(() => {
+      tn: keepsShown => this.update(() => {
         this.Gt = !1;
-        const ignoresOwn = keepsShown && !!this.self && !this.watch.an;
-        this.wi(!ignoresOwn, ignoresOwn);
+        const ignoresOwn = keepsShown && !!this.self && !this.watch.hn;
+        this.ki(!ignoresOwn, ignoresOwn);
       })
     }), this.t = new Connection(options, this), this.g = new Lease(this.t, () => this.h("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
   }
@@ -2309,33 +2315,33 @@ var Core = class extends Emitter {
   value(place) {
     return this.p.has(place) ? this.p.get(place) : this.s.entries.get(place)?.value;
   }
-  ki(peer) {
+  Oi(peer) {
     const self = this.s.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  Qs(place) {
-    this.hn(place);
-    const written = this.n.Us(place);
+  Xs(place) {
+    this.cn(place);
+    const written = this.n.Hs(place);
     written ? this.p.set(place, written.P()) : this.p.delete(place);
   }
-  hn(place) {
+  cn(place) {
     this.ot.has(place) || this.ot.set(place, [ this.value(place), this.s.entries.get(place) ]), 
-    this.Oi(place);
+    this.xi(place);
   }
-  Oi(place) {
+  xi(place) {
     const store2 = storeOf(place);
     this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
-    for (const length of this.gi) this.yi.delete(this.mi.get(place.slice(0, length)));
+    for (const length of this.vi) this.gi.delete(this.yi.get(place.slice(0, length)));
   }
   update(change) {
-    this.bi++;
+    this.wi++;
     try {
       change();
     } finally {
-      --this.bi || this.Nr();
+      --this.wi || this.Vr();
     }
   }
-  Nr() {
+  Vr() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
     for (const [place, [old, entry]] of this.ot) {
@@ -2343,18 +2349,18 @@ var Core = class extends Emitter {
       const value = reuse(old, fresh);
       value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.s.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.s.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.Oi(place);
+      this.xi(place);
     }
     const touched = [ ...this.ot.keys() ];
     this.ot.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.nn.get(p)?.Xt();
+    for (const p of touched) this.rn.get(p)?.Xt();
     for (const p of changed) this.h(`key ${p}`);
     for (const p of touched) this.h(`entry ${p}`);
     for (const s of stores) this.h(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.h(`metadata ${s}`);
   }
-  xi(what) {
+  Si(what) {
     if ("connected" !== this.t.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
@@ -2370,42 +2376,42 @@ var Core = class extends Emitter {
     this.we.has("error") ? this.h("error", e) : console.error(e);
   }
   rev() {
-    return !this.ie || this.self && !this.t.resume?.peer ? void 0 : this.on;
+    return !this.ie || this.self && !this.t.resume?.peer ? void 0 : this.an;
   }
-  ar(ok, anew) {
+  hr(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.vi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
+    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.bi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
     this.Ht++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.k(this.Yt("kept_messages")), 
     ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.k(this.Yt("lasting, grace and linger")), 
-    anew && before2 && (this.ct.newPeer = !0, this.Vr(before2), this.h("locks lost")), 
-    !before2 && ok.peer || !this.ct.newSession || this.n.f(sessionEnded, c => c.oi), 
+    anew && before2 && (this.ct.newPeer = !0, this.Br(before2), this.h("locks lost")), 
+    !before2 && ok.peer || !this.ct.newSession || this.n.f(sessionEnded, c => c.ai), 
     ok.stream_resumed || (this.ie = !1, this.ht.push({
       reset: "reconnected"
-    })), this.Gt = this.n.di, this.g.ds(this.t.Je, ok.grace_ms), this.Si(ok.rights);
+    })), this.Gt = this.n.ui, this.g.ds(this.t.Je, ok.grace_ms), this.Pi(ok.rights);
   }
-  Vr(before2) {
+  Br(before2) {
     const {peers} = this.s;
     const old = peers.get(before2);
-    old && this.self && (this.sn = before2, peers.delete(before2), peers.set(this.self, {
+    old && this.self && (this.nn = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
       peer: this.self,
       state: "attached"
     }), this.h("peers"));
   }
-  Si(rights) {
+  Pi(rights) {
     this.rights = rights, this.h("rights");
   }
-  Os() {
-    this.g.Os();
+  xs() {
+    this.g.xs();
   }
-  hr(e) {
+  cr(e) {
     this.ct.newSession = !0, this.g.end(), this.n.f(e), this.ie = !1, this.ht = [], 
     this.Gt = !1;
   }
-  or(e) {
+  ar(e) {
     this.n.f(e);
   }
-  Pi() {
+  Ci() {
     if (this.self) return;
     const {session} = this.s;
     const before2 = this.t.resume?.session;
@@ -2424,34 +2430,34 @@ var Core = class extends Emitter {
       }
     }), this.n.fe();
   }
-  nr(frame) {
-    if (frame.rights) return this.Si(frame.rights);
+  ir(frame) {
+    if (frame.rights) return this.Pi(frame.rights);
     if (frame.tally) return this.h("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.k(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.h("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
-    this.ht.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.on = frame.rev, 
-    frame.snapshot && (this.ie = !0)), this.update(() => this.wi()), frame.snapshot && this.ie && (this.h("complete"), 
+    this.ht.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.an = frame.rev, 
+    frame.snapshot && (this.ie = !0)), this.update(() => this.ki()), frame.snapshot && this.ie && (this.h("complete"), 
     this.n.fe());
   }
-  Br(frame) {
-    return !!this.n.di && (this.Gt || this.watch.an || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  zr(frame) {
+    return !!this.n.ui && (this.Gt || this.watch.hn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  wi(below, ignoresOwn) {
+  ki(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.ht[0]) && !this.Br(frame); ) this.ht.shift(), below = this.js(frame, ignoresOwn) || below;
-    below && this.n.Xs();
+    for (;(frame = this.ht[0]) && !this.zr(frame); ) this.ht.shift(), below = this.Ts(frame, ignoresOwn) || below;
+    below && this.n.Ys();
   }
-  js(frame, ignoresOwn) {
+  Ts(frame, ignoresOwn) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.hn(at);
+        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.cn(at);
         const own = this.s.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.s = next, 
-        this.sn = void 0, next.mr(this.vi), this.Ht++, this.Pi(), this.h("replaced", frame.rev), 
+        this.nn = void 0, next.yr(this.bi), this.Ht++, this.Ci(), this.h("replaced", frame.rev), 
         this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2462,13 +2468,13 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.s.entries.get(at), this.hn(at), below || (below = !(!this.n.Us(at) || ignoresOwn && e.by?.peer === this.self));
+        before2 = this.s.entries.get(at), this.cn(at), below || (below = !(!this.n.Hs(at) || ignoresOwn && e.by?.peer === this.self));
       }
-      return "peer" === e.type && this.Ht++, "peer" === e.type && (e.peer.peer === this.sn || "left" === e.state && e.peer.peer === this.self) || this.s.js(e), 
+      return "peer" === e.type && this.Ht++, "peer" === e.type && (e.peer.peer === this.nn || "left" === e.state && e.peer.peer === this.self) || this.s.Ts(e), 
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.Pi(), 
+    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.Ci(), 
     this.h("session")), "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
     "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
     return below;
@@ -2504,30 +2510,30 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.Ae = /* @__PURE__ */ new Map, this.qe = /* @__PURE__ */ new Map, 
-    this.Ci = 0, this.cn = 0, core.o("locks lost", () => this.ji(notInRoom)), core.o("freeze", () => {
-      this.Ae.size && (this.cn++, core.t.O.Gi(), core.t.be());
+    this.ji = 0, this.ln = 0, core.o("locks lost", () => this.Ti(notInRoom)), core.o("freeze", () => {
+      this.Ae.size && (this.ln++, core.t.O.Qi(), core.t.be());
     }), core.o("lease", () => {
       const {status} = core.t;
-      core.g.He && this.ji("closed" === status || core.n.T ? notInRoom : unconfirmed);
+      core.g.He && this.Ti("closed" === status || core.n.T ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
       const held = this.qe.get(placeId(e));
-      endsGrant(e) && held?.fence === e.fence && held.ln(`the lock was ${e.state}`);
+      endsGrant(e) && held?.fence === e.fence && held.dn(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this.Ci = rev;
-      for (const [place, held] of this.qe) this.Ti(place, held) && held.ln(gone);
-      for (const place of core.s.locks.keys()) this.dn(place);
-    }), core.o("locks", e => e && this.dn(placeId(e)));
+      this.ji = rev;
+      for (const [place, held] of this.qe) this.Ei(place, held) && held.dn(gone);
+      for (const place of core.s.locks.keys()) this.un(place);
+    }), core.o("locks", e => e && this.un(placeId(e)));
   }
-  Ei(place, fence) {
+  Ri(place, fence) {
     return !!this.e.s.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  Ti(place, grant) {
-    return grant.zr && grant.fence <= this.Ci && !this.Ei(place, grant.fence);
+  Ei(place, grant) {
+    return grant.Jr && grant.fence <= this.ji && !this.Ri(place, grant.fence);
   }
-  ji(why) {
-    for (const h of this.qe.values()) h.ln(why);
+  Ti(why) {
+    for (const h of this.qe.values()) h.dn(why);
   }
-  dn(place) {
+  un(place) {
     const {s: replica, self} = this.e;
     const stray = !this.Ae.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
     stray && this._i(place, this.release(place, stray.fence));
@@ -2551,7 +2557,7 @@ var Locks = class {
       ("not_holder" === e.code || writer.T && e !== roomLeft) && wasLost?.();
     });
   }
-  async Ri(at, work, {wait = 1 / 0, signal}, lends) {
+  async Mi(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Ae.get(place);
@@ -2573,7 +2579,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.De(() => queued && this.Jr(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.De(() => queued && this.Ur(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.re && !signal?.aborted) {
@@ -2586,31 +2592,31 @@ var Locks = class {
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.s && this.Ti(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.s && this.Ei(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.s;
         const askedAt = now();
-        const {cn: freezes} = this;
+        const {ln: freezes} = this;
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.cn || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.ln || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.dn(place)), e;
+      throw release(), turnOver.then(() => this.un(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
     return this.Ct(at, grant, stop, work, release, lends);
   }
-  Jr(at) {
+  Ur(at) {
     this.qe.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {t: connection, g: lease} = this.e;
     const options = {
-      Tn: !0,
+      En: !0,
       Le: {
         signal,
         error: timeout
@@ -2631,7 +2637,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Ps));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Cs));
     let fence;
     try {
       fence = (await connection.request({
@@ -2646,8 +2652,8 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Ps) || !this.Ei(placeId(at), fence);
-    for (;unsure || !lease.ur(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Cs) || !this.Ri(placeId(at), fence);
+    for (;unsure || !lease.fr(sentAt); ) {
       if (signal.aborted) throw timeout;
       if (sentAt = now(), !await lease.We({
         do: "validate",
@@ -2658,7 +2664,7 @@ var Locks = class {
     }
     return lease.jt(sentAt), {
       fence,
-      zr: visible
+      Jr: visible
     };
   }
   async Ct(at, grant, stop, work, endTurn, lends) {
@@ -2681,14 +2687,14 @@ var Locks = class {
     let result;
     this.qe.set(place, {
       ...grant,
-      ln: lose
+      dn: lose
     }), lends && core.ne.set(place, fence), core.g.Ct(place, {
       Q: {
         do: "validate",
         ...at,
         fence
       },
-      pr: () => lose(gone)
+      mr: () => lose(gone)
     }), core.g.He && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
@@ -2699,7 +2705,7 @@ var Locks = class {
     } catch (e) {
       throw !lends && guard.Me || e;
     } finally {
-      guard.Ur = !0, core.ne.delete(place), await core.xi(release().then(endTurn));
+      guard.Hr = !0, core.ne.delete(place), await core.Si(release().then(endTurn));
     }
     if (!lends && guard.Me) throw guard.Me;
     return result;
@@ -2732,7 +2738,7 @@ var Presence = class {
     return this.list ?? (this.list = this.p());
   }
   p() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.ki(this.e.s.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.Oi(this.e.s.peers.get(peer))));
   }
   E() {
     this.list = void 0, this.e.h("presence");
@@ -2783,7 +2789,7 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.i = attempt, this.un = free, this.$i = !1, this.Xt = () => {
+    this.e = core, this.at = at, this.i = attempt, this.fn = free, this.Ai = !1, this.Xt = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
@@ -2793,16 +2799,16 @@ var Claim = class {
           ...at
         },
         Ge: () => this.Ge,
-        Zr: this
+        eo: this
       }) : core.g.f(name);
     }, this.getState = () => {
-      const holder = this.Ai(this.e.D(this.at));
+      const holder = this.qi(this.e.D(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
       const now2 = mine && (this.e.g.He || this.Ge <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.un) || (this.un = now2), this.un;
+      return equal(now2, this.fn) || (this.fn = now2), this.fn;
     }, this.take = (value, options) => this.i(async () => {
       const own = void 0 === value || "function" == typeof value?.preventDefault ? void 0 : copy(value, this.at.key);
       refuseWhile(options);
@@ -2812,9 +2818,9 @@ var Claim = class {
       const taken = await this.K((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Ws(self.peer);
-        const holder = this.Ai(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.pn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
+        const mine = key.Is(self.peer);
+        const holder = this.qi(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.mn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2831,13 +2837,13 @@ var Claim = class {
       });
       return taken.mine && !this.mine ? this.getState() : taken;
     }), this.release = () => this.i(() => this.K((key, sending) => {
-      key.Ws(this.e.self) && (key.delete(), sending(0));
+      key.Is(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Qr(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Xr(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.o(topic, tell));
@@ -2849,9 +2855,9 @@ var Claim = class {
   get Ge() {
     const {a: sent} = this;
     const unanswered = sent ? sent.S + .999 * (sent.es - sent.S) - now() : 1 / 0;
-    return Math.min(this.fn, unanswered);
+    return Math.min(this.pn, unanswered);
   }
-  get fn() {
+  get pn() {
     const expiry = this.e.D(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
     const {ge: ahead, G: roundTrip} = this.e.t;
@@ -2861,21 +2867,21 @@ var Claim = class {
   count() {
     const {e: core, a: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.D(this.at) ?? {};
-    sent && sent.Hr !== rev && (this.a = void 0, expiry && expiry !== this.dt?.Ze && by?.peer === core.self && (this.dt = {
+    sent && sent.Gr !== rev && (this.a = void 0, expiry && expiry !== this.dt?.Ze && by?.peer === core.self && (this.dt = {
       Ze: expiry,
       w: sent.S + .999 * (Date.parse(expiry) - Date.parse(at)),
       es: sent.es
     }));
   }
-  get pn() {
-    return this.fn < this.e.t.G + 250;
+  get mn() {
+    return this.pn < this.e.t.G + 250;
   }
-  get Gr() {
+  get Qr() {
     const {dt: counted} = this;
-    return counted && counted.Ze === this.e.D(this.at)?.expires_at ? counted.es - now() : this.fn;
+    return counted && counted.Ze === this.e.D(this.at)?.expires_at ? counted.es - now() : this.pn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.kr ?? (key.exists && !this.pn ? this.Gr : 1 / 0);
+    const kept = key.Or ?? (key.exists && !this.mn ? this.Qr : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2890,11 +2896,11 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Qr() {
-    if (this.$i || !this.self) return;
-    this.$i = !0;
+  Xr() {
+    if (this.Ai || !this.self) return;
+    this.Ai = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Ws(holder.peer, this.e.self) && !this.pn && this.bind(key, key.P()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Is(holder.peer, this.e.self) && !this.mn && this.bind(key, key.P()));
   }
   K(run) {
     const {e: core, at} = this;
@@ -2902,7 +2908,7 @@ var Claim = class {
     let sent;
     const attempt = key => run(key, ttl => {
       key.entry === core.D(at) && (this.a = sent = {
-        Hr: key.entry?.rev,
+        Gr: key.entry?.rev,
         S: now(),
         es: now() + ttl
       }, queueMicrotask(this.Xt));
@@ -2917,7 +2923,7 @@ var Claim = class {
   get self() {
     return this.e.s.peers.get(this.e.self ?? "");
   }
-  Ai(entry) {
+  qi(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2953,7 +2959,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.mn = patterns, this.an = !!interval2, this.hello = {
+    }), this.yn = patterns, this.hn = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -2965,9 +2971,9 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.mn || !!matches(this.mn[at.store], at.key);
+    return !this.yn || !!matches(this.yn[at.store], at.key);
   }
-  yn(at) {
+  gn(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
@@ -2975,11 +2981,11 @@ var Watch = class {
   ts(topic) {
     if (!matches(this.$e.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  qi() {
+  Li() {
     if (this.$e.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Xr() {
-    this.qi(), this.ts("~presence");
+  Yr() {
+    this.Li(), this.ts("~presence");
   }
 };
 
@@ -2988,14 +2994,14 @@ var DELETE = Symbol.for("conclave.delete");
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.e = core, this.locks = locks, this.m = storeName, this.defaults = defaults, 
-    this._ = guards;
+    this.R = guards;
   }
   at(key) {
-    return this.e.watch.yn(placeOf(this.m, key));
+    return this.e.watch.gn(placeOf(this.m, key));
   }
   get(key) {
     const {C: running} = this.e.n;
-    const value = running ? running.Ds(this.at(key)) : this.e.value(placeId(this.at(key)));
+    const value = running ? running.Ns(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value && warnIfHidden(this.e, this.m, key), void 0 === value ? this.defaults?.[key] : value;
   }
   can(action, name) {
@@ -3026,7 +3032,7 @@ var Store = class _Store {
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Ki(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Wi(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3042,14 +3048,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.C) return this.list(prefix).map(item2 => this.Ki(item2, "value", item2.key));
-    const {mi: lists, yi: freshLists, gi: prefixLengths} = this.e;
+    if (this.e.n.C) return this.list(prefix).map(item2 => this.Wi(item2, "value", item2.key));
+    const {yi: lists, gi: freshLists, vi: prefixLengths} = this.e;
     const start = placeId({
       store: this.m,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Li = !0, freshLists.has(old)) return old;
+    if (this.Ki = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3061,11 +3067,11 @@ var Store = class _Store {
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, m: store2} = this;
-    core.watch.yn({
+    core.watch.gn({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Bn: byAge} = core.s;
+    const {entries, zn: byAge} = core.s;
     const {C: running} = core.n;
     const start = placeId({
       store: store2,
@@ -3081,9 +3087,9 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.n.Us(place);
+      const draft = running ? running.keys.get(place) : core.n.Hs(place);
       const expires_at = draft ? draft.Ze(now() + core.t.ge) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.si({
+      const pending = withOwnWrites ? running?.ni({
         store: store2,
         key
       }) : running?.Kt({
@@ -3101,7 +3107,7 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Ki(holder, field, key) {
+  Wi(holder, field, key) {
     const {n: writer} = this.e;
     const tx = writer.C;
     const at = {
@@ -3110,17 +3116,17 @@ var Store = class _Store {
     };
     const value = tx.Kt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.C === tx && tx.Ds(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.C === tx && tx.Ns(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Wi(`key ${place}`, () => listener(this.get(key)));
+    return this.Ii(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Wi(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.Li && listener()) ];
+    const stops = [ this.Ii(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.Ki && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -3130,7 +3136,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Wi(topic, listener) {
+  Ii(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3148,7 +3154,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.K(key, tx => options.absent && tx.wr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.K(key, tx => options.absent && tx.kr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
@@ -3188,7 +3194,7 @@ var Store = class _Store {
         while: void 0
       });
       const fence = this.ne().get(placeId(at));
-      const value = await this.ut(tx => tx.add(tx.key(at, fence).Yn(op)), options, {
+      const value = await this.ut(tx => tx.add(tx.key(at, fence).Zn(op)), options, {
         me: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
@@ -3200,7 +3206,7 @@ var Store = class _Store {
       const place = placeId(at);
       const fence = this.ne().get(place);
       return this.ut(tx => run(tx.key(at, fence)), options, {
-        kn: isBlind2 ? place : void 0
+        On: isBlind2 ? place : void 0
       });
     });
   }
@@ -3211,13 +3217,13 @@ var Store = class _Store {
     };
     return this.e.n.call(run, how, {
       ...traits,
-      _: this._,
+      R: this.R,
       rs: precondition(options?.while, key => this.at(key), this.e)
     });
   }
   ne() {
     const fences = new Map(this.e.ne);
-    for (const {at, fence, Me: loss, Ur: hasEnded} of this._ ?? []) {
+    for (const {at, fence, Me: loss, Hr: hasEnded} of this.R ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3239,15 +3245,15 @@ var Store = class _Store {
     });
   }
   claim(key) {
-    if (this._) throw badRequest("the handle of a lock has no claims; use the room");
+    if (this.R) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.nn.get(placeId(at)) ?? core.nn.set(placeId(at), new Claim(core, at, make => this.i(make)));
+    return core.rn.get(placeId(at)) ?? core.rn.set(placeId(at), new Claim(core, at, make => this.i(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, m: storeName, defaults} = this;
     const run = (lock, guard) => {
-      const guards = [ ...this._ ?? [], guard ];
+      const guards = [ ...this.R ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       return work({
         ...lock,
@@ -3255,14 +3261,14 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.i(() => locks.Ri(this.Ii(key), run, options, !1));
+    return this.i(() => locks.Mi(this.Fi(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Ri(this.Ii(key), lock => work(lock), options, !0));
+    return this.i(() => this.locks.Mi(this.Fi(key), lock => work(lock), options, !0));
   }
   breakLock(key, options) {
     return this.i(async () => {
-      if (this._) throw badRequest("the handle of a lock cannot break locks; use the room");
+      if (this.R) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         const at = placeOf(this.m, key);
         return await askAsWrite(this.e, {
@@ -3277,9 +3283,9 @@ var Store = class _Store {
       }
     });
   }
-  Ii(key) {
+  Fi(key) {
     const at = this.at(key);
-    const isHeld = this._?.some(g => placeId(g.at) === placeId(at));
+    const isHeld = this.R?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
@@ -3314,9 +3320,9 @@ var Room = class extends Store {
       __proto__: null,
       ...copy(options.defaults ?? {}, "defaults")
     });
-    const savedFor = recall(name, self);
+    const recalled = recall(name, self);
     const core = new Core({
-      sr: name,
+      nr: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3325,24 +3331,24 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      In: token => {
-        const saved = savedFor(token);
-        if (!saved?.user || saved.user === (this.Fi ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
+      Os: token => {
+        const saved = recalled.peerFor(token);
+        if (!saved?.user || saved.user === (this.Di ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
         saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.A = self, this.wn = copy({
+    this.A = self, this.kn = copy({
       name: options.name,
       ref,
       data
-    }), this.vn = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.bn = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
     }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Jt = void 0)), 
-    this.bn = watchPage(name, core, self), core.o("self differs", () => this.Di({
+    this.wn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Ni({
       name: "",
       data: null,
-      ...this.wn
+      ...this.kn
     }).catch(() => {}));
   }
   get status() {
@@ -3355,25 +3361,28 @@ var Room = class extends Store {
     return this.e.n.Vt > 0;
   }
   countDraft(change) {
-    this.e.n.Gs(change);
+    this.e.n.Qs(change);
   }
   setGate(check) {
-    this.e.t.$n = check;
+    this.e.t.An = check;
+  }
+  explainMissingToken(reason) {
+    this.e.t.qn = reason;
   }
   holdWrites(on) {
-    this.e.rn = on, this.e.n.fe();
+    this.e.on = on, this.e.n.fe();
   }
   addSuccessor(next) {
-    this.e.n.li.add(next.e.n);
+    this.e.n.di.add(next.e.n);
   }
   expectUser(user) {
-    this.Fi = user;
+    this.Di = user;
   }
   setAuthor(author) {
     this.e.n.Bt = author;
   }
   failWrites(error, matches2) {
-    this.e.n.tn(error, call => !call.pe && matches2(call.Bt));
+    this.e.n.sn(error, call => !call.pe && matches2(call.Bt));
   }
   endWrites(error = roomLeft) {
     this.e.n.T = error;
@@ -3385,7 +3394,7 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.on ?? 0;
+    return this.e.an ?? 0;
   }
   get time() {
     return Math.round(now() + this.e.t.ge);
@@ -3403,25 +3412,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Ni().peers;
+    return this.Vi().peers;
   }
   get others() {
-    return this.e.watch.qi(), this.Ni().others;
+    return this.e.watch.Li(), this.Vi().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.s.peers.size;
   }
-  Ni() {
+  Vi() {
     const {Ht: version, s: replica} = this.e;
-    if (this.gn?.version !== version) {
+    if (this.vn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.gn = {
+      this.vn = {
         version,
         peers,
-        others: peers.filter(p => this.e.ki(p))
+        others: peers.filter(p => this.e.Oi(p))
       };
     }
-    return this.gn;
+    return this.vn;
   }
   get self() {
     return this.e.s.peers.get(this.e.self);
@@ -3436,7 +3445,7 @@ var Room = class extends Store {
     return this.e.s.session;
   }
   allEntries() {
-    const {entries, Bn: byAge} = this.e.s;
+    const {entries, zn: byAge} = this.e.s;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3446,11 +3455,11 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.i(() => this.Di(self));
+    return this.i(() => this.Ni(self));
   }
-  async Di(self) {
+  async Ni(self) {
     const own = copy(self, "self");
-    Object.assign(this.wn, own), await ask(this.e, {
+    Object.assign(this.kn, own), await ask(this.e, {
       ...own,
       do: "set_self"
     }), Object.assign(this.A, own);
@@ -3562,21 +3571,21 @@ var Room = class extends Store {
     });
   }
   setPresence(value) {
-    this.vn.set(value);
+    this.bn.set(value);
   }
   get presence() {
-    return this.e.watch.Xr(), this.vn.others;
+    return this.e.watch.Yr(), this.bn.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
-  Yr() {
+  Zr() {
     const {t: connection} = this.e;
     connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options)), 
-    this.bn();
+    this.wn();
   }
   async leave() {
-    this.endWrites(), await this.e.xi(this.e.n.Fr()), this.e.g.end(!0), this.bn(), await this.e.t.leave();
+    this.endWrites(), await this.e.Si(this.e.n.Dr()), this.e.g.end(!0), this.wn(), await this.e.t.leave();
   }
 };
 

@@ -691,6 +691,7 @@ var awaitsToken = ({ options }) => "token" in options && !options.token;
 // src/managed-room.ts
 var tokenTimeout = 1e4;
 var tokenRetryDelay = 2e3;
+var nobodyLoggedIn = "nobody is logged in: tokenUser is empty";
 var ManagedRoom = class {
   constructor(request) {
     this.request = request;
@@ -747,10 +748,11 @@ var ManagedRoom = class {
     Object.assign(this.room, { rendered: new Promise((resolve) => this.markRendered = resolve) });
     authorsOf(this.room).setTokenKey(request.tokenKey);
     if (request.user === null) {
-      const error = new ConclaveError3("unauthenticated", "nobody is logged in: tokenUser is empty");
+      const error = new ConclaveError3("unauthenticated", nobodyLoggedIn);
       internals(this.room).endWrites(error);
       authorsOf(this.room).refusal = error;
     } else if (request.user !== void 0) internals(this.room).expectUser(request.user);
+    internals(this.room).explainMissingToken(() => this.whyNoToken());
     this.predecessors = new Predecessors(this.room);
     internals(this.room).setGate(() => {
       const reason = this.waitForUser() ?? this.predecessors.connectAll();
@@ -888,6 +890,11 @@ var ManagedRoom = class {
     const isAwaited = [this, ...this.successors].some((room) => !room.released && room.request.user === this.request.user);
     if (!isAwaited) this.logOut();
     throw new Error(message);
+  }
+  /** Returns the reason why `nextToken` waits without calling a token function. */
+  whyNoToken() {
+    if (this.request.user === null) return new ConclaveError3("unauthenticated", nobodyLoggedIn, "safe");
+    return this.waitsForToken ? new ConclaveError3("unavailable", "the token prop is still empty", "safe") : void 0;
   }
   /** Returns a reason not to connect: a peer resumes without a token, so it could send a new user's writes. */
   waitForUser() {
