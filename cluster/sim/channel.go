@@ -166,7 +166,7 @@ func (c *channel) connect(addr string, stop <-chan struct{}) (*channel, error) {
 	if to == nil {
 		return nil, fmt.Errorf("dial %s: %w", addr, errRefused)
 	}
-	if !net.depart(from, stop) || !net.travel(from, to, net.fate().delay, false, stop) {
+	if !net.depart(from, stop) || !net.admits(from, to, stop) || !net.travel(from, to, net.fate().delay, false, stop) {
 		return nil, fmt.Errorf("dial %s: %w", addr, errTimeout)
 	}
 	net.mu.Lock()

@@ -29,6 +29,10 @@ var (
 // checkLive is the checker for liveness. It keeps a fault in place until the cluster has coped with it: a write, a read
 // and a renewal have succeeded, and a node that limps neither leads nor, if its disk is the cause, invites clients.
 func (t *activeFault) checkLive() {
+	if t.isFirewall() {
+		t.checkMajorityServes()
+		return
+	}
 	limps := slices.Contains(limping, t.Kind)
 	if !slices.Contains(survivable, t.Kind) || limps && t.opts.Old && !t.programs.upgraded() {
 		return

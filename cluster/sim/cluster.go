@@ -48,6 +48,8 @@ type Cluster struct {
 	programs programs
 	probes   atomic.Uint64 // makes the values of writesLarge unique
 
+	handovers atomic.Int64 // see handoverCounter
+
 	closing *tasks        // closes killed nodes; a node may also stop itself while the test ends
 	over    chan struct{} // closed when the test ends
 	closed  atomic.Bool

@@ -197,7 +197,7 @@ func (k *connection) carry(r *request, callee *channel) bool {
 		return false
 	}
 	defer k.failIfStalled().Stop()
-	if !net.fits(k.c.host, callee.host, len(r.body), k.broken) ||
+	if !net.admits(k.c.host, callee.host, k.broken) || !net.fits(k.c.host, callee.host, len(r.body), k.broken) ||
 		!net.travel(k.c.host, callee.host, time.Until(r.due), false, k.broken) {
 		return false
 	}
@@ -248,6 +248,7 @@ func (k *connection) linger(callee *channel) {
 		defer limit.Stop()
 		for r := k.next(); r != nil; r = k.next() {
 			if !net.depart(k.c.host, k.c.down) || !net.fits(k.c.host, callee.host, len(r.body), stop) ||
+				!net.admits(k.c.host, callee.host, stop) ||
 				!net.travel(k.c.host, callee.host, time.Until(r.due), false, stop) {
 				return
 			}

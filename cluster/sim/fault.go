@@ -103,6 +103,8 @@ var faultKinds = []struct {
 	{wrongMTU, 0, func(t *activeFault) { t.Net.LoseLarge(t.name(t.victim)) }, nil},
 	{wrongMTUTo, 0, func(t *activeFault) { t.Net.LoseLargeTo(t.name(t.victim)) }, nil},
 	{wrongMTUBoth, 0, (*activeFault).loseLargeBothWays, nil},
+	{firewallDrops, 0, func(t *activeFault) { t.firewall(t.Net.Drop) }, nil},
+	{firewallRejects, 0, func(t *activeFault) { t.firewall(t.Net.Sever) }, nil},
 	{cloned, 0, (*activeFault).clone, nil},
 	{wiped, 0, (*activeFault).wipe, nil},
 	{moved, 0, (*activeFault).move, nil},

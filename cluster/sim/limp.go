@@ -58,9 +58,11 @@ func (n *Network) fits(from, to *host, size int, stop <-chan struct{}) bool {
 	n.mu.Lock()
 	healed := cmp.Or(n.cuts[link{from: from.name}], n.cuts[link{to: to.name}])
 	n.mu.Unlock()
-	if healed == nil || size <= mtu {
-		return true
-	}
+	return healed == nil || size <= mtu || n.awaitHealing(healed, stop)
+}
+
+// awaitHealing waits until a packet that is lost now gets through. It returns false if stop closes first.
+func (n *Network) awaitHealing(healed, stop <-chan struct{}) bool {
 	sent := time.Now()
 	select {
 	case <-healed:

@@ -68,7 +68,8 @@ type Network struct {
 	cuts  map[link]chan struct{} // closed when the link heals; see LoseLarge for those with one host
 	// severed are the links on which new connections are refused. The first host of the link is the one that dials.
 	severed map[link]bool
-	half    chan link // see Midway; nil if no test waits
+	dropped map[link]chan struct{} // like severed, but see Drop; closed when the link heals
+	half    chan link              // see Midway; nil if no test waits
 
 	roundTrip time.Duration          // see Options.RoundTrip
 	distances map[link]time.Duration // drawn when a link is first used
@@ -100,7 +101,7 @@ func NewNetwork(rng *rand.Rand, cond Conditions) *Network {
 	return &Network{
 		done: make(chan struct{}), wg: newTasks(), rng: rng, cond: cond,
 		hosts: map[string]*host{}, addrs: map[string]*host{}, cuts: map[link]chan struct{}{}, severed: map[link]bool{},
-		distances: map[link]time.Duration{},
+		dropped: map[link]chan struct{}{}, distances: map[link]time.Duration{},
 	}
 }
 
@@ -215,6 +216,10 @@ func (n *Network) Heal() {
 	for l, healed := range n.cuts {
 		close(healed)
 		delete(n.cuts, l)
+	}
+	for l, healed := range n.dropped {
+		close(healed)
+		delete(n.dropped, l)
 	}
 	clear(n.severed)
 }

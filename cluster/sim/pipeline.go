@@ -115,8 +115,8 @@ func (p *pipe) carry(c *pipedCall) bool {
 	stop := make(chan struct{})
 	limit := time.AfterFunc(stallLimit, func() { close(stop) })
 	defer limit.Stop()
-	if !net.depart(from, stop) || !net.fits(from, p.to, payload(c.sent), stop) || p.t.closed() || f.lost && !f.answer ||
-		!net.sleep(net.transferTime(p.to, c.sent), stop) ||
+	if !net.depart(from, stop) || !net.admits(from, p.to, stop) || !net.fits(from, p.to, payload(c.sent), stop) ||
+		p.t.closed() || f.lost && !f.answer || !net.sleep(net.transferTime(p.to, c.sent), stop) ||
 		!net.travel(from, p.to, time.Until(c.start.Add(f.delay+net.lagOf(p.to))), f.atCut, stop) {
 		return false
 	}

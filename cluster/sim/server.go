@@ -103,7 +103,7 @@ func (c *Cluster) config(s *Server, p *process) cluster.Config {
 			return time.Now().Add(s.skew)
 		},
 		Fatal:  func(err error) { c.fatal(s, p, err) },
-		Logger: logger(s.Name),
+		Logger: countHandovers(logger(s.Name), &c.handovers),
 	}
 	if p.folder != nil {
 		cfg.Log, cfg.Stable, cfg.Snapshots = p.folder, p.folder, folderSnapshots{p.folder.dir.Snapshots, p.folder}

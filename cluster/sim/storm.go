@@ -183,6 +183,7 @@ func (s Storm) Run(c *Cluster, h *History) {
 	close(stop)
 	clients.Wait()
 	whole = true
+	c.checkHandovers(s.schedule())
 	c.Settle()
 	c.compare(h)
 }

@@ -31,7 +31,8 @@ func (s *stream) send(data io.Reader, size int64) {
 	for sent := 0; ; sent++ {
 		piece := make([]byte, size/streamPieces+1)
 		n, err := io.ReadFull(data, piece)
-		if !net.depart(s.from, s.over) || !net.travel(s.from, s.to, net.fate().delay, false, s.over) {
+		if !net.depart(s.from, s.over) || !net.admits(s.from, s.to, s.over) ||
+			!net.travel(s.from, s.to, net.fate().delay, false, s.over) {
 			return
 		}
 		if n > 0 {

@@ -198,7 +198,7 @@ func (t *transport) carry(
 	limit := time.AfterFunc(stallLimit, func() { close(stop) })
 	defer limit.Stop()
 	// A message that has not left when the process dies never does. One that has left travels on for a while.
-	if !net.depart(from, stop) || !net.fits(from, to, payload(args), stop) || t.closed() {
+	if !net.depart(from, stop) || !net.admits(from, to, stop) || !net.fits(from, to, payload(args), stop) || t.closed() {
 		return
 	}
 	if f.lost && !f.answer || !net.travel(from, to, f.delay+net.lagOf(to)+net.transferTime(to, args), f.atCut, stop) {
