@@ -130,7 +130,7 @@ bin/conclave:
 	go build -o $@ ./cmd/conclave
 
 sim: ## the simulated cluster, and then the whole server, with many seeds: make sim SEEDS=10000
-	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Distant_NoRace|_Limping_NoRace|_Folders_Both|_Operators)?$$' $(TESTFLAGS) ./cluster/sim
+	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Distant_NoRace|_Limping_NoRace|_Firewalls_NoRace|_Folders_Both|_Operators)?$$' $(TESTFLAGS) ./cluster/sim
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestStorm(_Backends)?_Both$$' $(TESTFLAGS) ./internal/stack
 	SEEDS=$$(($(SEEDS) / 10 + 1)) go test -count=1 -timeout 0 -run BesideAnApp $(TESTFLAGS) ./cmd/conclave/internal/roomfile
 

@@ -144,12 +144,14 @@ func (x *settingsExchange) round(own Settings) {
 }
 
 // tell exchanges settings with a member. It uses a connection of its own: after a failure the lasting one waits before
-// it dials again, which would delay more urgent requests.
+// it dials again, which would delay more urgent requests. That also shows whether the link to the member works.
 func (x *settingsExchange) tell(id raft.ServerID, own Settings) {
 	ctx, cancel := context.WithTimeout(x.ctx, 2*x.timeout)
 	defer cancel()
 	addr, _ := x.members.resolve(id)
+	endDial := x.members.dials.Begin(time.Now(), string(id))
 	who, data, err := x.members.dial(ctx, addr, methodSettings, encode(own))
+	endDial(time.Now(), who.ServerID() == id && (err == nil || errors.As(err, new(RemoteError))))
 	var theirs *Settings
 	if err == nil {
 		err = decode(data, &theirs)

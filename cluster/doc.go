@@ -12,7 +12,8 @@
 // node's own copy of the log (Node.published).
 //
 // Who leads: a node leads as long as raft says so in the same term (who_leads.go). It hands leadership over when it
-// closes, when an operator asks (transfer_leadership.go), or when it is sick (sick_leader.go).
+// closes, when an operator asks (transfer_leadership.go), when it is sick (sick_leader.go), or when most voters cannot
+// connect to it (unreachable_leader.go).
 //
 // Who is a member: a node asks to join (found_or_join.go), and the leader's memberManager decides (member_manager.go).
 //
@@ -50,11 +51,12 @@
 //
 // reader.run asks for read indexes while reads wait. A leadership owns the loops that end with its term:
 //
-//	leadership.run            puts batches into log entries
-//	leadership.watchNodes     detaches the peers of dead nodes; has the memberManager check the members
-//	leadership.compareStates  asks all replicas for a hash
-//	timers.run                proposes the end of what has expired
-//	readRounds.run            confirms the leadership for linearizable reads
+//	leadership.run                 puts batches into log entries
+//	leadership.watchNodes          detaches the peers of dead nodes; has the memberManager check the members
+//	leadership.yieldIfUnreachable  hands leadership over if most voters cannot connect to this node
+//	leadership.compareStates       asks all replicas for a hash
+//	timers.run                     proposes the end of what has expired
+//	readRounds.run                 confirms the leadership for linearizable reads
 //
 // The other jobs have no loop: memberList, memberManager, ownMembership, founder, progress, tracer and reports.
 package cluster

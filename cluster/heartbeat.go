@@ -86,16 +86,24 @@ func (v *vitals) heartbeat() heartbeat {
 		b.Aside, b.LosesPackets, b.Yields = r.Aside, r.LosesPackets, r.Yields
 		b.ReachesOthers, b.SlowFor, b.Overloaded = r.ReachesOthers, r.SlowFor, r.Overloaded
 	}
+	b.Dials = make(map[string]failedDials, len(r.Dials))
+	for to, failed := range r.Dials {
+		b.Dials[to] = failedDials(failed)
+	}
 	return b
 }
 
 func (b heartbeat) report() health.Report {
+	dials := make(map[string]health.FailedDials, len(b.Dials))
+	for to, failed := range b.Dials {
+		dials[to] = health.FailedDials(failed)
+	}
 	return health.Report{
 		Applied: b.Applied, Disk: time.Duration(b.DiskMicros) * time.Microsecond, Addr: b.PeerAddr,
 		Late: b.Late, LateAsLeader: b.LateAsLeader, Stopping: b.Stopping,
 		Typical: b.Typical, Last: b.Last, Pending: b.Pending, Idle: b.Idle,
 		Aside: b.Aside, LosesPackets: b.LosesPackets, Yields: b.Yields,
-		ReachesOthers: b.ReachesOthers, SlowFor: b.SlowFor, Overloaded: b.Overloaded,
+		ReachesOthers: b.ReachesOthers, SlowFor: b.SlowFor, Overloaded: b.Overloaded, Dials: dials,
 	}
 }
 

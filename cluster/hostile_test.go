@@ -134,6 +134,8 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		methodCall:       {probeAnswer{Cluster: "other", Certain: true}, true, "a node that has other voters ignores it"},
 
 		methodLeaderStatus: {struct{}{}, true, "it reads"},
+		methodConnections:  {struct{}{}, true, "it dials only the members' own addresses"},
+		methodDialBack:     {struct{}{}, true, "it dials only its sender's listed address"},
 	}
 	addr := leader.addr
 	for m := Method(1); m != 0; m++ {
@@ -169,6 +171,7 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		"the load for a stranger": {methodLoad, struct{}{}},
 		"refusals for a stranger": {methodRefusals, "room"},
 		"a status for a stranger": {methodLeaderStatus, struct{}{}},
+		"a survey by a stranger":  {methodConnections, struct{}{}},
 		"spans of a stranger":     {methodTrace, traceRequest{}},
 		"a report for a stranger": {methodDebug, debugRequest{RecordMs: 1000}},
 	} {

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"conclave/cluster/consensus"
+	"conclave/cluster/internal/health"
 )
 
 // memberList knows who the members are and where they respond, and sends requests to them.
@@ -15,6 +16,8 @@ type memberList struct {
 	*env
 	raft    *consensus.Raft
 	channel Channel
+
+	dials health.Dials // of settingsExchange, which dials every member regularly
 
 	mu        sync.Mutex
 	addrHints map[raft.ServerID]string // addresses of members that have moved; see resolve
@@ -36,6 +39,12 @@ func (ms *memberList) byID(id raft.ServerID) (raft.Server, bool) {
 		}
 	}
 	return raft.Server{}, false
+}
+
+// isVoter reports whether a server id is that of a voter.
+func (ms *memberList) isVoter(id string) bool {
+	server, ok := ms.byID(raft.ServerID(id))
+	return ok && server.Suffrage == raft.Voter
 }
 
 // named returns the member with that node name.

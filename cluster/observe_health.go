@@ -60,6 +60,7 @@ func (v *vitals) report() health.Report {
 	}
 	r.Typical, r.Pending, r.Idle = v.raft.DiskTimes()
 	r.Last, r.SlowFor = v.raft.LastDiskWrite(), new(v.raft.DiskSlowFor())
+	r.Dials = v.members.dials.Report(time.Now(), v.members.isVoter)
 	return v.linkHealth.Complete(v.leader.contact(), r)
 }
 
@@ -108,3 +109,11 @@ func (h termHealth) of(id raft.ServerID) health.Verdict { return h.all().Of(stri
 
 // nameOf returns the node name of a verdict's member.
 func nameOf(v health.Verdict) string { return nodeOf(raft.ServerID(v.ID)) }
+
+// namesOf returns the node names in some server ids.
+func namesOf(ids []string) (names []string) {
+	for _, id := range ids {
+		names = append(names, nodeOf(raft.ServerID(id)))
+	}
+	return names
+}

@@ -43,6 +43,9 @@ func (m *memberManager) keepingQuorum(ctx context.Context, s raft.Server, force 
 			return refuseConflict("quorum", "%s is the last voter", nodeOf(s.ID))
 		case !force && !left.HasQuorum(proof):
 			return refuseLostQuorum(left, proof)
+		case !force && !left.CanServe():
+			return refuseConflict("quorum", "the voters left cannot connect to each other: quorum would be lost. "+
+				"See conclave cluster status")
 		case s.ID == m.self.ServerID():
 			return errOwnVote
 		}

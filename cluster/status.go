@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -57,6 +58,8 @@ type Member struct {
 	Late time.Duration `cbor:"21,keyasint,omitempty"`
 	// Stopping says that it has been told to stop, and still serves.
 	Stopping bool `cbor:"22,keyasint,omitempty"`
+	// CannotDial names the voters that it cannot connect to although both run, with commas between them.
+	CannotDial string `cbor:"23,keyasint,omitempty"`
 	// Differs names its Settings that no majority shares, with commas between them. Each node knows this itself.
 	Differs string `cbor:"-"`
 	// Warnings, Advice and LastBackup are those of its Settings, as it last told them to this node.
@@ -152,6 +155,7 @@ func (l *leadership) status(s Status) Status {
 		m.Applied, m.Disk, m.Late, m.Stopping = r.Applied, r.Disk, r.Late, r.Stopping
 		m.Healthy, m.ReachError, m.Lag, m.LastContact = v.Healthy(), v.Reason, v.Lag, v.Quiet
 		m.SafeToStop, m.Newcomer = new(settled && all.CanStop(v.ID)), l.manager.waitingFor(raft.ServerID(v.ID))
+		m.CannotDial = strings.Join(namesOf(v.CannotDial), ",")
 		switch {
 		case !v.Responds():
 			m.Lag = s.Applied - min(s.Applied, m.Applied) // its last report is too old
@@ -185,6 +189,8 @@ func (n *Node) WhyNotReady() []string {
 		if why := n.joiner.outside.Load(); why != nil && n.machine.View().Cluster() == "" {
 			reasons = append(reasons, "not in a cluster yet: "+*why)
 		}
+	} else if n.awaitsPromotion() {
+		reasons = append(reasons, "the node has joined, but does not vote yet")
 	}
 	cutOff := n.link.isCutOff()
 	if cutOff {
@@ -202,4 +208,12 @@ func (n *Node) WhyNotReady() []string {
 		reasons = append(reasons, reason)
 	}
 	return reasons
+}
+
+// awaitsPromotion reports whether the node is to become a voter. It could serve clients already, but whoever waits for
+// it to be ready may then stop the next node, and lose the quorum.
+func (n *Node) awaitsPromotion() bool {
+	self := n.env.self
+	return !n.members.isVoter(string(self.ServerID())) && !n.machine.View().Replica(self.Node) &&
+		!n.membership.removed.Load()
 }

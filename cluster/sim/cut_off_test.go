@@ -81,22 +81,39 @@ func (c *Cluster) statusNamesTheLink(t *testing.T, asked, leader int, cut ...int
 	}
 }
 
-// The leader's entries still arrive, so there is no election, and no follower can tell another that the leader serves.
+// The leader's entries still arrive, so Raft holds no election. The leader has to hand over.
 func TestCutOff_NoFollowerCanDialTheLeader(t *testing.T) {
+	inBubble(t, ordinary(193), func(t *testing.T, c *Cluster, _ *History) {
+		old, followers := c.settled(), c.Followers()
+		for _, f := range followers {
+			c.Net.Drop(c.Server(f).Name, c.Server(old).Name)
+		}
+		time.Sleep(9500 * time.Millisecond)
+		if got := c.serving(append([]int{old}, followers...)); got != "AB" {
+			t.Fatalf("the nodes that serve are %q, want the two followers", got)
+		}
+		if len(c.Node(old).WhyNotReady()) == 0 {
+			t.Error("the old leader is ready, although it cannot write")
+		}
+	})
+}
+
+// Nobody would do better than the leader, and no follower can tell another that it serves.
+func TestCutOff_TheFollowersCannotConnectEither(t *testing.T) {
 	inBubble(t, ordinary(193), func(t *testing.T, c *Cluster, h *History) {
 		leader, followers := c.settled(), c.Followers()
 		for _, f := range followers {
 			c.Net.Sever(c.Server(f).Name, c.Server(leader).Name)
 		}
+		c.Net.Sever(c.Server(followers[0]).Name, c.Server(followers[1]).Name)
 		time.Sleep(6 * time.Second)
 		for _, f := range followers {
 			if len(c.Node(f).WhyNotReady()) == 0 {
 				t.Errorf("n%d is ready, although it cannot write", f+1)
 			}
 		}
-		for i := range 3 {
-			c.statusNamesTheLink(t, i, leader, followers...)
-		}
+		c.statusNamesTheLink(t, leader, leader, followers...)
+		c.statusNamesTheLink(t, followers[1], leader, followers...)
 		c.NewClient(h, "ada").On(leader).put("k")
 		c.Net.Heal()
 		c.AwaitReady()

@@ -41,7 +41,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: If one more voter fails, all writes fail.
-          runbook: Run `conclave cluster status`, and start the member that is not healthy. Restart no other node before.
+          runbook: Run `conclave cluster status`, and repair the member or link that it names. Restart no other node before.
       - alert: ConclaveMemberUnhealthy
         expr: min by (cluster, member) (conclave_member_healthy{job="conclave"}) == 0
         for: 5m

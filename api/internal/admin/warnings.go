@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"conclave/cluster"
@@ -30,12 +31,26 @@ func (s *Handlers) warnings(st cluster.Status) (all []string) {
 	held, most := v.Totals()
 	all = append(all, nearlyFull("", held, most, reserve)...)
 	all = append(all, nearlyFull("lasting_", v.Lasting(), v.LastingLimits(), reserve)...)
+	all = append(all, brokenLinks(st.Members)...)
 	for _, m := range st.Members {
 		for line := range strings.Lines(m.Warnings) {
 			all = append(all, m.ID+": "+strings.TrimSpace(line))
 		}
 	}
 	return all
+}
+
+// brokenLinks warns of each voter that cannot connect to another.
+func brokenLinks(members []cluster.Member) (lines []string) {
+	for _, from := range members {
+		for _, to := range members {
+			if slices.Contains(strings.Split(from.CannotDial, ","), to.ID) {
+				lines = append(lines, fmt.Sprintf("%s cannot connect to %s at %s, which a failover may need. "+
+					"Open that port to all nodes, or check %[1]s's DNS and certificate.", from.ID, to.ID, to.PeerAddr))
+			}
+		}
+	}
+	return lines
 }
 
 // nearlyFull warns of each total that has reached nine tenths of what guests may use. reserve is a percentage, and

@@ -33,10 +33,24 @@ func (all Verdicts) Current(index uint64) int {
 func (all Verdicts) HasQuorum(index uint64) bool { return all.isMajority(all.Current(index)) }
 
 // Tolerance returns how many more voters may fail.
-func (all Verdicts) Tolerance() int { return max(0, all.Current(0)-(len(all.Voters())/2+1)) }
+func (all Verdicts) Tolerance() int {
+	current := all.where(Verdict.Current)
+	spare := max(0, len(current)-(len(all.Voters())/2+1))
+	if slices.ContainsFunc(current, func(v Verdict) bool { return len(v.CannotDial) > 0 }) {
+		for spare > 0 && !all.survives(current, 0, spare) {
+			spare--
+		}
+	}
+	return spare
+}
+
+// CanServe reports whether a majority of the voters is current, and can connect.
+func (all Verdicts) CanServe() bool { return all.canServe(all.where(Verdict.Current)) }
 
 // CanStop reports whether the others keep their quorum while a member is down.
-func (all Verdicts) CanStop(id string) bool { return all.isMajority(all.Without(id).Current(0)) }
+func (all Verdicts) CanStop(id string) bool {
+	return all.canServe(all.Without(id).where(Verdict.Current))
+}
 
 // Needs reports whether the other voters that respond are no majority without a member.
 func (all Verdicts) Needs(id string) bool {

@@ -30,15 +30,17 @@ type Tracker struct {
 
 	mu       sync.Mutex
 	records  map[string]record
-	applied  []progress // of the leader during the last timeout, the oldest first
-	sent     uint64     // a sum that grows while replication advances
-	sentTime time.Time  // when that last changed, or nothing was waiting for a commit
+	broken   map[link]bool // see judgeLinks
+	applied  []progress    // of the leader during the last timeout, the oldest first
+	sent     uint64        // a sum that grows while replication advances
+	sentTime time.Time     // when that last changed, or nothing was waiting for a commit
 }
 
 // record is what is known of another member.
 type record struct {
 	report      Report
 	at          time.Time // zero if it has not reported
+	steadySince time.Time // of its first report after a gap
 	listed      time.Time // when it was first judged
 	advanced    time.Time // of its latest report that showed progress
 	caughtUp    bool      // one of its reports was not behind
@@ -58,7 +60,7 @@ type progress struct {
 // NewTracker returns the tracker of the leader self, which has applied the log up to an index.
 func NewTracker(now time.Time, self string, applied uint64, timeout time.Duration) *Tracker {
 	return &Tracker{
-		self: self, timeout: timeout, start: now, records: map[string]record{}, sentTime: now,
+		self: self, timeout: timeout, start: now, records: map[string]record{}, broken: map[link]bool{}, sentTime: now,
 		applied: []progress{{now.Add(-timeout), applied}}, // the entries of earlier leaders count as old
 	}
 }
@@ -68,6 +70,9 @@ func (t *Tracker) Hear(now time.Time, id string, r Report, own uint64) {
 	t.update(id, func(m *record) {
 		if m.at.IsZero() || r.Applied > m.report.Applied {
 			m.advanced = now
+		}
+		if m.ended || now.Sub(m.at) > t.timeout*3/2 { // it reports twice in each timeout
+			m.steadySince = now
 		}
 		m.report, m.at, m.lag, m.ended = r, now, own-min(own, r.Applied), false
 		if m.served.IsZero() || !r.Aside && !r.LosesPackets {
@@ -114,7 +119,7 @@ func (t *Tracker) Judge(now time.Time, o Observation) Verdicts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.overdue(now, o.Own.Applied)
-	t.records[t.self] = record{report: o.Own, at: now}
+	t.records[t.self] = record{report: o.Own, at: now, steadySince: t.start}
 	all := make(Verdicts, len(o.Members))
 	for i, m := range o.Members {
 		all[i] = t.judgeAlone(now, m)
@@ -134,6 +139,7 @@ func (t *Tracker) Judge(now time.Time, o Observation) Verdicts {
 		}
 	}
 	t.excuseSharedLoad(all)
+	t.judgeLinks(all)
 	for i, v := range all {
 		all[i].StepAside = v.ID != t.self && v.Responds() && t.troubleLasts(v) && t.othersServeBetter(v, all)
 	}

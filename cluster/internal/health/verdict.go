@@ -78,6 +78,8 @@ type Report struct {
 	LosesPackets  bool // its large messages do not reach the leader
 	ReachesOthers bool // but they reach another voter
 	Yields        int  // see Link.Yield
+
+	Dials map[string]FailedDials // see Dials.Report
 }
 
 // Verdict is the judgement of one member, with the observations that it rests on.
@@ -97,6 +99,8 @@ type Verdict struct {
 	StepAside bool   // its clients are better served by the other members
 	// SharesLoad says that it is busy, and that its clients would find no majority that is not.
 	SharesLoad bool
+	// CannotDial has the IDs of the voters to which its link is broken, while both ends respond.
+	CannotDial []string
 }
 
 // Responds reports whether the member's process is known to run.

@@ -1,0 +1,127 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Followers need each other only when the leader fails, so a firewall between them shows nowhere else. Each node reports
+// the dials that fail (Dials), and the leader decides which links are broken (Tracker.judgeLinks).
+//
+// A false alarm would keep a node from stopping. So a link counts as broken only after brokenAfter failures in a row,
+// during which the leader has heard both ends. One success clears it, and a link that nobody reports counts as working.
+
+const brokenAfter = 3
+
+// FailedDials describes a node's latest brokenAfter attempts to dial a member, all of which have failed. It is zero if
+// there were fewer.
+type FailedDials struct {
+	Began time.Duration // how long ago the first of them began
+	Ended time.Duration // how long ago the last of them ended
+}
+
+// Dials holds the outcomes of a node's dials. The zero value is ready for concurrent use.
+type Dials struct {
+	mu       sync.Mutex
+	failures map[string][]attempt // the latest, by member; a success deletes the entry
+}
+
+type attempt struct{ began, ended time.Time }
+
+// Begin records the start of a dial. The link is in doubt until a dial succeeds, so a restart does not clear it.
+func (d *Dials) Begin(now time.Time, to string) (end func(now time.Time, ok bool)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.failures == nil {
+		d.failures = map[string][]attempt{}
+	}
+	if d.failures[to] == nil {
+		d.failures[to] = []attempt{}
+	}
+	return func(ended time.Time, ok bool) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if ok {
+			delete(d.failures, to)
+			return
+		}
+		failures := append(d.failures[to], attempt{now, ended})
+		d.failures[to] = failures[max(0, len(failures)-brokenAfter):]
+	}
+}
+
+// Report returns the links to voters that are in doubt, and forgets those to other nodes.
+func (d *Dials) Report(now time.Time, isVoter func(id string) bool) map[string]FailedDials {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.failures, func(to string, _ []attempt) bool { return !isVoter(to) })
+	if len(d.failures) == 0 {
+		return nil
+	}
+	report := map[string]FailedDials{}
+	for to, failures := range d.failures {
+		var f FailedDials
+		if len(failures) == brokenAfter {
+			f = FailedDials{Began: now.Sub(failures[0].began), Ended: now.Sub(failures[brokenAfter-1].ended)}
+		}
+		report[to] = f
+	}
+	return report
+}
+
+// link is the way from the member that dials to another.
+type link struct{ from, to string }
+
+// judgeLinks updates the broken links, and sets CannotDial. t.mu is held.
+func (t *Tracker) judgeLinks(all Verdicts) {
+	maps.DeleteFunc(t.broken, func(l link, _ bool) bool {
+		_, inDoubt := t.records[l.from].report.Dials[l.to]
+		return !inDoubt
+	})
+	for i, v := range all {
+		if !v.Voter || !v.Responds() || len(v.Report.Dials) == 0 {
+			continue
+		}
+		for _, other := range all.Voters().where(Verdict.Responds) {
+			l, failed := link{v.ID, other.ID}, v.Report.Dials[other.ID]
+			began, ended := v.Heard.Add(-failed.Began), v.Heard.Add(-failed.Ended)
+			if failed.Began > 0 && t.heardDuring(l.from, began, ended) && t.heardDuring(l.to, began, ended) {
+				t.broken[l] = true
+			}
+			if t.broken[l] {
+				all[i].CannotDial = append(all[i].CannotDial, l.to)
+			}
+		}
+	}
+}
+
+// heardDuring reports whether a member's reports have arrived without a gap from one time to another.
+func (t *Tracker) heardDuring(id string, began, ended time.Time) bool {
+	m := t.records[id]
+	return !m.steadySince.After(began) && !m.at.Before(ended)
+}
+
+// connectsWith reports whether no link between two members is broken.
+func (v Verdict) connectsWith(other Verdict) bool {
+	return !slices.Contains(v.CannotDial, other.ID) && !slices.Contains(other.CannotDial, v.ID)
+}
+
+// canServe reports whether one of some voters connects with enough of them to lead a majority of all.
+func (all Verdicts) canServe(running Verdicts) bool {
+	return slices.ContainsFunc(running, func(v Verdict) bool { return all.isMajority(len(running.where(v.connectsWith))) })
+}
+
+// survives reports whether the running voters can serve after any n of them have failed. The first spared do not fail.
+func (all Verdicts) survives(running Verdicts, spared, n int) bool {
+	if n == 0 {
+		return all.canServe(running)
+	}
+	for i := spared; i < len(running); i++ {
+		if !all.survives(running.Without(running[i].ID), i, n-1) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,144 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"conclave/cluster"
+	"conclave/internal/tier"
+)
+
+// dialing returns options with which nodes exchange settings, and so dial each other, as real ones do.
+func dialing(seed uint64, nodes int) Options {
+	opts := ordinary(seed)
+	opts.Nodes = nodes
+	opts.Configure = func(cfg *cluster.Config) { cfg.Settings = func() cluster.Settings { return cluster.Settings{} } }
+	return opts
+}
+
+// margin returns what a node's status says about failures and links.
+func (c *Cluster) margin(i int) string {
+	s := c.Node(i).Status(context.Background())
+	if s.FailureTolerance == nil {
+		return "unknown"
+	}
+	text := fmt.Sprint("may fail ", *s.FailureTolerance)
+	for _, m := range s.Members {
+		if !*m.SafeToStop {
+			text += ", needs " + m.ID
+		}
+		if m.CannotDial != "" {
+			text += ", " + m.ID + " cannot dial " + m.CannotDial
+		}
+	}
+	return text
+}
+
+func (c *Cluster) join(t *testing.T, i int, replica bool) {
+	t.Helper()
+	name := c.Server(i).Name
+	if err := c.Node(c.Leader()).AddMember(t.Context(), name, c.Net.Addr(name), replica, 0); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// One server grows to three, and the new machines admit only the first.
+func TestG16_StatusNamesALinkBetweenFollowers(t *testing.T) {
+	inBubble(t, dialing(1340, 1), func(t *testing.T, c *Cluster, _ *History) {
+		expect := func(when, want string) {
+			t.Helper()
+			for i := range 3 {
+				if got := c.margin(i); got != want {
+					t.Fatalf("%s, n%d says %q, want %q", when, i+1, got, want)
+				}
+			}
+		}
+		c.Net.Drop("n2", "n3")
+		c.Net.Drop("n3", "n2")
+		for range 2 {
+			i := c.Add()
+			c.join(t, i, false)
+			c.AwaitVoter(i)
+		}
+		time.Sleep(15 * time.Second)
+		const broken = "may fail 0, needs n1, n2 cannot dial n3, n3 cannot dial n2"
+		expect("behind the firewall", broken)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		if reason, err := c.Node(0).AwaitTurnToStop(ctx, func() {}); err == nil {
+			t.Errorf("n1 may stop: %s", reason)
+		}
+		if err := c.Node(1).RemoveMember(t.Context(), "n1", false, 0); !strings.Contains(fmt.Sprint(err), "cannot connect") {
+			t.Errorf("removing n1: got %v, want a refusal", err)
+		}
+		c.Stop(2)
+		c.Restart(2)
+		c.AwaitReady()
+		time.Sleep(time.Second)
+		expect("in a rolling restart", broken)
+
+		c.Net.Heal()
+		time.Sleep(4 * time.Second)
+		expect("without the firewall", "may fail 1")
+
+		c.Net.Drop("n3", "n2")
+		time.Sleep(45 * time.Second)
+		expect("behind a later firewall", "may fail 0, needs n1, n3 cannot dial n2")
+	})
+}
+
+// The others fail to dial a node that is down or paused. That must not keep the next node from stopping.
+func TestG16_ANodeThatWasAwayIsNoBrokenLink(t *testing.T) {
+	tier.Long(t)
+	for name, leave := range map[string]func(*Cluster, int){"killed": (*Cluster).Kill, "paused": (*Cluster).Pause} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, dialing(1341, 3), func(t *testing.T, c *Cluster, _ *History) {
+				leader, away := c.settled(), c.Followers()[0]
+				time.Sleep(22 * time.Second) // the next exchange of settings is due in its absence
+				leave(c, away)
+				for step := range 100 {
+					if step == 80 {
+						c.Mend()
+					}
+					time.Sleep(time.Second / 5)
+					for _, m := range c.Node(leader).OwnStatus().Members {
+						if m.CannotDial != "" {
+							t.Fatalf("in step %d, %s cannot dial %s", step, m.ID, m.CannotDial)
+						}
+					}
+				}
+				if got := c.margin(leader); got != "may fail 1" {
+					t.Errorf("after its return: %s", got)
+				}
+			})
+		})
+	}
+}
+
+// A script empties each node's data directory in turn, and waits only until that node is ready.
+func TestG15_ANewVoterIsReadyOnceItVotes(t *testing.T) {
+	inBubble(t, ordinary(1342), func(t *testing.T, c *Cluster, h *History) {
+		c.NewClient(h, "ada").put("k")
+		for i := range 3 {
+			c.Stop(i)
+			c.Wipe(i)
+			c.Restart(i)
+			c.AwaitReady()
+			for _, m := range c.Node(i).OwnStatus().Members {
+				if !m.Voter {
+					t.Fatalf("n%d is ready, but %s does not vote", i+1, m.ID)
+				}
+			}
+		}
+		if c.NewClient(h, "bob").read("k") == nil {
+			t.Error("the key is lost")
+		}
+		replica := c.Add()
+		c.join(t, replica, true)
+		c.AwaitReady()
+	})
+}
