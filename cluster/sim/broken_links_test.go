@@ -37,14 +37,6 @@ func (c *Cluster) margin(i int) string {
 	return text
 }
 
-func (c *Cluster) join(t *testing.T, i int, replica bool) {
-	t.Helper()
-	name := c.Server(i).Name
-	if err := c.Node(c.Leader()).AddMember(t.Context(), name, c.Net.Addr(name), replica, 0); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // One server grows to three, and the new machines admit only the first.
 func TestG16_StatusNamesALinkBetweenFollowers(t *testing.T) {
 	inBubble(t, dialing(1340, 1), func(t *testing.T, c *Cluster, _ *History) {
@@ -59,9 +51,7 @@ func TestG16_StatusNamesALinkBetweenFollowers(t *testing.T) {
 		c.Net.Drop("n2", "n3")
 		c.Net.Drop("n3", "n2")
 		for range 2 {
-			i := c.Add()
-			c.join(t, i, false)
-			c.AwaitVoter(i)
+			c.addMember(false)
 		}
 		time.Sleep(15 * time.Second)
 		const broken = "may fail 0, needs n1, n2 cannot dial n3, n3 cannot dial n2"
@@ -137,8 +127,6 @@ func TestG15_ANewVoterIsReadyOnceItVotes(t *testing.T) {
 		if c.NewClient(h, "bob").read("k") == nil {
 			t.Error("the key is lost")
 		}
-		replica := c.Add()
-		c.join(t, replica, true)
-		c.AwaitReady()
+		c.addMember(true) // a replica is ready without a vote
 	})
 }

@@ -76,8 +76,15 @@ func TestG15_ANodeThatIsBehindGetsNoVote(t *testing.T) {
 		opts := ordinary(1)
 		opts.Configure = func(cfg *cluster.Config) { cfg.Timeout, cfg.Deadline = 5*time.Second, time.Minute }
 		c := Start(t, opts)
-		leader, added := c.Node(c.settled()), c.addMember(false)
+		leader, added := c.Node(c.settled()), c.Add()
 		behind := c.Server(added)
+		if err := leader.AddMember(t.Context(), behind.Name, c.Net.Addr(behind.Name), false, 0); err != nil {
+			t.Fatal(err)
+		}
+		c.Await("it to catch up", func() bool {
+			_, err := behind.Node().Stale()
+			return err == nil
+		})
 		behind.Disk.Hang()
 		for i := range 300 {
 			if _, err := leader.Do(t.Context(), putKey(i)); err != nil {
