@@ -44,8 +44,8 @@ func (r rules) goodPairs() []string {
 	})
 }
 
-// serving returns the letters of the nodes that are ready, and serve writes, reads and renewals without delay. nodes has
-// the numbers of L, A, B and so on.
+// serving returns the letters of the nodes that are ready, and serve writes, reads and renewals without delay. nodes
+// has the numbers of L, A, B and so on.
 func (c *Cluster) serving(nodes []int) string {
 	letters := make([]string, len(nodes))
 	var asking sync.WaitGroup
@@ -63,7 +63,9 @@ func (c *Cluster) serving(nodes []int) string {
 
 // behindFirewall blocks links, and checks who serves from 10 s on. wanted judges the result of Cluster.serving. There
 // must be no election after that, and all nodes must serve 5 s after the fault has ended.
-func behindFirewall(t *testing.T, opts Options, block func(*Network, string, string), r rules, wanted func(string) bool) {
+func behindFirewall(
+	t *testing.T, opts Options, block func(*Network, string, string), r rules, wanted func(string) bool,
+) {
 	t.Helper()
 	// Without new entries, no node's log is longer than another's, so it is certain who can win an election.
 	opts.Configure = func(cfg *cluster.Config) { cfg.CompareInterval = -1 }

@@ -61,8 +61,8 @@ func (f *firewall) open() { f.nft("flush chain inet test out") }
 
 // canStop returns the exit code of cluster can-stop for a node.
 func (f *firewall) canStop(node *testNode) int {
-	err := exec.Command("ip", "netns", "exec", f.hub, binary, "cluster", "can-stop", "--server", node.url()).Run()
-	if err != nil {
+	args := []string{"netns", "exec", f.hub, binary, "cluster", "can-stop", "--server", node.url()}
+	if err := exec.CommandContext(f.t.Context(), "ip", args...).Run(); err != nil {
 		return cli.ExitStatus(err)
 	}
 	return cli.ExitDone

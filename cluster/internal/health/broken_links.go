@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Followers need each other only when the leader fails, so a firewall between them shows nowhere else. Each node reports
-// the dials that fail (Dials), and the leader decides which links are broken (Tracker.judgeLinks).
+// Followers need each other only when the leader fails, so a firewall between them shows nowhere else. Each node
+// reports the dials that fail (Dials), and the leader decides which links are broken (Tracker.judgeLinks).
 //
 // A false alarm would keep a node from stopping. So a link counts as broken only after brokenAfter failures in a row,
 // during which the leader has heard both ends. One success clears it, and a link that nobody reports counts as working.
