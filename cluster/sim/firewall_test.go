@@ -235,15 +235,17 @@ func TestG16_NoNeedlessHandover_NoRace(t *testing.T) {
 					return nil
 				}}
 			}
-			inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
+			inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
 				leader, followers := c.settled(), c.Followers()
 				term := c.term(leader)
 				begun.Store(true)
 				test.fault(c, leader, followers)
 				time.Sleep(20 * time.Second)
-				c.NewClient(h, "ada").On(leader).put("k")
 				if c.term(leader) != term || c.handovers.Load() > 0 {
-					t.Error("the leader has handed over")
+					t.Fatal("the leader has handed over")
+				}
+				if wrong := c.notServed(leader); wrong != "" {
+					t.Errorf("on the leader, %s", wrong)
 				}
 				begun.Store(false)
 			})
