@@ -40,18 +40,22 @@ async def test_the_renewals_of_a_handle_find_its_loss(backend: BlockingRoom, htt
         pass
 
 
-async def test_another_event_loop_releases_a_handle(http: AsyncRoom) -> None:
+async def test_another_event_loop_releases_a_handle(http: AsyncRoom, caplog: pytest.LogCaptureFixture) -> None:
     held = await asyncio.create_task(http.acquire("job"))
     await held.set("job", 1)
     await asyncio.to_thread(asyncio.run, held.release())
     async with await http.acquire("job", wait=0) as again:
         assert again.fence > held.fence
     assert await http.lock_holders("job") == []
+    assert "no longer renewed" not in caplog.text
 
 
-def test_a_handle_whose_event_loop_has_ended_reports_its_loss(node: Cluster, backend: BlockingRoom) -> None:
+def test_a_handle_whose_event_loop_has_ended_reports_its_loss(
+    node: Cluster, backend: BlockingRoom, caplog: pytest.LogCaptureFixture
+) -> None:
     room = AsyncClient(node.servers, timeout=PATIENCE).room(backend.name)
     short, long = asyncio.run(room.acquire("a", ttl=3)), asyncio.run(room.acquire("b", ttl=600))
+    assert caplog.text.count("use conclave.Client") == 2
     asyncio.run(asyncio.wait_for(short.wait_lost(), PATIENCE))
     assert short.lost
     asyncio.run(long.set("b", 1))

@@ -5,6 +5,7 @@ import re
 import subprocess
 import sys
 import textwrap
+from types import SimpleNamespace
 
 import pytest
 from nodes import PACKAGE, SECRET, token
@@ -29,7 +30,7 @@ asyncio.run(main(*sys.argv[1:]))
 
 def readme_code(marker):
     blocks = re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.DOTALL)
-    assert len(blocks) == 8, "each block of the README needs a test"
+    assert len(blocks) == 9, "each block of the README needs a test"
     [block] = [block for block in blocks if marker in block]
     return block
 
@@ -68,6 +69,14 @@ async def test_transactions(node, capsys, marker, output):
 def test_blocking(node, capsys):
     exec(readme_code("class-7"), {"conclave": conclave, "SERVERS": node.servers})
     assert capsys.readouterr().out == "29\n"
+
+
+def test_task(node):
+    names = {"conclave": conclave, "SERVERS": node.servers, "app": SimpleNamespace(task=lambda **_: lambda task: task)}
+    exec(readme_code("@app.task"), names)
+    with names["client"]:
+        names["bill"]("order-1")
+    assert node.client.room("billing").get("order-1") == "billed"
 
 
 async def test_tokens(secure, name, monkeypatch):

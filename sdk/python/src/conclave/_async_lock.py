@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 
-from ._errors import ConclaveError
+from ._errors import ConclaveError, log
 from ._http_async import AsyncTransport
 from ._http_lock import HttpLock
 from ._interrupt import Interrupter
@@ -32,7 +32,7 @@ class AsyncLock(HttpLock):
             raise
         self._block = Interrupter() if self._scoped else None
         self._keeper = asyncio.create_task(self._keep(), name="conclave lock")
-        self._keeper.add_done_callback(lambda _: self._unrenewed.set())
+        self._keeper.add_done_callback(self._renewals_ended)
 
     async def wait_over(self) -> None:
         """Return when the lock is lost or has ended. Without renewals, it is still held for the rest of its lease."""
@@ -41,9 +41,14 @@ class AsyncLock(HttpLock):
         while not (self.lost or self._ended):
             await asyncio.sleep(_LOSS_CHECK)
 
-    def _retire_owner(self) -> None:
-        """Keep the task's next lock from sharing an owner whose release is still under way."""
-        self._owner.caller = (self._owner.caller[0], None, None)
+    def _renewals_ended(self, keeper: asyncio.Task[None]) -> None:
+        self._unrenewed.set()
+        if keeper.cancelled() and not (self._scoped or self._ended):
+            log.warning(
+                "the lock %r is no longer renewed, because the event loop that acquired it has ended; "
+                "in synchronous code, use conclave.Client instead of AsyncClient",
+                self.place[1],
+            )
 
     async def _withdraw(self) -> None:
         """Release a grant that was on its way when the wait was cancelled. Only asking again reveals its fence."""

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import contextlib
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+import functools
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._arguments import present, seconds, server_list
 from ._blocking_lock import BlockingLock
@@ -18,11 +18,13 @@ from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
 from ._remote import Reads, Remote
 from ._transaction import Transaction, not_async
+from ._with_statement import Watched, watched
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
 
 
 class BlockingStore:
@@ -137,7 +139,6 @@ class BlockingStore:
 
         return finish(self._remote.transact(run, timeout))
 
-    @contextlib.contextmanager
     def fenced(
         self,
         key: str,
@@ -148,7 +149,7 @@ class BlockingStore:
         permits: int = 1,
         data: object = None,
         delay: float | None = None,
-    ) -> Iterator[BlockingFenced]:
+    ) -> FencedBlock:
         """Hold a lock for a `with` block, which gets a handle to write through.
 
         A thread cannot be interrupted, so a lost lock does not stop the block. Instead, the handle's writes, its
@@ -164,8 +165,9 @@ class BlockingStore:
             data: A small JSON value that `lock_holders` shows while the lock is held, such as this process's address.
             delay: If the lock expires, nobody gets it for this many seconds, so that the holder's last work can end.
         """
-        with self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay)) as lock:
-            yield BlockingFenced(self._remote.under(lock), lock)
+        return FencedBlock(
+            self._remote, lambda: self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay))
+        )
 
     def acquire(
         self,
@@ -184,7 +186,7 @@ class BlockingStore:
         on the handle. Each call is a holder of its own, so a second one waits for the first.
         """
         lock = self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay))._without_block()
-        return BlockingHeld(self._remote.under(lock.__enter__()), lock)
+        return lock._enter(None, lambda: BlockingHeld(self._remote.under(lock), lock))
 
     def _fenced_lock(self, key: str, ttl: float, wait: float | None) -> BlockingLock:
         remote = self._remote
@@ -249,17 +251,49 @@ class BlockingFenced(BlockingStore):
         self._lock.check()
 
 
-class BlockingHeld(BlockingFenced):
+class FencedBlock(Watched):
+    """The context manager that `fenced` returns. As a decorator, it holds the lock during each call."""
+
+    def __init__(self, remote: Remote, new_lock: Callable[[], BlockingLock]) -> None:
+        self._remote, self._new_lock = remote, new_lock
+        self._lock = new_lock()
+
+    def __enter__(self) -> BlockingFenced:
+        return self._lock._enter(self._statement(), lambda: BlockingFenced(self._remote.under(self._lock), self._lock))
+
+    @watched
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        self._lock._left = True
+        self._lock._release_once(error)
+
+    def __call__(self, function: F) -> F:
+        @functools.wraps(function)
+        def locked(*args: object, **options: object) -> object:
+            with FencedBlock(self._remote, self._new_lock):
+                return function(*args, **options)
+
+        return cast(F, locked)
+
+
+class BlockingHeld(BlockingFenced, Watched):
     """The handle that `acquire` returns."""
 
     def release(self) -> None:
         """Release the lock, and raise `LockLost` if it was lost before. Further calls do nothing."""
+        self._lock._left = True
         self._lock._release_once(None)
 
     def __enter__(self) -> BlockingHeld:
-        return self
+        try:
+            self._lock._in_statement = self._lock._in_statement or self._statement()
+            return self
+        except BaseException:
+            self._lock._give_up()
+            raise
 
+    @watched
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        self._lock._left = True
         self._lock._release_once(error)
 
 

@@ -1,17 +1,28 @@
-"""The lock of the blocking client, which a background thread renews."""
+"""The lock of the blocking client, which a background thread renews.
+
+A time limit or Ctrl-C can raise an exception at any line of the caller's thread. So the renewals depend only on
+`_ended`, which needs at most one assignment, and everything else at the end of a lock only frees it sooner.
+"""
 
 from __future__ import annotations
 
+import contextlib
 import threading
+from collections.abc import Callable
 from types import TracebackType
+from typing import TypeVar
 
+from ._errors import ConclaveError
 from ._http import Transport
 from ._http_blocking import finish
 from ._http_lock import HttpLock
 from ._model import Place
+from ._with_statement import Statement, Watched, watched
+
+T = TypeVar("T")
 
 
-class BlockingLock(HttpLock):
+class BlockingLock(HttpLock, Watched):
     """A lock that is held for the duration of a `with` block. See `BlockingStore.lock`.
 
     Attributes:
@@ -23,33 +34,63 @@ class BlockingLock(HttpLock):
         self, transport: Transport, room_path: str, place: Place, ttl: float, wait: float | None, lends: bool = True
     ) -> None:
         super().__init__(transport, room_path, place, ttl, wait, lends)
-        self._leaving = threading.Event()
+        self._wake = threading.Lock()  # released to wake the renewer; an interrupted `Event.set` could keep its mutex
+        self._wake.acquire()
         self._releasing = threading.Lock()  # taken for good by the first call of `_release_once`
         self._renewer = threading.Thread(target=self._keep, name="conclave lock", daemon=True)
 
     def __enter__(self) -> BlockingLock:
-        self._begin()
-        finish(self._acquire())
-        self._renewer.start()
-        return self
+        return self._enter(self._statement(), lambda: self)
 
+    @watched
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        self._end()
-        if self._is_forked:  # the parent is still in the block
+        self._left = True
+        self._release_once(error)
+
+    def _enter(self, statement: Statement | None, handle: Callable[[], T]) -> T:
+        """Acquire the lock, and return what the application gets for it."""
+        self._begin()
+        self._in_statement = statement
+        try:
+            finish(self._acquire())
+            self._renewer.start()
+            return handle()
+        except ConclaveError:
+            raise
+        except BaseException:
+            self._give_up()
+            raise
+
+    def _release_once(self, error: BaseException | None) -> None:
+        if not self._releasing.acquire(blocking=False):
             return
-        self._leaving.set()
-        self._renewer.join()
-        finish(self._release())
+        try:
+            self._stop()
+            if self._is_forked:  # the parent is still in the block
+                return
+            self._renewer.join()
+            finish(self._release())
+        except BaseException:
+            self._give_up()
+            raise
         if error is None:
             self.check()
 
-    def _release_once(self, error: BaseException | None) -> None:
-        if self._releasing.acquire(blocking=False):
-            self.__exit__(None, error, None)
+    def _stop(self) -> None:
+        self._end()
+        with contextlib.suppress(RuntimeError):  # it was released before
+            self._wake.release()
+
+    def _give_up(self) -> None:
+        """End the lock after an interruption. A grant whose fence has not arrived ends with its TTL."""
+        self._stop()
+        self._retire_owner()
+        if self.fence and not self._is_forked:
+            finish(self._release(hurry=True))
 
     def _keep(self) -> None:
         pause = self._ttl / 3
-        while not self._leaving.wait(pause) and not self.lost:
+        while not (self._wake.acquire(timeout=pause) or self._ended or self.lost):
             pause = finish(self._keep_once())

@@ -13,10 +13,8 @@ import os
 import selectors
 import socket
 import ssl
-import threading
 import time
 from collections.abc import Callable, Coroutine
-from concurrent import futures
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
@@ -78,9 +76,17 @@ class _WatchedReader(io.RawIOBase):
 def _hang_up(connection: http.client.HTTPConnection) -> bool:
     """Close a connection, and report whether a response has arrived on it."""
     with contextlib.closing(connection), contextlib.suppress(OSError):
-        connection.sock.settimeout(0)
-        return bool(connection.sock.recv(1))
+        if connection.sock:
+            connection.sock.settimeout(0)
+            return bool(connection.sock.recv(1))
     return False
+
+
+def _abort(connection: http.client.HTTPConnection) -> None:
+    """End a request now. A traceback may keep the socket's readers open, and with them a wait for a lock."""
+    with contextlib.closing(connection), contextlib.suppress(OSError):
+        if connection.sock:
+            connection.sock.shutdown(socket.SHUT_RDWR)
 
 
 def _was_closed(idle: http.client.HTTPConnection) -> bool:
@@ -95,9 +101,9 @@ class BlockingTransport(Transport):
         self, servers: list[str], token: str | Callable[[], str] | None, timeout: float, tls: ssl.SSLContext | None
     ) -> None:
         super().__init__(servers, token, timeout, tls)
-        self._mutex = threading.Lock()
-        self._idle: list[tuple[str, int, http.client.HTTPConnection]] = []  # with their moves; guarded by _mutex
-        self._pid = os.getpid()
+        # The idle connections, each after its server, moves and process. `append` and `pop` are atomic, so the list
+        # needs no mutex, which an interruption or a fork could leave taken.
+        self._idle: list[tuple[str, int, int, http.client.HTTPConnection]] = []
         self._connect_time = 0.0  # of the last new connection
 
     async def sleep(self, duration: float) -> None:
@@ -130,26 +136,23 @@ class BlockingTransport(Transport):
         except RoundOver:
             raise
         except BaseException as error:
-            connection.close()
+            _abort(connection)
             if isinstance(error, (OSError, http.client.HTTPException)):
                 raise no_response(server, error) from error
             raise
         self._liveness.heard_from(server)
-        with self._mutex:
-            if connection.sock and len(self._idle) < _MAX_IDLE:
-                self._idle.append((server, moves, connection))
-            else:
-                connection.close()
+        if connection.sock and len(self._idle) < _MAX_IDLE:
+            self._idle.append((server, moves, os.getpid(), connection))
+        else:
+            connection.close()
         return interpret(server, response.status, content, {k.lower(): v for k, v in response.headers.items()})
 
     def _take_idle(self, server: str) -> http.client.HTTPConnection | None:
-        if self._pid != os.getpid():  # a forked worker must not share its parent's sockets
-            self._pid, self._mutex = os.getpid(), threading.Lock()
-            self.close()
-        with self._mutex:
+        with contextlib.suppress(IndexError):  # another thread has taken the last one
             while self._idle:
-                to, moves, connection = self._idle.pop()
-                if (to, moves) == (server, self._moves) and not _was_closed(connection):
+                to, moves, pid, connection = self._idle.pop()
+                # A forked worker must not share its parent's sockets.
+                if (to, moves, pid) == (server, self._moves, os.getpid()) and not _was_closed(connection):
                     return connection
                 connection.close()
         return None
@@ -183,7 +186,7 @@ class BlockingTransport(Transport):
     def _create_connection(self, address: tuple[str, int], timeout: float, _source: object) -> socket.socket:
         """Like `socket.create_connection`, which would always choose the first address that accepts connections."""
         lookup = self._names.look_up(address[0])
-        if not futures.wait([lookup], SLOW).done:
+        if not lookup.wait(SLOW):
             self._names.look_up_all()
         *others, last = self._in_turn(lookup.result())
         for host in others:
@@ -192,6 +195,6 @@ class BlockingTransport(Transport):
         return socket.create_connection((last, address[1]), timeout)
 
     def close(self) -> None:
-        with self._mutex:
+        with contextlib.suppress(IndexError):
             while self._idle:
                 self._idle.pop()[-1].close()

@@ -46,9 +46,16 @@ def borrowed_keys(path: str) -> Iterator[Keys]:
     writes. One shared sequence would not do, because a long wait for a lock would keep its floor from advancing.
     """
     room, write, index = path.removeprefix("/v1/rooms/").partition("/")[0], object(), 0
-    while _borrowers.setdefault((room, index), write) is not write:
-        index += 1
     try:
+        while _borrowers.setdefault((room, index), write) is not write:
+            index += 1
         yield _sequences.get(index) or _sequences.setdefault(index, Keys())
-    finally:
+        _give_back(room, index, write)
+    except BaseException:  # unlike `finally`, this also covers an interruption of the line above
+        _give_back(room, index, write)
+        raise
+
+
+def _give_back(room: str, index: int, write: object) -> None:
+    if _borrowers.get((room, index)) is write:
         del _borrowers[room, index]

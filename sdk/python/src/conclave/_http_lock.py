@@ -21,6 +21,7 @@ from ._http_rounds import RoundOver, Rounds
 from ._json import Object, clone
 from ._model import Place
 from ._time import now
+from ._with_statement import Statement
 
 _LONGEST_WAIT = 15  # of one request
 _ROUND = 13  # after this long, a longer wait sends its next request
@@ -32,7 +33,7 @@ _held: ContextVar[tuple[HttpLock, ...]] = ContextVar("conclave_locks", default=(
 
 
 def held_in(transport: Transport, room_path: str) -> list[HttpLock]:
-    return [lock for lock in _held.get() if lock._belongs_to(transport, room_path)]
+    return [lock for lock in _held.get() if lock._belongs_to(transport, room_path) and not lock._is_left_over]
 
 
 def lock_terms(shared: bool, permits: int, data: object, delay: float | None) -> Object:
@@ -55,7 +56,7 @@ class _Owner:
 
     caller: tuple[int, object, object] = field(default_factory=_caller)
     name: str = field(default_factory=lambda: secrets.token_urlsafe(16))
-    places: set[Place] = field(default_factory=set)
+    locks: dict[Place, HttpLock] = field(default_factory=dict)  # after an interruption, also some that have ended
     plain: set[Place] = field(default_factory=set)  # asked for without an instance, which any instance would share
 
 
@@ -79,7 +80,9 @@ class HttpLock:
         self._guards: tuple[HttpLock, ...] = ()
         self._ended_room = False  # its block has ended the session
         self._why_unrenewed = "it could not be renewed within its TTL"
-        self._entered = self._ended = False
+        self._entered = self._left = False
+        self._in_statement: Statement | None = None  # the lock ends with this `with` statement at the latest
+        self._listed_by: object = None  # the caller that has added the lock to `_held`, until it has removed it
         self._trusted_until = math.inf
         self._for_forks: memoryview[float] | None = None  # `_trusted_until` in shared memory; 0 once the lock has ended
         self._loss: str | None = None
@@ -98,6 +101,15 @@ class HttpLock:
         """Raise `LockLost` if the lock was lost. Call it between the steps of long work."""
         if self.lost:
             raise lock_lost(self.place[1], str(self._loss))
+
+    @property
+    def _ended(self) -> bool:
+        return self._left or (self._in_statement is not None and self._in_statement() is None)
+
+    @property
+    def _is_left_over(self) -> bool:
+        """Whether the lock is in `_held` only because an interruption has kept the present caller from removing it."""
+        return self._ended and self._listed_by == _caller()
 
     def _through(self: L, target: Target, guards: tuple[HttpLock, ...]) -> L:
         """Take the session, and the outer locks, of the store through which this lock is acquired."""
@@ -130,7 +142,8 @@ class HttpLock:
         # A request names one owner, so nested locks share theirs.
         owner = next((lock._owner for lock in outer if lock._owner.caller == _caller()), None) or _Owner()
         handles = [lock for lock in self._guards if not (lock._ended or (self._scoped and lock._scoped))]
-        if self._entered or self.place in owner.places or any(lock.place == self.place for lock in outer + handles):
+        owned = [lock for lock in list(owner.locks.values()) if not lock._ended]
+        if self._entered or any(lock.place == self.place for lock in outer + handles + owned):
             raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and each lock() can be entered only once")
         self._entered, self._owner = True, owner
         self._for_forks = memoryview(mmap.mmap(-1, 8)).cast("d")
@@ -144,6 +157,10 @@ class HttpLock:
     def _drop_instance(self) -> None:
         self._named, self._instance = self._owner, None
         self._owner.plain.add(self.place)
+
+    def _retire_owner(self) -> None:
+        """Keep the caller's next lock from sharing an owner whose release may still be under way."""
+        self._owner.caller = (self._owner.caller[0], None, None)
 
     async def _acquire(self) -> None:
         with contextlib.closing(Rounds()) as rounds:
@@ -180,9 +197,10 @@ class HttpLock:
                 if self.lost:  # the machine has slept before it read the last response
                     await self._release()
                     self.check()
-                self._owner.places.add(self.place)
+                self._owner.locks[self.place] = self
                 if self._scoped:
-                    _held.set((*_held.get(), self))
+                    self._listed_by = _caller()
+                    _held.set((*(lock for lock in _held.get() if not lock._is_left_over), self))
                 return
 
     def _is_outage(self, error: ConclaveError, queued: bool) -> bool:
@@ -231,17 +249,18 @@ class HttpLock:
         return max(0, began + self._ttl / 3 - now())
 
     def _end(self) -> None:
+        self._left = True
         _held.set(tuple(lock for lock in _held.get() if lock is not self))
-        self._owner.places.discard(self.place)
-        self._ended = True
+        self._listed_by = None
+        self._owner.locks.pop(self.place, None)
         self._tell_forks()
         if not self.lost:
             self._trusted_until = math.inf
 
-    async def _release(self) -> None:
+    async def _release(self, hurry: bool = False) -> None:
         try:
             query = {"fence": self.fence, "owner": self._named.name}
-            await self._transport.request("DELETE", self._path, query=query, timeout=1 if self._loss else None)
+            await self._transport.request("DELETE", self._path, query=query, timeout=1 if hurry or self._loss else None)
         except ConclaveError as failure:  # if the servers cannot be reached, the TTL frees the lock
             # `_end` has checked the lease against the clock, so an expiry came after the block.
             if (failure.code == "not_holder" and failure.reason != "expired") or (

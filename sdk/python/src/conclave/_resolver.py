@@ -23,7 +23,7 @@ class Resolver(aiohttp.ThreadedResolver):
         self._names, self._order = names, order
 
     async def resolve(self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC) -> list[Any]:
-        lookup = asyncio.wrap_future(self._names.look_up(host))
+        lookup = asyncio.wrap_future(self._names.look_up(host).addresses)
         try:
             if not await finishes(lookup, SLOW):
                 self._names.look_up_all()
