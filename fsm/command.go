@@ -155,7 +155,8 @@ type Command struct {
 	Reason  string   `cbor:"17,keyasint,omitempty"` // of CommandLeave: left, removed
 
 	// Hello is the id of the hello of the Client's connection. The client may have sent requests with lower ids
-	// before, over earlier connections.
+	// before, over earlier connections. An observer's first attempt and any repeat give a higher id instead: if the
+	// session has no record of the client, it refuses all ids below Hello as forgotten.
 	Hello uint64 `cbor:"18,keyasint,omitempty"`
 
 	Limits *Totals `cbor:"19,keyasint,omitempty"` // 0: stays as it is; a negative number: back to its default

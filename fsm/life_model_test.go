@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -38,6 +39,7 @@ type past struct {
 	cmd     Command
 	result  Result
 	session string // that was live when it was answered
+	swept   bool   // the session has dropped the record of its client since
 }
 
 // lives is the machine beside the model of its sessions.
@@ -63,8 +65,8 @@ func (l *lives) send(cmd Command, want Code, changed bool) Result {
 	l.request++
 	cmd.Room = modelRoom
 	if cmd.Kind != CommandAttach && cmd.Kind != CommandDetach {
-		if l.request%2 == 0 {
-			cmd.Client, cmd.Request = "handle", l.request
+		if l.request%2 == 0 || cmd.Client != "" {
+			cmd.Client, cmd.Request, cmd.Hello = cmp.Or(cmd.Client, "handle"), l.request, l.request
 		} else {
 			cmd.Idem, cmd.Hash = fmt.Sprint("key", l.request), []byte{1}
 		}
@@ -82,13 +84,35 @@ func (l *lives) send(cmd Command, want Code, changed bool) Result {
 	}
 	l.seen[fmt.Sprintf("command %d %s", cmd.Kind, want)]++
 	if want == "" && cmd.remembers() && cmd.Kind != CommandJoin {
-		l.past = append(l.past, past{cmd, r, before})
+		l.past = append(l.past, past{cmd: cmd, result: r, session: before})
 	}
+	l.noteSweeps()
 	return r
 }
 
+// observe lets a few observers write. Each new one may cause a sweep, which drops the records of others.
+func (l *lives) observe(t *rapid.T) {
+	if !l.live() {
+		return
+	}
+	for _, n := range rapid.SliceOfN(rapid.IntRange(1, 6), 1, 4).Draw(t, "observers") {
+		cmd := single(modelRoom, Caller{}, putOp("0", "1"))
+		cmd.Client = fmt.Sprint("observer", n)
+		l.send(cmd, "", true)
+	}
+}
+
+func (l *lives) noteSweeps() {
+	session, _ := l.s.rooms.get(modelRoom)
+	for i := range l.past {
+		if p := &l.past[i]; session != nil && p.cmd.Client != "" && p.result.Session == session.ID {
+			p.swept = p.swept || !session.remembered.clients.has(p.cmd.memoryKey())
+		}
+	}
+}
+
 // again repeats an older command: the answer is the same and nothing changes, also
-// when the session has ended meanwhile, by that command or another.
+// when the session has ended meanwhile, by that command or another. After a sweep, the repeat is refused.
 func (l *lives) again(t *rapid.T) {
 	if len(l.past) == 0 {
 		return
@@ -97,8 +121,13 @@ func (l *lives) again(t *rapid.T) {
 	if p.cmd.Session == "" && p.result.Session != l.life.session {
 		return // it would mean the session that is live now
 	}
+	if p.cmd.Client != "" {
+		p.cmd.Hello = p.cmd.Request + 1
+	}
 	r := l.one(p.cmd)
 	switch {
+	case p.swept && isForgotten(r):
+		l.seen["repeat after a sweep"]++
 	case r.Repeated:
 		r.Repeated = false
 		if !reflect.DeepEqual(r.Rev, p.result.Rev) || code(r) != code(p.result) || r.Session != p.result.Session {
@@ -345,6 +374,8 @@ func (l *lives) agrees() {
 // repeats. All of it must have occurred.
 func TestState_LifeModel_NoRace(t *testing.T) {
 	tier.NoRace(t)
+	defer func(before int) { unusedClients = before }(unusedClients)
+	unusedClients = 2
 	seen := map[string]int{}
 	rounds := 6
 	if testing.Short() {
@@ -357,7 +388,8 @@ func TestState_LifeModel_NoRace(t *testing.T) {
 			actions := map[string]func(*rapid.T){
 				"open": l.opens, "join": l.joins, "join again": l.joins, "remove": l.removes, "set": l.sets,
 				"attach": l.attaches, "detach": l.detaches, "put": l.puts, "end": l.endsNow, "time": l.passes,
-				"time again": l.passes, "time on": l.passes, "repeat": l.again, "": func(*rapid.T) { steps++; l.agrees() },
+				"time again": l.passes, "time on": l.passes, "repeat": l.again, "observe": l.observe,
+				"": func(*rapid.T) { steps++; l.agrees() },
 			}
 			for range 2 {
 				t.Repeat(actions)
@@ -370,7 +402,7 @@ func TestState_LifeModel_NoRace(t *testing.T) {
 		"command 1 ", "command 2 ", "command 2 no_session", "command 3 ", "command 3 limit_exceeded", "command 4 ",
 		"command 4 forbidden", "command 4 not_found", "command 4 session_ended", "command 5 ", "command 6 ", "command 6 not_found",
 		"command 7 ", "command 7 limit_exceeded", "command 7 session_ended", "command 8 ", "command 8 no_session", "repeat",
-		"repeat in another session", "linger", "idle", "peer's end, attached true", "peer's end, attached false",
+		"repeat after a sweep", "repeat in another session", "linger", "idle", "peer's end, attached true", "peer's end, attached false",
 	} {
 		if seen[what] == 0 && !t.Failed() && !testing.Short() {
 			t.Errorf("%q did not occur", what)

@@ -18,13 +18,13 @@ const (
 	clientShare     = 16 << 10       // the reservation of a client without floors: enough for 256 plain writes
 	maxClientWaits  = 10_000         // waiting acquires of a client; one record of a snapshot holds them all
 	rememberFor     = 10 * 60 * 1000 // ms of cluster time: keys, and clients that no peer uses
-	unusedClients   = 1000           // that no peer uses, at most
 )
 
 // These are variables so that tests can lower them.
 var (
 	rememberedResults = 256      // answers of a client at least; see client.trim
 	rememberedBytes   = 64 << 20 // of the answers to all clients
+	unusedClients     = 1000     // that no peer uses, at most
 )
 
 // remembered is what a session keeps of requests.

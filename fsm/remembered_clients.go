@@ -216,7 +216,7 @@ func (c *change) dropUnusedClients() {
 		}
 	}
 	n := int64(mem.clients.len())
-	mem.sweepAt = n + n/2 + 100 // so that the search costs little for each new client
+	mem.sweepAt = n + n/2 + int64(unusedClients/10) // so that the search costs little for each new client
 }
 
 func (c *change) dropClient(key string, m *client) {

@@ -228,6 +228,27 @@ func TestDepartedClient_CountsAboutWhatItTakes_NoRace(t *testing.T) {
 	}
 }
 
+// A replica from a snapshot computes the pools from the clients, so every change of a client must update them.
+func TestSurplus_IsCountedAfterAnAcquireThatWaits(t *testing.T) {
+	w := newWorld(t)
+	w.must(w.arriveWithFloors("r", "bob").acquire())
+	ada := w.arriveWithFloors("r", "ada")
+	ada.openCounter()
+	ada.adds(128, 1)
+	if w.s.Publish().SurplusBytes() == 0 {
+		t.Fatal("the additions have left no surplus")
+	}
+	if r := w.must(acknowledging(ada.acquire())); r.Waiting == 0 {
+		t.Fatalf("the acquire does not wait: %+v", r)
+	}
+	checkSurplus(t, w.s)
+	before := w.s.Publish().SurplusBytes()
+	w.restart()
+	if got := w.s.Publish().SurplusBytes(); got != before {
+		t.Errorf("a replica from a snapshot has a surplus of %d bytes, want %d", got, before)
+	}
+}
+
 // The pools are not in snapshots, but decide what is evicted.
 func TestSurplus_AReplicaFromASnapshotEvictsTheSameResponses_NoRace(t *testing.T) {
 	tier.NoRace(t)

@@ -106,8 +106,13 @@ func (k *Socket) command(r *request, kind fsm.CommandKind) *fsm.Command {
 		Kind: kind, Room: k.room, Session: cmp.Or(k.session, r.session), Caller: k.caller,
 		Client: k.client, Request: r.ID, Hash: binary.BigEndian.AppendUint32(nil, sum), Hello: k.helloID,
 	}
-	if r.repeat { // perhaps on this connection
+	switch {
+	case r.repeat: // perhaps on this connection
 		c.Hello = max(c.Hello, r.ID+1)
+	case r.writes && k.caller.Kind != fsm.CallerPeer:
+		// The session may drop an observer's record while it is connected. If this write creates a new record, that must
+		// refuse all earlier ids, and not only those below the hello.
+		c.Hello = r.ID
 	}
 	return k.withFloors(c, r.floors)
 }
