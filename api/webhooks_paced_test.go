@@ -25,13 +25,19 @@ type endingRooms struct {
 // newEndingRooms opens rooms whose final states take about 3 kB, with webhooks that share 512 kB.
 func newEndingRooms(t *testing.T, rooms, hooks int, more string, receive http.HandlerFunc) *endingRooms {
 	s, keys := newGuarded(t)
+	s.deliver()
+	return endingRoomsOn(t, s, keys, rooms, hooks, more, receive)
+}
+
+func endingRoomsOn(
+	t *testing.T, s *testServer, keys *keyFile, rooms, hooks int, more string, receive http.HandlerFunc,
+) *endingRooms {
 	e := &endingRooms{testServer: s, operator: keys.operator()}
 	s.do("PUT", "/v1/cluster/limits", `{"bytes":2097152}`, e.operator...).want(200)
 	for i := range hooks {
 		e.hooks = append(e.hooks, fmt.Sprint("results", i))
 		s.do("PUT", "/v1/webhooks/"+e.hooks[i], receiver(t, `,"rooms":"call-*"`+more, receive), e.operator...).want(200)
 	}
-	s.deliver()
 	for i := range rooms {
 		s.do("PUT", callPath(i), "{}", e.operator...).want(201)
 		s.do("PUT", callPath(i)+"/stores/default/keys/k", `"`+strings.Repeat("v", 1500)+`"`, e.operator...).want(201)
@@ -42,7 +48,18 @@ func newEndingRooms(t *testing.T, rooms, hooks int, more string, receive http.Ha
 func callPath(i int) string { return fmt.Sprint("/v1/rooms/call-", i) }
 
 func receiverTaking(d time.Duration) http.HandlerFunc {
-	return func(http.ResponseWriter, *http.Request) { time.Sleep(d) }
+	return func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice that the sender has gone
+		select {
+		case <-time.After(d):
+		case <-r.Context().Done():
+		}
+	}
+}
+
+// endWithKey ends a room as our clients do.
+func (e *endingRooms) endWithKey(i int) reply {
+	return e.do("DELETE", callPath(i), "", append([]string{"Idempotency-Key", fmt.Sprint("end-", i)}, e.operator...)...)
 }
 
 // endAll ends the rooms with so many requests at once, and returns how many were refused and repeated.
@@ -52,8 +69,8 @@ func (e *endingRooms) endAll(rooms, atOnce int) int64 {
 	for range atOnce {
 		workers.Go(func() {
 			for i := int(next.Add(1)) - 1; i < rooms; i = int(next.Add(1)) - 1 {
-				r := e.do("DELETE", callPath(i), "", e.operator...)
-				for ; strings.Contains(r.body, `"limit":"outbox"`); r = e.do("DELETE", callPath(i), "", e.operator...) {
+				r := e.endWithKey(i)
+				for ; strings.Contains(r.body, `"limit":"outbox"`); r = e.endWithKey(i) {
 					r.refused(wire.RateLimited)
 					refused.Add(1)
 					time.Sleep(time.Second)
@@ -75,7 +92,7 @@ func (e *endingRooms) timeToEnd(path string) time.Duration {
 func (e *endingRooms) wantAllDelivered(rooms int) {
 	time.Sleep(time.Minute)
 	for _, name := range e.hooks {
-		if w := e.store.View().Webhook(name); w.Counts.Delivered < uint64(rooms) || w.Counts.Full != 0 {
+		if w := e.node.View().Webhook(name); w.Counts.Delivered < uint64(rooms) || w.Counts.Full != 0 {
 			e.t.Errorf("%s: %+v", name, w.Counts)
 		}
 	}
@@ -124,7 +141,7 @@ func TestWebhooks_AStuckBacklogHoldsUpEndsOnlyOnce(t *testing.T) {
 		memnet.Run(t, name, func(t *testing.T) {
 			e := newEndingRooms(t, rooms, 1, "", c.receive)
 			began := time.Now()
-			if refused := e.endAll(rooms, 4); refused == 0 || time.Since(began) > c.limit {
+			if refused := e.endAll(rooms, 4); time.Since(began) < 2*time.Second || time.Since(began) > c.limit {
 				t.Errorf("%d ends were refused, and all took %v", refused, time.Since(began))
 			}
 		})

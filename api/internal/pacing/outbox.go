@@ -17,35 +17,56 @@ type outbox struct {
 	turn    chan struct{} // is full while the first request of the queue waits
 	pending int           // the bytes of the ends that have passed, and are not applied yet
 
-	lowest   int       // the shortest backlog since an end last fitted
-	lowestAt time.Time // zero if none has had to wait since then
+	began    int       // the backlog when an end first had to wait
+	level    int       // the backlog has shrunk once it is below this
+	shrankAt time.Time // zero if no end has had to wait since one last fitted
 }
 
-// admits reports whether an end that adds some bytes may pass now. behind says that others wait before it.
-func (o *outbox) admits(b fsm.Backlog, bytes, nodes int, behind bool) bool {
+// standing is the position of a request in an outbox's queue.
+type standing int
+
+const (
+	first   standing = iota // nobody waits before it
+	behind                  // others wait before it
+	overdue                 // its wait is over, so it passes now or is refused
+)
+
+// admits reports whether an end that adds some bytes may pass now. The last eighth of the outbox is for the ends that
+// cannot wait. An overdue end may use half of that, or the space that deliveries have freed since the waiting began. So
+// a batch never takes the whole reserve, and an outbox that was fuller already still admits ends while it drains.
+func (o *outbox) admits(b fsm.Backlog, bytes, nodes int, at standing) bool {
 	// Every other node may let as much pass at the same time. A huge state only needs half of the outbox.
 	coming := nodes*o.pending + min(nodes*bytes, b.Capacity/2)
 	free := b.Capacity - b.Waiting - coming
 	switch {
-	case b.OfTenant < b.Waiting/4 && free >= b.Capacity/16:
+	case b.OfTenant < b.Waiting/4 && free >= b.Capacity/32:
 		return true // another tenant has caused the backlog
-	case behind:
+	case at == overdue && free >= b.Capacity/16:
+		return true
+	case at == overdue && free >= b.Capacity/64 && b.Waiting+coming <= o.began:
+		return true
+	case at == behind:
 		return false
-	case free >= b.Capacity/8: // that is left for the ends that cannot wait
+	case free >= b.Capacity/8:
 	case b.FinalStates+coming <= b.Capacity/4: // users can fill the rest at will, and then lose their own notices
 	default:
 		return o.isStuck(b)
 	}
-	o.lowestAt = time.Time{}
+	o.began, o.shrankAt = 0, time.Time{}
 	return true
 }
 
 func (o *outbox) isStuck(b fsm.Backlog) bool {
-	if o.lowestAt.IsZero() || b.Waiting < o.lowest && !b.Failing { // drops shorten it too
-		o.lowest, o.lowestAt = b.Waiting, time.Now()
+	if o.shrankAt.IsZero() {
+		o.began = b.Waiting
 	}
-	if b.Failing {
-		return time.Since(o.lowestAt) >= failingFor
+	if o.shrankAt.IsZero() || b.Waiting < o.level && !b.Failing { // drops shorten it too
+		o.level, o.shrankAt = b.Waiting, time.Now()
 	}
-	return time.Since(o.lowestAt) >= silentFor
+	since := time.Since(o.shrankAt)
+	if since >= silentFor || b.Failing && since >= failingFor {
+		return true
+	}
+	o.level = max(o.level, b.Waiting) // ends over sockets or on other nodes must not hide the receiver's progress
+	return false
 }

@@ -16,9 +16,11 @@ import (
 )
 
 const (
-	// longestWait is well below the timeouts of clients and proxies.
-	longestWait = 2 * time.Second
-	checkEvery  = 5 * time.Millisecond
+	// keyedWait is well below the timeouts of our clients, which send an idempotency key and repeat a refused request.
+	keyedWait = 2 * time.Second
+	// plainWait is for other callers, such as scripts, which may never repeat. It outlasts the slowest delivery.
+	plainWait  = keyedWait + silentFor
+	checkEvery = 5 * time.Millisecond
 )
 
 // ErrCrowded means that a request has waited in vain.
@@ -32,39 +34,66 @@ type Pacer struct {
 
 // request is a command that ends a session, with the source of the node's state.
 type request struct {
-	view func() *fsm.View
 	*fsm.Command
+	view      func() *fsm.View
+	isOverdue bool
 }
 
-// Await waits until a command may end its session. Unless it fails, the caller must call done once the command is
-// applied or has failed.
-func (p *Pacer) Await(ctx context.Context, view func() *fsm.View, c *fsm.Command) (done func(), err error) {
-	end := request{view, c}
-	ctx, cancel := context.WithTimeoutCause(ctx, longestWait, ErrCrowded)
+// Try is Await without a wait. It returns nil if the command would have to wait.
+func (p *Pacer) Try(view func() *fsm.View, c *fsm.Command) (done func()) {
+	done, _ = p.tryPass(request{view: view, Command: c}, nil)
+	return done
+}
+
+// Await waits until a command may end its session. The wait is over early once closing is closed. Unless it fails, the
+// caller must call done once the command is applied or has failed.
+func (p *Pacer) Await(
+	ctx context.Context, closing <-chan struct{}, view func() *fsm.View, c *fsm.Command,
+) (done func(), err error) {
+	end, limit := request{view: view, Command: c}, plainWait
+	if c.Idem != "" {
+		limit = keyedWait
+	}
+	wait, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	done, crowded := p.tryPass(end, nil)
-	for crowded != nil && ctx.Err() == nil {
-		done, crowded = p.queueAt(ctx, crowded, end)
+	for inTime := true; crowded != nil && inTime; {
+		done, crowded, inTime = p.queueAt(wait, closing, crowded, end)
 	}
-	if crowded != nil {
+	if crowded == nil {
+		return done, nil
+	}
+	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
+	}
+	end.isOverdue = true
+	if done, crowded = p.tryPass(end, nil); crowded != nil {
+		return nil, ErrCrowded
 	}
 	return done, nil
 }
 
-// queueAt is tryPass, once an outbox no longer stands in the way or ctx has ended. Requests are served in order.
-func (p *Pacer) queueAt(ctx context.Context, o *outbox, end request) (done func(), crowded *outbox) {
+// queueAt is tryPass, once an outbox no longer stands in the way or the wait is over. Requests are served in order.
+func (p *Pacer) queueAt(
+	wait context.Context, closing <-chan struct{}, o *outbox, end request,
+) (done func(), crowded *outbox, inTime bool) {
 	select {
 	case o.turn <- struct{}{}:
 		defer func() { <-o.turn }()
-	case <-ctx.Done():
-		return nil, o
+	case <-wait.Done():
+		return nil, o, false
 	}
 	for {
-		if done, crowded = p.tryPass(end, o); crowded != o || ctx.Err() != nil {
-			return done, crowded
+		if done, crowded = p.tryPass(end, o); crowded != o {
+			return done, crowded, true
 		}
-		time.Sleep(checkEvery)
+		select {
+		case <-time.After(checkEvery):
+		case <-wait.Done():
+			return nil, o, false
+		case <-closing: // those behind it follow one by one
+			return nil, o, false
+		}
 	}
 }
 
@@ -83,7 +112,13 @@ func (p *Pacer) tryPass(end request, hasTurn *outbox) (done func(), crowded *out
 	var all []*outbox
 	for _, b := range backlogs {
 		o := p.outboxOf(v, b.Webhook)
-		if !o.admits(b, bytes, nodes, o != hasTurn && len(o.turn) > 0) {
+		at := first
+		if end.isOverdue {
+			at = overdue
+		} else if o != hasTurn && len(o.turn) > 0 {
+			at = behind
+		}
+		if !o.admits(b, bytes, nodes, at) {
 			return nil, o
 		}
 		all = append(all, o)
