@@ -45,7 +45,7 @@ type fenced struct {
 // The lock ends when this peer leaves the room, so its lease is the peer's grace, or the TTL if that is shorter. It is
 // renewed until Unlock, and survives a lost connection within the lease, unless ReleaseOnDetach is given.
 //
-// If the wait ends while the lock may have been granted, the Room releases it in the background.
+// If the call fails while the lock may have been granted, the Room releases it in the background.
 func (r *Room) Lock(ctx context.Context, key string, opts ...LockOption) (*Lock, error) {
 	return r.lock(ctx, key, noLimit, opts)
 }
@@ -172,8 +172,8 @@ func (r *Room) grant(ctx context.Context, name lockName, o lockOptions, until ti
 	}
 }
 
-// acquire sends an acquire and waits for its answer. If ctx ends first, it is undone in the
-// background.
+// acquire sends an acquire and waits for its answer. If ctx ends first, or the outcome stays unknown, it is undone in
+// the background.
 func (r *Room) acquire(ctx context.Context, req *request, name lockName) (fence uint64, err error) {
 	var ok wire.Grant
 	err = r.ask(ctx, req, &ok)
@@ -185,7 +185,38 @@ func (r *Room) acquire(ctx context.Context, req *request, name lockName) (fence 
 		})
 		return 0, &undoing{err}
 	}
+	if interrupted == nil && hidesGrant(err) {
+		r.background(func() {
+			r.releaseStray(name)
+			r.giveTurn(name)
+		})
+		return 0, &undoing{err}
+	}
 	return ok.Fence, err
+}
+
+// hidesGrant reports whether an acquire with this error may have been granted, as when its response is forgotten.
+func hidesGrant(err error) bool {
+	e, ok := errors.AsType[*wire.Error](err)
+	return ok && (e.Code == wire.UnknownOutcome || e.Code == wire.Internal)
+}
+
+// releaseStray releases this peer's grant of a lock, if it has one. The caller has the lock's turn.
+func (r *Room) releaseStray(name lockName) {
+	var page LocksPage
+	if r.query(r.ctx, "locks", map[string]string{"do": "locks", "store": name.store, "key": name.key}, &page) != nil {
+		return // the Room has ended, or the peer has no grant: it may always read its own
+	}
+	r.mu.Lock()
+	self := r.peer
+	r.mu.Unlock()
+	for _, l := range page.Locks {
+		for _, h := range l.Holders {
+			if h.Owner == self {
+				_ = r.do(r.ctx, "release", fenced{"release", name.store, name.key, h.Fence}, nil)
+			}
+		}
+	}
 }
 
 // undo ends an acquire for which nobody waits any more: it cancels the wait, and releases the lock
@@ -212,6 +243,8 @@ func (r *Room) undo(req *request, name lockName) {
 	var ok wire.Grant
 	if req.err == nil && json.Unmarshal(req.ok, &ok) == nil {
 		_ = r.do(r.ctx, "release", fenced{"release", name.store, name.key, ok.Fence}, nil)
+	} else if hidesGrant(req.err) {
+		r.releaseStray(name)
 	}
 }
 

@@ -102,7 +102,8 @@ final class Locks {
     } on ConclaveException {
       waiter.abandon();
       // The grant may still arrive. The turn lasts until it has been released.
-      unawaited(grant.then<void>((fence) => _release(at, fence), onError: (Object _) {}).whenComplete(endTurn));
+      final released = grant.then<void>((fence) => _release(at, fence), onError: (Object _) => _releaseStray(at));
+      unawaited(released.whenComplete(endTurn));
       rethrow;
     } finally {
       waiter.stopTimers();
@@ -170,6 +171,11 @@ final class Locks {
   Future<bool> _release(Place at, int fence) => _core.writer
       .add(Write.alone(_request('release', at, fence)), null)
       .then((_) => true, onError: (Object e) => e is! ConclaveException || e.code != 'not_holder');
+
+  /// Releases the grant that a failed acquire may have left, as when the servers have forgotten its response.
+  Future<void> _releaseStray(Place at) async {
+    if (_core.replica.fenceOf(at, _core.connection.peer) case final fence?) await _release(at, fence);
+  }
 }
 
 const _locked = ConclaveException('locked', 'another caller holds the lock');

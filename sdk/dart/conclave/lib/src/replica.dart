@@ -29,7 +29,9 @@ final class _Older {
 final class _State {
   final stores = <String, Map<String, ConclaveEntry>>{};
   final peers = <String, ConclavePeer>{};
-  final grants = <(Place, int)>{};
+
+  /// The owner of each grant, by lock and fence.
+  final grants = <(Place, int), Object?>{};
 
   /// The kept messages of each topic by id, oldest first.
   final kept = <String, Map<String, ConclaveKeptMessage>>{};
@@ -110,9 +112,13 @@ final class Replica {
 
   ConclaveEntry? entry(Place at) => _state.stores[at.store]?[at.key];
 
-  bool isLocked(Place at) => _state.grants.any((grant) => grant.$1 == at);
+  bool isLocked(Place at) => _state.grants.keys.any((grant) => grant.$1 == at);
 
-  bool hasGrant(Place at, int fence) => _state.grants.contains((at, fence));
+  bool hasGrant(Place at, int fence) => _state.grants.containsKey((at, fence));
+
+  /// Returns the fence with which a peer holds a lock.
+  int? fenceOf(Place at, String? peer) =>
+      _state.grants.entries.where((grant) => grant.key.$1 == at && grant.value == peer).firstOrNull?.key.$2;
 
   /// Discards an incomplete snapshot. The old state stays readable until the next snapshot is complete.
   void reset() {
@@ -164,7 +170,9 @@ final class Replica {
     _objects(page['peers']).forEach(next.putPeer);
     _objects(page['messages']).forEach(next.keep);
     for (final lock in _objects(page['locks'])) {
-      next.grants.addAll(_objects(lock['holders']).map((holder) => (_place(lock), holder['fence'] as int)));
+      for (final holder in _objects(lock['holders'])) {
+        next.grants[(_place(lock), holder['fence'] as int)] = holder['owner'];
+      }
     }
     return next;
   }
@@ -180,7 +188,7 @@ final class Replica {
         if (store(at.store).isEmpty) _state.stores.remove(at.store);
         changed.add(at);
       case {'type': 'lock', 'state': 'acquired', 'fence': final int fence}:
-        _state.grants.add((_place(event), fence));
+        _state.grants[(_place(event), fence)] = event['owner'];
         changed.add(Topic.locks);
       case {'type': 'lock', 'state': 'released' || 'expired' || 'broken', 'fence': final int fence}:
         _state.grants.remove((_place(event), fence));
