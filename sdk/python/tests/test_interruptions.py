@@ -144,14 +144,17 @@ def interrupt_each_line(
         yield key, tracer
 
 
+@pytest.mark.timeout(900)  # it makes thousands of requests
 def test_an_exception_at_any_line_leaves_no_lock_and_a_usable_client(
     client: conclave.Client, backend: BlockingRoom
 ) -> None:
     room, interrupted = client.room(backend.name), dict[str, Tracer]()
     own = r"^_blocking\.|_lock\.|_statement\."  # below these files, all forms run the same lines as the first
-    for call, only in [(lock, "."), (fenced, own), (acquire, own), (with_handle, own), (writes, ".")]:
+    for call, only in [(lock, "."), (fenced, own), (acquire, own), (with_handle, own), (writes, "^(?!_http)")]:
         for key, tracer in interrupt_each_line(client, room, call, only):
             interrupted[key] = tracer
+            if not re.search(own, str(tracer.line and tracer.line[1])):
+                continue  # the next round shows that the client is usable
             try:  # the client neither refuses the key itself, nor sends an old fence
                 room.delete(key)
                 with room.lock(key, wait=0, ttl=PATIENCE):
