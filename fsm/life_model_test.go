@@ -90,7 +90,8 @@ func (l *lives) send(cmd Command, want Code, changed bool) Result {
 	return r
 }
 
-// observe lets a few observers write. Each new one may cause a sweep, which drops the records of others.
+// observe lets a few observers write. Each new one may cause a sweep, which drops the records of others. Then
+// the writes of swept clients are repeated, some of which have a new record by now.
 func (l *lives) observe(t *rapid.T) {
 	if !l.live() {
 		return
@@ -99,6 +100,11 @@ func (l *lives) observe(t *rapid.T) {
 		cmd := single(modelRoom, Caller{}, putOp("0", "1"))
 		cmd.Client = fmt.Sprint("observer", n)
 		l.send(cmd, "", true)
+	}
+	for _, p := range l.past[max(0, len(l.past)-12):] {
+		if p.swept && p.result.Session == l.life.session && p.cmd.Kind == CommandTxn {
+			l.repeat(t, p)
+		}
 	}
 }
 
@@ -118,6 +124,10 @@ func (l *lives) again(t *rapid.T) {
 		return
 	}
 	p := rapid.SampledFrom(l.past[max(0, len(l.past)-8):]).Draw(t, "again")
+	l.repeat(t, p)
+}
+
+func (l *lives) repeat(t *rapid.T, p past) {
 	if p.cmd.Session == "" && p.result.Session != l.life.session {
 		return // it would mean the session that is live now
 	}
@@ -402,7 +412,8 @@ func TestState_LifeModel_NoRace(t *testing.T) {
 		"command 1 ", "command 2 ", "command 2 no_session", "command 3 ", "command 3 limit_exceeded", "command 4 ",
 		"command 4 forbidden", "command 4 not_found", "command 4 session_ended", "command 5 ", "command 6 ", "command 6 not_found",
 		"command 7 ", "command 7 limit_exceeded", "command 7 session_ended", "command 8 ", "command 8 no_session", "repeat",
-		"repeat after a sweep", "repeat in another session", "linger", "idle", "peer's end, attached true", "peer's end, attached false",
+		"repeat after a sweep", "repeat in another session", "linger", "idle",
+		"peer's end, attached true", "peer's end, attached false",
 	} {
 		if seen[what] == 0 && !t.Failed() && !testing.Short() {
 			t.Errorf("%q did not occur", what)
