@@ -65,7 +65,8 @@ var allowed = map[string][]string{
 	"conclave/client":            {"conclave/client/wire", "conclave/fsm/jsontext", "conclave/internal/errno", "conclave/internal/dialer"},
 	"conclave/api/webhook":       {"conclave/fsm"},
 	// The parts of api. Only service may verify a token, so that no handler can trust one that was refused.
-	"conclave/api":                   partsOfAPI("rooms", "admin", "socket", "web", "watch", "service", "limit", "metrics", "protocol"),
+	"conclave/api":                   partsOfAPI("rooms", "admin", "socket", "web", "watch", "handover", "service", "limit", "metrics", "protocol"),
+	"conclave/api/internal/handover": {},
 	"conclave/api/internal/rooms":    append(partsOfAPI("web", "watch", "service", "recent", "limit", "metrics", "protocol"), "conclave/sdk/built"),
 	"conclave/api/internal/socket":   partsOfAPI("web", "watch", "tally", "series", "service", "inflight", "limit", "metrics", "protocol"),
 	"conclave/api/internal/series":   partsOfAPI("service", "limit", "metrics", "protocol"),

@@ -10,6 +10,7 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/cluster"
+	"conclave/fsm"
 )
 
 // The hub calls the methods in this file, which make a Socket a watch.Watcher. None of them blocks.
@@ -50,6 +51,25 @@ func (k *Socket) Offer(b *cluster.Burst, m *metrics.Set) {
 
 // Drain tells the client to move to another node.
 func (k *Socket) Drain() { k.closeWith(wire.CloseDraining, "this node is draining") }
+
+// SendAway is Drain, and implements handover.Client. The peer has arrived when it has a newer connection or has left.
+func (k *Socket) SendAway() (arrived func() bool) {
+	k.Drain()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.joined || k.caller.Kind != fsm.CallerPeer {
+		return nil
+	}
+	node, room, id, gen := k.handler.node, k.room, k.caller.Peer, k.caller.Gen
+	return func() bool {
+		session := node.View().Session(room)
+		if session == nil {
+			return true
+		}
+		p := session.Peer(id)
+		return p == nil || p.Attached && p.Gen > gen
+	}
+}
 
 // Kill closes the TCP connection. It does so on a goroutine of its own, since a TLS connection may block
 // while it sends its close alert.

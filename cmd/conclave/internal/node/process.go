@@ -244,42 +244,6 @@ func excludedError(o *serveOptions, why error) error {
 	return cli.Usagef("--id %s: %w", o.id, why)
 }
 
-// leaveService lets a load balancer notice that this node leaves, before it closes anything. The node still serves, and
-// hands leadership over at once, so that writes do not wait for that at the end. Without --drain-delay, it only spreads
-// the closes of many sockets, and returns how much of --stop-timeout it has used for that.
-func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logger *slog.Logger) (used time.Duration) {
-	over, drain := o.drainDelay, front.Drain
-	if over == 0 {
-		used = spreadFor(front.Sockets(), o.stopTimeout)
-		over, drain = used, front.SendSocketsAway
-	}
-	if over == 0 {
-		return 0
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), over)
-	defer cancel()
-	defer InBackground(func(context.Context) {
-		if node.OwnStatus().Leader != node.ID() {
-			return
-		}
-		if err := node.Transfer(ctx, ""); err != nil {
-			logger.Info("leadership stays here until the end", "reason", err) // there may be no other voter
-		}
-	})()
-	drain(over)
-	return used
-}
-
-// spreadFor returns the time over which a node without --drain-delay closes its sockets. In a rolling restart, the last
-// node has nearly all of them, and their clients would otherwise reconnect to the other nodes in one burst.
-func spreadFor(sockets int, stopTimeout time.Duration) time.Duration {
-	const fewSockets, perSocket, longest = 1000, 2 * time.Millisecond, 5 * time.Second
-	if sockets <= fewSockets {
-		return 0
-	}
-	return min(time.Duration(sockets)*perSocket, longest, stopTimeout/3)
-}
-
 // removedGrace is how long a removed node waits for its clients to disconnect.
 const removedGrace = time.Second
 

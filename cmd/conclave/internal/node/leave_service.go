@@ -1,0 +1,110 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"conclave/api"
+	"conclave/cluster"
+)
+
+// fewSockets is how many sockets may close at once. A proxy with one core needs a second for their handshakes.
+const fewSockets = 100
+
+// leaveService moves the sockets to other nodes before anything closes, and returns how much of --stop-timeout it has
+// used. In the first half of --drain-delay it only fails /readyz, so that a load balancer notices. The node serves
+// throughout, and transfers leadership at once, so that writes do not wait for that at the end.
+func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logger *slog.Logger) (used time.Duration) {
+	if o.drainDelay == 0 && front.Sockets() <= fewSockets {
+		return 0
+	}
+	delayEnds := time.Now().Add(o.drainDelay)
+	front.BeginDrain()
+	others := &otherNodes{node: node, interval: o.timeout}
+	others.check(context.Background()) // before the transfer, during which there is no leader
+	defer InBackground(others.watch)()
+	defer InBackground(func(ctx context.Context) { transferLeadership(ctx, node, logger) })()
+	time.Sleep(time.Until(delayEnds) - o.drainDelay/2)
+
+	sockets, began := front.Sockets(), time.Now()
+	evenly := o.drainDelay / 2
+	if o.drainDelay == 0 {
+		evenly = spreadFor(sockets, o.stopTimeout)
+	}
+	if sockets <= fewSockets {
+		front.SendSocketsAway(min(evenly, time.Until(delayEnds)))
+	} else {
+		rushed := front.HandOver(time.Until(delayEnds)+o.stopTimeout*2/3, others.areGone.Load, evenly)
+		logger.Info("sent the sockets to other nodes", "sockets", sockets, "took", time.Since(began).Round(time.Millisecond))
+		if rushed > 0 {
+			logger.Warn("time ran short, so sockets were closed faster than the other nodes took them: "+
+				"raise --stop-timeout and the supervisor's timeout", "sockets", rushed, "stop_timeout", o.stopTimeout)
+		}
+	}
+	time.Sleep(time.Until(delayEnds))
+	return time.Since(delayEnds)
+}
+
+// spreadFor returns the time over which a node without --drain-delay closes its sockets if no other node can take them.
+func spreadFor(sockets int, stopTimeout time.Duration) time.Duration {
+	const atOnce, perSocket, longest = 1000, 2 * time.Millisecond, 5 * time.Second
+	if sockets <= atOnce {
+		return 0
+	}
+	return min(time.Duration(sockets)*perSocket, longest, stopTimeout/3)
+}
+
+func transferLeadership(ctx context.Context, node *cluster.Node, logger *slog.Logger) {
+	if node.OwnStatus().Leader != node.ID() {
+		return
+	}
+	if err := node.Transfer(ctx, ""); err != nil {
+		logger.Info("leadership stays here until the end", "reason", err) // there may be no other voter
+	}
+}
+
+// otherNodes finds out whether any other node can take the clients of this one.
+type otherNodes struct {
+	node     *cluster.Node
+	interval time.Duration
+
+	areGone  atomic.Bool
+	checks   int // how many have had a verdict
+	failures int // how many of them, in a row, have found no node
+}
+
+func (o *otherNodes) watch(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(o.interval):
+			o.check(ctx)
+		}
+	}
+}
+
+func (o *otherNodes) check(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, o.interval)
+	defer cancel()
+	status := o.node.Status(ctx)
+	o.note(&status)
+}
+
+// note records a verdict. Once a node has been found, it takes three verdicts in a row to give up, because an election
+// or a late report would otherwise send a crowd to nodes that are already busy.
+func (o *otherNodes) note(s *cluster.Status) {
+	if s.Leader != "" && s.FailureTolerance == nil {
+		return // the leader has not responded in time, so the members' health is unknown
+	}
+	stays := func(m cluster.Member) bool { return m.ID != s.ID && m.Healthy && !m.Stopping }
+	o.checks++
+	o.failures++
+	if s.Leader != "" && slices.ContainsFunc(s.Members, stays) {
+		o.failures = 0
+	}
+	o.areGone.Store(o.failures >= min(3, o.checks))
+}
