@@ -86,7 +86,8 @@ func TestChart_renders_its_options(t *testing.T) {
 		{"httpRoute.enabled=true,httpRoute.parentRefs[0].name=envoy", `TLS_MIN, value: "1.2"`, "envFrom"},
 		{"networkPolicy.clients=null", "[{port: 7500}]", "[{port: 7400}]"},
 		{"service.type=NodePort", "[{port: 7400}]", "conclave-client"},
-		{"podDisruptionBudget.enabled=false,stopWaitSeconds=3600", "GracePeriodSeconds: 3660", "maxUnavailable"},
+		{"podDisruptionBudget.enabled=false,stopWaitSeconds=3600", "GracePeriodSeconds: 3735", "maxUnavailable"},
+		{"stopTimeoutSeconds=300", "GracePeriodSeconds: 1245", "value: 90s"},
 	} {
 		out := run(t, template+"--set "+test.values)
 		if !strings.Contains(out, test.has) || strings.Contains(out, test.lacks) {

@@ -10,7 +10,7 @@ x-node: &node
   healthcheck:
     test: [CMD, /conclave, health]
     start_period: 30s
-  stop_grace_period: 30s
+  stop_grace_period: 2m # longer than CONCLAVE_STOP_TIMEOUT
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
@@ -30,6 +30,7 @@ x-env: &env
   CONCLAVE_POLICY: /access/policy.yaml
   CONCLAVE_TLS: "off"
   CONCLAVE_PEER_TLS: "off"
+  CONCLAVE_STOP_TIMEOUT: 90s
   CONCLAVE_RESTORE: # from the shell, if it is set there
 
 services:

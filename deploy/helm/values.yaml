@@ -58,6 +58,8 @@ idleTimeoutSeconds: 120
 stopWaitSeconds: 900
 # How long it then keeps serving, so that the service and load balancers notice that it is leaving.
 drainDelaySeconds: 15
+# How long it may take after that to stop. It hands its clients over to the other pods within two thirds of this time.
+stopTimeoutSeconds: 90
 # How long a new pod must be ready before an update replaces the next one.
 minReadySeconds: 10
 

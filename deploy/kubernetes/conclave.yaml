@@ -104,8 +104,8 @@ spec:
       labels:
         app.kubernetes.io/name: conclave
     spec:
-      # Longer than CONCLAVE_STOP_WAIT, CONCLAVE_DRAIN_DELAY and CONCLAVE_STOP_TIMEOUT (15s) together.
-      terminationGracePeriodSeconds: 960
+      # Longer than CONCLAVE_STOP_WAIT, CONCLAVE_DRAIN_DELAY and CONCLAVE_STOP_TIMEOUT together.
+      terminationGracePeriodSeconds: 1035
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -154,6 +154,8 @@ spec:
             - {name: CONCLAVE_STOP_WAIT, value: 900s}
             # The time in which the service and load balancers notice that the pod is leaving.
             - {name: CONCLAVE_DRAIN_DELAY, value: 15s}
+            # The time in which the pod hands its clients over to the others.
+            - {name: CONCLAVE_STOP_TIMEOUT, value: 90s}
             - {name: CONCLAVE_BACKUP_DIR, value: /data/backups}
             - {name: CONCLAVE_BACKUP_EVERY, value: 1h}
             - {name: CONCLAVE_BACKUP_KEEP, value: "24"}

@@ -25,8 +25,9 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      # Longer than CONCLAVE_STOP_WAIT, CONCLAVE_DRAIN_DELAY and CONCLAVE_STOP_TIMEOUT (15s) together.
-      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds .Values.drainDelaySeconds 45 }}
+      # Longer than CONCLAVE_STOP_WAIT, CONCLAVE_DRAIN_DELAY and CONCLAVE_STOP_TIMEOUT together.
+      {{- $stopTimeout := .Values.stopTimeoutSeconds | default 90 | int }}
+      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds .Values.drainDelaySeconds $stopTimeout 30 }}
       enableServiceLinks: false
       automountServiceAccountToken: false
       {{- with include "conclave.serviceAccount" . }}
@@ -104,6 +105,8 @@ spec:
             - {name: CONCLAVE_STOP_WAIT, value: {{ int .Values.stopWaitSeconds }}s}
             # The time in which the service and load balancers notice that the pod is leaving.
             - {name: CONCLAVE_DRAIN_DELAY, value: {{ int .Values.drainDelaySeconds }}s}
+            # The time in which the pod hands its clients over to the others.
+            - {name: CONCLAVE_STOP_TIMEOUT, value: {{ $stopTimeout }}s}
             {{- if include "conclave.backups" . }}
             {{- with .Values.backups.url }}
             - {name: CONCLAVE_BACKUP_DIR, value: {{ quote . }}}

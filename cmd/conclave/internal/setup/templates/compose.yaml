@@ -16,7 +16,7 @@ services:
     healthcheck:
       test: [CMD, /conclave, health, --server, "https://localhost", --ca, ca.crt]
       start_period: 30s
-    stop_grace_period: 30s
+    stop_grace_period: 2m # longer than stop-timeout in conclave.yaml
     read_only: true
     tmpfs: [/tmp]
     cap_drop: [ALL]

@@ -2,6 +2,8 @@
 # Restart the node after a change.
 id: ${id}
 data: ${state}/data
+# A stopping node needs up to a minute to hand its clients over. Its supervisor must wait longer than this.
+stop-timeout: 90s
 
 # Clients connect over HTTPS. The node obtains and renews its certificate itself.
 http: 0.0.0.0:443
