@@ -131,6 +131,10 @@ func (r *Room) submit(req *request) error {
 		r.conn.sendRequest(req.id, req.frame)
 		req.sent = true
 	}
+	if r.requested != nil {
+		close(r.requested)
+		r.requested = nil
+	}
 	return nil
 }
 

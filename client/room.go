@@ -77,6 +77,8 @@ type Room struct {
 	pending map[uint64]*request // unanswered, by id
 	floors  floors
 
+	requested chan struct{} // the next request closes it, unless it is nil; see letHoldersGoFirst
+
 	unavailableUpTo uint64 // the last id that was sent before the server was unavailable; 0 after a success
 
 	// Who this room is, as the last hello said.

@@ -25,6 +25,7 @@ func (r *Room) connect() {
 		if lasted, err = r.serve(&to, n); lasted > backoffCap {
 			n = 0
 		}
+		wasAttached := r.State() == Attached
 		if r.mayRejoinLater(err) {
 			r.log.Warn("the servers refuse to let this client join again; it keeps trying", "err", err)
 		} else if isFinal(err) && !r.goesOn(err) {
@@ -36,7 +37,7 @@ func (r *Room) connect() {
 		r.log.Info("connection lost", "server", r.c.bases[to.server%len(r.c.bases)].url, "err", err)
 		r.setStatus(Status{State: Backoff, Err: err})
 		if to.next == nil {
-			_ = sleep(r.ctx, retryAfter(err)+backoff(n))
+			r.awaitNextAttempt(&to, n, wasAttached, err)
 		}
 		n++
 	}

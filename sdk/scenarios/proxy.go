@@ -46,12 +46,14 @@ type proxy struct {
 	stopped bool
 	peer    string // from the last response to a hello
 	audit   audit
+	pace    pace
 }
 
 const nobody, whoeverIsNext = -1, -2
 
 func startProxy(nodes []string, roomID string, j *journal, roundTrip time.Duration) (*proxy, error) {
 	p := &proxy{journal: j, roomID: roomID, faults: map[string][]fault{}, silent: nobody, ended: make(chan struct{})}
+	p.pace.roundTrip, p.pace.nodes = roundTrip, len(nodes)
 	for i, node := range nodes {
 		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 		if err != nil {
@@ -86,10 +88,12 @@ func (p *proxy) handler(node int, address string) http.HandlerFunc {
 			silent = true
 			p.toHang--
 		}
-		p.mu.Unlock()
 		if upgrade || down || open > 0 {
-			p.note("attempt", map[string]any{"node": node, "open": open})
+			attempt := map[string]any{"node": node, "open": open}
+			p.pace.describe(attempt, node)
+			p.note("attempt", attempt)
 		}
+		p.mu.Unlock()
 		switch {
 		case silent:
 			p.hang(r, node)
@@ -228,6 +232,9 @@ func (p *proxy) apply(c command) error {
 		if p.silent = whoeverIsNext; len(p.sockets) > 0 {
 			p.silent = p.sockets[len(p.sockets)-1].nodeIndex
 		}
+	}
+	if len(p.sockets) > 0 && (c.Close != 0 || c.Do == "cut" || c.Do == "down") {
+		p.pace.broke(p.sockets[len(p.sockets)-1].nodeIndex)
 	}
 	for _, s := range p.sockets {
 		action(s)

@@ -69,9 +69,10 @@ type step struct {
 	Within int             `json:"within_ms"`
 	Only   []string
 	Except []string
+	Steps  []step // of the step "retry"
 }
 
-var commonFields = []string{"as", "expect", "until", "times", "every_ms", "within_ms", "only", "except"}
+var commonFields = []string{"as", "expect", "until", "times", "every_ms", "within_ms", "only", "except", "steps"}
 
 func (s *step) UnmarshalJSON(data []byte) error {
 	type fields step // without this method

@@ -43,6 +43,8 @@ func (r *run) step(ctx context.Context, s *step, language string) error {
 		return r.result(ctx, s)
 	case "count":
 		return r.count(s)
+	case "retry":
+		return r.retry(ctx, s, language)
 	case "compare":
 		return r.compare(ctx, s)
 	case "server":
@@ -59,6 +61,27 @@ func (r *run) step(ctx context.Context, s *step, language string) error {
 		return nil
 	}
 	return fmt.Errorf("there is no step %q", s.verb)
+}
+
+// retry repeats a group of steps until all of them pass. That suits a check of a short pause, which a slow machine can
+// only lengthen.
+func (r *run) retry(ctx context.Context, s *step, language string) error {
+	for {
+		var err error
+		for i := 0; err == nil && i < len(s.Steps); i++ {
+			if err = r.step(ctx, &s.Steps[i], language); err != nil {
+				err = fmt.Errorf("%s: %w", s.Steps[i].text, err)
+			}
+		}
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(time.Duration(s.args.number("ms")) * time.Millisecond):
+		}
+	}
 }
 
 // addressed returns the clients with this name to which the step applies.

@@ -49,6 +49,10 @@ export interface Handler {
   userChanged(e: ConclaveError): void
   /** The revision up to which the room has received everything; `undefined` asks for a snapshot. */
   rev(): number | undefined
+  /** Reports whether the peer has a lock or a claim whose lease has not run out. */
+  holds(): boolean
+  /** Reports whether a write waits for the connection. */
+  hasWrites(): boolean
   /** An error that nobody waits for. */
   report(e: ConclaveError): void
 }
@@ -84,6 +88,9 @@ export class Connection {
   /** The server of the present attempt. It counts on through the list. */
   private server: number
   private failures = 0
+  /** How long the first attempt after a crash is delayed, so that the holders of locks and claims go first (C14). */
+  private delay = 0
+  private isDelayed = false
   /** Counts the frames that could not be read since the stream has last made progress. */
   private unreadable = 0
   /** The attempts since a socket has last opened. */
@@ -133,7 +140,14 @@ export class Connection {
   request<V extends Verb>(body: { do: V } & RequestOf, options: RequestOptions = {}): Promise<ResultOf<V>> {
     if (this.status === 'closed' || (options.once && this.status !== 'connected'))
       return Promise.reject(this.lastError ?? roomLeft)
+    this.endDelay()
     return this.requests.add(body, options) as Promise<ResultOf<V>>
+  }
+
+  /** Stops letting the holders go first, because a request waits. */
+  endDelay() {
+    if (this.isDelayed) this.after(0, () => this.reconnect())
+    this.isDelayed = false
   }
 
   /** Sends something that is lost if there is no connection. */
@@ -299,6 +313,7 @@ export class Connection {
     this.resume = ok.session ? { session: ok.session, ...asPeer } : undefined // an observer's room may have no session
     this.liveness.connected(ok.ping_ms ?? 20_000)
     this.failures = 0
+    this.delay = Math.min(300, (ok.grace_ms ?? 0) / 50)
     this.lastError = undefined
     this.status = 'connected'
     this.requests.resend(ok.features) // before the room can add requests, which would be sent twice
@@ -342,7 +357,8 @@ export class Connection {
     if (!error) return this.reconnect()
     // A user who is back in the call may be here before LiveKit's webhook says so. Seven attempts take about 10 s.
     const mayBeBack = e.details.action === 'call' && !resume && this.failures < 7
-    return error.retry === 'never' && !mayBeBack ? this.close(error) : this.retry(error)
+    if (error.retry === 'never' && !mayBeBack) return this.close(error)
+    return this.retry(error, Number(e.details.retry_after_ms ?? 0))
   }
 
   /** The browser says that the network is gone. The socket would stay silent for a long time. */
@@ -363,17 +379,28 @@ export class Connection {
         new ConclaveError(closeCodes[code] ?? 'unavailable', reason || `the server closed the connection with ${code}`),
       )
     }
+    if (code === 4002 && this.status === 'connected') {
+      // The node paces its clients itself. If they all took the next server, that one would get every socket.
+      this.delay = 0
+      this.server += Math.floor(Math.random() * (this.options.servers.length - 1))
+    }
     this.retry(unavailable(reason || 'the servers could not be reached'))
   }
 
   private retry(e: ConclaveError, atLeast = 0) {
     this.drop()
     if (this.status === 'closed') return
-    // The first attempt comes at once. After the loss of a node, all of its clients come: they spread over time.
+    // After the loss of a node, all of its clients come. The jitter spreads them, and holders go first.
+    const { handler } = this
+    const delay = this.status === 'connected' && this.delay
     const pause = this.failures++
-      ? Math.min(3_300, 50 * 2 ** this.failures) * (0.5 + Math.random())
+      ? Math.min(handler.holds() ? 260 : 3_300, 50 * 2 ** this.failures) * (0.5 + Math.random())
       : Math.random() * 50
-    this.after(Math.max(pause, atLeast), () => void this.connect())
+    this.after(Math.max(pause, atLeast), () => {
+      if (!delay || handler.holds() || handler.hasWrites() || this.requests.open.size) return void this.connect()
+      this.isDelayed = true
+      this.after(delay, () => this.reconnect())
+    })
     this.tell(e)
   }
 
@@ -389,6 +416,7 @@ export class Connection {
   private drop(code = givenUp) {
     const { socket } = this
     this.socket = undefined
+    this.isDelayed = false
     this.liveness.disconnected()
     this.endRace?.()
     this.endRace = undefined

@@ -128,6 +128,7 @@ export class Core extends Emitter implements Base, Handler {
         }
       },
       isReady: () => this.connection?.status === 'connected' && this.complete && !this.holdsWrites,
+      queued: () => this.connection.endDelay(),
       advise: e => advise(e, this.connection.options),
       report: e => this.report(e),
       savingChanged: () =>
@@ -230,6 +231,14 @@ export class Core extends Emitter implements Base, Handler {
     for (const p of touched) this.emit(`entry ${p}`) // its holder may have changed, with the same value
     for (const s of stores) this.emit(`store ${s}`)
     for (const s of rewritten) if (!stores.has(s)) this.emit(`metadata ${s}`)
+  }
+
+  holds() {
+    return this.lease.holds
+  }
+
+  hasWrites() {
+    return this.writer.pending
   }
 
   /** Waits for something that only comes with a connection. */

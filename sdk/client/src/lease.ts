@@ -48,6 +48,11 @@ export class Lease {
     return this.lapsed || (now() >= this.until && !this.excused)
   }
 
+  /** Reports whether the peer holds something that it may still trust. */
+  get holds() {
+    return this.probes.size > 0 && !this.over
+  }
+
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.

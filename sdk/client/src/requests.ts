@@ -47,7 +47,7 @@ export class Requests {
   private lastId = 0
   /** How fast the last transaction has reached the server. */
   private uplink = slowest
-  private readonly open = new Set<Request>()
+  readonly open = new Set<Request>()
   /** The last id that was sent before the server was unavailable. */
   private unavailableUpTo?: number
   private sendsFloors?: boolean

@@ -13,6 +13,8 @@ export interface Link {
   /** Sends a transaction. It is sent again after a reconnect, under the same id. */
   send(body: Obj): Promise<Obj>
   isReady(): boolean
+  /** A write has been queued. */
+  queued?(): void
   /** How long a transaction of several writes should be at most. */
   frameLength?(): number
   /** Adds advice to a timeout. */
@@ -134,6 +136,7 @@ export class Writer {
           this.tryingSince = undefined
         }
         this.unsent.push(call)
+        this.link.queued?.()
         if (!call.isInternal) this.countUnsaved(1)
         if (optimistic) this.show(call)
         if (!call.settled) this.flush()

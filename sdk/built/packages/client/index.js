@@ -153,7 +153,7 @@ async function probe(url, options, signal) {
   } catch (e) {
     const code = e?.cause?.code;
     return {
-      ns: url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code),
+      os: url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code),
       error: unreachable(options, await isDenied())
     };
   }
@@ -164,7 +164,7 @@ async function probe(url, options, signal) {
     ...problem,
     message: problem.detail
   })), {
-    ns: answer.status < 500,
+    os: answer.status < 500,
     error
   };
 }
@@ -176,7 +176,7 @@ async function ask(core, body) {
   advise(error, core.t.options);
   try {
     return await core.t.request(body, {
-      Le: {
+      We: {
         signal: stop.signal,
         error
       }
@@ -188,14 +188,14 @@ async function ask(core, body) {
 
 async function askInOrder(core, body) {
   return checkOptions(body), await core.n.call(() => {}, {}, {
-    pe: !0
+    me: !0
   }), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
   checkOptions(body), await core.n.call(() => {}, {}, {
-    is: () => (response = ask(core, body)).catch(() => {})
+    as: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -206,10 +206,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Bi - (steady - last.zi) : 0;
+  const gap = last ? wall - last.Hi - (steady - last.Gi) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Bi: wall,
-    zi: steady
+    Hi: wall,
+    Gi: steady
   }, steady + slept;
 }
 
@@ -361,17 +361,17 @@ function refuseLate() {
 
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.is || call._r;
+  const staysApart = call => call.as || call.Lr;
   const end = waiting.findIndex((c, i) => i > 0 && (c.R !== first.R || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
-    const {B: tx} = flight;
-    const body = tx.je();
-    calls = flight.y;
-    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Ds + (first?.R?.length ?? 0);
-    const length = 2 * body.then.length > calls.length && packing.Ne || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.Rr);
+    const {z: tx} = flight;
+    const body = tx.Te();
+    calls = flight.g;
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Bs + (first?.R?.length ?? 0);
+    const length = 2 * body.then.length > calls.length && packing.Ve || 1048576;
+    const fits = Math.min(length / JSON.stringify(body).length, tx.qr);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -379,68 +379,68 @@ function pack(waiting, packing) {
 
 function runAll(calls, packing) {
   const flight = {
-    y: [],
-    B: new Transaction(packing.c),
+    g: [],
+    z: new Transaction(packing.c),
     results: [],
-    Ft: []
+    Vt: []
   };
   for (const call of calls) {
-    const {length} = flight.y;
-    const mayBeFinal = packing.Mr && call.et > 0 && (!length || flight.Dt);
-    if (flight.B.size >= 100 || flight.Dt && !mayBeFinal) break;
-    const tx = flight.Dt ? new Transaction(packing.c) : flight.B;
-    const before2 = tx.F.length;
-    const run = call.J ? {} : packing.i(tx, call);
-    const isFinal = mayBeFinal && !tx.je().then.length;
-    if (flight.Dt && !isFinal) break;
-    const mustSplit = tx.jr || tx.si && packing.zs();
-    const mustWait = !isFinal && call.et > (packing.$r ? 0 : 1) && tx.Tr;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ar(), runAll(flight.y, packing);
-    if (packing.tt(tx, call, run), flight.y.push(call), flight.results.push(run.P), 
-    flight.Ft.push(call.J ? [] : [ ...tx.I, ...tx.F.slice(before2) ]), isFinal && (flight.Dt = !0, 
-    flight.B = new Transaction(packing.c)), mustSplit) break;
+    const {length} = flight.g;
+    const mayBeFinal = packing.Wr && call.tt > 0 && (!length || flight.Bt);
+    if (flight.z.size >= 100 || flight.Bt && !mayBeFinal) break;
+    const tx = flight.Bt ? new Transaction(packing.c) : flight.z;
+    const before2 = tx.D.length;
+    const run = call.U ? {} : packing.i(tx, call);
+    const isFinal = mayBeFinal && !tx.Te().then.length;
+    if (flight.Bt && !isFinal) break;
+    const mustSplit = tx.Mr || tx.oi && packing.Hs();
+    const mustWait = !isFinal && call.tt > (packing.Kr ? 0 : 1) && tx.$r;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ir(), runAll(flight.g, packing);
+    if (packing.st(tx, call, run), flight.g.push(call), flight.results.push(run.P), 
+    flight.Vt.push(call.U ? [] : [ ...tx.F, ...tx.D.slice(before2) ]), isFinal && (flight.Bt = !0, 
+    flight.z = new Transaction(packing.c)), mustSplit) break;
   }
   return flight;
 }
 
 function judge(flight, e, pace, contention = 0) {
-  const open = flight.y.filter(c => !c.J);
+  const open = flight.g.filter(c => !c.U);
   const isFinal = isAtomicRefusal(flight, e);
-  return isOutdated(e) && !isFinal ? afterConflict(flight, open, pace, contention) : "safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.N < 3 ? {
+  return isOutdated(e) && !isFinal ? afterConflict(flight, open, pace, contention) : "safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.V < 3 ? {
     M: [],
-    Nt: open,
+    zt: open,
     cause: "retry",
     q: {
       ...pace,
-      N: pace.N + 1
+      V: pace.V + 1
     }
-  } : "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code || flight.y.length < 2 ? {
+  } : "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code || flight.g.length < 2 ? {
     M: [ [ open, e ] ],
-    Nt: [],
+    zt: [],
     q: pace
   } : afterRefusalOfOne(flight, open, e, pace);
 }
 
 function afterConflict(flight, open, pace, contention) {
-  const {y: calls, Ft: uses} = flight;
-  const spent = open.filter(c => c.et > 1 && c.ai <= contention);
-  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Js(c) ]))).size < 2 ? spent : [];
+  const {g: calls, Vt: uses} = flight;
+  const spent = open.filter(c => c.tt > 1 && c.di <= contention);
+  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Gs(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
   return {
     M: bad.length ? [ [ bad, contentionError() ] ] : [],
-    Nt: repeated,
+    zt: repeated,
     cause: "conflict",
-    hi: without(spent, bad),
+    ui: without(spent, bad),
     q: {
-      N: bad.length ? 0 : pace.N + 1,
-      st: blind > 0 ? blind : pace.st
+      V: bad.length ? 0 : pace.V + 1,
+      nt: blind > 0 ? blind : pace.nt
     }
   };
 }
 
-function afterRefusalOfOne(flight, open, e, {N: retries, st: company}) {
-  const {y: calls} = flight;
+function afterRefusalOfOne(flight, open, e, {V: retries, nt: company}) {
+  const {g: calls} = flight;
   const bad = condemned(flight, e);
   const isTooLarge = /^(result|work)_bytes$/.test(e.details.limit);
   const passed = isAtomicRefusal(flight, e) && calls.indexOf(bad[0]);
@@ -448,13 +448,13 @@ function afterRefusalOfOne(flight, open, e, {N: retries, st: company}) {
   const repeated = without(open, bad);
   return {
     M: bad.length ? [ [ bad, e ] ] : [],
-    Nt: repeated,
+    zt: repeated,
     cause: "neighbour",
-    hi: bad.length || isTooLarge ? [] : repeated,
-    qr: repeated.filter(c => c.me && "step" === e.details.reason),
+    ui: bad.length || isTooLarge ? [] : repeated,
+    Fr: repeated.filter(c => c.ye && "step" === e.details.reason),
     q: {
-      N: retries,
-      st: company
+      V: retries,
+      nt: company
     }
   };
 }
@@ -465,29 +465,29 @@ function without(calls, others) {
 }
 
 function condemned(flight, e) {
-  const {y: calls, Ft: uses, ci: operations} = flight;
+  const {g: calls, Vt: uses, fi: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].me && calls[end]?.me && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].ye && calls[end]?.ye && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists|step)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.On);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.ye ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.Pn);
 }
 
-async function loadOlder(core, topic, limit = core.watch.$e.messages) {
-  const older = core.s.le.get(topic);
-  older && await (older.$i ?? (older.$i = loadPage(core, topic, older, limit)));
+async function loadOlder(core, topic, limit = core.watch.Ae.messages) {
+  const older = core.s.de.get(topic);
+  older && await (older.Wi ?? (older.Wi = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Es = /* @__PURE__ */ new Set;
+  const deleted = older.Ms = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -495,13 +495,13 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.$i = older.Es = void 0, e;
+    throw older.Wi = older.Ms = void 0, e;
   });
-  older.$i = older.Es = void 0;
+  older.Wi = older.Ms = void 0;
   const {s: replica} = core;
-  if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.de.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.Z.set(topic, [ ...page, ...replica.Tt(topic) ]), next ? older.before = next : replica.le.delete(topic), 
+  replica.ee.set(topic, [ ...page, ...replica.Rt(topic) ]), next ? older.before = next : replica.de.delete(topic), 
   core.h(`kept ${topic}`);
 }
 
@@ -579,32 +579,32 @@ function watchPage(room, core, self, putBack) {
       self,
       joinedAs,
       user
-    }, !writer.T);
+    }, !writer.E);
   };
   const stop = new AbortController;
   const {signal} = stop;
   return /Gecko\//.test(globalThis.navigator?.userAgent) && addEventListener("beforeunload", () => {
-    writer.rt(!0), setTimeout(() => writer.rt(!1));
+    writer.ot(!0), setTimeout(() => writer.ot(!1));
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    core.on = !1, writer.rt(!0), connection.options.Os && putBack(), save();
+    core.cn = !1, writer.ot(!0), connection.options.Cs && putBack(), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.rt(!1), takeStored(room), connection.wake();
+    writer.ot(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.lr, {
+  }), addEventListener("offline", connection.pr, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("freeze", () => core.h("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.$n = !1);
+    "connect-src" === e.effectiveDirective && (connection.Ln = !1);
   }, {
     signal
   }), () => {
@@ -619,8 +619,8 @@ function precondition(values, placeOf2, base) {
   return tx => {
     for (const [at, value] of wanted) {
       const {key} = at;
-      const found = tx.Ns(at);
-      if (tx.key(at).Mt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Wt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+      const found = tx.zs(at);
+      if (tx.key(at).qt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Dt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
       });
@@ -655,7 +655,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Nr: warned2} = core;
+  const {Hr: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -678,13 +678,13 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Zi: given => id = given
+      nr: given => id = given
     };
     connection.request({
       ...scope,
       do: "tally"
     }, options).catch(e => {
-      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.k("item" === scope.by ? core.Qt(e, "app_rules") : e), 
+      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.x("item" === scope.by ? core.Zt(e, "app_rules") : e), 
       isShown && stops.length && show()) : timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
     });
   };
@@ -725,7 +725,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.gn(draft.u), draft;
+    return core.watch.wn(draft.u), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -734,8 +734,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.Pr(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Zn(operation(verb, operand, options)));
+  const entries = prefix => (tx._r(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).ni(operation(verb, operand, options)));
   return [ new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -747,7 +747,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.Xe = tx.Ce = !0;
+      draft.Ye = tx.je = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -780,7 +780,7 @@ function refusePromise(returned) {
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const {timeout: timeout2 = 1e4} = options;
-  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Zr(), timeout2);
+  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.oo(), timeout2);
   try {
     return await room.ready;
   } finally {
@@ -837,7 +837,7 @@ var unavailable = message => new ConclaveError("unavailable", message, "safe");
 
 var isLocal = host => /(^|\.)localhost$|^127\.|^\[::1]$/.test(host);
 
-var isBlind = call => !(!call.On && !call.me || call.rs);
+var isBlind = call => !(!call.Pn && !call.ye || call.hs);
 
 var slept = 0;
 
@@ -845,156 +845,156 @@ var last;
 
 var Liveness = class {
   constructor(watched) {
-    this.ft = watched, this.os = 0, this.as = 0, this.H = 1 / 0, this.ye = 1 / 0, this.Ke = -1 / 0, 
-    this.xn = 0, this.Sn = -1 / 0;
+    this.pt = watched, this.cs = 0, this.ls = 0, this.G = 1 / 0, this.ge = 1 / 0, this.Ke = -1 / 0, 
+    this.Cn = 0, this.jn = -1 / 0;
   }
-  get cs() {
-    return now() - this.as < 1.25 * this.os;
+  get us() {
+    return now() - this.ls < 1.25 * this.cs;
   }
-  get Pn() {
-    return now() < this.Sn + 6e4 ? this.xn : 0;
+  get Tn() {
+    return now() < this.jn + 6e4 ? this.Cn : 0;
   }
-  get ls() {
-    return Math.min(3e3, Math.max(400, 4 * this.ft.G()) * 2 ** this.Pn);
+  get fs() {
+    return Math.min(3e3, Math.max(400, 4 * this.pt.Q()) * 2 ** this.Tn);
   }
-  ds(pingEvery) {
-    this.os = pingEvery, this.Ke = 1 / 0, this.Cn();
+  ps(pingEvery) {
+    this.cs = pingEvery, this.Ke = 1 / 0, this.En();
   }
-  us() {
-    this.jn(), this.Ke = -1 / 0, clearTimeout(this.b);
+  ms() {
+    this._n(), this.Ke = -1 / 0, clearTimeout(this.b);
   }
-  jn() {
-    this.as = now(), this.H = this.ye = 1 / 0, this.hs?.(), this.hs = void 0;
+  _n() {
+    this.ls = now(), this.G = this.ge = 1 / 0, this.ds?.(), this.ds = void 0;
   }
-  Cn() {
-    this.pt(now() + this.ls);
+  En() {
+    this.mt(now() + this.fs);
   }
-  We(timeout2) {
-    const leavesAt = now() + this.ft.fs();
-    this.H === 1 / 0 && (this.ye = leavesAt + this.ls, this.ft.Ji()), this.H = Math.min(this.H, leavesAt + timeout2), 
-    this.pt(Math.min(this.ye, this.H));
+  Ie(timeout2) {
+    const leavesAt = now() + this.pt.ys();
+    this.G === 1 / 0 && (this.ge = leavesAt + this.fs, this.pt.Qi()), this.G = Math.min(this.G, leavesAt + timeout2), 
+    this.mt(Math.min(this.ge, this.G));
   }
-  Ui() {
-    this.xn = this.Pn + 1, this.Sn = now();
+  Xi() {
+    this.Cn = this.Tn + 1, this.jn = now();
   }
-  pt(time) {
-    time >= this.Ke || (clearTimeout(this.b), this.Ke = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
+  mt(time) {
+    time >= this.Ke || (clearTimeout(this.b), this.Ke = time, this.b = setTimeout(() => this.T(), Math.ceil(time - now())));
   }
-  j() {
-    const {as: heardAt, ft: watched} = this;
+  T() {
+    const {ls: heardAt, pt: watched} = this;
     const time = now();
-    if (this.Ke = 1 / 0, time >= this.H) return watched.Hi();
-    if (time >= this.ye && (this.ye = 1 / 0, this.hs = watched.Gi()), this.H < 1 / 0) return this.pt(Math.min(this.ye, this.H));
-    const pingAt = Math.min(Math.max(heardAt, watched.ps()) + this.ls, heardAt + this.os + 1e3);
-    time >= pingAt ? this.We(5e3) : this.pt(pingAt);
+    if (this.Ke = 1 / 0, time >= this.G) return watched.Yi();
+    if (time >= this.ge && (this.ge = 1 / 0, this.ds = watched.Zi()), this.G < 1 / 0) return this.mt(Math.min(this.ge, this.G));
+    const pingAt = Math.min(Math.max(heardAt, watched.gs()) + this.fs, heardAt + this.cs + 1e3);
+    time >= pingAt ? this.Ie(5e3) : this.mt(pingAt);
   }
 };
 
 var Requests = class {
   constructor(line) {
-    this.L = line, this.ms = 0, this.mt = 8, this.x = /* @__PURE__ */ new Set;
+    this.L = line, this.vs = 0, this.yt = 8, this.O = /* @__PURE__ */ new Set;
   }
-  ys() {
-    return ++this.ms;
+  bs() {
+    return ++this.vs;
   }
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
       const r = {
         ...options,
-        Q: body,
+        X: body,
         S: 0,
         resolve,
         reject
       };
-      const {Le: stop} = options;
-      this.x.add(r), this.L.gt() && this.Ie(r), stop?.signal.addEventListener("abort", () => {
-        this.x.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
+      const {We: stop} = options;
+      this.O.add(r), this.L.vt() && this.Fe(r), stop?.signal.addEventListener("abort", () => {
+        this.O.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.a.id
         }, {
-          En: !0
+          Mn: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Qi() {
-    for (const r of this.x) r.a && "acquire" === r.Q.do && this.vt({
+  er() {
+    for (const r of this.O) r.a && "acquire" === r.X.do && this.bt({
       do: "cancel",
       request: r.a.id
     });
   }
-  vt(body) {
-    this.L.gt() && this.K(stringify({
-      id: this.ys(),
+  bt(body) {
+    this.L.vt() && this.W(stringify({
+      id: this.bs(),
       ...body
-    }), e => this.L.k(e));
+    }), e => this.L.x(e));
   }
-  Xi(features) {
-    this.Tn = features?.includes("socket_floors"), this.yt = void 0, this.mt = 8;
-    const order = r => r.a?.id ?? this.ms + 1;
-    for (const r of [ ...this.x ].sort((a, b) => order(a) - order(b))) this.Ie(r);
+  tr(features) {
+    this.Rn = features?.includes("socket_floors"), this.gt = void 0, this.yt = 8;
+    const order = r => r.a?.id ?? this.vs + 1;
+    for (const r of [ ...this.O ].sort((a, b) => order(a) - order(b))) this.Fe(r);
   }
-  Ie(r) {
-    if (r.a) r.a.Rn++; else {
-      const id = this.ys();
+  Fe(r) {
+    if (r.a) r.a.$n++; else {
+      const id = this.bs();
       let text = stringify({
         id,
-        ...r.Q
+        ...r.X
       });
-      this.Tn && !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.Yi(id)}}`), 
+      this.Rn && !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.sr(id)}}`), 
       r.a = {
         id,
-        gs: text,
-        Rn: 0
-      }, r.Zi?.(id);
+        ws: text,
+        $n: 0
+      }, r.nr?.(id);
     }
-    r.S = now(), this.K(r.a.gs, e => this.x.delete(r) && r.reject(e));
+    r.S = now(), this.W(r.a.ws, e => this.O.delete(r) && r.reject(e));
   }
-  Yi(id) {
+  sr(id) {
     let floor = id;
     let oldest = id;
-    for (const r of this.x) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.S < 1 / 0 && (floor = Math.min(floor, r.a.id)));
+    for (const r of this.O) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.S < 1 / 0 && (floor = Math.min(floor, r.a.id)));
     return `,"floor":${floor}${oldest < floor ? `,"wait_floor":${oldest}` : ""}`;
   }
-  K(text, refuse) {
+  W(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  er(frame) {
-    const r = [ ...this.x ].find(r2 => r2.a?.id === frame.id);
+  ir(frame) {
+    const r = [ ...this.O ].find(r2 => r2.a?.id === frame.id);
     if (r) if (frame.waiting) r.S = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.Fe(r, e), "unavailable" !== e.code || r.once || !this.L.gt()) return;
-      this.yt ?? (this.yt = this.ms), frame.id > this.yt && this.L._n(e, 0);
-    } else r.once || (this.yt = void 0), "txn" === r.Q.do && (this.mt = Math.min(512, Math.max(8, r.a.gs.length / (now() - r.S + 1)))), 
-    this.x.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L.k(fromWire(frame.error));
+      if (this.De(r, e), "unavailable" !== e.code || r.once || !this.L.vt()) return;
+      this.gt ?? (this.gt = this.vs), frame.id > this.gt && this.L.An(e, 0);
+    } else r.once || (this.gt = void 0), "txn" === r.X.do && (this.yt = Math.min(512, Math.max(8, r.a.ws.length / (now() - r.S + 1)))), 
+    this.O.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L.x(fromWire(frame.error));
   }
-  Fe(r, e) {
-    const {Rn: repeats} = r.a;
+  De(r, e) {
+    const {$n: repeats} = r.a;
     const wait = Number(e.details.retry_after_ms ?? 0);
-    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L._n(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if ("safe" === e.retry && !r.once && "txn" !== r.Q.do) {
+    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.An(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if ("safe" === e.retry && !r.once && "txn" !== r.X.do) {
       r.a = void 0, r.S = 1 / 0;
-      const again = () => this.L.gt() && this.x.has(r) && !r.a && this.Ie(r);
-      return this.L.De(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.L.vt() && this.O.has(r) && !r.a && this.Fe(r);
+      return this.L.Ne(again, (50 + wait) * (1 + Math.random()));
     }
-    this.x.delete(r);
+    this.O.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
-    repeats && "txn" === r.Q.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
+    repeats && "txn" === r.X.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  ps() {
-    return [ ...this.x ].reduce((oldest, r) => Math.min(oldest, r.S), 1 / 0);
+  gs() {
+    return [ ...this.O ].reduce((oldest, r) => Math.min(oldest, r.S), 1 / 0);
   }
-  Ne() {
-    return 2e3 * this.mt;
+  Ve() {
+    return 2e3 * this.yt;
   }
-  fs() {
-    const length = [ ...this.x ].reduce((sum, r) => sum + (r.a && r.S < 1 / 0 ? r.a.gs.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.mt / 2)));
+  ys() {
+    const length = [ ...this.O ].reduce((sum, r) => sum + (r.a && r.S < 1 / 0 ? r.a.ws.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.yt / 2)));
   }
   f(which, e) {
-    for (const r of this.x) which(r) && this.x.delete(r) && r.reject(e);
+    for (const r of this.O) which(r) && this.O.delete(r) && r.reject(e);
   }
 };
 
@@ -1004,33 +1004,33 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.oe = source, this.Ve = !0, this.vs = !1, this.Mn = !1;
+    this.oe = source, this.Be = !0, this.ks = !1, this.qn = !1;
   }
   async get(resumes) {
     const {oe: source} = this;
     let token = source;
     if ("function" == typeof source) {
-      if (resumes && !this.Ve) return;
+      if (resumes && !this.Be) return;
       try {
-        token = await (this.re = Promise.race(this.re ? [ this.re, source() ] : [ source() ]));
+        token = await (this.Y = Promise.race(this.Y ? [ this.Y, source() ] : [ source() ]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.re = void 0;
+        this.Y = void 0;
       }
-      if (this.Mn || (this.Mn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.qn || (this.qn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
-    return this.Be = tokenUser(token) ?? this.Be, this.bs ?? (this.bs = this.Be), token?.trim();
+    return this.ze = tokenUser(token) ?? this.ze, this.Os ?? (this.Os = this.ze), token?.trim();
   }
-  tr() {
-    const isOtherUser = this.bs !== this.Be;
-    return this.bs = this.Be, this.Ve = this.vs = !1, isOtherUser;
+  rr() {
+    const isOtherUser = this.Os !== this.ze;
+    return this.Os = this.ze, this.Be = this.ks = !1, isOtherUser;
   }
-  Fe(e) {
-    return "function" != typeof this.oe ? e : this.Ve && this.Mn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  De(e) {
+    return "function" != typeof this.oe ? e : this.Be && this.qn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.vs ? e : (this.vs = this.Ve, void (this.Ve = !0));
+    }) : this.ks ? e : (this.ks = this.Be, void (this.Be = !0));
   }
 };
 
@@ -1038,118 +1038,122 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.V = handler, this.status = "connecting", this.client = randomId(), 
-    this.Je = 0, this.ge = Date.now() - now(), this.G = 1 / 0, this.M = 0, this.ws = 0, 
-    this.wt = 0, this.$n = !0, this.Ln = now(), this.ks = /* @__PURE__ */ new Set, this.Ot = !1, 
-    this.lr = () => {
+    this.options = options, this.K = handler, this.status = "connecting", this.client = randomId(), 
+    this.Ue = 0, this.ve = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.xs = 0, 
+    this.kt = !1, this.Ss = 0, this.Ot = 0, this.Ln = !0, this.In = now(), this.Ps = /* @__PURE__ */ new Set, 
+    this.St = !1, this.pr = () => {
       "connected" === this.status && this.be(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.X.We(2e3) : ("reconnecting" === status ? this.ae || this.bt : "connecting" !== status || !this.dr) || this.Ps();
-    }, this.ze = new Tokens(options.token), this.O = new Requests({
-      gt: () => "connected" === this.status,
+      "connected" === status ? this.Z.Ie(2e3) : ("reconnecting" === status ? this.ae || this.wt : "connecting" !== status || !this.yr) || this.He();
+    }, this.Je = new Tokens(options.token), this.w = new Requests({
+      vt: () => "connected" === this.status,
       send: text => this.send(text),
-      _n: (e, pause) => this.Ot || this.retry(e, pause),
-      De: (f, ms) => this.De(f, ms),
-      k: e => handler.k(e)
-    }), this.X = new Liveness({
-      G: () => this.G,
-      ps: () => this.O.ps(),
-      fs: () => this.O.fs(),
-      Ji: () => this.Wn(0),
-      Gi: () => this.race(this.ve + 1, socket => this.sr(socket)),
-      Hi: () => this.be()
-    }), this.ve = Math.floor(Math.random() * options.servers.length), this.Kn = setInterval(() => this.j(), 1e3), 
+      An: (e, pause) => this.St || this.retry(e, pause),
+      Ne: (f, ms) => this.Ne(f, ms),
+      x: e => handler.x(e)
+    }), this.Z = new Liveness({
+      Q: () => this.Q,
+      gs: () => this.w.gs(),
+      ys: () => this.w.ys(),
+      Qi: () => this.Dn(0),
+      Zi: () => this.race(this.he + 1, socket => this.or(socket)),
+      Yi: () => this.be()
+    }), this.he = Math.floor(Math.random() * options.servers.length), this.Fn = setInterval(() => this.T(), 1e3), 
     queueMicrotask(() => {
-      this.xt();
+      this.Pt();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.he ?? roomLeft) : this.O.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.ce ?? roomLeft) : (this.Nn(), 
+    this.w.add(body, options));
   }
-  vt(body) {
-    this.O.vt(body);
+  Nn() {
+    this.kt && this.after(0, () => this.He()), this.kt = !1;
   }
-  get cs() {
-    return "connected" === this.status && this.X.cs;
+  bt(body) {
+    this.w.bt(body);
+  }
+  get us() {
+    return "connected" === this.status && this.Z.us;
   }
   send(text) {
     const {ae: socket} = this;
-    this.X.Cn();
+    this.Z.En();
     try {
       socket?.send(text);
     } catch {
       queueMicrotask(() => this.ae === socket && this.be());
     }
   }
-  In(server) {
-    const {nr: room, servers} = this.options;
+  Vn(server) {
+    const {ar: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async xt(opened) {
+  async Pt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
-    opened ? this.Fn(opened) : this.ve++;
-    const url = this.In(this.ve);
+    opened ? this.Bn(opened) : this.he++;
+    const url = this.Vn(this.he);
     this.i = new AbortController;
     const {signal} = this.i;
     let found = {
-      ns: !0,
+      os: !0,
       error: unreachable(options)
     };
-    if (this.wt >= 3) {
+    if (this.Ot >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, options, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.wt;
-    if (!found.ns && this.$n && 7 !== tries && tries % 16) return this.retry(found.error);
+    const tries = ++this.Ot;
+    if (!found.os && this.Ln && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.wt--, "safe" === e.retry ? this.retry(e) : this.close(e));
-    const noToken = () => this.qn?.() ?? unavailable("the app's token function has not returned");
+    const failed2 = e => (this.Ot--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const noToken = () => this.Kn?.() ?? unavailable("the app's token function has not returned");
     this.after(1e4, () => failed2(noToken()));
     try {
-      token = await this.ze.get(!!this.resume?.key);
+      token = await this.Je.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.Os?.(token)), options.Os = void 0, opened) return this.Dn(token);
+    if (this.resume ?? (this.resume = options.Cs?.(token)), options.Cs = void 0, opened) return this.zn(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.ve, socket => {
-      this.Fn(socket), this.Dn(token);
+    const endRace = this.race(this.he, socket => {
+      this.Bn(socket), this.zn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.bt = endRace);
+    signal.aborted || (this.wt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.In(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.ve = first + index, won(socket);
+    return race(servers.length, index => new WebSocket(this.Vn(first + index).replace(/^http/, "ws")), (socket, index) => {
+      this.he = first + index, won(socket);
     }, failed2, globalThis.location && this.M % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  sr(socket) {
-    if (this.Ot) return socket.close(4e3);
-    this.X.Ui(), this.f(), this.xt(socket), this.Nn(unavailable("the server has stopped responding"));
+  or(socket) {
+    if (this.St) return socket.close(4e3);
+    this.Z.Xi(), this.f(), this.Pt(socket), this.Jn(unavailable("the server has stopped responding"));
   }
-  Dn(token) {
+  zn(token) {
     const {options, client, resume} = this;
-    this.after(this.M ? 1e4 : 5e3, () => this.be()), this.wt = 0;
-    const reason = this.An?.();
+    this.after(this.M ? 1e4 : 5e3, () => this.be()), this.Ot = 0;
+    const reason = this.Wn?.();
     if (reason) return this.retry(reason);
-    const rev = this.ws < 2 ? this.V.rev() : void 0;
+    const rev = this.Ss < 2 ? this.K.rev() : void 0;
     this.hello ?? (this.hello = {
-      id: this.O.ys(),
+      id: this.w.bs(),
       ...resume && {
         resume: {
           ...resume,
           rev
         }
       }
-    }), this.Je = now();
+    }), this.Ue = now();
     const fixed = {
       do: "hello",
       v: 1,
@@ -1164,39 +1168,39 @@ var Connection = class {
       token
     }));
   }
-  Fn(socket) {
+  Bn(socket) {
     this.ae = socket;
     const isCurrent = () => this.ae === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.V.xs(), this.X.jn();
+        this.K.js(), this.Z._n();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.V.ir(frame) : frame.id === this.hello?.id ? this.rr(frame) : this.O.er(frame), 
-          frame.rev && (this.ws = 0);
+          void 0 === frame.id ? this.K.hr(frame) : frame.id === this.hello?.id ? this.cr(frame) : this.w.ir(frame), 
+          frame.rev && (this.Ss = 0);
         } catch (e2) {
-          this.Ss(e2);
+          this.Ts(e2);
         }
       }
-    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Ss(e.error), 
-    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Ss(e.reason) : this.be(e.code, e.reason));
+    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Ts(e.error), 
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Ts(e.reason) : this.be(e.code, e.reason));
   }
-  Ss(cause) {
+  Ts(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
-    "connected" === this.status && ++this.ws > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
+    "connected" === this.status && ++this.Ss > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
-    clearTimeout(this.kt), this.kt = setTimeout(f, ms);
+    clearTimeout(this.xt), this.xt = setTimeout(f, ms);
   }
-  rr(frame) {
-    if (clearTimeout(this.kt), frame.error) return this.or(fromWire(frame.error));
-    if (this.hello = void 0, this.ze.tr()) {
+  cr(frame) {
+    if (clearTimeout(this.xt), frame.error) return this.lr(fromWire(frame.error));
+    if (this.hello = void 0, this.Je.rr()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.V.ar(e), this.O.f(() => !0, mayBeApplied(e));
+      this.K.dr(e), this.w.f(() => !0, mayBeApplied(e));
     }
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.O.f(r => r.En, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.w.f(r => r.Mn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -1204,85 +1208,94 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.X.ds(ok.ping_ms ?? 2e4), this.M = 0, this.he = void 0, this.status = "connected", 
-    this.O.Xi(ok.features), this.Vn(ok.now, this.Je, 5), this.V.hr(ok, anew), this.V.status("connected");
+    } : void 0, this.Z.ps(ok.ping_ms ?? 2e4), this.M = 0, this.xs = Math.min(300, (ok.grace_ms ?? 0) / 50), 
+    this.ce = void 0, this.status = "connected", this.w.tr(ok.features), this.Un(ok.now, this.Ue, 5), 
+    this.K.ur(ok, anew), this.K.status("connected");
   }
-  Vn(time, sentAt, more) {
+  Un(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.ge || most < this.ge || took < this.G) && (this.G = took, this.ge = most - took / 2), 
-    more && this.G > 250 && this.Wn(more - 1);
+    (most - took > this.ve || most < this.ve || took < this.Q) && (this.Q = took, this.ve = most - took / 2), 
+    more && this.Q > 250 && this.Dn(more - 1);
   }
-  Wn(more) {
+  Dn(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Vn(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Un(ok.now, sentAt, more), () => {});
   }
-  or(e) {
+  lr(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.O.f(() => !0, sessionEnded), this.V.cr(sessionEnded), this.Ps();
-    const error = "unauthenticated" === e.code ? this.ze.Fe(e) : e;
-    if (!error) return this.Ps();
+    this.w.f(() => !0, sessionEnded), this.K.fr(sessionEnded), this.He();
+    const error = "unauthenticated" === e.code ? this.Je.De(e) : e;
+    if (!error) return this.He();
     const mayBeBack = "call" === e.details.action && !resume && this.M < 7;
-    return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
+    return "never" !== error.retry || mayBeBack ? this.retry(error, Number(e.details.retry_after_ms ?? 0)) : this.close(error);
   }
   be(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.Ot) return 4105 === code && this.resume ? (this.resume = {
-      session: this.resume.session
-    }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
+    if ("closed" !== this.status && !this.St) {
+      if (4105 === code && this.resume) return this.resume = {
+        session: this.resume.session
+      }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
+      if (code >= 4100 && code < 4200) return this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`));
+      4002 === code && "connected" === this.status && (this.xs = 0, this.he += Math.floor(Math.random() * (this.options.servers.length - 1))), 
+      this.retry(unavailable(reason || "the servers could not be reached"));
+    }
   }
   retry(e, atLeast = 0) {
     if (this.f(), "closed" === this.status) return;
-    const pause = this.M++ ? Math.min(3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
+    const {K: handler} = this;
+    const delay = "connected" === this.status && this.xs;
+    const pause = this.M++ ? Math.min(handler.Ct() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      this.xt();
-    }), this.Nn(e);
+      !delay || handler.Ct() || handler.mr() || this.w.O.size ? this.Pt() : (this.kt = !0, 
+      this.after(delay, () => this.He()));
+    }), this.Jn(e);
   }
-  Nn(e) {
-    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.he?.message;
-    this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.O.f(r => r.once, unavailable(e.message)), 
-    isNew && this.V.status(this.status, e);
+  Jn(e) {
+    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.ce?.message;
+    this.ce = e, "connected" === this.status && (this.status = "reconnecting"), this.w.f(r => r.once, unavailable(e.message)), 
+    isNew && this.K.status(this.status, e);
   }
   f(code = 4e3) {
     const {ae: socket} = this;
-    this.ae = void 0, this.X.us(), this.bt?.(), this.bt = void 0, this.i?.abort(), clearTimeout(this.kt), 
-    socket?.close(code);
+    this.ae = void 0, this.kt = !1, this.Z.ms(), this.wt?.(), this.wt = void 0, this.i?.abort(), 
+    clearTimeout(this.xt), socket?.close(code);
   }
-  Ps() {
-    this.f(), this.xt();
+  He() {
+    this.f(), this.Pt();
   }
-  get dr() {
+  get yr() {
     return !!this.i?.signal.aborted;
   }
-  j() {
+  T() {
     const time = now();
-    const slept2 = time > this.Ln + 3e3;
-    this.Ln = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.In + 3e3;
+    this.In = time, slept2 && "connected" === this.status && this.wake();
   }
-  De(f, ms) {
+  Ne(f, ms) {
     const timer = setTimeout(() => {
-      this.ks.delete(timer), f();
+      this.Ps.delete(timer), f();
     }, ms);
-    this.ks.add(timer);
+    this.Ps.add(timer);
   }
   async leave() {
-    if (this.Ot = !0, "connected" === this.status) {
+    if (this.St = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.De(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.Ne(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Kn), this.ks.forEach(clearTimeout), 
-    this.f(1e3), this.he = error, this.O.f(() => !0, error ?? roomLeft), this.V.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.Fn), this.Ps.forEach(clearTimeout), 
+    this.f(1e3), this.ce = error, this.w.f(() => !0, error ?? roomLeft), this.K.status("closed", error));
   }
 };
 
@@ -1313,70 +1326,73 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.t = connection, this.E = changed, this.pr = isDetached, this.ke = !1, this.grace = 15e3, 
-    this.w = 0, this.St = -1 / 0, this.Ue = -1 / 0, this.ce = 1 / 0, this.Y = /* @__PURE__ */ new Map, 
-    this.T = !1;
+    this.t = connection, this._ = changed, this.br = isDetached, this.ke = !1, this.grace = 15e3, 
+    this.k = 0, this.jt = -1 / 0, this.Ge = -1 / 0, this.le = 1 / 0, this.B = /* @__PURE__ */ new Map, 
+    this.E = !1;
   }
-  get Pt() {
+  get Tt() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get He() {
-    return this.ke || now() >= this.w && !this.ur;
+  get Oe() {
+    return this.ke || now() >= this.k && !this.gr;
   }
-  get ur() {
-    return this.Ue <= this.St && this.t.cs;
+  get Ct() {
+    return this.B.size > 0 && !this.Oe;
   }
-  fr(sentAt) {
-    return now() - sentAt < this.Pt / 2;
+  get gr() {
+    return this.Ge <= this.jt && this.t.us;
   }
-  get Cs() {
-    return this.Pt / 3;
+  vr(sentAt) {
+    return now() - sentAt < this.Tt / 2;
   }
-  Ct(name, probe2) {
-    this.Y.size || (this.Ue = Math.max(this.Ue, this.St)), this.Y.set(name, probe2), 
-    this.j();
+  get Es() {
+    return this.Tt / 3;
+  }
+  Et(name, probe2) {
+    this.B.size || (this.Ge = Math.max(this.Ge, this.jt)), this.B.set(name, probe2), 
+    this.T();
   }
   f(name) {
-    this.Y.delete(name) && this.j();
+    this.B.delete(name) && this.T();
   }
-  jt(sentAt) {
-    this.T || sentAt <= this.St || this.pr() || (this.St = sentAt, this.w = Math.max(this.w, sentAt + this.Pt), 
-    this.js(this.ke && now() >= this.w), this.j());
+  _t(sentAt) {
+    this.E || sentAt <= this.jt || this.br() || (this.jt = sentAt, this.k = Math.max(this.k, sentAt + this.Tt), 
+    this._s(this.ke && now() >= this.k), this.T());
   }
-  ds(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ke && this.Y.size || this.jt(helloSentAt), this.Bn(), this.j();
+  ps(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.ke && this.B.size || this._t(helloSentAt), this.Hn(), this.T();
   }
-  us() {
-    this.w = Math.min(this.w, now() + this.grace), this.j();
+  ms() {
+    this.k = Math.min(this.k, now() + this.grace), this.T();
   }
   end(forGood = !1) {
-    this.T || (this.T = forGood), this.w = 0, this.js(!0), this.j();
+    this.E || (this.E = forGood), this.k = 0, this._s(!0), this.T();
   }
-  xs() {
-    now() >= this.ce && this.j();
+  js() {
+    now() >= this.le && this.T();
   }
-  j() {
-    if (clearTimeout(this.b), this.ce = 1 / 0, this.T || !this.Y.size) return;
+  T() {
+    if (clearTimeout(this.b), this.le = 1 / 0, this.E || !this.B.size) return;
     const time = now();
-    this.He ? this.js(!0) : time >= this.w && (this.w = time + Math.min(2e3, this.Pt));
-    const askAt = () => this.Ue + this.Cs;
-    time >= askAt() && this.Bn(), this.ce = Math.min(this.ke ? 1 / 0 : this.w, askAt() > time ? askAt() : 1 / 0);
-    for (const probe2 of [ ...this.Y.values() ]) {
-      const left = probe2.Ge?.() ?? 1 / 0;
-      left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Ge = void 0, this.E());
+    this.Oe ? this._s(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.Tt));
+    const askAt = () => this.Ge + this.Es;
+    time >= askAt() && this.Hn(), this.le = Math.min(this.ke ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0);
+    for (const probe2 of [ ...this.B.values() ]) {
+      const left = probe2.Qe?.() ?? 1 / 0;
+      left > 0 ? this.le = Math.min(this.le, time + left) : (probe2.Qe = void 0, this._());
     }
-    clearTimeout(this.b), this.ce < 1 / 0 && !this.T && (this.b = setTimeout(() => this.j(), this.ce - time));
+    clearTimeout(this.b), this.le < 1 / 0 && !this.E && (this.b = setTimeout(() => this.T(), this.le - time));
   }
-  Bn() {
-    if ("connected" !== this.t.status || !this.Y.size) return;
-    const sentAt = this.Ue = now();
-    for (const probe2 of this.Y.values()) this.We(probe2.Q, {
+  Hn() {
+    if ("connected" !== this.t.status || !this.B.size) return;
+    const sentAt = this.Ge = now();
+    for (const probe2 of this.B.values()) this.Ie(probe2.X, {
       once: !0
     }).then(valid => {
-      valid || probe2.mr?.(), this.jt(sentAt);
+      valid || probe2.wr?.(), this._t(sentAt);
     }, () => {});
   }
-  async We(body, options, unreadable) {
+  async Ie(body, options, unreadable) {
     try {
       const ok = await this.t.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -1394,8 +1410,8 @@ var Lease = class {
       return !1;
     }
   }
-  js(lapsed) {
-    lapsed !== this.ke && (this.ke = lapsed, this.E());
+  _s(lapsed) {
+    lapsed !== this.ke && (this.ke = lapsed, this._());
   }
 };
 
@@ -1416,8 +1432,8 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
-    this.zn = (a, b) => {
+    this.locks = /* @__PURE__ */ new Map, this.ee = /* @__PURE__ */ new Map, this.de = /* @__PURE__ */ new Map, 
+    this.Gn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1429,51 +1445,51 @@ var Replica = class {
       store: store2
     }));
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.Z, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.ee, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) this.locks.set(`${l.store}\0${l.key}`, {
       holders: l.holders,
       waiting: l.queue.length,
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  yr(last2) {
-    for (const [topic, list] of this.Z) list.length === last2 && this.le.set(topic, {
+  kr(last2) {
+    for (const [topic, list] of this.ee) list.length === last2 && this.de.set(topic, {
       before: list[0].id
     });
   }
-  Ts(e) {
+  Rs(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.gr(at, e);
+      return this.Or(at, e);
 
      case "message":
-      return void (e.id && this.Z.set(e.topic, [ ...this.Tt(e.topic), keptMessage(e) ]));
+      return void (e.id && this.ee.set(e.topic, [ ...this.Rt(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.le.get(e.topic)?.Es?.add(e.id), void this.Z.set(e.topic, this.Tt(e.topic).filter(m => m.id !== e.id));
+      return this.de.get(e.topic)?.Ms?.add(e.id), void this.ee.set(e.topic, this.Rt(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.vr(at, e);
+      return this.xr(at, e);
 
      case "session":
-      return this.Z.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.ee.clear(), this.de.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  gr(at, e) {
+  Or(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
-  Tt(topic) {
-    return this.Z.get(topic) ?? none;
+  Rt(topic) {
+    return this.ee.get(topic) ?? none;
   }
-  vr(at, e) {
+  xr(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -1490,15 +1506,15 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.A = own, this.name = name, this.value = copy(own, name), this.Rs = this.$ = copy(own, name);
+    this.A = own, this.name = name, this.value = copy(own, name), this.$s = this.$ = copy(own, name);
   }
-  Et() {
-    this.Rs = copy(this.value);
+  Mt() {
+    this.$s = copy(this.value);
   }
-  Rt() {
-    this.value = copy(this.Rs), this.A = this.$ = 0;
+  $t() {
+    this.value = copy(this.$s), this.A = this.$ = 0;
   }
-  W() {
+  I() {
     const own = copy(this.A, this.name);
     const changed = !equal(own, this.$);
     if (changed && !equal(this.value, this.$)) throw badRequest(`${this.name} was changed both in the draft and outside`);
@@ -1510,12 +1526,12 @@ var inexactError = () => badRequest("a number with more digits than JavaScript c
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.c = base, this.$s = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this._s = /* @__PURE__ */ new Set, this.xe = /* @__PURE__ */ new Map, this.Ms = /* @__PURE__ */ new Map, 
-    this.Un = !1;
+    this.c = base, this.Ls = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.As = /* @__PURE__ */ new Set, this.Se = /* @__PURE__ */ new Map, this.qs = /* @__PURE__ */ new Map, 
+    this.Xn = !1;
   }
-  get _t() {
-    if (this.Oe) return this.Oe._t;
+  get At() {
+    if (this.xe) return this.xe.At;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.l.get(k),
       set: (_, k, v) => lent.l.set(k, v),
@@ -1534,82 +1550,82 @@ var Draft = class _Draft {
       }
     });
     const lent = {
-      _t: proxy,
+      At: proxy,
       l: this
     };
-    return this.Oe = lent, proxy;
+    return this.xe = lent, proxy;
   }
   get(k, onlyOwn) {
     if (this.r.has(k)) return this.r.get(k)?.value;
-    if (!has(this.c, k)) return this._s.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    if (!has(this.c, k)) return this.As.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.c[k];
-    return isObject(v) ? getOrMake(this.xe, k, () => new _Draft(v, this.$s))._t : (checkRead(this.c, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.Ms, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.Se, k, () => new _Draft(v, this.Ls)).At : (checkRead(this.c, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.qs, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.$s?.(), this.r.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.Ls?.(), this.r.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.$s?.(), has(this.c, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
-    this._s.add(k))), !0;
+    return "symbol" == typeof k || (this.Ls?.(), has(this.c, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
+    this.As.add(k))), !0;
   }
   keys() {
-    return this.Un = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
+    return this.Xn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
   }
-  As() {
+  Ws() {
     const all = new Map([ ...this.r ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.Ms) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
+    for (const [k, {value}] of this.qs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
-  get qs() {
-    return [ ...this.xe.values(), ...this.Ms.values(), ...this.r.values() ];
+  get Ks() {
+    return [ ...this.Se.values(), ...this.qs.values(), ...this.r.values() ];
   }
-  Et() {
-    this.Jn = new Map(this.r);
-    for (const part of this.qs) part?.Et();
+  Mt() {
+    this.Qn = new Map(this.r);
+    for (const part of this.Ks) part?.Mt();
   }
-  Rt() {
-    this.r = new Map(this.Jn);
-    for (const part of this.qs) part?.Rt();
+  $t() {
+    this.r = new Map(this.Qn);
+    for (const part of this.Ks) part?.$t();
   }
-  W() {
-    for (const part of this.qs) part?.W();
-    this.Oe && (this.Oe.l = new _Draft(this.value())), this.Oe = void 0;
+  I() {
+    for (const part of this.Ks) part?.I();
+    this.xe && (this.xe.l = new _Draft(this.value())), this.xe = void 0;
   }
-  get E() {
-    return this.As().size > 0 || [ ...this.xe ].some(([k, d]) => !this.r.has(k) && d.E);
+  get _() {
+    return this.Ws().size > 0 || [ ...this.Se ].some(([k, d]) => !this.r.has(k) && d._);
   }
   value() {
-    if (!this.E) return this.c;
+    if (!this._) return this.c;
     const result = {
       ...this.c
     };
-    for (const [k, d] of this.xe) put(result, k, d.value());
-    for (const [k, v] of this.As()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, d] of this.Se) put(result, k, d.value());
+    for (const [k, v] of this.Ws()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Hn(patch, path, tested = !1, isReplaced = !1) {
+  Yn(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
-      tested || (isInexact(value) ? patch.Qe = !0 : patch.tests.push({
+      tested || (isInexact(value) ? patch.Xe = !0 : patch.tests.push({
         op: "test",
         path: path2,
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.As() ];
-    const used = [ ...this.read, ...this.xe.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this._s ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Un || missing.length > patch.Gn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Qe = !0, 
+    const changes = isReplaced ? [] : [ ...this.Ws() ];
+    const used = [ ...this.read, ...this.Se.keys(), ...changes.map(([k]) => k) ];
+    const missing = [ ...this.As ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Xn || missing.length > patch.Zn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Xe = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Gn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Zn--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.xe) d.Hn(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
-    for (const [k, value] of changes) patch.Qn.push({
+    for (const [k, d] of this.Se) d.Yn(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
+    for (const [k, value] of changes) patch.ei.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1630,121 +1646,121 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
-    this.u = place, this.entry = entry, this.qt = fallback, this.B = tx, this.options = {}, 
-    this.read = !1, this.Mt = !1, this.Xe = !1, this.$t = !1, this.Xn = !1, this.de = [], 
-    this.Ye = 0, this.Se = !1, this.At = !1;
+    this.u = place, this.entry = entry, this.Kt = fallback, this.z = tx, this.options = {}, 
+    this.read = !1, this.qt = !1, this.Ye = !1, this.Lt = !1, this.ti = !1, this.ue = [], 
+    this.Ze = 0, this.Pe = !1, this.Wt = !1;
   }
-  br() {
-    const {entry, l: draft, value, r: written, Pe: writtenBefore, options, fence} = this;
-    const {ee: predicted, Ye: computations, Se: expectsRefusal} = this;
-    return draft?.Et(), value?.Et(), () => {
+  Sr() {
+    const {entry, l: draft, value, r: written, Ce: writtenBefore, options, fence} = this;
+    const {te: predicted, Ze: computations, Pe: expectsRefusal} = this;
+    return draft?.Mt(), value?.Mt(), () => {
       this.entry = entry, this.l ?? (this.l = draft), this.value = value, this.r = written, 
-      this.Pe = writtenBefore, this.options = options, this.ee = predicted, this.Ye = computations, 
-      this.Se = expectsRefusal, this.fence = fence, this.de = [], value?.Rt(), this.l?.Rt(), 
-      this.l?.W();
+      this.Ce = writtenBefore, this.options = options, this.te = predicted, this.Ze = computations, 
+      this.Pe = expectsRefusal, this.fence = fence, this.ue = [], value?.$t(), this.l?.$t(), 
+      this.l?.I();
     };
   }
-  get Ls() {
-    return this.entry ? this.entry.value : this.qt;
+  get Is() {
+    return this.entry ? this.entry.value : this.Kt;
   }
-  Zn(own) {
+  ni(own) {
     const op = {
-      initial: initialFor(own, this.qt),
+      initial: initialFor(own, this.Kt),
       ...own,
       ...this.u,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.Ls), 1 === this.de.push(op) && (this.Yn = this.Ks()), 
-    this.Ye++, op;
+    return "remove" === own.do && checkRemoval(own, this.Is), 1 === this.ue.push(op) && (this.si = this.Fs()), 
+    this.Ze++, op;
   }
-  get wr() {
-    return this.Ye && this.Ye * byteLength(JSON.stringify([ this.P() ]));
+  get Pr() {
+    return this.Ze && this.Ze * byteLength(JSON.stringify([ this.P() ]));
   }
-  Ws() {
-    if (this.de.length) throw badRequest(`${this.u.key} cannot be used after an atomic operation on it`);
+  Ds() {
+    if (this.ue.length) throw badRequest(`${this.u.key} cannot be used after an atomic operation on it`);
   }
-  te() {
-    if (this.Ws(), !this.ee) return;
-    const {value} = this.ee;
-    this.ee = void 0, this.At = !0, void 0 !== value && this.assign(value);
+  se() {
+    if (this.Ds(), !this.te) return;
+    const {value} = this.te;
+    this.te = void 0, this.Wt = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.B.Ce = !0, this.te(), "deleted" === this.r && "deleted" === this.Pe && void 0 !== this.qt && (this.r = this.Pe = this.entry = this.l = void 0, 
-    this.At = !0);
-    const {entry, Ls: old} = this;
-    if (this.read || (this.read = "deleted" === this.r && void 0 !== this.qt), !this.r) {
+    this.z.je = !0, this.se(), "deleted" === this.r && "deleted" === this.Ce && void 0 !== this.Kt && (this.r = this.Ce = this.entry = this.l = void 0, 
+    this.Wt = !0);
+    const {entry, Is: old} = this;
+    if (this.read || (this.read = "deleted" === this.r && void 0 !== this.Kt), !this.r) {
       const beforeWrite = () => {
-        refuseLate(), this.Ws();
+        refuseLate(), this.Ds();
       };
-      if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite)))._t;
+      if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite))).At;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.u.key)));
     }
     return this.value?.value;
   }
-  kr() {
-    return this.te(), this.entry && !this.r && (this.$t = !0), this.exists;
+  Cr() {
+    return this.se(), this.entry && !this.r && (this.Lt = !0), this.exists;
   }
   set(value, options) {
-    if (this.te(), options.absent) {
+    if (this.se(), options.absent) {
       if (this.exists) throw keyExists(this.u.key);
       this.read = !0;
     }
     this.r = "set", this.value = new Assigned(value, this.u.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
-    this.te(), this.read || (this.read = dependOnAll), "set" !== this.r && (this.r = this.entry && "deleted" !== this.r ? "changed" : "set"), 
+    this.se(), this.read || (this.read = dependOnAll), "set" !== this.r && (this.r = this.entry && "deleted" !== this.r ? "changed" : "set"), 
     this.value = new Assigned(value, this.u.key);
   }
   delete(dependOnAll = !1) {
-    this.te(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
+    this.se(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
     this.options = {};
   }
-  W(hasOperations) {
-    this.At || (this.At = hasOperations && !this.entry && "set" === this.Pe), this.Pe = this.r, 
-    this.de.length && !equal(this.Yn, this.Ks()) && this.Ws(), this.l?.W(), this.value?.W(), 
-    this.de.length && (this.ee = {
+  I(hasOperations) {
+    this.Wt || (this.Wt = hasOperations && !this.entry && "set" === this.Ce), this.Ce = this.r, 
+    this.ue.length && !equal(this.si, this.Fs()) && this.Ds(), this.l?.I(), this.value?.I(), 
+    this.ue.length && (this.te = {
       value: this.P()
-    }), this.de = [];
+    }), this.ue = [];
   }
   get exists() {
     return void 0 !== this.P();
   }
-  Ze(time) {
+  et(time) {
     const {ttl} = this.options;
     return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get Or() {
+  get jr() {
     if ("set" === this.r) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
-  Is(peer, self = peer) {
-    this.te(), this.read = this.Xn = !0;
+  Ns(peer, self = peer) {
+    this.se(), this.read = this.ti = !0;
     const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get ei() {
-    return !this.r && (this.l ? this.l.E : !!this.value && !equal(this.value.value, this.Ls));
+  get ii() {
+    return !this.r && (this.l ? this.l._ : !!this.value && !equal(this.value.value, this.Is));
   }
   P() {
-    let value = this.ee ? this.ee.value : this.Ks();
-    for (const op of this.de) {
+    let value = this.te ? this.te.value : this.Fs();
+    for (const op of this.ue) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.Se || (this.Se = "remove" !== op.do);
+      void 0 !== next ? value = next : this.Pe || (this.Pe = "remove" !== op.do);
     }
     return value;
   }
-  Ks() {
+  Fs() {
     if (this.l && !this.r) return this.l.value();
-    const value = this.r || this.ei ? this.value?.value : this.entry?.value;
+    const value = this.r || this.ii ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  xr(ifs) {
+  Tr(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.Mt || this.Xn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.qt || this.ti || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
-  je(ifs, then, peeks, absentLeft) {
-    const {entry, l: draft, options, fence, r: written, ei: changedInPlace} = this;
+  Te(ifs, then, peeks, absentLeft) {
+    const {entry, l: draft, options, fence, r: written, ii: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.xr(ifs) ? {
+    const unchanged = entry ? this.Tr(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1753,42 +1769,42 @@ var KeyDraft = class {
     };
     const patch = {
       tests: [],
-      Qn: [],
-      Qe: this.read || this.Xe || !(!written || !draft),
-      Gn: absentLeft
+      ei: [],
+      Xe: this.read || this.Ye || !(!written || !draft),
+      Zn: absentLeft
     };
-    if (draft?.Hn(patch, "", patch.Qe), this.Mt && ifs.push({
+    if (draft?.Yn(patch, "", patch.Xe), this.qt && ifs.push({
       ...this.u,
       ...unchanged
     }), !written && !changedInPlace) {
-      if (this.Mt) return;
+      if (this.qt) return;
       const {tests} = patch;
-      return void (tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft && !patch.Qe ? ifs.push({
+      return void (tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft && !patch.Xe ? ifs.push({
         ...this.u,
         tests
       }) : this.read || draft ? ifs.push({
         ...this.u,
         ...unchanged
-      }) : this.$t && !this.Xe ? ifs.push({
+      }) : this.Lt && !this.Ye ? ifs.push({
         ...this.u,
         exists: !0
-      }) : this.Xe && (this.$t ? ifs : peeks).push({
+      }) : this.Ye && (this.Lt ? ifs : peeks).push({
         ...this.u,
         ...unchanged
       }));
     }
-    this.$t && ifs.push({
+    this.Lt && ifs.push({
       ...this.u,
       exists: !0
     });
     const rest = {
       ...this.u,
-      if: patch.Qe ? unchanged : void 0,
+      if: patch.Xe ? unchanged : void 0,
       fence
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Qn ],
+      ops: [ ...patch.tests, ...patch.ei ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1818,36 +1834,36 @@ var placeId = p => `${p.store}\0${p.key}`;
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.c = base, this.Ce = !1, this.keys = /* @__PURE__ */ new Map, this.I = /* @__PURE__ */ new Set, 
-    this.F = [], this.Lt = /* @__PURE__ */ new Map, this.Te = /* @__PURE__ */ new Map, 
-    this.$ = /* @__PURE__ */ new Map, this.Fs = [], this.ti = 0, this.Sr = /* @__PURE__ */ new Map, 
-    this.si = !1, this.Ds = 0;
+    this.c = base, this.je = !1, this.keys = /* @__PURE__ */ new Map, this.F = /* @__PURE__ */ new Set, 
+    this.D = [], this.It = /* @__PURE__ */ new Map, this.Ee = /* @__PURE__ */ new Map, 
+    this.$ = /* @__PURE__ */ new Map, this.Vs = [], this.ri = 0, this.Er = /* @__PURE__ */ new Map, 
+    this.oi = !1, this.Bs = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    const isNew = !this.I.has(id);
-    isNew && this.$.set(id, this.Kt(at)), this.I.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.D(at), this.c.Wt(at), this));
-    return isNew && this.Fs.push(k.br()), k.fence = fence ?? k.fence, k;
+    const isNew = !this.F.has(id);
+    isNew && this.$.set(id, this.Ft(at)), this.F.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.N(at), this.c.Dt(at), this));
+    return isNew && this.Vs.push(k.Sr()), k.fence = fence ?? k.fence, k;
   }
-  Kt(at) {
+  Ft(at) {
     const id = placeId(at);
-    return this.I.has(id) ? this.$.get(id) : this.ni(at);
+    return this.F.has(id) ? this.$.get(id) : this.ai(at);
   }
-  ni(at) {
+  ai(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.P() : this.c.D(at)?.value;
+    return key ? key.P() : this.c.N(at)?.value;
   }
-  Ns(at) {
+  zs(at) {
     const key = this.key(at);
-    return key.te(), key.Xe = this.Ce = !0, freeze(this.Kt(at));
+    return key.se(), key.Ye = this.je = !0, freeze(this.Ft(at));
   }
-  Pr(at) {
-    this.Ce = !0;
-    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.te();
-    const entries = this.c.It(at);
+  _r(at) {
+    this.je = !0;
+    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.se();
+    const entries = this.c.Nt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Lt.set(placeId(at), {
+    this.It.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1857,65 +1873,65 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.c.It(at)) this.key({
+    for (const {key} of this.c.Nt(at)) this.key({
       store: store2,
       key
     });
     for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.u).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.Te.set(start, {
+    this.Ee.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  Vs(call) {
-    this.I.clear(), this.$.clear(), this.Fs = [], this.Ce = !1;
-    const cleared = new Map(this.Te);
-    const length = this.ti = this.F.length;
+  Js(call) {
+    this.F.clear(), this.$.clear(), this.Vs = [], this.je = !1;
+    const cleared = new Map(this.Ee);
+    const length = this.ri = this.D.length;
     _Transaction.C = !0;
     try {
       const result = call(this);
-      for (const id of this.I) this.keys.get(id).W(this.F.length > length);
-      return this.Cr(), result;
+      for (const id of this.F) this.keys.get(id).I(this.D.length > length);
+      return this.Rr(), result;
     } catch (e) {
-      for (const undo of this.Fs) undo();
-      throw this.F.length = length, this.Te = cleared, e;
+      for (const undo of this.Vs) undo();
+      throw this.D.length = length, this.Ee = cleared, e;
     } finally {
       _Transaction.C = !1;
     }
   }
-  Cr() {
-    const {Sr: created} = this;
-    const keys = [ ...this.I ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
-    this.si || (this.si = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
+  Rr() {
+    const {Er: created} = this;
+    const keys = [ ...this.F ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
+    this.oi || (this.oi = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
     for (const {u: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.F.push(op);
+    this.D.push(op);
   }
-  get Bs() {
-    return this.Lt.size + this.Te.size;
+  get Us() {
+    return this.It.size + this.Ee.size;
   }
-  get jr() {
-    return [ ...this.keys.values() ].some(k => k.At);
+  get Mr() {
+    return [ ...this.keys.values() ].some(k => k.Wt);
   }
-  get Tr() {
-    return this.F.length === this.ti && [ ...this.I ].every(id => equal(this.$.get(id), this.keys.get(id).P()));
+  get $r() {
+    return this.D.length === this.ri && [ ...this.F ].every(id => equal(this.$.get(id), this.keys.get(id).P()));
   }
-  Er() {
+  Ar() {
     const {c: base, keys} = this;
     return {
-      Wt: at => base.Wt(at),
-      z: base.z,
-      It: at => base.It(at).map(e => ({
+      Dt: at => base.Dt(at),
+      J: base.J,
+      Nt: at => base.Nt(at).map(e => ({
         ...e,
         rev: 0
       })),
-      D: at => {
+      N: at => {
         const key = keys.get(placeId(at));
-        if (!key) return base.D(at);
+        if (!key) return base.N(at);
         const value = key.P();
         return void 0 === value ? void 0 : {
           value
@@ -1924,35 +1940,35 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.F.length + this.Bs;
+    return this.keys.size + this.D.length + this.Us;
   }
-  get ii() {
-    return this.c.z?.includes("sums_only");
+  get hi() {
+    return this.c.J?.includes("sums_only");
   }
-  get Rr() {
-    return (this.ii ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.wr, 0);
+  get qr() {
+    return (this.hi ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Pr, 0);
   }
-  je() {
-    const ifs = [ ...this.Lt.values() ];
-    const then = [ ...this.Te.values() ];
+  Te() {
+    const ifs = [ ...this.It.values() ];
+    const then = [ ...this.Ee.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Lt) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this.It) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.je(ownIfs, ops, ownPeeks, this.c.z?.includes("absent_fields") ? 100 : 0);
-      for (const op of ops) isUnder(this.Te) && (op.if && ownIfs.push({
+      k.Te(ownIfs, ops, ownPeeks, this.c.J?.includes("absent_fields") ? 100 : 0);
+      for (const op of ops) isUnder(this.Ee) && (op.if && ownIfs.push({
         ...k.u,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Ds = peeks.length, then.push(...this.F), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Bs = peeks.length, then.push(...this.D), 
     {
       ...ifs.length && {
         if: ifs
       },
       then,
-      ...this.ii && {
+      ...this.hi && {
         sums_only: !0
       }
     };
@@ -1965,16 +1981,16 @@ var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.ri = 0;
+    this.refs = /* @__PURE__ */ new Map, this.ci = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.ri) {
+    if (refs.size > this.ci) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.ri = 2 * refs.size;
+      this.ci = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -1984,23 +2000,23 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.oi = !1;
+    super(...arguments), this.li = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.oi = !0, super.then(ok, failed2);
+    return this.li = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.oi || report(e));
+      setTimeout(() => answer.li || report(e));
     }), answer;
   }
 };
 
-var mustPrecede = (earlier, {B: tx, y: calls}) => earlier.F.length + earlier.Bs + tx.Bs > 0 || [ ...earlier.I ].some(id => tx.keys.has(id)) || calls.some(c => c.is || c.pe);
+var mustPrecede = (earlier, {z: tx, g: calls}) => earlier.D.length + earlier.Us + tx.Us > 0 || [ ...earlier.F ].some(id => tx.keys.has(id)) || calls.some(c => c.as || c.me);
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
@@ -2008,34 +2024,34 @@ var contentionError = () => new ConclaveError("conflict", "others keep changing 
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({ci: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({fi: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.c = base, this._ = link, this.d = [], this.Ee = [], this.Re = !1, this.ue = !1, 
+    this.c = base, this.j = link, this.d = [], this._e = [], this.Re = !1, this.fe = !1, 
     this.q = {
-      N: 0
-    }, this.Us = 0, this.it = 0, this.li = [], this.Vt = 0, this.di = /* @__PURE__ */ new Set, 
-    this.Js = call => {
+      V: 0
+    }, this.Qs = 0, this.rt = 0, this.pi = [], this.Jt = 0, this.mi = /* @__PURE__ */ new Set, 
+    this.Gs = call => {
       const tx = new Transaction(this.c);
       this.i(tx, call);
-      const body = tx.je();
+      const body = tx.Te();
       const isTest = step => /^(test|absent)$/.test(step.op);
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get ui() {
-    return this.ue;
+  get yi() {
+    return this.fe;
   }
-  get re() {
-    return this.ue || this.d.length > 0;
+  get Y() {
+    return this.fe || this.d.length > 0;
   }
   get a() {
-    return this.Ee.flatMap(f => f.y);
+    return this._e.flatMap(f => f.g);
   }
-  Hs(place) {
+  Xs(place) {
     return this.p.keys.get(place);
   }
   call(run, options = {}, traits) {
@@ -2043,233 +2059,233 @@ var Writer = class {
     const hasDefault = void 0 !== defaultDeadline && void 0 === options.deadline;
     return Answer.of((resolve, reject) => {
       if (Transaction.C) throw badRequest("the function that changes the state must not be async, or write elsewhere");
-      if (this.T) throw this.T;
-      if (checkDeadline(defaultDeadline), hasDefault && this.Vt >= 1e4) throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", {
+      if (this.E) throw this.E;
+      if (checkDeadline(defaultDeadline), hasDefault && this.Jt >= 1e4) throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", {
         limit: "waiting_writes",
         max: 1e4
       });
       const call = {
         ...traits,
-        Vs: run,
-        Bt: this.Bt,
-        et: 0,
-        ai: hasDefault ? this.Us + 1e4 : void 0,
+        Js: run,
+        Ut: this.Ut,
+        tt: 0,
+        di: hasDefault ? this.Qs + 1e4 : void 0,
         optimistic,
-        J: !1,
-        w: performance.now() + deadline,
+        U: !1,
+        k: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Gs(), deadline)), this.re || (this.it = 0, 
-      this.nt = void 0), this.d.push(call), call.pe || this.Qs(1), optimistic && this.Xs(call), 
-      call.J || this.fe();
-    }, e => this._.k(e));
+      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Ys(), deadline)), this.Y || (this.rt = 0, 
+      this.it = void 0), this.d.push(call), this.j.Dr?.(), call.me || this.Zs(1), optimistic && this.en(call), 
+      call.U || this.pe();
+    }, e => this.j.x(e));
   }
-  Qs(change) {
-    this.Vt += change, this._.Lr?.();
+  Zs(change) {
+    this.Jt += change, this.j.Nr?.();
   }
   i(tx, call) {
     this.C = tx;
-    const run = part => tx.Vs(() => {
+    const run = part => tx.Js(() => {
       const result = part(tx);
-      if (call.fi?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.gi?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
       return run(() => {
-        for (const {Me: loss} of call.R ?? []) if (loss) throw loss;
-        call.rs?.(tx);
+        for (const {$e: loss} of call.R ?? []) if (loss) throw loss;
+        call.hs?.(tx);
       }), {
-        P: run(call.Vs)
+        P: run(call.Js)
       };
     } catch (e) {
       return {
-        se: [ e ]
+        ne: [ e ]
       };
     } finally {
       this.C = void 0;
     }
   }
-  tt(tx, call, {se: thrown}) {
-    if (call.se = thrown, !thrown) return;
+  st(tx, call, {ne: thrown}) {
+    if (call.ne = thrown, !thrown) return;
     const [e] = thrown;
-    call.optimistic = !1, (!tx.Ce || e instanceof ConclaveError && "bad_request" === e.code) && this.U([ call ], e);
+    call.optimistic = !1, (!tx.je || e instanceof ConclaveError && "bad_request" === e.code) && this.H([ call ], e);
   }
-  Xs(call) {
-    this.tt(this.p, call, this.i(this.p, call)), call.se || this._.E(this.p.I);
+  en(call) {
+    this.st(this.p, call, this.i(this.p, call)), call.ne || this.j._(this.p.F);
   }
-  Ys() {
+  tn() {
     const before2 = this.p;
     const tx = new Transaction(this.c);
     for (const call of this.a) call.optimistic && this.i(tx, call);
-    for (const call of this.d) call.optimistic && this.tt(tx, call, this.i(tx, call));
-    this.p = tx, this._.E(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    for (const call of this.d) call.optimistic && this.st(tx, call, this.i(tx, call));
+    this.p = tx, this.j._(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
-  fe() {
-    const isReady = this._.Zs();
-    if (isReady || (this.nt = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.rt(this.Re)) : void (this.ue || this._e || (this.ue = !0, 
+  pe() {
+    const isReady = this.j.sn();
+    if (isReady || (this.it = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.ot(this.Re)) : void (this.fe || this.Me || (this.fe = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.Kr || this.q.st && this.Se(call);
-      for (;this.Ee.length < 32 && isWary(this.d[0]); ) this.en(!0);
-      this.Ee.length || this.en();
+      const isWary = call => call?.Vr || this.q.nt && this.Pe(call);
+      for (;this._e.length < 32 && isWary(this.d[0]); ) this.nn(!0);
+      this._e.length || this.nn();
     })));
   }
-  Se(call) {
+  Pe(call) {
     const tx = new Transaction(this.c);
-    return !(!call || this.i(tx, call).se) && [ ...tx.keys.values() ].some(k => k.Se);
+    return !(!call || this.i(tx, call).ne) && [ ...tx.keys.values() ].some(k => k.Pe);
   }
-  rt(on) {
-    for (this.Re = on; on && this._.Zs() && this.d.length; ) this.en();
-    this.zt(), this.fe();
+  ot(on) {
+    for (this.Re = on; on && this.j.sn() && this.d.length; ) this.nn();
+    this.Ht(), this.pe();
   }
-  async en(expectsRefusal) {
-    const {Ee: flights, q: pace} = this;
-    const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.st), {
-      c: !expectsRefusal && flights[flights.length - 1]?.B.Er() || this.c,
-      Mr: !flights.length,
-      $r: pace.N > 0,
-      Ne: this.Re ? void 0 : this._.Ne?.(),
+  async nn(expectsRefusal) {
+    const {_e: flights, q: pace} = this;
+    const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.nt), {
+      c: !expectsRefusal && flights[flights.length - 1]?.z.Ar() || this.c,
+      Wr: !flights.length,
+      Kr: pace.V > 0,
+      Ve: this.Re ? void 0 : this.j.Ve?.(),
       i: (tx, call) => this.i(tx, call),
-      tt: (tx, call, run) => this.tt(tx, call, run),
-      zs: () => this.zs(),
-      Ar: () => {
-        this.it++;
+      st: (tx, call, run) => this.st(tx, call, run),
+      Hs: () => this.Hs(),
+      Ir: () => {
+        this.rt++;
       }
     });
-    this.ue = !0, this.nt ?? (this.nt = performance.now()), flights.push(flight), this.d = without(this.d, flight.y);
+    this.fe = !0, this.it ?? (this.it = performance.now()), flights.push(flight), this.d = without(this.d, flight.g);
     try {
-      const response = flight.y[0]?.is?.() ?? this.send(flight);
+      const response = flight.g[0]?.as?.() ?? this.send(flight);
       response && await response;
     } catch (e) {
       flight.error = e;
     }
-    flight.tn = !0, flights.every(f => f.tn) && this.Wr();
+    flight.rn = !0, flights.every(f => f.rn) && this.Br();
   }
-  zs() {
-    const {it: splits, d: unsent} = this;
-    const hasTime = call => call.w > performance.now() + 5e3;
+  Hs() {
+    const {rt: splits, d: unsent} = this;
+    const hasTime = call => call.k > performance.now() + 5e3;
     const isEndless = !unsent[0].b && !this.Re;
-    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.di ].every(writer => writer.d.every(hasTime)))();
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.mi ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
-    const {y: calls, B: tx, Ft: uses, results} = flight;
-    const body = tx.je();
+    const {g: calls, z: tx, Vt: uses, results} = flight;
+    const body = tx.Te();
     const guards = calls[0]?.R;
     const hasRead = body.if;
-    if (flight.ci = body.then, calls.every(c => c.J) || !(body.then.length || hasRead || guards)) return;
+    if (flight.fi = body.then, calls.every(c => c.U) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    return this._.send({
+    return this.j.send({
       do: "txn",
       ...body
     }).then(answer => {
       if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", changedByOthers);
       for (const [i, c] of calls.entries()) {
-        const result = c.me && answer.results[body.then.indexOf(uses[i][1])];
+        const result = c.ye && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.Ds && !calls[0].se && this._.k(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+      tx.Bs && !calls[0].ne && this.j.x(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
-  Wr() {
-    const flights = this.Ee.splice(0);
+  Br() {
+    const flights = this._e.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
-    isContended && (this.Us += time - (this.nt ?? time)), this.nt = isContended ? time : void 0;
-    for (const {y: calls, results} of flights.filter(f => !f.error)) {
+    isContended && (this.Qs += time - (this.it ?? time)), this.it = isContended ? time : void 0;
+    for (const {g: calls, results} of flights.filter(f => !f.error)) {
       this.q = {
-        N: 0
+        V: 0
       };
-      for (const [i, c] of calls.entries()) this.W(c, () => c.resolve(results[i]));
+      for (const [i, c] of calls.entries()) this.I(c, () => c.resolve(results[i]));
     }
     const maybeApplied = [];
     for (const flight of flights.reverse()) {
       const {error} = flight;
-      error && this.Fe(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
+      error && this.De(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
     }
-    this.ue = !1;
-    const wentAsShown = flights.every(f => !f.error && f.y.every(c => c.optimistic));
-    this._.tn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.pi) && this.Gs(), 
-    this.fe(), this.zt();
+    this.fe = !1;
+    const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
+    this.j.rn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.vi) && this.Ys(), 
+    this.pe(), this.Ht();
   }
-  Fe(flight, e, later) {
-    if (later.length && "safe" === e.retry) return this.U(flight.y, e);
+  De(flight, e, later) {
+    if (later.length && "safe" === e.retry) return this.H(flight.g, e);
     const verdict = judge({
       ...flight,
-      Js: this.Js
-    }, e, this.q, this.Us);
-    const {Nt: repeated, cause} = verdict;
+      Gs: this.Gs
+    }, e, this.q, this.Qs);
+    const {zt: repeated, cause} = verdict;
     this.q = verdict.q, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.fi = later.concat(c.fi ?? []);
-    for (const [calls, error] of verdict.M) this.U(calls, error);
-    flight.mi && this.U(repeated, flight.mi);
-    for (const c of verdict.hi ?? []) c._r = !0;
-    for (const c of verdict.qr ?? []) c.Kr = !0;
-    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.et++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.pi = !0;
-    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Ir("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    for (const c of repeated) c.gi = later.concat(c.gi ?? []);
+    for (const [calls, error] of verdict.M) this.H(calls, error);
+    flight.bi && this.H(repeated, flight.bi);
+    for (const c of verdict.ui ?? []) c.Lr = !0;
+    for (const c of verdict.Fr ?? []) c.Vr = !0;
+    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.tt++;
+    if (cause && "retry" !== cause) for (const c of this.d) c.vi = !0;
+    "neighbour" === cause ? this.rt = Math.max(this.rt, 10) : cause && this.zr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  Ir(wait) {
-    const {N: retries} = this.q;
-    !wait && retries <= 3 || (clearTimeout(this._e), this._e = setTimeout(() => {
-      this._e = void 0, this.fe();
+  zr(wait) {
+    const {V: retries} = this.q;
+    !wait && retries <= 3 || (clearTimeout(this.Me), this.Me = setTimeout(() => {
+      this.Me = void 0, this.pe();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
-  W(call, how) {
-    call.J || (call.J = !0, clearTimeout(call.b), call.pe || this.Qs(-1), call.se ? call.reject(call.se[0]) : how());
+  I(call, how) {
+    call.U || (call.U = !0, clearTimeout(call.b), call.me || this.Zs(-1), call.ne ? call.reject(call.ne[0]) : how());
   }
-  U(calls, e) {
-    for (const c of calls) c.rs && "forbidden" === e?.code && (c.se = void 0), this.W(c, () => c.reject(e));
-    this.d = this.d.filter(c => !c.J), this.zt();
+  H(calls, e) {
+    for (const c of calls) c.hs && "forbidden" === e?.code && (c.ne = void 0), this.I(c, () => c.reject(e));
+    this.d = this.d.filter(c => !c.U), this.Ht();
   }
-  Gs() {
-    const due = c => performance.now() + 5 >= c.w;
-    const isHealthy = this._.Zs();
-    const advise2 = e => this._.Fr?.(e) ?? e;
-    this.U(this.a.filter(due).filter(c => {
-      const left = c.w + 2e3 - performance.now();
-      return !(!c.J && c.pi && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Gs(), left), 
+  Ys() {
+    const due = c => performance.now() + 5 >= c.k;
+    const isHealthy = this.j.sn();
+    const advise2 = e => this.j.Jr?.(e) ?? e;
+    this.H(this.a.filter(due).filter(c => {
+      const left = c.k + 2e3 - performance.now();
+      return !(!c.U && c.vi && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Ys(), left), 
       1));
     }), advise2(new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")));
     const waiting = this.d.filter(due);
-    waiting.length && (this.U(waiting.filter(c => c.et > (isHealthy ? 0 : 3)), contentionError()), 
-    this.U(waiting, advise2(notApplied())), this.Ys());
+    waiting.length && (this.H(waiting.filter(c => c.tt > (isHealthy ? 0 : 3)), contentionError()), 
+    this.H(waiting, advise2(notApplied())), this.tn());
   }
   f(e, matches2) {
-    for (const flight of this.Ee) flight.mi = e;
-    this.sn(e, matches2);
+    for (const flight of this._e) flight.bi = e;
+    this.on(e, matches2);
   }
-  sn(e, matches2 = () => !0) {
-    this.U(this.d.filter(matches2), e), this.Ys();
+  on(e, matches2 = () => !0) {
+    this.H(this.d.filter(matches2), e), this.tn();
   }
   end(e) {
-    this.T = e, clearTimeout(this._e), this._e = void 0, this.U(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.sn(e);
+    this.E = e, clearTimeout(this.Me), this.Me = void 0, this.H(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.on(e);
   }
-  Dr() {
+  Ur() {
     return new Promise(done => {
-      this.li.push(done), this.zt();
+      this.pi.push(done), this.Ht();
     });
   }
-  zt() {
-    !this.Re && this.ue || this.d.length || this.li.splice(0).forEach(done => done());
+  Ht() {
+    !this.Re && this.fe || this.d.length || this.pi.splice(0).forEach(done => done());
   }
 };
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
-    super(), this.watch = watch, this.Wt = defaultAt, this.defaultDeadline = defaultDeadline, 
-    this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.rn = new WeakCache, 
-    this.versions = /* @__PURE__ */ new Map, this.yi = new WeakCache, this.gi = /* @__PURE__ */ new WeakSet, 
-    this.vi = /* @__PURE__ */ new Set, this.Jt = /* @__PURE__ */ new Set, this.Ut = !1, 
-    this.node = "", this.z = [], this.Nr = /* @__PURE__ */ new Set, this.Ht = 0, this.p = /* @__PURE__ */ new Map, 
-    this.ot = /* @__PURE__ */ new Map, this.wi = 0, this.ht = [], this.Gt = !1, this.ie = !1, 
-    this.ct = {}, this.n = new Writer(this, {
-      Ne: () => this.t.O.Ne(),
+    super(), this.watch = watch, this.Dt = defaultAt, this.defaultDeadline = defaultDeadline, 
+    this.s = new Replica, this.ie = /* @__PURE__ */ new Map, this.hn = new WeakCache, 
+    this.versions = /* @__PURE__ */ new Map, this.wi = new WeakCache, this.ki = /* @__PURE__ */ new WeakSet, 
+    this.Oi = /* @__PURE__ */ new Set, this.Gt = /* @__PURE__ */ new Set, this.Qt = !1, 
+    this.node = "", this.J = [], this.Hr = /* @__PURE__ */ new Set, this.Xt = 0, this.p = /* @__PURE__ */ new Map, 
+    this.ht = /* @__PURE__ */ new Map, this.Si = 0, this.ct = [], this.Yt = !1, this.re = !1, 
+    this.lt = {}, this.n = new Writer(this, {
+      Ve: () => this.t.w.Ve(),
       send: async body => {
         try {
           const sentAt = now();
@@ -2277,141 +2293,148 @@ var Core = class extends Emitter {
           const conditions = body.if ?? [];
           session && !this.self && (conditions.length < 128 ? body.if = [ ...conditions, {
             session
-          } ] : this.z.includes("write_session") && (body.session = session));
+          } ] : this.J.includes("write_session") && (body.session = session));
           const ok = await this.t.request(body);
-          return this.g.jt(sentAt), ok;
+          return this.m._t(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
-          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Qt(e, "bounds");
-          throw lists ? this.Qt(e, "prefix_conditions") : e;
+          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Zt(e, "bounds");
+          throw lists ? this.Zt(e, "prefix_conditions") : e;
         } finally {
-          this.ie || await new Promise(done => {
+          this.re || await new Promise(done => {
             const stop = this.o("complete", () => done(stop()));
           });
         }
       },
-      Zs: () => "connected" === this.t?.status && this.ie && !this.on,
-      Fr: e => advise(e, this.t.options),
-      k: e => this.k(e),
-      Lr: () => queueMicrotask(() => {
-        this.Ut !== this.n.Vt > 0 && (this.Ut = !this.Ut, this.h("saving", this.Ut));
+      sn: () => "connected" === this.t?.status && this.re && !this.cn,
+      Dr: () => this.t.Nn(),
+      Jr: e => advise(e, this.t.options),
+      x: e => this.x(e),
+      Nr: () => queueMicrotask(() => {
+        this.Qt !== this.n.Jt > 0 && (this.Qt = !this.Qt, this.h("saving", this.Qt));
       }),
-      E: places => this.update(() => {
-        for (const p of places) this.Xs(p);
+      _: places => this.update(() => {
+        for (const p of places) this.en(p);
       }),
-      tn: keepsShown => this.update(() => {
-        this.Gt = !1;
-        const ignoresOwn = keepsShown && !!this.self && !this.watch.hn;
-        this.ki(!ignoresOwn, ignoresOwn);
+      rn: keepsShown => this.update(() => {
+        this.Yt = !1;
+        const ignoresOwn = keepsShown && !!this.self && !this.watch.dn;
+        this.Pi(!ignoresOwn, ignoresOwn);
       })
-    }), this.t = new Connection(options, this), this.g = new Lease(this.t, () => this.h("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
+    }), this.t = new Connection(options, this), this.m = new Lease(this.t, () => this.h("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
   }
-  D(at) {
+  N(at) {
     return this.s.entries.get(placeId(at));
   }
-  It({store: store2, key}) {
+  Nt({store: store2, key}) {
     return [ ...this.s.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
     return this.p.has(place) ? this.p.get(place) : this.s.entries.get(place)?.value;
   }
-  Oi(peer) {
+  Ci(peer) {
     const self = this.s.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  Xs(place) {
-    this.cn(place);
-    const written = this.n.Hs(place);
+  en(place) {
+    this.un(place);
+    const written = this.n.Xs(place);
     written ? this.p.set(place, written.P()) : this.p.delete(place);
   }
-  cn(place) {
-    this.ot.has(place) || this.ot.set(place, [ this.value(place), this.s.entries.get(place) ]), 
-    this.xi(place);
+  un(place) {
+    this.ht.has(place) || this.ht.set(place, [ this.value(place), this.s.entries.get(place) ]), 
+    this.ji(place);
   }
-  xi(place) {
+  ji(place) {
     const store2 = storeOf(place);
     this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
-    for (const length of this.vi) this.gi.delete(this.yi.get(place.slice(0, length)));
+    for (const length of this.Oi) this.ki.delete(this.wi.get(place.slice(0, length)));
   }
   update(change) {
-    this.wi++;
+    this.Si++;
     try {
       change();
     } finally {
-      --this.wi || this.Vr();
+      --this.Si || this.Gr();
     }
   }
-  Vr() {
+  Gr() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.ot) {
+    for (const [place, [old, entry]] of this.ht) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.s.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.s.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.xi(place);
+      this.ji(place);
     }
-    const touched = [ ...this.ot.keys() ];
-    this.ot.clear();
+    const touched = [ ...this.ht.keys() ];
+    this.ht.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.rn.get(p)?.Xt();
+    for (const p of touched) this.hn.get(p)?.es();
     for (const p of changed) this.h(`key ${p}`);
     for (const p of touched) this.h(`entry ${p}`);
     for (const s of stores) this.h(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.h(`metadata ${s}`);
   }
-  Si(what) {
+  Ct() {
+    return this.m.Ct;
+  }
+  mr() {
+    return this.n.Y;
+  }
+  Ti(what) {
     if ("connected" !== this.t.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
-  Qt(e, feature) {
-    return "bad_request" !== e.code || this.z.includes(feature) ? e : this.Yt(feature);
+  Zt(e, feature) {
+    return "bad_request" !== e.code || this.J.includes(feature) ? e : this.ts(feature);
   }
-  Yt(feature) {
+  ts(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  k(e) {
+  x(e) {
     this.we.has("error") ? this.h("error", e) : console.error(e);
   }
   rev() {
-    return !this.ie || this.self && !this.t.resume?.peer ? void 0 : this.an;
+    return !this.re || this.self && !this.t.resume?.peer ? void 0 : this.ln;
   }
-  hr(ok, anew) {
+  ur(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.z = ok.features ?? [], this.bi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.$e.messages, 
-    this.Ht++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.k(this.Yt("kept_messages")), 
-    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.k(this.Yt("lasting, grace and linger")), 
-    anew && before2 && (this.ct.newPeer = !0, this.Br(before2), this.h("locks lost")), 
-    !before2 && ok.peer || !this.ct.newSession || this.n.f(sessionEnded, c => c.ai), 
-    ok.stream_resumed || (this.ie = !1, this.ht.push({
+    this.self = ok.peer, this.node = ok.node, this.J = ok.features ?? [], this.xi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.Ae.messages, 
+    this.Xt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.x(this.ts("kept_messages")), 
+    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.x(this.ts("lasting, grace and linger")), 
+    anew && before2 && (this.lt.newPeer = !0, this.Qr(before2), this.h("locks lost")), 
+    !before2 && ok.peer || !this.lt.newSession || this.n.f(sessionEnded, c => c.di), 
+    ok.stream_resumed || (this.re = !1, this.ct.push({
       reset: "reconnected"
-    })), this.Gt = this.n.ui, this.g.ds(this.t.Je, ok.grace_ms), this.Pi(ok.rights);
+    })), this.Yt = this.n.yi, this.m.ps(this.t.Ue, ok.grace_ms), this.Ei(ok.rights);
   }
-  Br(before2) {
+  Qr(before2) {
     const {peers} = this.s;
     const old = peers.get(before2);
-    old && this.self && (this.nn = before2, peers.delete(before2), peers.set(this.self, {
+    old && this.self && (this.an = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
       peer: this.self,
       state: "attached"
     }), this.h("peers"));
   }
-  Pi(rights) {
+  Ei(rights) {
     this.rights = rights, this.h("rights");
   }
-  xs() {
-    this.g.xs();
+  js() {
+    this.m.js();
   }
-  cr(e) {
-    this.ct.newSession = !0, this.g.end(), this.n.f(e), this.ie = !1, this.ht = [], 
-    this.Gt = !1;
+  fr(e) {
+    this.lt.newSession = !0, this.m.end(), this.n.f(e), this.re = !1, this.ct = [], 
+    this.Yt = !1;
   }
-  ar(e) {
+  dr(e) {
     this.n.f(e);
   }
-  Ci() {
+  _i() {
     if (this.self) return;
     const {session} = this.s;
     const before2 = this.t.resume?.session;
@@ -2420,44 +2443,44 @@ var Core = class extends Emitter {
     } : void 0, before2 && before2 !== session && this.n.f(sessionEnded);
   }
   status(status, error) {
-    "closed" !== status && this.t.resume?.peer ? "reconnecting" === status && this.g.us() : this.g.end("closed" === status), 
+    "closed" !== status && this.t.resume?.peer ? "reconnecting" === status && this.m.ms() : this.m.end("closed" === status), 
     "closed" === status && this.n.end(error ?? roomLeft);
-    const detail = this.ct;
-    "connecting" !== status && (this.ct = {}), this.h("status", status, {
+    const detail = this.lt;
+    "connecting" !== status && (this.lt = {}), this.h("status", status, {
       ...detail,
       ...error && {
         error
       }
-    }), this.n.fe();
+    }), this.n.pe();
   }
-  ir(frame) {
-    if (frame.rights) return this.Pi(frame.rights);
+  hr(frame) {
+    if (frame.rights) return this.Ei(frame.rights);
     if (frame.tally) return this.h("tally", frame);
-    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.k(new ConclaveError("forbidden", "peerCount needs the right peers")), 
+    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.x(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.h("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
-    this.ht.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.an = frame.rev, 
-    frame.snapshot && (this.ie = !0)), this.update(() => this.ki()), frame.snapshot && this.ie && (this.h("complete"), 
-    this.n.fe());
+    this.ct.push(frame), frame.reset && (this.re = !1), "number" != typeof frame.rev || frame.more || (this.ln = frame.rev, 
+    frame.snapshot && (this.re = !0)), this.update(() => this.Pi()), frame.snapshot && this.re && (this.h("complete"), 
+    this.n.pe());
   }
-  zr(frame) {
-    return !!this.n.ui && (this.Gt || this.watch.hn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Xr(frame) {
+    return !!this.n.yi && (this.Yt || this.watch.dn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  ki(below, ignoresOwn) {
+  Pi(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.ht[0]) && !this.zr(frame); ) this.ht.shift(), below = this.Ts(frame, ignoresOwn) || below;
-    below && this.n.Ys();
+    for (;(frame = this.ct[0]) && !this.Xr(frame); ) this.ct.shift(), below = this.Rs(frame, ignoresOwn) || below;
+    below && this.n.tn();
   }
-  Ts(frame, ignoresOwn) {
+  Rs(frame, ignoresOwn) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.cn(at);
+        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.un(at);
         const own = this.s.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.s = next, 
-        this.nn = void 0, next.yr(this.bi), this.Ht++, this.Ci(), this.h("replaced", frame.rev), 
+        this.an = void 0, next.kr(this.xi), this.Xt++, this._i(), this.h("replaced", frame.rev), 
         this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2468,13 +2491,13 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.s.entries.get(at), this.cn(at), below || (below = !(!this.n.Hs(at) || ignoresOwn && e.by?.peer === this.self));
+        before2 = this.s.entries.get(at), this.un(at), below || (below = !(!this.n.Xs(at) || ignoresOwn && e.by?.peer === this.self));
       }
-      return "peer" === e.type && this.Ht++, "peer" === e.type && (e.peer.peer === this.nn || "left" === e.state && e.peer.peer === this.self) || this.s.Ts(e), 
+      return "peer" === e.type && this.Xt++, "peer" === e.type && (e.peer.peer === this.an || "left" === e.state && e.peer.peer === this.self) || this.s.Rs(e), 
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.Ci(), 
+    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this._i(), 
     this.h("session")), "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
     "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
     return below;
@@ -2488,7 +2511,7 @@ var Core = class extends Emitter {
         data: peer.data
       }
     };
-    const early = this.Jt;
+    const early = this.Gt;
     if (early && !m.id && !this.we.has(`message ${m.topic}`)) {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
@@ -2509,37 +2532,37 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.Ae = /* @__PURE__ */ new Map, this.qe = /* @__PURE__ */ new Map, 
-    this.ji = 0, this.ln = 0, core.o("locks lost", () => this.Ti(notInRoom)), core.o("freeze", () => {
-      this.Ae.size && (this.ln++, core.t.O.Qi(), core.t.be());
+    this.e = core, this.qe = /* @__PURE__ */ new Map, this.Le = /* @__PURE__ */ new Map, 
+    this.Ri = 0, this.fn = 0, core.o("locks lost", () => this.Mi(notInRoom)), core.o("freeze", () => {
+      this.qe.size && (this.fn++, core.t.w.er(), core.t.be());
     }), core.o("lease", () => {
       const {status} = core.t;
-      core.g.He && this.Ti("closed" === status || core.n.T ? notInRoom : unconfirmed);
+      core.m.Oe && this.Mi("closed" === status || core.n.E ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
-      const held = this.qe.get(placeId(e));
-      endsGrant(e) && held?.fence === e.fence && held.dn(`the lock was ${e.state}`);
+      const held = this.Le.get(placeId(e));
+      endsGrant(e) && held?.fence === e.fence && held.pn(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this.ji = rev;
-      for (const [place, held] of this.qe) this.Ei(place, held) && held.dn(gone);
-      for (const place of core.s.locks.keys()) this.un(place);
-    }), core.o("locks", e => e && this.un(placeId(e)));
+      this.Ri = rev;
+      for (const [place, held] of this.Le) this.$i(place, held) && held.pn(gone);
+      for (const place of core.s.locks.keys()) this.mn(place);
+    }), core.o("locks", e => e && this.mn(placeId(e)));
   }
-  Ri(place, fence) {
+  Ai(place, fence) {
     return !!this.e.s.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  Ei(place, grant) {
-    return grant.Jr && grant.fence <= this.ji && !this.Ri(place, grant.fence);
+  $i(place, grant) {
+    return grant.Yr && grant.fence <= this.Ri && !this.Ai(place, grant.fence);
   }
-  Ti(why) {
-    for (const h of this.qe.values()) h.dn(why);
+  Mi(why) {
+    for (const h of this.Le.values()) h.pn(why);
   }
-  un(place) {
+  mn(place) {
     const {s: replica, self} = this.e;
-    const stray = !this.Ae.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this._i(place, this.release(place, stray.fence));
+    const stray = !this.qe.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
+    stray && this.qi(place, this.release(place, stray.fence));
   }
-  async _i(place, turn) {
-    this.Ae.set(place, turn), await turn, this.Ae.get(place) === turn && this.Ae.delete(place);
+  async qi(place, turn) {
+    this.qe.set(place, turn), await turn, this.qe.get(place) === turn && this.qe.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
@@ -2552,18 +2575,18 @@ var Locks = class {
     }), {
       deadline: 1 / 0
     }, {
-      pe: !0
+      me: !0
     }).catch(e => {
-      ("not_holder" === e.code || writer.T && e !== roomLeft) && wasLost?.();
+      ("not_holder" === e.code || writer.E && e !== roomLeft) && wasLost?.();
     });
   }
-  async Mi(at, work, {wait = 1 / 0, signal}, lends) {
+  async Li(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Ae.get(place);
+    const before2 = this.qe.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this._i(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.qi(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2579,45 +2602,45 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.De(() => queued && this.Ur(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Ne(() => queued && this.Zr(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
-      if (clearTimeout(timer), writer.re && !signal?.aborted) {
+      if (clearTimeout(timer), writer.Y && !signal?.aborted) {
         const written = writer.call(() => {}, {
           deadline: wait + 1e3
         }, {
-          pe: !0
+          me: !0
         });
         await Promise.race([ written.catch(() => {}), aborted ]);
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.s && this.Ei(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.s && this.$i(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.s;
         const askedAt = now();
-        const {ln: freezes} = this;
+        const {fn: freezes} = this;
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.ln || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.fn || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.un(place)), e;
+      throw release(), turnOver.then(() => this.mn(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.Ct(at, grant, stop, work, release, lends);
+    return this.Et(at, grant, stop, work, release, lends);
   }
-  Ur(at) {
-    this.qe.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+  Zr(at) {
+    this.Le.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
-    const {t: connection, g: lease} = this.e;
+    const {t: connection, m: lease} = this.e;
     const options = {
-      En: !0,
-      Le: {
+      Mn: !0,
+      We: {
         signal,
         error: timeout
       }
@@ -2626,7 +2649,7 @@ var Locks = class {
     let visible = !0;
     let probes;
     let aliveAt = sentAt;
-    const {Je: helloSentAt} = connection;
+    const {Ue: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -2637,7 +2660,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Cs));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Es));
     let fence;
     try {
       fence = (await connection.request({
@@ -2652,22 +2675,22 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.Je || now() - sentAt > lease.Cs) || !this.Ri(placeId(at), fence);
-    for (;unsure || !lease.fr(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.Ue || now() - sentAt > lease.Es) || !this.Ai(placeId(at), fence);
+    for (;unsure || !lease.vr(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.We({
+      if (sentAt = now(), !await lease.Ie({
         do: "validate",
         ...at,
         fence
       }, options, () => visible = !1)) return;
       unsure = !1;
     }
-    return lease.jt(sentAt), {
+    return lease._t(sentAt), {
       fence,
-      Jr: visible
+      Yr: visible
     };
   }
-  async Ct(at, grant, stop, work, endTurn, lends) {
+  async Et(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2676,38 +2699,38 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.qe.delete(place), core.g.f(place), released ?? (released = this.release(place, fence, () => guard.Me ?? (guard.Me = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Le.delete(place), core.m.f(place), released ?? (released = this.release(place, fence, () => guard.$e ?? (guard.$e = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.Me = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.$e = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
-    this.qe.set(place, {
+    this.Le.set(place, {
       ...grant,
-      dn: lose
-    }), lends && core.ne.set(place, fence), core.g.Ct(place, {
-      Q: {
+      pn: lose
+    }), lends && core.ie.set(place, fence), core.m.Et(place, {
+      X: {
         do: "validate",
         ...at,
         fence
       },
-      mr: () => lose(gone)
-    }), core.g.He && lose(unconfirmed);
+      wr: () => lose(gone)
+    }), core.m.Oe && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), !lends && core.g.He && lose(unconfirmed);
+      }, guard), !lends && core.m.Oe && lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.Me || e;
+      throw !lends && guard.$e || e;
     } finally {
-      guard.Hr = !0, core.ne.delete(place), await core.Si(release().then(endTurn));
+      guard.eo = !0, core.ie.delete(place), await core.Ti(release().then(endTurn));
     }
-    if (!lends && guard.Me) throw guard.Me;
+    if (!lends && guard.$e) throw guard.$e;
     return result;
   }
 };
@@ -2720,27 +2743,27 @@ var before = /* @__PURE__ */ new Map;
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.S = -1 / 0, this.lt = [], 
-    this.Zt = !1, core.o("message ~presence", (data, {peer}) => {
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.S = -1 / 0, this.dt = [], 
+    this.ss = !1, core.o("message ~presence", (data, {peer}) => {
       peer && core.s.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this.E());
+      this._());
     }), core.o("peers", () => {
       for (const peer of this.values.keys()) core.s.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
       const shown = this.p();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.E();
-    }), core.o("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Le()), 
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this._();
+    }), core.o("status", status => "connected" === status ? this.send("all") : "closed" === status && this.We()), 
     core.o("snapshot", () => this.retry()), core.o("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.z.includes("presence") && core.s.peers.size <= 100 && this.send([ e.peer.peer ]));
+      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.J.includes("presence") && core.s.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
   get others() {
     return this.list ?? (this.list = this.p());
   }
   p() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.Oi(this.e.s.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.Ci(this.e.s.peers.get(peer))));
   }
-  E() {
+  _() {
     this.list = void 0, this.e.h("presence");
   }
   set(value) {
@@ -2748,15 +2771,15 @@ var Presence = class {
     equal(own, this.A) || (this.A = own, this.send("all"));
   }
   retry() {
-    this.Zt && this.send("all");
+    this.ss && this.send("all");
   }
   send(to, pause = this.S + 50 - now()) {
-    void 0 !== this.A && "connected" === this.e.t.status && (this.lt = "all" === to || "all" === this.lt ? "all" : [ ...this.lt, ...to ], 
-    this.b ?? (this.b = setTimeout(() => this.Ie(), Math.max(0, pause))));
+    void 0 !== this.A && "connected" === this.e.t.status && (this.dt = "all" === to || "all" === this.dt ? "all" : [ ...this.dt, ...to ], 
+    this.b ?? (this.b = setTimeout(() => this.Fe(), Math.max(0, pause))));
   }
-  Ie() {
-    const {lt: audience, e: core} = this;
-    this.Le(), this.S = now();
+  Fe() {
+    const {dt: audience, e: core} = this;
+    this.We(), this.S = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
     };
@@ -2769,14 +2792,14 @@ var Presence = class {
     };
     core.t.request(body, {
       once: !0
-    }).then(() => this.Zt = !1, e => {
+    }).then(() => this.ss = !1, e => {
       if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.t.status && ("forbidden" === e.code && this.Zt || core.k(e), 
-      this.Zt || (this.Zt = "forbidden" === e.code));
+      "connected" === core.t.status && ("forbidden" === e.code && this.ss || core.x(e), 
+      this.ss || (this.ss = "forbidden" === e.code));
     });
   }
-  Le() {
-    clearTimeout(this.b), this.b = void 0, this.lt = [];
+  We() {
+    clearTimeout(this.b), this.b = void 0, this.dt = [];
   }
 };
 
@@ -2789,38 +2812,38 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.i = attempt, this.fn = free, this.Ai = !1, this.Xt = () => {
+    this.e = core, this.at = at, this.i = attempt, this.yn = free, this.Ki = !1, this.es = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.D(at)?.bound_to === core.self ? core.g.Ct(name, {
-        Q: {
+      core.self && core.N(at)?.bound_to === core.self ? core.m.Et(name, {
+        X: {
           do: "locks",
           ...at
         },
-        Ge: () => this.Ge,
-        eo: this
-      }) : core.g.f(name);
+        Qe: () => this.Qe,
+        ao: this
+      }) : core.m.f(name);
     }, this.getState = () => {
-      const holder = this.qi(this.e.D(this.at));
+      const holder = this.Ii(this.e.N(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.g.He || this.Ge <= 0) ? free : {
+      const now2 = mine && (this.e.m.Oe || this.Qe <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.fn) || (this.fn = now2), this.fn;
+      return equal(now2, this.yn) || (this.yn = now2), this.yn;
     }, this.take = (value, options) => this.i(async () => {
       const own = void 0 === value || "function" == typeof value?.preventDefault ? void 0 : copy(value, this.at.key);
       refuseWhile(options);
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
-      const taken = await this.K((key, sending) => {
+      const taken = await this.W((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Is(self.peer);
-        const holder = this.qi(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.mn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
+        const mine = key.Ns(self.peer);
+        const holder = this.Ii(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.vn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2836,52 +2859,52 @@ var Claim = class {
         };
       });
       return taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.i(() => this.K((key, sending) => {
-      key.Is(this.e.self) && (key.delete(), sending(0));
+    }), this.release = () => this.i(() => this.W((key, sending) => {
+      key.Ns(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Xr(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.io(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.o(topic, tell));
       return queueMicrotask(tell), () => {
         for (const stop of stops.splice(0)) stop();
       };
-    }, queueMicrotask(this.Xt);
+    }, queueMicrotask(this.es);
   }
-  get Ge() {
+  get Qe() {
     const {a: sent} = this;
-    const unanswered = sent ? sent.S + .999 * (sent.es - sent.S) - now() : 1 / 0;
-    return Math.min(this.pn, unanswered);
+    const unanswered = sent ? sent.S + .999 * (sent.ns - sent.S) - now() : 1 / 0;
+    return Math.min(this.gn, unanswered);
   }
-  get pn() {
-    const expiry = this.e.D(this.at)?.expires_at;
+  get gn() {
+    const expiry = this.e.N(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {ge: ahead, G: roundTrip} = this.e.t;
-    const counted = this.dt?.Ze === expiry ? this.dt.w : 1 / 0;
+    const {ve: ahead, Q: roundTrip} = this.e.t;
+    const counted = this.ut?.et === expiry ? this.ut.k : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, a: sent} = this;
-    const {at, by, rev, expires_at: expiry} = core.D(this.at) ?? {};
-    sent && sent.Gr !== rev && (this.a = void 0, expiry && expiry !== this.dt?.Ze && by?.peer === core.self && (this.dt = {
-      Ze: expiry,
-      w: sent.S + .999 * (Date.parse(expiry) - Date.parse(at)),
-      es: sent.es
+    const {at, by, rev, expires_at: expiry} = core.N(this.at) ?? {};
+    sent && sent.so !== rev && (this.a = void 0, expiry && expiry !== this.ut?.et && by?.peer === core.self && (this.ut = {
+      et: expiry,
+      k: sent.S + .999 * (Date.parse(expiry) - Date.parse(at)),
+      ns: sent.ns
     }));
   }
-  get mn() {
-    return this.pn < this.e.t.G + 250;
+  get vn() {
+    return this.gn < this.e.t.Q + 250;
   }
-  get Qr() {
-    const {dt: counted} = this;
-    return counted && counted.Ze === this.e.D(this.at)?.expires_at ? counted.es - now() : this.pn;
+  get no() {
+    const {ut: counted} = this;
+    return counted && counted.et === this.e.N(this.at)?.expires_at ? counted.ns - now() : this.gn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.Or ?? (key.exists && !this.mn ? this.Qr : 1 / 0);
+    const kept = key.jr ?? (key.exists && !this.vn ? this.no : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2896,34 +2919,34 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Xr() {
-    if (this.Ai || !this.self) return;
-    this.Ai = !0;
+  io() {
+    if (this.Ki || !this.self) return;
+    this.Ki = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Is(holder.peer, this.e.self) && !this.mn && this.bind(key, key.P()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.W(key => key.Ns(holder.peer, this.e.self) && !this.vn && this.bind(key, key.P()));
   }
-  K(run) {
+  W(run) {
     const {e: core, at} = this;
-    const fence = core.ne.get(placeId(at));
+    const fence = core.ie.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
-      key.entry === core.D(at) && (this.a = sent = {
-        Gr: key.entry?.rev,
+      key.entry === core.N(at) && (this.a = sent = {
+        so: key.entry?.rev,
         S: now(),
-        es: now() + ttl
-      }, queueMicrotask(this.Xt));
+        ns: now() + ttl
+      }, queueMicrotask(this.es));
     });
     return this.i(() => core.n.call(tx => attempt(tx.key(at, fence)), {
       optimistic: !1
     }).catch(e => {
       throw this.a === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.a = void 0, 
-      this.Xt(), core.h("lease")), e;
+      this.es(), core.h("lease")), e;
     }));
   }
   get self() {
     return this.e.s.peers.get(this.e.self ?? "");
   }
-  qi(entry) {
+  Ii(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2937,8 +2960,8 @@ var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.sta
 
 var Watch = class {
   constructor(options = {}) {
-    this.$e = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.$e;
+    this.Ae = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.Ae;
     if (![ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ].every(Array.isArray) || "count" !== (peers ?? "count") || "own" !== (locks ?? "own") || Object.keys(unknown).length) throw badRequest("watch: expected { keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval, messages }");
     if (keys && stores?.default) throw badRequest("watch: use keys or stores.default, not both");
     const patterns = (keys || stores) && {
@@ -2959,7 +2982,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.yn = patterns, this.hn = !!interval2, this.hello = {
+    }), this.bn = patterns, this.dn = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -2971,21 +2994,21 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.yn || !!matches(this.yn[at.store], at.key);
+    return !this.bn || !!matches(this.bn[at.store], at.key);
   }
-  gn(at) {
+  wn(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  ts(topic) {
-    if (!matches(this.$e.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  is(topic) {
+    if (!matches(this.Ae.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Li() {
-    if (this.$e.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  Fi() {
+    if (this.Ae.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Yr() {
-    this.Li(), this.ts("~presence");
+  ro() {
+    this.Fi(), this.is("~presence");
   }
 };
 
@@ -2993,27 +3016,27 @@ var DELETE = Symbol.for("conclave.delete");
 
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
-    this.e = core, this.locks = locks, this.m = storeName, this.defaults = defaults, 
+    this.e = core, this.locks = locks, this.y = storeName, this.defaults = defaults, 
     this.R = guards;
   }
   at(key) {
-    return this.e.watch.gn(placeOf(this.m, key));
+    return this.e.watch.wn(placeOf(this.y, key));
   }
   get(key) {
     const {C: running} = this.e.n;
-    const value = running ? running.Ns(this.at(key)) : this.e.value(placeId(this.at(key)));
-    return void 0 === value && warnIfHidden(this.e, this.m, key), void 0 === value ? this.defaults?.[key] : value;
+    const value = running ? running.zs(this.at(key)) : this.e.value(placeId(this.at(key)));
+    return void 0 === value && warnIfHidden(this.e, this.y, key), void 0 === value ? this.defaults?.[key] : value;
   }
   can(action, name) {
-    return can(this.e, this.m, action, name);
+    return can(this.e, this.y, action, name);
   }
   onRights(listener) {
-    const stops = [ .../* @__PURE__ */ new Set([ "rights", "store default", `store ${this.m}` ]) ].map(e => this.e.o(e, listener));
+    const stops = [ .../* @__PURE__ */ new Set([ "rights", "store default", `store ${this.y}` ]) ].map(e => this.e.o(e, listener));
     return () => stops.forEach(stop => stop());
   }
   read(key) {
     return this.i(async () => {
-      const at = placeOf(this.m, key);
+      const at = placeOf(this.y, key);
       const found = await askInOrder(this.e, {
         do: "get",
         ...at
@@ -3025,14 +3048,14 @@ var Store = class _Store {
   }
   getState() {
     const {C: running} = this.e.n;
-    const version = this.e.versions.get(this.m) ?? 0;
+    const version = this.e.versions.get(this.y) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Wi(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Ni(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3048,30 +3071,30 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.C) return this.list(prefix).map(item2 => this.Wi(item2, "value", item2.key));
-    const {yi: lists, gi: freshLists, vi: prefixLengths} = this.e;
+    if (this.e.n.C) return this.list(prefix).map(item2 => this.Ni(item2, "value", item2.key));
+    const {wi: lists, ki: freshLists, Oi: prefixLengths} = this.e;
     const start = placeId({
-      store: this.m,
+      store: this.y,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Ki = !0, freshLists.has(old)) return old;
+    if (this.Di = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
-    items.length || warnIfHidden(this.e, this.m, prefix, !0);
+    items.length || warnIfHidden(this.e, this.y, prefix, !0);
     const list = old && items.length === old.length && items.every((item2, i) => item2 === old[i]) ? old : lists.set(start, items);
     return freshLists.add(list), prefixLengths.add(start.length), list;
   }
   list(prefix, withOwnWrites = !1) {
-    const {e: core, m: store2} = this;
-    core.watch.gn({
+    const {e: core, y: store2} = this;
+    core.watch.wn({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, zn: byAge} = core.s;
+    const {entries, Gn: byAge} = core.s;
     const {C: running} = core.n;
     const start = placeId({
       store: store2,
@@ -3087,12 +3110,12 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.n.Hs(place);
-      const expires_at = draft ? draft.Ze(now() + core.t.ge) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.ni({
+      const draft = running ? running.keys.get(place) : core.n.Xs(place);
+      const expires_at = draft ? draft.et(now() + core.t.ve) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.ai({
         store: store2,
         key
-      }) : running?.Kt({
+      }) : running?.Ft({
         store: store2,
         key
       });
@@ -3107,36 +3130,36 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Wi(holder, field, key) {
+  Ni(holder, field, key) {
     const {n: writer} = this.e;
     const tx = writer.C;
     const at = {
-      store: this.m,
+      store: this.y,
       key
     };
-    const value = tx.Kt(at);
+    const value = tx.Ft(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.C === tx && tx.Ns(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.C === tx && tx.zs(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Ii(`key ${place}`, () => listener(this.get(key)));
+    return this.Vi(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Ii(`store ${this.m}`, listener), this.e.o(`metadata ${this.m}`, () => this.Ki && listener()) ];
+    const stops = [ this.Vi(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Di && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
     return watchTally(this.e, {
-      store: this.m,
+      store: this.y,
       prefix,
       by: options?.by
     }, listener);
   }
-  Ii(topic, listener) {
+  Vi(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3154,14 +3177,14 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.K(key, tx => options.absent && tx.kr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.W(key, tx => options.absent && tx.Cr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.K(key, tx => tx.delete(), options, !0);
+    return this.W(key, tx => tx.delete(), options, !0);
   }
   change(key, change, options) {
-    return this.K(key, tx => {
+    return this.W(key, tx => {
       this.at(key);
       const before2 = tx.P();
       const old = tx.get();
@@ -3175,42 +3198,42 @@ var Store = class _Store {
     }, options);
   }
   add(key, by, options) {
-    return this.ss("add", key, by, options);
+    return this.rs("add", key, by, options);
   }
   append(key, items, options) {
-    return this.ss("append", key, items, options);
+    return this.rs("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.ss("remove", key, items, options);
+    return this.rs("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.ss("update", key, fields, options);
+    return this.rs("update", key, fields, options);
   }
-  ss(verb, key, operand, options) {
+  rs(verb, key, operand, options) {
     return this.i(async () => {
-      const at = placeOf(this.m, key);
+      const at = placeOf(this.y, key);
       const op = operation(verb, operand, {
         ...options,
         while: void 0
       });
-      const fence = this.ne().get(placeId(at));
-      const value = await this.ut(tx => tx.add(tx.key(at, fence).Zn(op)), options, {
-        me: !0
+      const fence = this.ie().get(placeId(at));
+      const value = await this.ft(tx => tx.add(tx.key(at, fence).ni(op)), options, {
+        ye: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  K(key, run, options, isBlind2) {
+  W(key, run, options, isBlind2) {
     return this.i(() => {
-      const at = placeOf(this.m, key);
+      const at = placeOf(this.y, key);
       const place = placeId(at);
-      const fence = this.ne().get(place);
-      return this.ut(tx => run(tx.key(at, fence)), options, {
-        On: isBlind2 ? place : void 0
+      const fence = this.ie().get(place);
+      return this.ft(tx => run(tx.key(at, fence)), options, {
+        Pn: isBlind2 ? place : void 0
       });
     });
   }
-  ut(run, options, traits) {
+  ft(run, options, traits) {
     const how = {
       ...options,
       defaultDeadline: options?.defaultDeadline ?? this.e.defaultDeadline
@@ -3218,12 +3241,12 @@ var Store = class _Store {
     return this.e.n.call(run, how, {
       ...traits,
       R: this.R,
-      rs: precondition(options?.while, key => this.at(key), this.e)
+      hs: precondition(options?.while, key => this.at(key), this.e)
     });
   }
-  ne() {
-    const fences = new Map(this.e.ne);
-    for (const {at, fence, Me: loss, Hr: hasEnded} of this.R ?? []) {
+  ie() {
+    const fences = new Map(this.e.ie);
+    for (const {at, fence, $e: loss, eo: hasEnded} of this.R ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3232,13 +3255,13 @@ var Store = class _Store {
   i(make) {
     return Answer.of((resolve, reject) => {
       make().then(resolve, reject);
-    }, e => this.e.k(e));
+    }, e => this.e.x(e));
   }
   transact(change, options) {
     return this.i(() => {
-      const fences = this.ne();
-      return this.ut(tx => {
-        const [state, more] = txArguments(this.e, tx, this.m, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
+      const fences = this.ie();
+      return this.ft(tx => {
+        const [state, more] = txArguments(this.e, tx, this.y, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
       }, options);
@@ -3248,10 +3271,10 @@ var Store = class _Store {
     if (this.R) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.rn.get(placeId(at)) ?? core.rn.set(placeId(at), new Claim(core, at, make => this.i(make)));
+    return core.hn.get(placeId(at)) ?? core.hn.set(placeId(at), new Claim(core, at, make => this.i(make)));
   }
   fenced(key, work, options = {}) {
-    const {e: core, locks, m: storeName, defaults} = this;
+    const {e: core, locks, y: storeName, defaults} = this;
     const run = (lock, guard) => {
       const guards = [ ...this.R ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
@@ -3261,16 +3284,16 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.i(() => locks.Mi(this.Fi(key), run, options, !1));
+    return this.i(() => locks.Li(this.Bi(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Mi(this.Fi(key), lock => work(lock), options, !0));
+    return this.i(() => this.locks.Li(this.Bi(key), lock => work(lock), options, !0));
   }
   breakLock(key, options) {
     return this.i(async () => {
       if (this.R) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
-        const at = placeOf(this.m, key);
+        const at = placeOf(this.y, key);
         return await askAsWrite(this.e, {
           do: "release",
           ...at,
@@ -3283,7 +3306,7 @@ var Store = class _Store {
       }
     });
   }
-  Fi(key) {
+  Bi(key) {
     const at = this.at(key);
     const isHeld = this.R?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -3322,7 +3345,7 @@ var Room = class extends Store {
     });
     const recalled = recall(name, self);
     const core = new Core({
-      nr: name,
+      ar: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3331,61 +3354,61 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      Os: token => {
+      Cs: token => {
         const saved = recalled.peerFor(token);
-        if (!saved?.user || saved.user === (this.Di ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
+        if (!saved?.user || saved.user === (this.zi ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
         saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.A = self, this.kn = copy({
+    this.A = self, this.Sn = copy({
       name: options.name,
       ref,
       data
-    }), this.bn = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.On = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Jt = void 0)), 
-    this.wn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Ni({
+    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Gt = void 0)), 
+    this.xn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Ji({
       name: "",
       data: null,
-      ...this.kn
+      ...this.Sn
     }).catch(() => {}));
   }
   get status() {
     return this.e.t.status;
   }
   get error() {
-    return this.e.t.he;
+    return this.e.t.ce;
   }
   get saving() {
-    return this.e.n.Vt > 0;
+    return this.e.n.Jt > 0;
   }
   countDraft(change) {
-    this.e.n.Qs(change);
+    this.e.n.Zs(change);
   }
   setGate(check) {
-    this.e.t.An = check;
+    this.e.t.Wn = check;
   }
   explainMissingToken(reason) {
-    this.e.t.qn = reason;
+    this.e.t.Kn = reason;
   }
   holdWrites(on) {
-    this.e.on = on, this.e.n.fe();
+    this.e.cn = on, this.e.n.pe();
   }
   addSuccessor(next) {
-    this.e.n.di.add(next.e.n);
+    this.e.n.mi.add(next.e.n);
   }
   expectUser(user) {
-    this.Di = user;
+    this.zi = user;
   }
   setAuthor(author) {
-    this.e.n.Bt = author;
+    this.e.n.Ut = author;
   }
   failWrites(error, matches2) {
-    this.e.n.sn(error, call => !call.pe && matches2(call.Bt));
+    this.e.n.on(error, call => !call.me && matches2(call.Ut));
   }
   endWrites(error = roomLeft) {
-    this.e.n.T = error;
+    this.e.n.E = error;
   }
   onSaving(listener) {
     return this.e.o("saving", listener);
@@ -3394,10 +3417,10 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.an ?? 0;
+    return this.e.ln ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.t.ge);
+    return Math.round(now() + this.e.t.ve);
   }
   onStatus(listener) {
     return this.e.o("status", listener);
@@ -3412,25 +3435,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Vi().peers;
+    return this.Ui().peers;
   }
   get others() {
-    return this.e.watch.Li(), this.Vi().others;
+    return this.e.watch.Fi(), this.Ui().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.s.peers.size;
   }
-  Vi() {
-    const {Ht: version, s: replica} = this.e;
-    if (this.vn?.version !== version) {
+  Ui() {
+    const {Xt: version, s: replica} = this.e;
+    if (this.kn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.vn = {
+      this.kn = {
         version,
         peers,
-        others: peers.filter(p => this.e.Oi(p))
+        others: peers.filter(p => this.e.Ci(p))
       };
     }
-    return this.vn;
+    return this.kn;
   }
   get self() {
     return this.e.s.peers.get(this.e.self);
@@ -3445,7 +3468,7 @@ var Room = class extends Store {
     return this.e.s.session;
   }
   allEntries() {
-    const {entries, zn: byAge} = this.e.s;
+    const {entries, Gn: byAge} = this.e.s;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3455,11 +3478,11 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.i(() => this.Ni(self));
+    return this.i(() => this.Ji(self));
   }
-  async Ni(self) {
+  async Ji(self) {
     const own = copy(self, "self");
-    Object.assign(this.kn, own), await ask(this.e, {
+    Object.assign(this.Sn, own), await ask(this.e, {
       ...own,
       do: "set_self"
     }), Object.assign(this.A, own);
@@ -3467,7 +3490,7 @@ var Room = class extends Store {
   auth(token) {
     return this.i(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
-      const {ze: tokens2} = this.e.t;
+      const {Je: tokens2} = this.e.t;
       const before2 = tokens2.oe;
       const user = tokenUser(token);
       "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.oe = token);
@@ -3519,8 +3542,8 @@ var Room = class extends Store {
         to,
         echo
       };
-      if (!ephemeral) return this.ut(tx => tx.add(op), rest);
-      refuseWhile(rest), this.e.t.vt({
+      if (!ephemeral) return this.ft(tx => tx.add(op), rest);
+      refuseWhile(rest), this.e.t.bt({
         ...op,
         ephemeral
       });
@@ -3528,10 +3551,10 @@ var Room = class extends Store {
   }
   onMessage(topic, listener) {
     const {e: core} = this;
-    core.watch.ts(topic);
-    const missed = [ ...core.Jt ?? [] ].filter(m => m[0] === topic);
+    core.watch.is(topic);
+    const missed = [ ...core.Gt ?? [] ].filter(m => m[0] === topic);
     const catchUp = () => {
-      for (;missed.length; ) core.Jt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
+      for (;missed.length; ) core.Gt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
     };
     queueMicrotask(catchUp);
     const stops = [ catchUp, listener ].map(f => core.o(`message ${topic}`, f));
@@ -3540,22 +3563,22 @@ var Room = class extends Store {
     };
   }
   messages(topic) {
-    return this.e.watch.ts(topic), this.e.s.Tt(topic);
+    return this.e.watch.is(topic), this.e.s.Rt(topic);
   }
   keptTopics() {
-    return [ ...this.e.s.Z ].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [ ...this.e.s.ee ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.s.le.has(topic);
+    return this.e.s.de.has(topic);
   }
   loadOlder(topic, limit) {
     return this.i(() => loadOlder(this.e, topic, limit));
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.ts(topic);
+    core.watch.is(topic);
     const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.o(event, listener));
-    return this.ready.then(() => core.z.includes("kept_messages") || core.k(core.Yt("kept_messages")), () => {}), 
+    return this.ready.then(() => core.J.includes("kept_messages") || core.x(core.ts("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
@@ -3565,27 +3588,27 @@ var Room = class extends Store {
         topic,
         message: id
       });
-      await this.ut(tx => tx.add(op), options).catch(e => {
-        throw this.e.Qt(e, "kept_messages");
+      await this.ft(tx => tx.add(op), options).catch(e => {
+        throw this.e.Zt(e, "kept_messages");
       });
     });
   }
   setPresence(value) {
-    this.bn.set(value);
+    this.On.set(value);
   }
   get presence() {
-    return this.e.watch.Yr(), this.bn.others;
+    return this.e.watch.ro(), this.On.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
-  Zr() {
+  oo() {
     const {t: connection} = this.e;
-    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options)), 
-    this.wn();
+    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.ce ?? unreachable(connection.options)), 
+    this.xn();
   }
   async leave() {
-    this.endWrites(), await this.e.Si(this.e.n.Dr()), this.e.g.end(!0), this.wn(), await this.e.t.leave();
+    this.endWrites(), await this.e.Ti(this.e.n.Ur()), this.e.m.end(!0), this.xn(), await this.e.t.leave();
   }
 };
 

@@ -29,7 +29,10 @@ _ATTEMPT_TIMEOUT = 10
 _FIRST_HELLO_TIMEOUT = 5  # so that a join has time for a second server
 _RESPONSE_TIMEOUT = 3
 _PING_TIMEOUT = 2
-_LEAVE, _GIVE_UP = 1000, 4000
+_LEAVE, _GIVE_UP, _DRAINING = 1000, 4000, 4002
+# After the crash of a node, the holders of locks and claims reconnect first (C14).
+_BYSTANDER_DELAY = 0.3
+_HOLDER_BACKOFF = 0.26  # the jitter keeps it below 400 ms
 _FINAL_CODES = {
     4100: "unauthenticated",
     4101: "forbidden",
@@ -43,6 +46,8 @@ class Handler(Protocol):
     """What the connection tells the room."""
 
     def resume_rev(self) -> int | None: ...
+    def holds(self) -> bool: ...
+    def has_writes(self) -> bool: ...
     def on_welcome(self, welcome: Object) -> None: ...
     def on_frame(self, frame: Object) -> None: ...
     def on_tick(self) -> None: ...
@@ -79,6 +84,8 @@ class Connection:
         self._leaving = False
         self._link = Link(random.randrange(len(urls)))
         self._woken: asyncio.Future[None] | None = None  # ends the pause between two attempts
+        self._delay = 0.0  # of the next attempt, if the client holds nothing and waits for nothing
+        self._is_delayed = False
         self._task = asyncio.create_task(self._run(), name="conclave connection")
 
     def request(self, body: str, kind: Kind, ids: int = 1) -> Request:
@@ -87,7 +94,13 @@ class Connection:
             self.requests.fail(request, self.error or room_left())
         else:
             self.requests.add(request)
+            self.end_delay()
         return request
+
+    def end_delay(self) -> None:
+        """Stop letting the holders go first, because a request waits."""
+        if self._is_delayed:
+            self.wake()
 
     async def _run(self) -> None:
         try:
@@ -105,10 +118,18 @@ class Connection:
                     await link.close(_LEAVE if self._is_closed() else _GIVE_UP)
                     if link.successor and self._is_closed():
                         await link.successor.close(_GIVE_UP)
+                delay, self._delay = self._delay, 0
                 if not self._is_closed() and not link.successor:
                     await finishes(woken, pause)
+                    await self._let_holders_go_first(woken, delay)
         finally:
             self.close(None)
+
+    async def _let_holders_go_first(self, woken: asyncio.Future[None], delay: float) -> None:
+        if delay and not (self._handler.holds() or self._handler.has_writes() or self.requests.waits):
+            self._is_delayed = True
+            await finishes(woken, delay)
+            self._is_delayed = False
 
     def _is_closed(self) -> bool:
         return self.status == "closed"
@@ -216,6 +237,7 @@ class Connection:
         self._liveness.start(ok["ping_ms"] / 1000)
         self._credentials.accepted()
         self.status, self.error, self._unanswered, self._failures = "connected", None, None, 0
+        self._delay = min(_BYSTANDER_DELAY, (ok.get("grace_ms") or 0) / 1000 / 50)
         self.requests.sends_floors = "socket_floors" in ok.get("features", ())
         self.requests.connected(self._send)
         self._handler.on_welcome(ok)
@@ -281,11 +303,15 @@ class Connection:
         self.error = error
         self.requests.disconnected(unavailable(error.message))
         if self.status == "connected":
+            if isinstance(cause, SocketClosed) and cause.code == _DRAINING:
+                # The node paces its clients itself. If they all took the next server, it would get every socket.
+                self._delay = 0
+                self._link.server += random.randrange(max(1, len(self._urls) - 1))
             self.status = "reconnecting"
             self._handler.on_disconnect(error)
             self.changed.notify()
         self._failures += 1
-        return max(pause, backoff(self._failures - 1, 0.05, 3.3))
+        return max(pause, backoff(self._failures - 1, 0.05, _HOLDER_BACKOFF if self._handler.holds() else 3.3))
 
     def waiting_for(self) -> ConclaveError:
         """Explain why the client has not joined yet."""

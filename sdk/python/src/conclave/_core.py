@@ -71,6 +71,12 @@ class Core:
     def resume_rev(self) -> int | None:
         return self.replica.rev if self.complete else None
 
+    def holds(self) -> bool:
+        return self.lease.holds
+
+    def has_writes(self) -> bool:
+        return self.writer.busy
+
     def on_welcome(self, welcome: Object) -> None:
         new_peer = self.peer is not None and not welcome["peer_resumed"]
         self.peer = welcome.get("peer")

@@ -39,6 +39,10 @@ class Lease:
     def over(self) -> bool:
         return now() >= self._until
 
+    @property
+    def holds(self) -> bool:
+        return bool(self._probes) and not self.over
+
     def covers(self, sent_at: float) -> bool:
         """Report whether the response to a request that was sent at this time says enough about the present."""
         return now() - sent_at < self._term / 2

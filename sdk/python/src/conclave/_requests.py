@@ -62,6 +62,10 @@ class Requests:
         self._send: Callable[[str], None] | None = None
         self._unavailable_up_to: int | None = None  # the last id that was sent before the server was unavailable
 
+    @property
+    def waits(self) -> bool:
+        return bool(self._open)
+
     def add(self, request: Request) -> None:
         self._open[request] = None
         self._transmit(request)

@@ -56,6 +56,7 @@ class Writer:
             self._queue[write] = None
             write.result.add_done_callback(lambda _: self._queue.pop(write, None))
             self._core.connection.changed.notify()
+            self._core.connection.end_delay()
         return write.result
 
     async def submit(self, write: Write, timeout: float) -> Object:

@@ -9,6 +9,11 @@ final class Connection {
   /// A timer that is later than this has stood still.
   private static let sleepGap: TimeInterval = 3
   private static let pingTimeout: TimeInterval = 2
+  // After the crash of a node, the holders of locks and claims reconnect first (C14).
+  private static let bystanderDelay: TimeInterval = 0.3
+  /// The jitter keeps a holder's pause below 400 ms.
+  private static let holderBackoff: TimeInterval = 0.26
+  private static let draining = 4002
   private static let finalCodes: [Int: ConclaveError.Code] = [
     4100: .unauthenticated, 4101: .forbidden, 4102: .forbidden, 4103: .sessionEnded, 4104: .badRequest, 4105: .conflict,
   ]
@@ -27,6 +32,9 @@ final class Connection {
   private var failures = 0
   private var unreadable = UnreadableFrames()
   private var isPausing = false
+  /// How long the first attempt after this connection is delayed, if the client holds nothing and waits for nothing.
+  private var delay: TimeInterval = 0
+  private var isDelayed = false
   /// The time limit of the current attempt, or the pause before the next.
   private var step: Monitor.Timer?
   private var ticker: Monitor.Timer?
@@ -89,13 +97,28 @@ final class Connection {
   func retry(after error: ConclaveError, atLeast minimum: TimeInterval = 0) {
     guard core.closure == nil else { return }
     drop()
-    // The first attempt comes almost at once. The jitter spreads out the clients of a failed node.
-    let pause = failures == 0 ? 0.03 : min(3.3, 0.1 * pow(2, Double(failures)))
+    // The jitter spreads out the clients of a failed node.
+    let longest = core.lease.holds ? Self.holderBackoff : 3.3
+    let pause = failures == 0 ? 0.03 : min(longest, 0.1 * pow(2, Double(failures)))
+    if !core.isConnected { delay = 0 }
     failures += 1
     lastError = error
     isPausing = true
-    step = core.after(max(minimum, pause * .random(in: 0.5...1.5))) { [self] in connect() }
+    step = core.after(max(minimum, pause * .random(in: 0.5...1.5))) { [self] in connectAfterHolders() }
     core.disconnected(error)
+  }
+
+  private func connectAfterHolders() {
+    if delay == 0 || core.lease.holds || core.writer.waits || core.requests.waits { return connect() }
+    isDelayed = true
+    step = core.after(delay) { [self] in connect() }
+  }
+
+  /// Stops letting the holders go first, because a request waits.
+  func endDelay() {
+    guard isDelayed else { return }
+    isDelayed = false
+    step = core.after(0) { [self] in connect() }
   }
 
   /// The session that an observer's local copy shows. It is `nil` for a peer.
@@ -116,6 +139,7 @@ final class Connection {
 
   private func drop(code: Int = Socket.givenUp) {
     attempt += 1
+    isDelayed = false
     liveness.stop()
     race?.cancel()
     socket?.close(code: code)
@@ -212,6 +236,7 @@ final class Connection {
     if welcome["ignored"]?.array?.contains("lasting") == true {
       return core.close(ConclaveError(.badRequest, "the servers are too old for lasting"))
     }
+    delay = min(Self.bystanderDelay, (welcome["grace_ms"]?.double ?? 0) / 1000 / 50)
     liveness.start(pingInterval: (welcome["ping_ms"]?.double ?? 20_000) / 1000)
     core.connected(welcome, helloSentAt: helloSentAt)
   }
@@ -252,7 +277,13 @@ final class Connection {
     } else if code == UnreadableFrames.closeCode {
       cannotRead("a message is too large")
     } else {
-      retry(after: failure(reason.isEmpty ? "it was closed" : reason))
+      let error = failure(reason.isEmpty ? "it was closed" : reason)
+      if code == Self.draining && core.isConnected {
+        // The node paces its clients itself. If they all took the next server, that one would get every socket.
+        delay = 0
+        server = (server + .random(in: 0..<max(1, urls.count - 1))) % urls.count
+      }
+      retry(after: error)
     }
   }
 

@@ -42,6 +42,8 @@ final class Lease {
   private var holdsAnything: Bool { !claims.isEmpty || !core.locks.held.isEmpty }
 
   var isOver: Bool { now() >= until }
+  /// Whether the peer has a lock or a claim that it may still trust.
+  var holds: Bool { holdsAnything && !isOver }
 
   /// Reports whether a request that was sent at this time says enough about the present.
   func covers(sentAt: TimeInterval) -> Bool { now() - sentAt < term / 2 }

@@ -48,6 +48,8 @@ final class Requests {
 
   init(_ core: Core) { self.core = core }
 
+  var waits: Bool { !open.isEmpty }
+
   func nextID() -> Int {
     lastID += 1
     return lastID
@@ -63,7 +65,7 @@ final class Requests {
       return request.completion(.failure(.unavailable("there is no connection")))
     }
     open.append(request)
-    if core.isConnected { transmit(request) }
+    if core.isConnected { transmit(request) } else { core.connection.endDelay() }
   }
 
   /// Withdraws an `acquire`. Its completion is still called, with a grant if the servers were faster.

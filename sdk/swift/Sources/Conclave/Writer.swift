@@ -84,6 +84,8 @@ final class Writer {
 
   init(_ core: Core) { self.core = core }
 
+  var waits: Bool { !waiting.isEmpty }
+
   func add(_ write: Write) {
     if let refusal { return write.call.fail(refusal) }
     if let lost = write.traits.guards.first(where: \.isLost) { return write.call.fail(lost.error) }
@@ -95,6 +97,7 @@ final class Writer {
       advance()
     }
     waiting.append(write)
+    core.connection.endDelay()
     watch(deadline: write.deadline)
     advance()
   }

@@ -23,6 +23,13 @@ const _firstHelloTimeout = 5000;
 /// A timer that is later than this has stood still.
 const _sleepGap = 3000;
 const _pingTimeout = 2000;
+const _draining = 4002;
+
+// After the crash of a node, the holders of locks and claims reconnect first (C14).
+const _bystanderDelay = 300;
+
+/// The jitter keeps a holder's pause below 400 ms.
+const _holderBackoff = 110;
 const sessionEnded = ConclaveException('session_ended', 'the session of the room has ended');
 const _finalCodes = {
   4100: 'unauthenticated',
@@ -49,7 +56,7 @@ final class Connection {
   final Replica _replica;
   final _client = randomId();
   final clock = RoomClock();
-  late final requests = Requests(_retry);
+  late final requests = Requests(_retry, endDelay);
   late final _liveness = Liveness(
     roundTrip: () => clock.roundTrip,
     dueSince: () => requests.dueSince,
@@ -72,6 +79,12 @@ final class Connection {
   /// Called when the session turns out to have ended, before the next one is joined.
   void Function(ConclaveException error)? onSessionLost;
 
+  /// Whether the peer has a lock or a claim whose lease has not run out.
+  bool Function() holds = () => false;
+
+  /// Whether a write waits for the connection.
+  bool Function() hasWrites = () => false;
+
   ConclaveSocket? _socket;
   Race? _race;
   final _unreadable = UnreadableFrames();
@@ -80,6 +93,10 @@ final class Connection {
   int _attempt = 0;
   int _failures = 0;
   bool _pausing = false;
+
+  /// How long the first attempt after this connection is delayed, if the client holds nothing and waits for nothing.
+  int _delay = 0;
+  bool _isDelayed = false;
 
   /// The time limit of the current attempt, or the pause before the next one.
   Timer? _step;
@@ -240,6 +257,7 @@ final class Connection {
     _hello = lastError = null;
     _needsToken = _tokenRefused = _newSession = false;
     _failures = 0;
+    _delay = min(_bystanderDelay, (ok['grace_ms'] as int? ?? 0) ~/ 50);
     if (ok['stream_resumed'] != true) _replica.reset();
     status = ConclaveStatus.connected;
     _liveness.start(ok['ping_ms'] as int? ?? 20000);
@@ -285,6 +303,11 @@ final class Connection {
   void _ended(int code, String reason) {
     final message = reason.isEmpty ? 'the connection has ended with code $code' : reason;
     if (code == UnreadableFrames.closeCode) return _cannotRead(message);
+    if (code == _draining && isConnected) {
+      // The node paces its clients itself. If they all took the next server, that one would get every socket.
+      _delay = 0;
+      _server += random.nextInt(max(1, urls.length - 1));
+    }
     if (_leaving || code < 4100 || code > 4199) return _retry(unavailable(message));
     close(ConclaveException(_finalCodes[code] ?? 'unavailable', message));
   }
@@ -292,11 +315,11 @@ final class Connection {
   void _retry(ConclaveException why, [int atLeast = 0]) {
     if (_leaving) return close();
     _drop();
-    // The first attempt comes almost at once. The jitter spreads out the clients of a node that has failed.
-    final pause = _failures == 0 ? 0 : min(1650, 50 << min(_failures, 6));
+    // The jitter spreads out the clients of a node that has failed.
+    final pause = _failures == 0 ? 0 : min(holds() ? _holderBackoff : 1650, 50 << min(_failures, 6));
     _failures++;
     _pausing = true;
-    _step = after(max(atLeast, pause + random.nextInt(2 * pause + 50)), _dial);
+    _step = after(max(atLeast, pause + random.nextInt(2 * pause + 50)), isConnected ? _dialAfterHolders : _dial);
     lastError = why;
     requests.disconnected(why);
     if (!isConnected) return;
@@ -304,9 +327,23 @@ final class Connection {
     _hub.emit(Topic.status, ConclaveStatusChange(status, error: why));
   }
 
+  void _dialAfterHolders() {
+    if (_delay == 0 || holds() || hasWrites() || requests.waits) return _dial();
+    _isDelayed = true;
+    _step = after(_delay, _dial);
+  }
+
+  /// Stops letting the holders go first, because a request waits.
+  void endDelay() {
+    if (!_isDelayed) return;
+    _isDelayed = false;
+    _step?.cancel();
+    _step = after(0, _dial);
+  }
+
   void _drop([int code = givenUp]) {
     _attempt++;
-    _pausing = false;
+    _pausing = _isDelayed = false;
     _step?.cancel();
     _liveness.stop();
     _race?.cancel();

@@ -19,6 +19,7 @@ final class Lease {
   Lease(this._connection, this._replica, this._hub) {
     _hub.on(Topic.status, (change) => _statusChanged(change as ConclaveStatusChange));
     _hub.on(Topic.snapshot, (_) => _ask());
+    _connection.holds = () => _probes.isNotEmpty && !isOver;
   }
 
   final Connection _connection;

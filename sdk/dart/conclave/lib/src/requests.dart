@@ -56,9 +56,12 @@ final class Request {
 
 /// The open requests of a room. Each takes effect at most once, over any number of sockets.
 final class Requests {
-  Requests(this._redial);
+  Requests(this._redial, this._onQueued);
 
   final void Function(ConclaveException why, int pause) _redial;
+
+  /// Called when a request has to wait for a connection.
+  final void Function() _onQueued;
   final _open = <Request>{};
   void Function(String text)? _send;
   ConclaveException? _ended;
@@ -68,6 +71,8 @@ final class Requests {
 
   /// The last id that was sent before the server was unavailable.
   int? _unavailableUpTo;
+
+  bool get waits => _open.isNotEmpty;
 
   int nextId() => ++_lastId;
 
@@ -81,6 +86,8 @@ final class Requests {
       _transmit(request);
     } else if (delivery == Delivery.once) {
       _fail(request, unavailable('there is no connection'));
+    } else {
+      _onQueued();
     }
     return request;
   }

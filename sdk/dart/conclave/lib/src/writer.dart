@@ -26,6 +26,7 @@ const _contention = ConclaveException(
 /// One request is in flight at a time, so no write overtakes another. What has queued behind it is sent together.
 final class Writer {
   Writer(this._connection, this._replica, this._selection, this._lease, Hub hub) {
+    _connection.hasWrites = () => _waiting.isNotEmpty;
     hub.on(Topic.snapshot, (_) => _wake());
     hub.on(Topic.status, (_) {
       if (_connection.status == ConclaveStatus.closed) failWaiting(refusal = _connection.lastError ?? roomLeft);
@@ -67,6 +68,7 @@ final class Writer {
 
     if (timeout != null) write.deadline = after(timeout.inMilliseconds, due);
     _waiting.add(write);
+    _connection.endDelay();
     if (!_running) unawaited(_zone.run(_run));
     return write.done.future;
   }

@@ -21,6 +21,10 @@ private const val FIRST_HELLO_TIMEOUT = 5_000L
 /** About 10 s of attempts, for a user who is back in a LiveKit call before its webhook has arrived. */
 private const val CALL_ATTEMPTS = 7
 
+// After the crash of a node, the holders of locks and claims reconnect first (C14).
+private const val BYSTANDER_DELAY = 300L
+private const val HOLDER_BACKOFF_CAP = 400L
+
 private val defaultHttp by lazy { OkHttpClient() }
 
 /** Keeps one client connected to its room, over as many sockets as that takes. */
@@ -44,6 +48,10 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
     private var successor: Socket? = null
     private var isWelcomed = false
     private var failures = 0
+
+    /** How long the next attempt is delayed, if the client holds nothing and waits for nothing. */
+    private var bystanderDelay = 0L
+    private var isDelayed = false
     private val unreadable = UnreadableFrames(core.replica)
     private var lastError: ConclaveException? = null
 
@@ -68,6 +76,11 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
             if (error is UnreadableFrame && isWelcomed && !unreadable.mayPass()) {
                 return ConclaveException("internal", error.message, cause = error)
             }
+            if (isWelcomed && socket?.isDraining == true) {
+                // The node paces its clients itself. If they all took the next server, it would get every socket.
+                bystanderDelay = 0
+                nextUrl = (nextUrl + Random.nextInt(maxOf(1, urls.size - 1))) % urls.size
+            }
             socket?.abort()
             socket = null
             isWelcomed = false
@@ -75,10 +88,26 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
             lastError = error
             wakeups.tryReceive()
             core.disconnected(error)
-            val pause = backoff(failures++)
-            if (successor == null) withTimeoutOrNull(pause) { wakeups.receive() }
+            if (successor == null) awaitNextAttempt()
+            failures++
+            bystanderDelay = 0
             delay(error.pauseMillis)
         }
+    }
+
+    private suspend fun awaitNextAttempt() {
+        val longest = if (core.lease.holds) Random.nextLong(HOLDER_BACKOFF_CAP / 2, HOLDER_BACKOFF_CAP) else null
+        val pause = backoff(failures).coerceAtMost(longest ?: Long.MAX_VALUE)
+        val isWoken = withTimeoutOrNull(pause) { wakeups.receive() } != null
+        if (isWoken || core.lease.holds || core.writer.waits || core.requests.waits) return
+        isDelayed = true
+        withTimeoutOrNull(bystanderDelay) { wakeups.receive() }
+        isDelayed = false
+    }
+
+    /** Stops letting the holders go first, because a request waits. */
+    fun endDelay() {
+        if (isDelayed) wakeups.trySend(Unit)
     }
 
     /** A backend's persistent room goes on to the next session, and outlasts the refusals that may be temporary. */
@@ -115,6 +144,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         }
         helloId = null
         failures = 0
+        bystanderDelay = minOf(BYSTANDER_DELAY, (welcome.long("grace_ms") ?: 0) / 50)
         isWelcomed = true
         tokens.accepted()
         core.connected(socket, welcome, sentAt)

@@ -36,14 +36,17 @@ internal class Core(private val room: String, options: RoomOptions) {
     val tallies = Tallies(this)
     val older = OlderMessages(this)
     val liveness: Liveness = Liveness(this)
-    val requests: Requests = Requests(liveness::expect)
+    val requests: Requests = Requests {
+        liveness.expect()
+        connection.endDelay()
+    }
     val replica = Replica(this)
     val writer = Writer(this)
     val locks = Locks(this)
     val lease = Lease(this)
     val clock: RoomClock = RoomClock(this)
     val presence = Presence(this)
-    val connection = Connection(this, options.socketUrls(room), options)
+    val connection: Connection = Connection(this, options.socketUrls(room), options)
 
     /** Called on the room's dispatcher for each change, after its whole revision is visible. */
     val observers = CopyOnWriteArrayList<(Change) -> Unit>()

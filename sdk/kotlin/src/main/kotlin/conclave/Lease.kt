@@ -25,6 +25,9 @@ internal class Lease(private val core: Core) {
 
     val isOver get() = Clock.now() >= until
 
+    /** Whether the peer has a lock or a claim that it may still trust. */
+    val holds get() = !isOver && (core.locks.active().isNotEmpty() || ownClaims().isNotEmpty())
+
     /** Reports whether a request that was sent at this time says enough about the present. */
     fun covers(sentAt: Long) = Clock.now() - sentAt < term / 2
 

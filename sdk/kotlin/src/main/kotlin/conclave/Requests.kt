@@ -40,6 +40,8 @@ internal class Requests(private val onSent: () -> Unit) {
     /** The last id that was sent before the server was unavailable. */
     private var unavailableUpTo: Long? = null
 
+    val waits get() = open.isNotEmpty()
+
     fun nextId() = ++lastId
 
     /** Sends a request. Its response fails with [Retry.SAFE] only if no copy of it can have been applied. */

@@ -15,6 +15,7 @@ import okhttp3.WebSocketListener
 import okio.ByteString
 
 private const val TOO_LARGE = 1009
+private const val DRAINING = 4002
 
 private val finalCodes = mapOf(
     4100 to "unauthenticated",
@@ -38,6 +39,9 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
 
     /** When a ping was sent, if nothing has arrived since. */
     @Volatile var pingedAt: Long? = null
+
+    /** The node has closed the socket because it stops. */
+    @Volatile var isDraining = false
 
     private val socket = factory.newWebSocket(Request.Builder().url(url).build(), Listener())
 
@@ -85,6 +89,7 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
         }
 
         override fun onClosing(webSocket: WebSocket, code: Int, reason: String) {
+            isDraining = code == DRAINING
             val message = reason.ifEmpty { "$server closed the connection with code $code" }
             val retry = if (code in 4100..4199) Retry.NEVER else Retry.SAFE
             val error = ConclaveException(finalCodes[code] ?: "unavailable", message, retry)

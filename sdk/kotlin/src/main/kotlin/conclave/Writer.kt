@@ -85,6 +85,8 @@ internal class Writer(private val core: Core) {
     /** Why no more writes are accepted. */
     var ended: ConclaveException? = null
 
+    val waits get() = queue.any { it.done.isActive }
+
     fun add(write: Write) {
         (ended ?: write.guards.find { it.isLost }?.lost())?.let {
             write.done.completeExceptionally(it)
@@ -92,6 +94,7 @@ internal class Writer(private val core: Core) {
         }
         queue += write
         arrivals.trySend(Unit)
+        core.connection.endDelay()
         if (write.timeout.isInfinite()) return
         val conflictsBefore = allConflicts
         unlessDone(write, write.timeout.inWholeMilliseconds) {
