@@ -23,18 +23,25 @@ type burstPhase struct {
 	Workers  int
 	For      time.Duration
 	Presence bool
+
+	during func() // if it is set, the phase lasts until it returns
 }
 
 type burstResult struct {
 	Offered, Applied, Failed     int
 	QuietOffered, QuietFailed    int
-	Median, QuietMedian          time.Duration
+	Median, QuietMedian, P99     time.Duration
 	Broken, LostPeers, LostLocks int
-	Received                     int
+	Received, Away               int
 }
 
 // startWriters builds testdata/burst with the Go client of a source tree, and returns when its people have joined.
 func (l *limited) startWriters(source string, calls, quiet int) (play func(burstPhase) burstResult) {
+	return l.startCalls(source, calls, quiet, calls/10)
+}
+
+// startCalls is startWriters, and says how many people in the calls hold a lock.
+func (l *limited) startCalls(source string, calls, quiet, holders int) (play func(burstPhase) burstResult) {
 	t, dir := l.t, l.t.TempDir()
 	must := func(err error) {
 		t.Helper()
@@ -57,15 +64,22 @@ func (l *limited) startWriters(source string, calls, quiet int) (play func(burst
 	must(cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context has killed it
 	results := json.NewDecoder(output)
-	ask := func(request any) (r burstResult) {
+	ask := func(request any, during func()) (r burstResult) {
 		must(json.NewEncoder(input).Encode(request))
+		if during != nil {
+			during()
+			must(json.NewEncoder(input).Encode("end"))
+		}
 		must(results.Decode(&r))
 		return r
 	}
 	ca, err := os.ReadFile(l.ca)
 	must(err)
-	ask(map[string]any{"Servers": l.servers, "Tokens": l.guestTokens(min(calls, 200)), "CA": ca, "Calls": calls, "Quiet": quiet})
-	return func(p burstPhase) burstResult { return ask(p) }
+	ask(map[string]any{
+		"Servers": l.servers, "Tokens": l.guestTokens(min(calls, 200)), "CA": ca,
+		"Calls": calls, "Quiet": quiet, "Holders": holders,
+	}, nil)
+	return func(p burstPhase) burstResult { return ask(p, p.during) }
 }
 
 // guestTokens returns the tokens of so many users.
@@ -127,15 +141,21 @@ func TestServe_faults_of_overload_by_writes_disconnect_nobody(t *testing.T) {
 // benchBursts is the part of TestBenchOverload in which people who have joined write too much.
 func benchBursts(t *testing.T) {
 	t.Run("writes", func(t *testing.T) { benchBurst(t, "../..") })
-	t.Run("writes_of_0.11.0", func(t *testing.T) {
-		source, err := exec.CommandContext(t.Context(), "../../.ci/released", "0.11.0").Output()
-		if err != nil {
-			t.Fatal(err)
-		}
-		benchBurst(t, strings.TrimSpace(string(source)))
-	})
+	t.Run("writes_of_0.11.0", func(t *testing.T) { benchBurst(t, sourceOf(t, "0.11.0")) })
 	t.Run("writes_on_raw_sockets", benchRawBurst)
 	t.Run("rates", benchRates)
+}
+
+// sourceOf returns the source tree of a release, or this one for "".
+func sourceOf(t *testing.T, release string) string {
+	if release == "" {
+		return "../.."
+	}
+	source, err := exec.CommandContext(t.Context(), "../../.ci/released", release).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(source))
 }
 
 // benchRates measures what three nodes with a fifth of a core each carry, for docs/sizing.md.

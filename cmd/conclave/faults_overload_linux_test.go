@@ -66,6 +66,7 @@ func TestBenchOverload(t *testing.T) {
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // this process plays thousands of machines
 	benchBursts(t)
+	benchDay(t)
 	for _, setUp := range []struct {
 		name, proxy, config, scheme, path, flags string
 		factors                                  []int

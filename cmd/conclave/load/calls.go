@@ -66,9 +66,10 @@ refused or an event is missing.
 With --writes and --presence, the people stay busy during --duration, on a schedule that
 does not slow down with the cluster. They put small values and add to a counter. The rows
 "change" and "presence" have the latency from when each request was due, and count those
-that failed, which do not stop the run. The report also counts broken sockets and lost peers.
-A person who has lost its peer continues from a snapshot. At most 24 handshakes with each
-server are in progress at once.
+that failed, which do not stop the run. As in an app, they fail after 10 s, even with a
+longer --patience. The report also counts broken sockets and lost peers. A person who has
+lost its peer continues from a snapshot. At most 24 handshakes with each server are in
+progress at once.
 
 If CONCLAVE_KEY and CONCLAVE_SECRET are set, the backend and each person get their own
 tokens. Otherwise they all use your token. If that is an operator's, the report also shows

@@ -15,6 +15,8 @@ const (
 	maxPersonRate = 1000
 	// maxUnanswered bounds the scheduled requests of one kind that wait for a response. Further ones count as failed.
 	maxUnanswered = 200_000
+	// appDeadline is the time after which the clients for apps give up on a write by default.
+	appDeadline = 10 * time.Second
 )
 
 var errTooManyUnanswered = errors.New("too many requests have no response")
@@ -64,6 +66,8 @@ func (c *calls) schedule(ctx context.Context, row *tallyRow, perSecond float64, 
 			}
 			attempt, cancel := c.attempt(ctx)
 			defer cancel()
+			attempt, giveUp := context.WithDeadline(attempt, due.Add(appDeadline))
+			defer giveUp()
 			if err := do(slot.call, attempt, i/c.atOnce%peoplePerCall, i/people); err == nil {
 				c.tally.note(row, i, true, due)
 			} else {

@@ -33,28 +33,34 @@ type setUp struct {
 	Servers, Tokens []string
 	CA              []byte
 	Calls, Quiet    int
+	Holders         int // how many people in the calls hold a lock
 }
 
 // phase offers Rate writes a second, however slow the cluster is. With Workers, so many are in flight at most.
+// Without For, it lasts until the next line of input.
 type phase struct {
 	Rate     float64
 	Workers  int
 	For      time.Duration
 	Presence bool // messages take the place of the writes
+
+	isOver func() bool
 }
 
 type result struct {
 	Offered, Applied, Failed  int // Applied counts only those that ended within the phase
 	QuietOffered, QuietFailed int
 	Median, QuietMedian       time.Duration
+	P99                       time.Duration
 	Broken, LostPeers         int
 	LostLocks                 int
+	Away                      int // people without a connection at the end
 	Received                  int // presence messages
 }
 
 type crowd struct {
 	busy, quiet       []*client.Room
-	locks             []*client.Lock // of the quiet rooms, and of every tenth call
+	locks             []*client.Lock // of the quiet rooms, and of the holders in the calls
 	broken, lostPeers atomic.Int64
 	received          atomic.Int64
 }
@@ -72,6 +78,16 @@ func main() {
 	c := gather(s)
 	must(out.Encode(result{}))
 	for p := (phase{}); in.Decode(&p) == nil; p = (phase{}) {
+		var over atomic.Bool
+		p.isOver = over.Load
+		if p.For > 0 {
+			time.AfterFunc(p.For, func() { over.Store(true) })
+		} else {
+			go func() {
+				must(in.Decode(new(any)))
+				over.Store(true)
+			}()
+		}
 		must(out.Encode(c.play(p)))
 	}
 }
@@ -98,11 +114,12 @@ func gather(s setUp) *crowd {
 		people[i], err = c.join(ctx, devices[(i+i/s.Calls)%len(devices)], name)
 		return err
 	}))
-	for _, room := range slices.Concat(c.quiet, c.busy[:s.Calls/10]) {
-		lock, err := room.Lock(ctx, "host")
-		must(err)
-		c.locks = append(c.locks, lock)
-	}
+	holders := slices.Concat(c.busy[:s.Holders], c.quiet)
+	c.locks = make([]*client.Lock, len(holders))
+	must(load.InParallel(len(holders), func(i int) (err error) {
+		c.locks[i], err = holders[i].Lock(ctx, fmt.Sprint("host/", i))
+		return err
+	}))
 	c.broken.Store(0)
 	return c
 }
@@ -135,16 +152,24 @@ func (c *crowd) join(ctx context.Context, device *client.Client, name string) (*
 
 func (c *crowd) play(p phase) result {
 	quiet := make(chan result)
-	go func() { quiet <- write(c.quiet, phase{Rate: float64(len(c.quiet)) / quietPause.Seconds(), For: p.For}) }()
+	go func() {
+		quiet <- write(c.quiet, phase{Rate: float64(len(c.quiet)) / quietPause.Seconds(), isOver: p.isOver})
+	}()
 	r := write(c.busy, p)
 	r.Received = int(c.received.Swap(0))
 	q := <-quiet
 	r.QuietOffered, r.QuietFailed, r.QuietMedian = q.Offered, q.Failed, q.Median
+	for _, room := range c.busy {
+		if room.State() != client.Attached {
+			r.Away++
+		}
+	}
 	held := len(c.locks)
+	var firstLoss sync.Once
 	c.locks = slices.DeleteFunc(c.locks, func(l *client.Lock) bool {
 		err := l.Err()
 		if err != nil {
-			log.Printf("%s has lost its lock: %v", l.Owner(), err)
+			firstLoss.Do(func() { log.Print("the first lost lock: ", err) })
 		}
 		return err != nil
 	})
@@ -154,11 +179,14 @@ func (c *crowd) play(p phase) result {
 
 // write lets people write in turn, and waits for all outcomes.
 func write(people []*client.Room, p phase) (r result) {
+	if len(people) == 0 {
+		return r
+	}
 	var mu sync.Mutex
 	var writes sync.WaitGroup
 	var times []time.Duration
 	began, inFlight := time.Now(), make(chan struct{}, p.Workers)
-	for i := 0; time.Since(began) < p.For; i++ {
+	for i := 0; !p.isOver(); i++ {
 		if p.Workers > 0 {
 			inFlight <- struct{}{}
 		}
@@ -183,7 +211,7 @@ func write(people []*client.Room, p phase) (r result) {
 				if r.Failed++; r.Failed == 1 {
 					log.Print("the first failure: ", err)
 				}
-			} else if time.Since(began) < p.For {
+			} else if !p.isOver() {
 				r.Applied++
 			}
 		})
@@ -194,5 +222,6 @@ func write(people []*client.Room, p phase) (r result) {
 	writes.Wait()
 	slices.Sort(times)
 	r.Median = times[len(times)/2].Round(time.Millisecond)
+	r.P99 = times[len(times)*99/100].Round(time.Millisecond)
 	return r
 }
