@@ -37,8 +37,10 @@ func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logge
 	if sockets <= fewSockets {
 		front.SendSocketsAway(min(evenly, time.Until(delayEnds)))
 	} else {
-		rushed := front.HandOver(time.Until(delayEnds)+o.stopTimeout*2/3, others.areGone.Load, evenly)
-		logger.Info("sent the sockets to other nodes", "sockets", sockets, "took", time.Since(began).Round(time.Millisecond))
+		limit := time.Until(delayEnds) + o.stopTimeout*2/3
+		logger.Info("closing the sockets", "sockets", sockets, "within", limit.Round(time.Second))
+		rushed := front.HandOver(limit, others.areGone.Load, evenly)
+		logger.Info(others.outcome(), "sockets", sockets, "took", time.Since(began).Round(time.Millisecond))
 		if rushed > 0 {
 			logger.Warn("time ran short, so sockets were closed faster than the other nodes took them: "+
 				"raise --stop-timeout and the supervisor's timeout", "sockets", rushed, "stop_timeout", o.stopTimeout)
@@ -61,7 +63,8 @@ func transferLeadership(ctx context.Context, node *cluster.Node, logger *slog.Lo
 	if node.OwnStatus().Leader != node.ID() {
 		return
 	}
-	if err := node.Transfer(ctx, ""); err != nil {
+	// If ctx has ended, the sockets have left first, and the node transfers leadership as it closes.
+	if err := node.Transfer(ctx, ""); err != nil && ctx.Err() == nil {
 		logger.Info("leadership stays here until the end", "reason", err) // there may be no other voter
 	}
 }
@@ -74,6 +77,14 @@ type otherNodes struct {
 	areGone  atomic.Bool
 	checks   int // how many have had a verdict
 	failures int // how many of them, in a row, have found no node
+}
+
+// outcome describes a finished handover for the log.
+func (o *otherNodes) outcome() string {
+	if o.areGone.Load() {
+		return "closed the sockets, although no other node can take them"
+	}
+	return "sent the sockets to other nodes"
 }
 
 func (o *otherNodes) watch(ctx context.Context) {

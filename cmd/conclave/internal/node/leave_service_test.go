@@ -1,7 +1,9 @@
 package node
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"conclave/cluster"
 )
@@ -39,6 +41,25 @@ func TestOtherNodes_note(t *testing.T) {
 		}
 		if got := others.areGone.Load(); got != c.areGone {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.areGone)
+		}
+		if got := others.outcome(); strings.Contains(got, "no other node") != c.areGone {
+			t.Errorf("%s: the log says %q", c.name, got)
+		}
+	}
+}
+
+func TestTimeForClients(t *testing.T) {
+	const s = time.Second
+	for _, c := range []struct{ left, deadline, want time.Duration }{
+		{15 * s, 4 * s, 15 * s / 2},
+		{15 * s, s, 15 * s / 2},
+		{4 * s, 4 * s, 2 * s},
+		{90 * s, 4 * s, 8 * s},
+		{90 * s, 20 * s, 40 * s},
+	} {
+		o := serveOptions{deadline: c.deadline}
+		if got := o.timeForClients(c.left); got != c.want {
+			t.Errorf("with %v left and --deadline %v: got %v, want %v", c.left, c.deadline, got, c.want)
 		}
 	}
 }

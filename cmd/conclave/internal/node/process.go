@@ -159,6 +159,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	config.MaxConnections = withinFileLimit(config.MaxConnections, logger)
 	front := api.New(config, api.NodeOf(node))
 	server := o.newHTTPServer(front, front.Handler(), logger)
+	closeUnusedOnShutdown(server)
 	served := make(chan error, 2)
 	clients := front.WrappedListener(ports.http, func(l net.Listener) net.Listener { return o.proxies.listener(l, logger) })
 	go func() { served <- server.Serve(clients) }()
@@ -195,8 +196,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		defer InBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
 	}
 
-	// Clients get at most half of the time, so that the rest is left to hand leadership over.
-	within, forClients := o.stopTimeout, o.stopTimeout/2
+	within, forClients := o.stopTimeout, o.timeForClients(o.stopTimeout)
 	select {
 	case <-ctx.Done():
 		o.awaitTurn(node, logger)
@@ -204,7 +204,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		systemd("STOPPING=1")
 		node.WillStop()
 		within -= o.leaveService(front, node, logger)
-		forClients = within / 2
+		forClients = o.timeForClients(within)
 	case <-node.Removed():
 		// This node cannot answer its clients any more. Send them to other nodes soon.
 		forClients = min(forClients, removedGrace)
@@ -243,6 +243,15 @@ func excludedError(o *serveOptions, why error) error {
 	}
 	return cli.Usagef("--id %s: %w", o.id, why)
 }
+
+// timeForClients returns how long running requests may take once the node accepts no new ones. They get at most half of
+// the time that is left, so that leadership can be handed over. A --stop-timeout that is long for the sake of many
+// sockets gives them no more than two deadlines, or one stalled upload would prolong the outage of a single server.
+func (o *serveOptions) timeForClients(left time.Duration) time.Duration {
+	return min(left/2, max(2*o.deadline, defaultStopTimeout/2))
+}
+
+const defaultStopTimeout = 15 * time.Second
 
 // removedGrace is how long a removed node waits for its clients to disconnect.
 const removedGrace = time.Second

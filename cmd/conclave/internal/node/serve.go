@@ -190,7 +190,7 @@ On other systems, or as process 1 of a container, a crash exits with code 2 inst
 		"log the requests that a policy refuses, with the closest rule; at most 20 in 5 s")
 	f.BoolVar(&o.untilStdinEnds, cli.UntilStdinEnds, false,
 		"stop when standard input closes, for programs that run a node as a child process")
-	f.DurationVar(&o.stopTimeout, "stop-timeout", 15*time.Second,
+	f.DurationVar(&o.stopTimeout, "stop-timeout", defaultStopTimeout,
 		"how long a graceful shutdown may take after --stop-wait and --drain-delay; "+
 			"a node with thousands of sockets needs 90s to hand them over")
 	f.DurationVar(&o.stopWait, "stop-wait", 0,
