@@ -12,7 +12,7 @@ import (
 )
 
 func TestServer_HandOver(t *testing.T) {
-	const window, people = 16, 21
+	const window, people = 16, 19
 	memnet.Run(t, "the next socket closes when a peer has resumed elsewhere, has left, or stays away", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		closed := make(chan *wsClient, people)
@@ -49,10 +49,10 @@ func TestServer_HandOver(t *testing.T) {
 		apply(resumes, &fsm.Command{Kind: fsm.CommandAttach, Attach: &fsm.Attach{
 			Peer: resumes.hello.Peer, Key: fsm.HashKey(resumes.hello.ResumeKey), Node: "another",
 		}})
-		wantClosed(100*time.Millisecond, window+1) // the window has grown by one
+		wantClosed(100*time.Millisecond, window)
 		leaves := <-closed
 		apply(leaves, &fsm.Command{Kind: fsm.CommandLeave, Target: leaves.hello.Peer, Reason: "left"})
-		wantClosed(50*time.Millisecond, window+2)
+		wantClosed(100*time.Millisecond, window)
 		wantClosed(time.Second, people-2)
 		if got := <-rushed; got != 0 {
 			t.Errorf("%d sockets were rushed", got)

@@ -32,8 +32,6 @@ type Plan struct {
 // keep the limit.
 func Run(clients []Client, plan Plan) (rushed int) {
 	w := newWindow()
-	// Distance alone can fill the window. But if a second's worth of the even pace is on its way, clients are queueing.
-	crowded := share(len(clients), time.Second, plan.Limit)
 	var futileFor time.Duration
 	began := time.Now()
 	polled := began
@@ -53,7 +51,7 @@ func Run(clients []Client, plan Plan) (rushed int) {
 		polled = now
 
 		for ; sent < len(clients) && (sent < due || !futile && !w.isFull()); sent++ {
-			if !futile && w.isFull() && len(w.moves) >= crowded {
+			if !futile && w.isFull() && w.hasQueue() { // distance alone can fill the window too
 				rushed++
 			}
 			w.send(clients[sent], now)

@@ -18,12 +18,13 @@ type others struct {
 type client struct {
 	*others
 	isObserver, staysAway bool
+	hasLeft               bool
 }
 
 func (c client) SendAway() func() bool {
 	c.sent = append(c.sent, time.Since(c.began))
-	if c.staysAway {
-		return func() bool { return false }
+	if c.staysAway || c.hasLeft {
+		return func() bool { return c.hasLeft }
 	}
 	arrives := time.Now().Add(c.distance)
 	if c.busyUntil.After(arrives) {
@@ -52,6 +53,7 @@ func TestRun(t *testing.T) {
 		{"fast nodes take all at once", ms / 10, 0, none, none, 0, 0, 0, 2 * time.Second, 50 * ms, false},
 		{"slow nodes get no queue", 8 * ms, 0, none, none, 0, 0, 45 * time.Second, 48 * time.Second, 500 * ms, false},
 		{"distance is no queue", ms, 650 * ms, none, none, 0, 0, 30 * time.Second, 35 * time.Second, time.Second, false},
+		{"distance is no hurry", ms, 1500 * ms, none, none, 0, 0, 59 * time.Second, limit, 1600 * ms, false},
 		{"the limit holds for nodes that are too slow", 20 * ms, 0, none, none, 0, 0, limit - time.Second, limit, 0, true},
 		{"a client that stays away frees its slot", ms, 0, none, func(i int) bool { return i%8 == 0 }, 0, 0, 10 * time.Second, 16 * time.Second, 0, false},
 		{"observers alone have a pace", ms, 0, all, none, 0, 0, 11 * time.Second, 14 * time.Second, 200 * ms, false},
@@ -65,7 +67,7 @@ func TestRun(t *testing.T) {
 				o := &others{each: c.each, distance: c.distance, began: time.Now()}
 				clients := make([]Client, count)
 				for i := range clients {
-					clients[i] = client{o, c.isObserver(i), c.staysAway(i)}
+					clients[i] = client{o, c.isObserver(i), c.staysAway(i), i%50 == 49}
 				}
 				futile := func() bool { return time.Since(o.began) >= c.futileFrom && time.Since(o.began) < c.futileUntil }
 				rushed := Run(clients, Plan{Limit: limit, Futile: futile, WhileFutile: whileFutile})

@@ -10,7 +10,10 @@ const (
 	// ones. So the window starts small. But a move takes four round trips, so at 150 ms only the largest window reaches
 	// the 170 a second that move 10,000 sockets within a minute.
 	smallestWindow, largestWindow = 16, 128
-	// tolerance is how much longer than the fastest one a move may take without showing that clients are queueing.
+	// sampleSize is how many moves are judged together, by their median. Single ones say little: a backend is near, a
+	// phone is far, and some people leave.
+	sampleSize = 16
+	// tolerance, and a quarter of the fastest median, is how much longer moves may take without any queueing.
 	tolerance = 200 * time.Millisecond
 
 	// longestMove is how long a client occupies the window at most. It may never come back.
@@ -21,9 +24,11 @@ const (
 
 // window has the clients that are on their way. It grows while they arrive without queueing, and otherwise shrinks.
 type window struct {
-	moves           []move
-	size            int
-	fastest, latest time.Duration // of the moves of peers
+	moves []move
+	size  int
+
+	sample          []time.Duration // the moves of peers since the last median
+	fastest, latest time.Duration   // of the medians; latest is 0 before the first
 }
 
 type move struct {
@@ -35,27 +40,45 @@ func newWindow() *window { return &window{size: smallestWindow, fastest: longest
 
 func (w *window) isFull() bool { return len(w.moves) >= w.size }
 
+// hasQueue reports whether clients have to wait at the other nodes, or do not arrive at all.
+func (w *window) hasQueue() bool {
+	return w.latest >= min(w.fastest+w.fastest/4+tolerance, longestMove)
+}
+
 func (w *window) send(c Client, now time.Time) { w.moves = append(w.moves, move{now, c.SendAway()}) }
 
-// update removes the moves that are over. One that cannot be seen is taken to last as long as that of the latest peer.
+// update removes the moves that are over. One that cannot be seen is taken to last as long as those of peers.
 func (w *window) update(now time.Time) {
 	w.moves = slices.DeleteFunc(w.moves, func(m move) bool {
 		took := now.Sub(m.began)
-		switch {
-		case m.arrived == nil:
-			if took < max(w.latest, shortestUnseenMove) {
-				return false
+		if m.arrived == nil {
+			isOver := took >= max(w.latest, shortestUnseenMove)
+			if isOver && w.latest == 0 { // there may be no peers to learn from
+				w.resize(1)
 			}
-		case took >= longestMove || m.arrived():
-			w.fastest, w.latest = min(w.fastest, took), took
-		default:
-			return false
+			return isOver
 		}
-		if w.latest <= w.fastest+tolerance && w.latest < longestMove {
-			w.size = min(w.size+1, largestWindow)
-		} else {
-			w.size = max(w.size-1, smallestWindow)
+		isOver := took >= longestMove || m.arrived()
+		if isOver {
+			w.measure(took)
 		}
-		return true
+		return isOver
 	})
 }
+
+func (w *window) measure(took time.Duration) {
+	w.sample = append(w.sample, took)
+	if len(w.sample) < sampleSize {
+		return
+	}
+	slices.Sort(w.sample)
+	w.latest = w.sample[sampleSize/2]
+	w.fastest, w.sample = min(w.fastest, w.latest), w.sample[:0]
+	if w.hasQueue() {
+		w.resize(-sampleSize)
+	} else {
+		w.resize(sampleSize / 2)
+	}
+}
+
+func (w *window) resize(by int) { w.size = min(max(w.size+by, smallestWindow), largestWindow) }
