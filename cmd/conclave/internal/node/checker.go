@@ -45,7 +45,7 @@ func (c *checker) run(ctx context.Context) {
 	c.o.warnings.advise(c.log, "peer", c.o.loopbackName(c.peerBound))
 	files := findDataFiles(c.o.data)
 	for w := &c.o.warnings; ; {
-		w.set(c.log, "data directory", files.problem(len(c.node.OwnStatus().Members) == 1))
+		w.set(c.log, "data directory", files.problem(isOnlyVoter(c.node.OwnStatus())))
 		w.set(c.log, "settings", c.o.next.problem(c.o), c.keysProblem(), c.monitorProblem())
 		w.set(c.log, "certificate files", c.certificates.problems()...)
 		w.set(c.log, "disk", c.o.backups.DiskProblem(), c.o.backups.Overdue())

@@ -6,7 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"conclave/cluster"
 )
 
 // openDataFiles are the files of a data directory that a node keeps open. If one is deleted, writes to it still
@@ -29,8 +32,14 @@ func findDataFiles(dir string) dataFiles {
 	return files
 }
 
+// isOnlyVoter reports whether no other member could admit the node again. Replicas cannot.
+func isOnlyVoter(s cluster.Status) bool {
+	otherVoter := func(m cluster.Member) bool { return m.Voter && m.ID != s.ID }
+	return len(s.Members) > 0 && !slices.ContainsFunc(s.Members, otherVoter)
+}
+
 // problem returns a warning if a file was deleted or replaced, and otherwise "". alone says that the cluster has no
-// other member.
+// other voter.
 func (f dataFiles) problem(alone bool) string {
 	var gone []string
 	for _, name := range openDataFiles {

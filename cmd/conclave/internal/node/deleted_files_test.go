@@ -8,8 +8,18 @@ import (
 	"strings"
 	"testing"
 
+	"conclave/cluster"
 	"conclave/cluster/disk"
 )
+
+func TestIsOnlyVoter_ignores_replicas(t *testing.T) {
+	members := []cluster.Member{{ID: "voter", Voter: true}, {ID: "replica"}}
+	for id, want := range map[string]bool{"voter": true, "replica": false} {
+		if got := isOnlyVoter(cluster.Status{ID: id, Members: members}); got != want {
+			t.Errorf("the %s: got %v, want %v", id, got, want)
+		}
+	}
+}
 
 func TestDataFiles_problem(t *testing.T) {
 	remove := func(name string) func(string) error {
