@@ -61,6 +61,7 @@ func (hb *heartbeats) answered(a heartbeatAnswer) {
 	hb.link.Answer(time.Now(), a.StepAside)
 	hb.link.ShareLoad(a.SharesLoad)
 	hb.link.publish()
+	hb.members.dials.Confirm(a.CannotDial)
 	if a.Removed {
 		hb.membership.handleRemoved(a.Successor)
 	}
@@ -142,7 +143,7 @@ func (h termHealth) recordHeartbeat(s raft.Server, beat heartbeat) (a heartbeatA
 	}
 	h.Hear(time.Now(), string(s.ID), beat.report(), h.vitals.machine.View().Index())
 	v := h.of(s.ID)
-	a.SharesLoad = v.SharesLoad
+	a.SharesLoad, a.CannotDial = v.SharesLoad, v.CannotDial
 	if v.StepAside && h.vitals.watchesProgress() {
 		a.StepAside = v.Reason
 	}

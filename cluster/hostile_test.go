@@ -136,6 +136,7 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		methodLeaderStatus: {struct{}{}, true, "it reads"},
 		methodConnections:  {struct{}{}, true, "it dials only the members' own addresses"},
 		methodDialBack:     {struct{}{}, true, "it dials only its sender's listed address"},
+		methodIntentOf:     {"nobody", false, "it asks only members"},
 	}
 	addr := leader.addr
 	for m := Method(1); m != 0; m++ {

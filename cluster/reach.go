@@ -40,6 +40,7 @@ func (n *Node) addReach(ctx context.Context, members []Member) {
 		m.ReachError = cmp.Or(why, "it cannot reach "+leader+", so it serves no clients. "+
 			"Check the network between them, in both directions")
 	}
+	blocked := n.cannotDial(members)
 	var asking sync.WaitGroup
 	for i := range members {
 		m := &members[i]
@@ -51,6 +52,8 @@ func (n *Node) addReach(ctx context.Context, members []Member) {
 			m.Reach = ReachOK
 		case m.Leader && cutOff && (m.Healthy || n.link.Hears(n.leader.contact())): // the fault is in the link
 			m.Healthy, m.Reach = true, ReachOK
+		case m.Healthy && slices.Contains(blocked, m.ID): // a firewall that rejects looks like a dead process
+			m.Reach = ReachOK
 		default:
 			asking.Go(func() {
 				cause := m.ReachError // of its silence, if the leader knows one
@@ -70,6 +73,16 @@ func (n *Node) addReach(ctx context.Context, members []Member) {
 		}
 	}
 	asking.Wait()
+}
+
+// cannotDial returns the names of the voters to which this node's link is broken.
+func (n *Node) cannotDial(members []Member) []string {
+	for _, m := range members {
+		if m.ID == n.env.self.Node && m.CannotDial != "" {
+			return strings.Split(m.CannotDial, ",")
+		}
+	}
+	return nil
 }
 
 // markLost corrects what the leader says if the process of a member has ended since the leader heard of it.

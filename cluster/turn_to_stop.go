@@ -28,13 +28,15 @@ const stopPatience = 15
 // in either case.
 //
 // A node first announces that it is leaving, and only then asks the other voters what they intend. So of two nodes that
-// try at once, at least one sees the other and withdraws. No leader is involved, so this holds across elections.
+// try at once, at least one sees the other and withdraws. The leader at most passes a question on, so this
+// holds across elections.
 func (n *Node) AwaitTurnToStop(ctx context.Context, needed func()) (reason string, err error) {
 	needed = sync.OnceFunc(needed)
 	for {
 		n.intent.Store(uint32(intentLeave))
 		intents := n.askIntents(ctx)
 		status := n.Status(ctx)
+		n.addRelayedIntents(ctx, &status, intents)
 		if reason := whyFreeToStop(&status, intents); reason != "" {
 			return reason, nil
 		}
@@ -101,9 +103,7 @@ func (n *Node) askIntents(ctx context.Context) map[string]intent {
 			continue
 		}
 		asking.Go(func() {
-			plan := intentStay // an older version never waits, and the leader knows if it is stopping
-			err := n.members.ask(ctx, server.ID, methodIntent, struct{}{}, &plan)
-			if err == nil || errors.Is(err, errUnknownMethod(methodIntent)) {
+			if plan, err := n.askIntent(ctx, nodeOf(server.ID)); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				intents[nodeOf(server.ID)] = plan
@@ -112,6 +112,35 @@ func (n *Node) askIntents(ctx context.Context) map[string]intent {
 	}
 	asking.Wait()
 	return intents
+}
+
+// askIntent asks another member for its intent.
+func (n *Node) askIntent(ctx context.Context, node string) (intent, error) {
+	server, ok := n.members.named(node)
+	if !ok {
+		return 0, errNotMember
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*n.env.timeout)
+	defer cancel()
+	var plan intent
+	err := n.members.ask(ctx, server.ID, methodIntent, struct{}{}, &plan)
+	if errors.Is(err, errUnknownMethod(methodIntent)) {
+		return intentStay, nil // an older version never waits, and the leader knows if it is stopping
+	}
+	return plan, err
+}
+
+// addRelayedIntents asks through the leader for the intents of the voters that this node cannot dial.
+func (n *Node) addRelayedIntents(ctx context.Context, s *Status, intents map[string]intent) {
+	ctx, cancel := context.WithTimeout(ctx, 2*n.env.timeout)
+	defer cancel()
+	for _, node := range n.cannotDial(s.Members) {
+		var plan intent
+		if leader := n.leader.id(); leader != "" && leader != n.env.self.ServerID() &&
+			n.members.ask(ctx, leader, methodIntentOf, node, &plan) == nil {
+			intents[node] = plan
+		}
+	}
 }
 
 func (n *Node) ownIntent() intent {

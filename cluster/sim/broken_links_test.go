@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -78,6 +80,78 @@ func TestG16_StatusNamesALinkBetweenFollowers(t *testing.T) {
 		c.Net.Drop("n3", "n2")
 		time.Sleep(45 * time.Second)
 		expect("behind a later firewall", "may fail 0, needs n1, n3 cannot dial n2")
+	})
+}
+
+// breakLinks blocks the connections between one follower and some others, and waits until the leader knows.
+func (c *Cluster) breakLinks(block func(from, to string), one int, others ...int) {
+	for _, other := range others {
+		a, b := fmt.Sprint("n", one+1), fmt.Sprint("n", other+1)
+		block(a, b)
+		block(b, a)
+	}
+	time.Sleep(45 * time.Second)
+}
+
+// The two ends of a broken link cannot ask each other whether they are about to stop.
+func TestG16_OneEndOfABrokenLinkCanStop(t *testing.T) {
+	tier.Long(t)
+	for _, firewall := range []string{firewallDrops, firewallRejects} {
+		t.Run(firewall, func(t *testing.T) {
+			inBubble(t, dialing(1343, 3), func(t *testing.T, c *Cluster, _ *History) {
+				leader, ends, block := c.settled(), c.Followers(), c.Net.Drop
+				if firewall == firewallRejects {
+					block = c.Net.Sever
+				}
+				c.breakLinks(block, ends[0], ends[1])
+				if got, want := c.margin(ends[0]), c.margin(leader); got != want {
+					t.Errorf("a follower says %q, but the leader says %q", got, want)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				var (
+					waiting  sync.WaitGroup
+					stopping atomic.Int64
+				)
+				for _, i := range ends {
+					waiting.Go(func() {
+						if _, err := c.Node(i).AwaitTurnToStop(ctx, func() {}); err == nil {
+							stopping.Add(1)
+						}
+					})
+				}
+				waiting.Wait()
+				if stopping.Load() != 1 {
+					t.Errorf("%d of the two ends may stop, want 1", stopping.Load())
+				}
+			})
+		})
+	}
+}
+
+// A new leader must not start with a clean slate, or it would let the wrong node stop.
+func TestG16_ABrokenLinkOutlastsItsLeader(t *testing.T) {
+	tier.Long(t)
+	inBubble(t, dialing(1344, 5), func(t *testing.T, c *Cluster, _ *History) {
+		leader, followers := c.settled(), c.Followers()
+		c.breakLinks(c.Net.Drop, followers[0], followers[1], followers[2])
+		c.breakLinks(c.Net.Drop, followers[1], followers[2])
+		want := c.margin(leader)
+		if err := c.Node(leader).Transfer(t.Context(), ""); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if got := c.Leader(); got != followers[3] {
+			t.Fatalf("n%d leads, although only n%d connects with all voters", got+1, followers[3]+1)
+		}
+		if got := c.margin(followers[3]); got != want || !strings.HasPrefix(got, "may fail 1") {
+			t.Errorf("the new leader says %q, and the old one said %q", got, want)
+		}
+		c.Net.Heal()
+		time.Sleep(4 * time.Second)
+		if got := c.margin(followers[3]); got != "may fail 2" {
+			t.Errorf("without the firewall: %s", got)
+		}
 	})
 }
 

@@ -51,10 +51,13 @@ func (f *firewall) nft(commands string) {
 }
 
 // drop discards the packets of the connections that one node opens to another, old and new.
-func (f *firewall) drop(from, to *testNode) {
+func (f *firewall) drop(from, to *testNode) { f.block(from, to, "drop") }
+
+// block is like drop, with any verdict of nftables.
+func (f *firewall) block(from, to *testNode, verdict string) {
 	f.t.Helper()
 	_, port, _ := net.SplitHostPort(to.peer)
-	f.nft(fmt.Sprintf("add rule inet test out meta skuid %s tcp dport %s drop", f.users[from], port))
+	f.nft(fmt.Sprintf("add rule inet test out meta skuid %s tcp dport %s %s", f.users[from], port, verdict))
 }
 
 func (f *firewall) open() { f.nft("flush chain inet test out") }
@@ -99,7 +102,7 @@ func TestG16_status_names_a_firewall_between_followers(t *testing.T) {
 	c := prepareCluster(t, 3)
 	f := behindFirewall(t, c)
 	first, second, third := c.nodes[0], c.nodes[1], c.nodes[2]
-	f.drop(second, third)
+	f.block(second, third, "reject") // to n2, it looks as if n3 did not run
 	f.drop(third, second)
 	first.args = append(first.args, "--bootstrap-expect", "1")
 	for _, node := range c.nodes {

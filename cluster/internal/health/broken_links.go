@@ -12,6 +12,7 @@ import (
 //
 // A false alarm would keep a node from stopping. So a link counts as broken only after brokenAfter failures in a row,
 // during which the leader has heard both ends. One success clears it, and a link that nobody reports counts as working.
+// The node that dials remembers the verdict (Dials.Confirm), so that it outlasts the leader's term.
 
 const brokenAfter = 3
 
@@ -20,12 +21,15 @@ const brokenAfter = 3
 type FailedDials struct {
 	Began time.Duration // how long ago the first of them began
 	Ended time.Duration // how long ago the last of them ended
+
+	Broken bool // a leader has judged so, and no dial has succeeded since
 }
 
 // Dials holds the outcomes of a node's dials. The zero value is ready for concurrent use.
 type Dials struct {
 	mu       sync.Mutex
 	failures map[string][]attempt // the latest, by member; a success deletes the entry
+	broken   map[string]bool      // the members in failures to which a leader has found the link broken
 }
 
 type attempt struct{ began, ended time.Time }
@@ -35,7 +39,7 @@ func (d *Dials) Begin(now time.Time, to string) (end func(now time.Time, ok bool
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.failures == nil {
-		d.failures = map[string][]attempt{}
+		d.failures, d.broken = map[string][]attempt{}, map[string]bool{}
 	}
 	if d.failures[to] == nil {
 		d.failures[to] = []attempt{}
@@ -45,10 +49,22 @@ func (d *Dials) Begin(now time.Time, to string) (end func(now time.Time, ok bool
 		defer d.mu.Unlock()
 		if ok {
 			delete(d.failures, to)
+			delete(d.broken, to)
 			return
 		}
 		failures := append(d.failures[to], attempt{now, ended})
 		d.failures[to] = failures[max(0, len(failures)-brokenAfter):]
+	}
+}
+
+// Confirm records the leader's verdict that the links to some members are broken, unless a dial has succeeded since.
+func (d *Dials) Confirm(broken []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, to := range broken {
+		if len(d.failures[to]) > 0 {
+			d.broken[to] = true
+		}
 	}
 }
 
@@ -57,6 +73,7 @@ func (d *Dials) Report(now time.Time, isVoter func(id string) bool) map[string]F
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.failures, func(to string, _ []attempt) bool { return !isVoter(to) })
+	maps.DeleteFunc(d.broken, func(to string, _ bool) bool { return !isVoter(to) })
 	if len(d.failures) == 0 {
 		return nil
 	}
@@ -66,6 +83,7 @@ func (d *Dials) Report(now time.Time, isVoter func(id string) bool) map[string]F
 		if len(failures) == brokenAfter {
 			f = FailedDials{Began: now.Sub(failures[0].began), Ended: now.Sub(failures[brokenAfter-1].ended)}
 		}
+		f.Broken = d.broken[to]
 		report[to] = f
 	}
 	return report
@@ -87,7 +105,8 @@ func (t *Tracker) judgeLinks(all Verdicts) {
 		for _, other := range all.Voters().where(Verdict.Responds) {
 			l, failed := link{v.ID, other.ID}, v.Report.Dials[other.ID]
 			began, ended := v.Heard.Add(-failed.Began), v.Heard.Add(-failed.Ended)
-			if failed.Began > 0 && t.heardDuring(l.from, began, ended) && t.heardDuring(l.to, began, ended) {
+			witnessed := failed.Began > 0 && t.heardDuring(l.from, began, ended) && t.heardDuring(l.to, began, ended)
+			if witnessed || failed.Broken {
 				t.broken[l] = true
 			}
 			if t.broken[l] {

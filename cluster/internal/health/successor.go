@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Successor returns the running voter that is best placed to follow a leader: a current one, then the one with most of
-// the log, then the one with the fastest disk.
+// Successor returns the running voter that is best placed to follow a leader: a current one, then the one that
+// connects with most voters, then the one with most of the log, then the one with the fastest disk.
 func (all Verdicts) Successor(leader string) (Verdict, bool) {
 	others := all.Without(leader).Voters().where(Verdict.Responds)
 	if current := others.where(Verdict.fitToLead); len(current) > 0 {
@@ -16,7 +16,9 @@ func (all Verdicts) Successor(leader string) (Verdict, bool) {
 	if len(others) == 0 {
 		return Verdict{}, false
 	}
-	return slices.MinFunc(others, byLogAndDisk), true
+	slices.SortStableFunc(others, byLogAndDisk)
+	reach := func(v Verdict) int { return len(all.Voters().where(v.connectsWith)) }
+	return slices.MaxFunc(others, func(a, b Verdict) int { return reach(a) - reach(b) }), true
 }
 
 // Relief returns the voter to which a sick leader should hand over. lasted is how long the leader has had its
