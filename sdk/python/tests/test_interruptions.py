@@ -5,6 +5,7 @@ import functools
 import gc
 import linecache
 import re
+import signal
 import socket
 import sys
 from collections.abc import Callable, Iterator
@@ -189,6 +190,49 @@ def test_an_interrupted_wait_hangs_up_although_its_traceback_is_kept() -> None:
             assert request.read().startswith(b"POST ")
     del tracer
     gc.collect()
+
+
+class SoftTimeLimitError(Exception):
+    """Like Celery's soft limit, this is an ordinary exception."""
+
+
+@pytest.fixture
+def expire() -> Iterator[Callable[[], None]]:
+    """A function in which a time limit expires."""
+
+    def handler(*_: object) -> None:
+        raise SoftTimeLimitError
+
+    before = signal.signal(signal.SIGUSR1, handler)
+    yield lambda: signal.raise_signal(signal.SIGUSR1)
+    signal.signal(signal.SIGUSR1, before)
+
+
+def test_a_time_limit_in_the_token_function_ends_the_call(
+    node: Cluster, backend: BlockingRoom, expire: Callable[[], None]
+) -> None:
+    steps: list[Callable[[], object]] = [lambda: 1 / 0, expire, lambda: None]
+
+    def token() -> str:
+        steps.pop(0)()
+        return "unchecked"
+
+    with conclave.Client(node.servers, token=token, timeout=PATIENCE) as client:
+        with pytest.raises(SoftTimeLimitError):  # the function's own failure before it is retried
+            client.room(backend.name).add("n")
+        assert client.room(backend.name).add("n") == 1
+
+
+def test_a_time_limit_in_an_outdated_transaction_ends_the_call(
+    backend: BlockingRoom, expire: Callable[[], None]
+) -> None:
+    def outdated(tx: conclave.Transaction) -> None:
+        if (tx.get("a"), tx.get("b")) == (None, None):
+            backend.set("a", 1)
+            expire()
+
+    with pytest.raises(SoftTimeLimitError):
+        backend.transact(outdated)
 
 
 def test_locks_outside_a_with_statement_are_still_renewed(backend: BlockingRoom) -> None:

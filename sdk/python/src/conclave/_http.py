@@ -24,6 +24,7 @@ from ._http_names import Names
 from ._http_outcome import SESSION, NotSentError, is_final_refusal, is_silence, verdict, wrong_shape
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object, dumps
+from ._signals import is_from_signal
 from ._time import backoff, now
 
 T = TypeVar("T")
@@ -232,6 +233,8 @@ class Transport(abc.ABC):
             try:
                 fresh = await self._resolve(self._source())
             except Exception as error:
+                if is_from_signal(error):
+                    raise
                 raise token_failure(error) from error
             token = self._token = token_text(fresh)
         return {"Authorization": f"Bearer {token}"} if token else {}

@@ -18,6 +18,7 @@ from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, LockHolder, Peer, Place, Tally, to_holder, to_kept, to_peer
 from ._operations import WriteOptions, computed, may_end, message, operation, replacing, was_held
+from ._signals import is_from_signal
 from ._time import OVERTIME, backoff, now
 
 T = TypeVar("T")
@@ -180,7 +181,7 @@ class Remote:
                 result = await run(draft, reads)
             except Exception as error:
                 # The reads are separate requests, so the function may have failed on a state that never existed.
-                if reads.requests > 1 and not isinstance(error, ConclaveError):
+                if reads.requests > 1 and not isinstance(error, ConclaveError) and not is_from_signal(error):
                     try:
                         await remote._commit([], draft.conditions, left())
                     except ConclaveError as refusal:
