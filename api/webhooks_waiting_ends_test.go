@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -128,6 +129,42 @@ func TestWebhooks_EndsOverSocketsFindSpaceDuringABatch(t *testing.T) {
 		}
 		backend.Wait()
 		nodes[0].wantAllDelivered(batch + calls)
+	})
+}
+
+func TestWebhooks_DeliveriesThatAlwaysFailHoldUpEndsOnlyOnce(t *testing.T) {
+	tier.Long(t)
+	memnet.Bubble(t, func(t *testing.T) {
+		const large, calls = 10, 40
+		e := newEndingRooms(t, 200, 1, "", func(w http.ResponseWriter, r *http.Request) {
+			if n, _ := io.Copy(io.Discard, r.Body); n > 4000 {
+				w.WriteHeader(http.StatusRequestEntityTooLarge)
+				return
+			}
+			time.Sleep(1500 * time.Millisecond)
+		})
+		for i := range large {
+			e.do("PUT", callPath(i)+"/stores/default/keys/more", `"`+strings.Repeat("v", 46900)+`"`, e.operator...).want(201)
+			e.endAtOnce(i)
+		}
+		if _, bytes := e.node.View().Webhook(e.hooks[0]).Outbox(); bytes < 60*8<<10 {
+			t.Fatalf("the outbox has only %d bytes", bytes)
+		}
+		time.Sleep(10 * time.Minute) // until the retries are rare
+		var backend sync.WaitGroup
+		for i := range calls {
+			e.endAtOnce(large + i)
+			backend.Go(func() {
+				if r := e.endWithKey(large + calls + i); i > 20 && r.status != http.StatusOK {
+					t.Errorf("after %d s, an end still gets %d", i, r.status)
+				}
+			})
+			time.Sleep(time.Second)
+		}
+		backend.Wait()
+		if w := e.node.View().Webhook(e.hooks[0]); w.Counts.Delivered < calls {
+			t.Errorf("the other deliveries have not succeeded: %+v", w.Counts)
+		}
 	})
 }
 

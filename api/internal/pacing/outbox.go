@@ -18,7 +18,7 @@ type outbox struct {
 	pending int           // the bytes of the ends that have passed, and are not applied yet
 
 	began    int       // the backlog when an end first had to wait
-	level    int       // the backlog has shrunk once it is below this
+	head     head      // the backlog shrinks while these notices are delivered
 	shrankAt time.Time // zero if no end has had to wait since one last fitted
 }
 
@@ -34,7 +34,7 @@ const (
 // admits reports whether an end that adds some bytes may pass now. The last eighth of the outbox is for the ends that
 // cannot wait. An overdue end may use half of that, or the space that deliveries have freed since the waiting began. So
 // a batch never takes the whole reserve, and an outbox that was fuller already still admits ends while it drains.
-func (o *outbox) admits(b fsm.Backlog, bytes, nodes int, at standing) bool {
+func (o *outbox) admits(w *fsm.Webhook, b fsm.Backlog, bytes, nodes int, at standing) bool {
 	// Every other node may let as much pass at the same time. A huge state only needs half of the outbox.
 	coming := nodes*o.pending + min(nodes*bytes, b.Capacity/2)
 	free := b.Capacity - b.Waiting - coming
@@ -50,23 +50,20 @@ func (o *outbox) admits(b fsm.Backlog, bytes, nodes int, at standing) bool {
 	case free >= b.Capacity/8:
 	case b.FinalStates+coming <= b.Capacity/4: // users can fill the rest at will, and then lose their own notices
 	default:
-		return o.isStuck(b)
+		return o.isStuck(w, b)
 	}
 	o.began, o.shrankAt = 0, time.Time{}
 	return true
 }
 
-func (o *outbox) isStuck(b fsm.Backlog) bool {
-	if o.shrankAt.IsZero() {
+func (o *outbox) isStuck(w *fsm.Webhook, b fsm.Backlog) bool {
+	isNew := o.shrankAt.IsZero()
+	if isNew {
 		o.began = b.Waiting
 	}
-	if o.shrankAt.IsZero() || b.Waiting < o.level && !b.Failing { // drops shorten it too
-		o.level, o.shrankAt = b.Waiting, time.Now()
+	if hasShrunk := o.head.follow(w, isNew); isNew || hasShrunk {
+		o.shrankAt = time.Now()
 	}
 	since := time.Since(o.shrankAt)
-	if since >= silentFor || b.Failing && since >= failingFor {
-		return true
-	}
-	o.level = max(o.level, b.Waiting) // ends over sockets or on other nodes must not hide the receiver's progress
-	return false
+	return since >= silentFor || b.Failing && since >= failingFor
 }

@@ -118,7 +118,7 @@ func (p *Pacer) tryPass(end request, hasTurn *outbox) (done func(), crowded *out
 		} else if o != hasTurn && len(o.turn) > 0 {
 			at = behind
 		}
-		if !o.admits(b, bytes, nodes, at) {
+		if !o.admits(v.Webhook(b.Webhook), b, bytes, nodes, at) {
 			return nil, o
 		}
 		all = append(all, o)
