@@ -23,7 +23,7 @@ func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logge
 	}
 	delayEnds := time.Now().Add(o.drainDelay)
 	front.BeginDrain()
-	others := &otherNodes{node: node, interval: o.timeout}
+	others := &otherNodes{node: node, timeout: o.timeout}
 	others.check(context.Background()) // before the transfer, during which there is no leader
 	defer InBackground(others.watch)()
 	defer InBackground(func(ctx context.Context) { transferLeadership(ctx, node, logger) })()
@@ -71,8 +71,8 @@ func transferLeadership(ctx context.Context, node *cluster.Node, logger *slog.Lo
 
 // otherNodes finds out whether any other node can take the clients of this one.
 type otherNodes struct {
-	node     *cluster.Node
-	interval time.Duration
+	node    *cluster.Node
+	timeout time.Duration // of Raft
 
 	areGone  atomic.Bool
 	checks   int // how many have had a verdict
@@ -92,22 +92,28 @@ func (o *otherNodes) watch(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(o.interval):
+		case <-time.After(o.timeout / 4):
 			o.check(ctx)
 		}
 	}
 }
 
 func (o *otherNodes) check(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, o.interval)
+	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	status := o.node.Status(ctx)
 	o.note(&status)
 }
 
-// note records a verdict. Once a node has been found, it takes three verdicts in a row to give up, because an election
-// or a late report would otherwise send a crowd to nodes that are already busy.
+// note records a verdict. Once a node has been found, it takes ten verdicts in a row to give up, because an election or
+// a late report would otherwise send a crowd to nodes that are already busy. There is no such doubt if the whole cluster
+// is being stopped.
 func (o *otherNodes) note(s *cluster.Status) {
+	mayStay := func(m cluster.Member) bool { return m.ID != s.ID && !m.Stopping && m.Reach != cluster.ReachRefused }
+	if !slices.ContainsFunc(s.Members, mayStay) {
+		o.areGone.Store(true)
+		return
+	}
 	if s.Leader != "" && s.FailureTolerance == nil {
 		return // the leader has not responded in time, so the members' health is unknown
 	}
@@ -117,5 +123,5 @@ func (o *otherNodes) note(s *cluster.Status) {
 	if s.Leader != "" && slices.ContainsFunc(s.Members, stays) {
 		o.failures = 0
 	}
-	o.areGone.Store(o.failures >= min(3, o.checks))
+	o.areGone.Store(o.failures >= min(10, o.checks))
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"strings"
+	"slices"
 	"testing"
 	"time"
 
@@ -32,7 +33,9 @@ func TestOtherNodes_note(t *testing.T) {
 		{"there is no leader", []*cluster.Status{leaderless}, true},
 		{"a busy leader does not respond", []*cluster.Status{unknown, unknown, unknown}, false},
 		{"an election is short", []*cluster.Status{stays, leaderless, down}, false},
-		{"the others stop later", []*cluster.Status{stays, stops, stops, leaderless}, true},
+		{"the others stop later", []*cluster.Status{stays, stops}, true},
+		{"the others have exited", []*cluster.Status{stays, with(cluster.Member{Reach: cluster.ReachRefused})}, true},
+		{"the leader stays lost", append([]*cluster.Status{stays}, slices.Repeat([]*cluster.Status{leaderless}, 10)...), true},
 		{"a leader is elected", []*cluster.Status{leaderless, stays}, false},
 	} {
 		var others otherNodes
