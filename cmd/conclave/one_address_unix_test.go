@@ -147,7 +147,7 @@ func TestProduction_behind_one_address_a_node_fails(t *testing.T) {
 					fail(b, n)
 					if setUp.program == "haproxy" {
 						eventually(t, "the check notices", func() bool {
-							return regexp.MustCompile(n.id + " is (DOWN|stopping)").MatchString(b.log.String()[before:])
+							return strings.Contains(b.log.String()[before:], n.id+" is DOWN")
 						})
 					}
 				})
