@@ -1,8 +1,8 @@
 package node
 
 import (
-	"strings"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
