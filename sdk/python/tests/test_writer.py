@@ -13,7 +13,8 @@ from conclave._writer import Writer
 
 async def test_a_contended_write_gets_its_overtime_even_if_the_timer_is_late():
     changed = SimpleNamespace(notify=lambda: None, until=lambda _: asyncio.Event().wait())
-    writer = Writer(SimpleNamespace(ready=True, connection=SimpleNamespace(changed=changed, error=None)))
+    connection = SimpleNamespace(changed=changed, error=None, end_delay=lambda: None)
+    writer = Writer(SimpleNamespace(ready=True, connection=connection))
     write = Write(rebuilds=True)
     call = asyncio.create_task(writer.submit(write, 0.05))
     await asyncio.sleep(0)
