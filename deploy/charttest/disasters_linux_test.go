@@ -14,7 +14,7 @@ func stepsOf(t *testing.T, page, heading string) string {
 // surviveDisasters runs the manual's steps on a release whose room "kept" has the answer 4242.
 func surviveDisasters(t *testing.T) {
 	need(t, "weed", "curl")
-	run(t, `ln -s repo/deploy .
+	run(t, `rmdir deploy; ln -s repo/deploy .
 		printf '%s\n' AWS_ACCESS_KEY_ID=key AWS_SECRET_ACCESS_KEY=secret AWS_EC2_METADATA_DISABLED=true \
 			AWS_ENDPOINT_URL=http://10.244.0.1:9000 > backups.env
 		kubectl create secret generic conclave-backups -n conclave --from-env-file backups.env`)
