@@ -37,6 +37,27 @@ func TestDeliver_ResultsThatAlwaysFailDelayNoOtherRoom(t *testing.T) {
 	}
 }
 
+func TestRegression_UntriedResultsThatAlwaysFailDoNotStarveNewerOnes(t *testing.T) {
+	for _, quiet := range []time.Duration{0, 5 * time.Minute} {
+		run(t, func(w *world) {
+			w.answerWith(func(r request) int {
+				if strings.HasPrefix(r.text, "r") {
+					return http.StatusInternalServerError
+				}
+				return http.StatusOK
+			})
+			w.change("h", fsm.WebhookSet)
+			w.sessions(many(78)...)
+			w.pass(quiet)
+			w.sessions("a", "b", "c", "d", "e", "f")
+			w.pass(min(quiet, longestSilent) + 10*time.Second)
+			if got := w.taken("h"); len(got) != 12 {
+				t.Errorf("after %v of failures, only these are delivered: %q", quiet, got)
+			}
+		})
+	}
+}
+
 func TestRetryAfter(t *testing.T) {
 	now := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 	for _, test := range []struct {

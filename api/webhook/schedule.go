@@ -34,6 +34,7 @@ type attempts struct {
 	underWay  int
 	failures  int // since the last success of any request
 	notBefore time.Time
+	probe     bool // the receiver counts as down, and nothing was sent since the last failure
 }
 
 // mostRetries is how many retries may be under way, so that those which hang leave places for first attempts.
@@ -79,8 +80,14 @@ func (s *schedule) next(now time.Time) (r *room, again time.Time) {
 			return nil, at
 		}
 	}
+	i := 0
+	if a == &s.first && a.probe {
+		// The receiver may refuse only a batch of old results. Probing each of them would starve all newer ones.
+		i = s.ready.newestUntried()
+	}
 	a.underWay++
-	return heap.Pop(&s.ready).(*room), time.Time{}
+	a.probe = false
+	return heap.Remove(&s.ready, i).(*room), time.Time{}
 }
 
 // advance goes on to the room's next notice. answered is false if the first one was not sent, because it was dropped.
@@ -102,8 +109,13 @@ func (s *schedule) failed(r *room, now time.Time, wish time.Duration) {
 	r.due = now.Add(s.grown(r.failures, longestPause))
 	r.failures++
 	heap.Push(&s.ready, r)
-	if a.failures++; a.failures >= atOnce {
+	// Requests that were already under way when the receiver went down count as one, so that the pauses begin short.
+	if a.failures < atOnce || a.underWay == 0 {
+		a.failures++
+	}
+	if a.failures >= atOnce {
 		a.notBefore = now.Add(s.grown((a.failures-atOnce)/2, longestSilent))
+		a.probe = true
 	}
 	if until := now.Add(min(wish, longestPause)); until.After(s.askedUntil) {
 		s.askedUntil = until
@@ -141,6 +153,18 @@ func (h *byDue) Push(r any)   { *h = append(*h, r.(*room)) }
 func (h byDue) Less(i, j int) bool {
 	a, b := h[i], h[j]
 	return a.due.Before(b.due) || a.due.Equal(b.due) && a.numbers[0] < b.numbers[0]
+}
+
+// newestUntried returns the index of the room with the newest first notice among those that have not failed. The top of
+// the heap must be one of them.
+func (h byDue) newestUntried() int {
+	newest := 0
+	for i, r := range h {
+		if r.failures == 0 && r.numbers[0] > h[newest].numbers[0] {
+			newest = i
+		}
+	}
+	return newest
 }
 
 func (h *byDue) Pop() any {
