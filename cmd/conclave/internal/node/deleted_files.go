@@ -52,7 +52,8 @@ func (f dataFiles) problem(alone bool) string {
 	if gone == nil {
 		return ""
 	}
-	next := "Then stop the node once conclave cluster can-stop allows it, empty the directory, and start it to join again"
+	next := "Then stop the node once conclave cluster can-stop allows it, empty the directory, and start it to join " +
+		"again. If the cluster has only two voters, add a third first"
 	if alone {
 		next = "Later writes are not in that file, so stop your clients first. " +
 			"Then stop the node, empty the directory, and start it with --restore FILE"
