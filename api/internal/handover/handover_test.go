@@ -39,8 +39,10 @@ func (c client) SendAway() func() bool {
 }
 
 func TestRun(t *testing.T) {
-	const count, limit, whileFutile, ms = 6000, time.Minute, 5 * time.Second, time.Millisecond
+	const count, limit, whileFutile = 6000, time.Minute, 5 * time.Second
+	const ms, s = time.Millisecond, time.Second
 	none, all := func(int) bool { return false }, func(int) bool { return true }
+	everyOther, everyEighth := func(i int) bool { return i%2 == 0 }, func(i int) bool { return i%8 == 0 }
 	for _, c := range []struct {
 		name                    string
 		each, distance          time.Duration
@@ -50,17 +52,17 @@ func TestRun(t *testing.T) {
 		longestWait             time.Duration // of one client; 0: any
 		rushes                  bool
 	}{
-		{"fast nodes take all at once", ms / 10, 0, none, none, 0, 0, 0, 2 * time.Second, 50 * ms, false},
-		{"slow nodes get no queue", 8 * ms, 0, none, none, 0, 0, 45 * time.Second, 48 * time.Second, 500 * ms, false},
-		{"distance is no queue", ms, 650 * ms, none, none, 0, 0, 30 * time.Second, 35 * time.Second, time.Second, false},
-		{"distance is no hurry", ms, 1500 * ms, none, none, 0, 0, 59 * time.Second, limit, 1600 * ms, false},
-		{"the limit holds for nodes that are too slow", 20 * ms, 0, none, none, 0, 0, limit - time.Second, limit, 0, true},
-		{"a client that stays away frees its slot", ms, 0, none, func(i int) bool { return i%8 == 0 }, 0, 0, 10 * time.Second, 16 * time.Second, 0, false},
-		{"observers alone have a pace", ms, 0, all, none, 0, 0, 11 * time.Second, 14 * time.Second, 200 * ms, false},
-		{"observers follow the pace of peers", 8 * ms, 0, func(i int) bool { return i%2 == 0 }, none, 0, 0, 45 * time.Second, 50 * time.Second, 1500 * ms, false},
+		{"fast nodes take all at once", ms / 10, 0, none, none, 0, 0, 0, 2 * s, 50 * ms, false},
+		{"slow nodes get no queue", 8 * ms, 0, none, none, 0, 0, 45 * s, 48 * s, 500 * ms, false},
+		{"distance is no queue", ms, 650 * ms, none, none, 0, 0, 30 * s, 35 * s, s, false},
+		{"distance is no hurry", ms, 1500 * ms, none, none, 0, 0, 59 * s, limit, 1600 * ms, false},
+		{"the limit holds for nodes that are too slow", 20 * ms, 0, none, none, 0, 0, limit - s, limit, 0, true},
+		{"a client that stays away frees its slot", ms, 0, none, everyEighth, 0, 0, 10 * s, 16 * s, 0, false},
+		{"observers alone have a pace", ms, 0, all, none, 0, 0, 11 * s, 14 * s, 200 * ms, false},
+		{"observers follow the pace of peers", 8 * ms, 0, everyOther, none, 0, 0, 45 * s, 50 * s, 1500 * ms, false},
 		{"nobody can take them", ms, 0, none, all, 0, limit, whileFutile - 20*ms, whileFutile, 0, false},
-		{"the others go too", 8 * ms, 0, none, none, 10 * time.Second, limit, 13 * time.Second, 15 * time.Second, 0, false},
-		{"a leader is elected after all", 8 * ms, 0, none, none, 0, 100 * ms, 45 * time.Second, 48 * time.Second, 1100 * ms, false},
+		{"the others go too", 8 * ms, 0, none, none, 10 * s, limit, 13 * s, 15 * s, 0, false},
+		{"a leader is elected after all", 8 * ms, 0, none, none, 0, 100 * ms, 45 * s, 48 * s, 1100 * ms, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
