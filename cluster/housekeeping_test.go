@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -127,8 +128,10 @@ func TestG1_ADeletedSnapshotIsWrittenAgain(t *testing.T) {
 			node := g.leader()
 			must(t, node.raft.Snapshot().Error())
 
+			synctest.Wait()
 			must(t, os.RemoveAll(onlyMatch(t, root, "n1", pattern)))
 			time.Sleep(3 * node.cfg.Timeout)
+			synctest.Wait() // a check that is due at this instant would write into the directory during its removal
 			onlyMatch(t, root, "n1", "snapshots/*/state.bin")
 
 			must(t, os.RemoveAll(onlyMatch(t, root, "n1", pattern))) // just before a restart
@@ -177,6 +180,7 @@ func TestRegression_ARestartedNodeRewritesItsSnapshotWithoutAQuorum(t *testing.T
 			g.stop(id)
 		}
 		g.open(id)
+		synctest.Wait()
 		must(t, os.RemoveAll(onlyMatch(t, root, id, "snapshots/*")))
 		time.Sleep(3 * g.nodes[id].cfg.Timeout)
 		onlyMatch(t, root, id, "snapshots/*/state.bin")
