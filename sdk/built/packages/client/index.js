@@ -1157,7 +1157,7 @@ var Connection = class {
     const fixed = {
       do: "hello",
       v: 1,
-      agent: "js/0.13.0",
+      agent: "js/0.14.0",
       client,
       floors: !0
     };
