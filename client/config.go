@@ -46,7 +46,7 @@ type Config struct {
 	// Patience is how long a call of HTTP goes on trying while no server can serve it. 0 means 15
 	// s; with a negative value it tries once. The context of the call ends it too. The calls of a
 	// Room have no such limit: only their contexts end them. A write is repeated for at most five
-	// minutes after it has first reached a server or a proxy.
+	// minutes after it has first reached a server or a proxy. Time in the queue of an HTTP counts too.
 	Patience time.Duration
 	// Agent names the program in its requests, for proxies and for people who read the traffic. The servers do not
 	// log it; "" means "conclave-go".

@@ -26,7 +26,9 @@ import (
 // up to five minutes, and the servers apply it once; a change of the cluster's members is not sent
 // again. If no attempt tells what became of such a change, the error is ErrUnknownOutcome.
 //
-// All methods may be called from any goroutine.
+// All methods may be called from any goroutine. At most 256 reads and writes of keys are in flight. The others wait in
+// a queue, where the rooms take turns. A call that runs out of Config.Patience there, or has less than a second of its
+// context left, fails without being sent. Locks and streams never queue.
 type HTTP struct {
 	cfg      Config
 	log      *slog.Logger
@@ -41,6 +43,7 @@ type HTTP struct {
 	shortTimes shortTimes
 	throttled  throttleWarning
 	sequences  sequences
+	queue      callQueue
 	abandoned  *sync.Map // a set of grantID: those whose release may still arrive
 
 	ctx    context.Context // ends with Close, and with it the locks
@@ -50,6 +53,9 @@ type HTTP struct {
 
 // attemptLimit bounds one attempt. Servers answer sooner if they can answer at all.
 const attemptLimit = 10 * time.Second
+
+// maxIdle keeps the connections of all requests that may be in flight, and some for locks and probes.
+const maxIdle = maxInFlight + 64
 
 // maxAnswer bounds the body of an answer.
 const maxAnswer = 64 << 20
@@ -81,7 +87,8 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 		DialContext:         h.rotatingDial(),
 		TLSClientConfig:     cfg.TLS.Clone(), // net/http adds HTTP/2 to it
 		TLSHandshakeTimeout: 5 * time.Second,
-		MaxIdleConnsPerHost: 64,
+		MaxIdleConns:        maxIdle,
+		MaxIdleConnsPerHost: maxIdle,
 		IdleConnTimeout:     60 * time.Second,
 		ForceAttemptHTTP2:   true,
 		// All requests share one HTTP/2 connection, so a silent one would never become idle.

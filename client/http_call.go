@@ -25,6 +25,7 @@ type call struct {
 	body         []byte
 	repeat       bool          // an unknown outcome may be repeated
 	ownKey       bool          // do chooses the Idempotency-Key
+	changesLocks bool          // a transaction acquires or releases a lock, so it does not queue
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take
 	err          error         // the body cannot be encoded
@@ -88,22 +89,50 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	if c.err != nil {
 		return c.err
 	}
+	c.giveUp = time.Now().Add(h.patience)
+	if h.patience < 0 {
+		c.giveUp = time.Now().Add(attemptLimit) // the only attempt may still have to queue
+	}
+	ticket := h.queue.ticketFor(c)
+	defer ticket.end()
+	if err := ticket.takeSlot(ctx, c.giveUp); err != nil {
+		return c.leftQueue(err)
+	}
 	if c.ownKey {
 		keys, giveBack := h.sequences.take(c.path)
 		defer giveBack()
 		keys.number(c.header)
 	}
-	c.giveUp = time.Now().Add(h.patience)
 	for {
 		server := h.current.Load()
-		err := h.cfg.withToken(ctx, func(token string) error { return h.attemptUnlessSilent(ctx, c, server, token, out) })
-		if err == nil {
+		failure := h.attemptInSlot(ctx, c, ticket, server, out)
+		if failure == nil {
 			return nil
 		}
-		if err := h.backOff(ctx, c, server, err, c.mayRetry); err != nil {
+		if err := h.backOff(ctx, c, server, failure, c.mayRetry); err != nil {
 			return err
 		}
+		if err := ticket.takeSlot(ctx, c.giveUp); err != nil {
+			return c.leftQueue(err)
+		}
 	}
+}
+
+// attemptInSlot frees the slot even if the token source or a decoder panics, because a web server survives that.
+func (h *HTTP) attemptInSlot(ctx context.Context, c *call, ticket *ticket, server uint32, out any) error {
+	defer ticket.freeSlot()
+	return h.cfg.withToken(ctx, func(token string) error { return h.attemptUnlessSilent(ctx, c, server, token, out) })
+}
+
+// leftQueue returns the error of a call that has got no slot.
+func (c *call) leftQueue(err error) error {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return &InterruptedError{Do: c.name(), MayHaveApplied: c.unsure, Err: err, Last: tooManyCalls()}
+	case errors.Is(err, context.Canceled):
+		return &InterruptedError{Do: c.name(), MayHaveApplied: c.unsure, Err: err}
+	}
+	return c.verdict(err)
 }
 
 // backOff follows a failed attempt. It returns nil when the next one is due, or else the error of the whole call.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"conclave/client/wire"
@@ -82,6 +83,8 @@ func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*
 	h.shortTimes.check(h.log, o.open, t.Then...)
 	h.shortTimes.check(h.log, 0, t.Else...)
 	c := newCall(http.MethodPost, roomPath(room, "txn"), withThen(t))
+	onLock := func(op Op) bool { return op.Do == "acquire" || op.Do == "release" }
+	c.changesLocks = slices.ContainsFunc(t.Then, onLock) || slices.ContainsFunc(t.Else, onLock)
 	h.opening(room, o).set(c)
 	return answer[TxnResult](ctx, h, c)
 }

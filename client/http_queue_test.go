@@ -1,0 +1,249 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"conclave/client/wire"
+)
+
+// crowded is an HTTP whose server holds each request for the key "held" until the test lets it go.
+type crowded struct {
+	*HTTP
+	servers *scripted
+	proceed chan struct{} // each value lets one held request go
+	calls   sync.WaitGroup
+	tokens  atomic.Int32
+
+	mu        sync.Mutex
+	paths     []string // of the requests, in order and without "/v1/rooms/"; guarded by mu
+	sequences map[string]bool
+}
+
+// crowdedBubble lets respond handle the requests that are not held.
+func crowdedBubble(t *testing.T, respond http.HandlerFunc, test func(t *testing.T, c *crowded)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		s := &scripted{t: t, conns: make(chan net.Conn)}
+		c := &crowded{servers: s, proceed: make(chan struct{}), sequences: map[string]bool{}}
+		s.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/livez" {
+				return
+			}
+			sequence, _, _ := strings.Cut(r.Header.Get("Idempotency-Key"), ".")
+			c.mu.Lock()
+			c.paths = append(c.paths, strings.TrimPrefix(r.URL.Path, "/v1/rooms/"))
+			c.sequences[sequence] = true
+			c.mu.Unlock()
+			if !strings.HasSuffix(r.URL.Path, "/held") {
+				respond(w, r)
+				return
+			}
+			<-c.proceed
+			written(w, r)
+		})}
+		go s.server.Serve(s)
+		defer s.server.Close()
+		cfg := s.patient()
+		cfg.Token = func(context.Context) (string, error) { return fmt.Sprint(c.tokens.Add(1)), nil }
+		var err error
+		if c.HTTP, err = NewHTTP(cfg); err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		defer func() {
+			close(c.proceed)
+			c.calls.Wait()
+			if q := &c.queue; q.inFlight != 0 || len(q.rooms) != 0 {
+				t.Errorf("%d slots and %d rooms are left after all calls", q.inFlight, len(q.rooms))
+			}
+		}()
+		test(t, c)
+	})
+}
+
+// start starts puts that must succeed, and returns when all of them are blocked.
+func (c *crowded) start(t *testing.T, n int, room, key string) {
+	for range n {
+		c.calls.Go(func() {
+			if _, err := c.Put(context.Background(), room, key, 1); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	synctest.Wait()
+}
+
+func (c *crowded) requests() []string {
+	synctest.Wait()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.paths)
+}
+
+func TestHTTP_queue_bounds_connections_tokens_and_sequences(t *testing.T) {
+	crowdedBubble(t, written, func(t *testing.T, c *crowded) {
+		const puts = 3 * maxInFlight
+		for round := range 2 {
+			c.start(t, puts, "r", "held")
+			want := round*puts + maxInFlight
+			if sent, tokens := len(c.requests()), int(c.tokens.Load()); sent != want || tokens != want {
+				t.Errorf("got %d requests and %d tokens, want %d", sent, tokens, want)
+			}
+			for range puts {
+				c.proceed <- struct{}{}
+				synctest.Wait()
+			}
+		}
+		// A call frees its slot just before its sequence, so the next one may need another.
+		if dials, sequences := len(c.servers.dials), len(c.sequences); dials != maxInFlight || sequences > maxInFlight+1 {
+			t.Errorf("got %d connections and %d sequences, want %d", dials, sequences, maxInFlight)
+		}
+	})
+}
+
+func TestHTTP_queue_serves_retries_and_then_the_rooms_in_turn(t *testing.T) {
+	var refused atomic.Bool
+	respond := func(w http.ResponseWriter, r *http.Request) {
+		if refused.CompareAndSwap(false, true) {
+			refuses(wire.Errorf(wire.RateLimited, "slowly"))(w, r)
+			return
+		}
+		written(w, r)
+	}
+	crowdedBubble(t, respond, func(t *testing.T, c *crowded) {
+		c.start(t, 1, "a", "retry")
+		c.start(t, maxInFlight, "a", "held") // one of them takes the slot of the call that pauses
+		for _, call := range []string{"a1", "a2", "a3", "b1", "b2", "c1"} {
+			c.start(t, 1, call[:1], call)
+		}
+		time.Sleep(3 * time.Second)
+		c.proceed <- struct{}{}
+		var got []string
+		for _, path := range c.requests()[1+maxInFlight:] {
+			got = append(got, path[strings.LastIndex(path, "/")+1:])
+		}
+		equal(t, got, []string{"retry", "a1", "b1", "c1", "a2", "b2", "a3"})
+	})
+}
+
+func TestHTTP_queue_fails_a_call_unsent(t *testing.T) {
+	crowdedBubble(t, written, func(t *testing.T, c *crowded) {
+		c.start(t, maxInFlight, "r", "held")
+		check := func(ctx context.Context, want error, after time.Duration) {
+			t.Helper()
+			begun := time.Now()
+			_, err := c.Put(ctx, "r", "k", 1)
+			if !errors.Is(err, want) || MayHaveApplied(err) || time.Since(begun) != after ||
+				!strings.Contains(err.Error(), "too many calls were started at once") {
+				t.Errorf("got %v after %v, want %v after %v", err, time.Since(begun), want, after)
+			}
+		}
+		for timeout, after := range map[time.Duration]time.Duration{
+			3 * time.Second: 2 * time.Second, 200 * time.Millisecond: 100 * time.Millisecond,
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			check(ctx, context.DeadlineExceeded, after)
+			cancel()
+		}
+		c.patience = time.Second
+		check(t.Context(), ErrUnavailable, time.Second)
+
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Millisecond, cancel)
+		if _, err := c.Get(ctx, "r", "k"); !errors.Is(err, context.Canceled) {
+			t.Errorf("a cancelled call: %v", err)
+		}
+		if sent, moves := len(c.requests()), c.current.Load(); sent != maxInFlight || moves != 0 {
+			t.Errorf("got %d requests and %d changes of node, want %d and 0", sent, moves, maxInFlight)
+		}
+	})
+}
+
+func TestG9_HTTP_a_retry_that_gets_no_slot_stays_unknown(t *testing.T) {
+	slowGateway := func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(time.Second)
+		badGateway(w, r)
+	}
+	for _, timeout := range []time.Duration{3 * time.Second, time.Hour} {
+		crowdedBubble(t, slowGateway, func(t *testing.T, c *crowded) {
+			c.patience = 4 * time.Second
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			c.calls.Go(func() {
+				time.Sleep(time.Millisecond)
+				c.start(t, maxInFlight, "r", "held")
+			})
+			if _, err := c.Put(ctx, "r", "k", 1); !MayHaveApplied(err) || !strings.Contains(err.Error(), "too many calls") {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+func TestHTTP_queue_has_only_reads_and_writes_of_keys(t *testing.T) {
+	respond := says(`{"rev":1,"fence":7,"expires_in_ms":9000,"valid":true,"applied":true}`)
+	crowdedBubble(t, respond, func(t *testing.T, c *crowded) {
+		c.start(t, maxInFlight, "r", "held")
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		l, err := c.Lock(ctx, "r", "k")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, renewErr := c.Renew(ctx, "r", "k", 7, "me")
+		_, validateErr := c.Validate(ctx, "r", "k", 7)
+		_, txnErr := c.Txn(ctx, "r", Txn{Then: []Op{{Do: "release", Key: "k"}}})
+		if err := errors.Join(renewErr, validateErr, txnErr, c.Break(ctx, "r", "other")); err != nil {
+			t.Error(err)
+		}
+		passed := len(c.requests())
+		for _, call := range []func(){
+			func() { _, _ = c.Get(ctx, "r", "k") },
+			func() { _, _ = c.List(ctx, "r") },
+			func() { _, _ = l.Put(ctx, 1) },
+			func() { _, _ = c.Fenced(l).Put(ctx, "other", 1) },
+		} {
+			c.calls.Go(call)
+		}
+		if got := c.requests()[passed:]; len(got) != 0 {
+			t.Errorf("these did not queue: %v", got)
+		}
+		if err := l.Unlock(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestHTTP_queue_bounds_the_sequences_of_a_room_that_refuses_writes(t *testing.T) {
+	var open atomic.Bool
+	respond := func(w http.ResponseWriter, r *http.Request) {
+		if !open.Load() && strings.Contains(r.URL.Path, "/busy/") {
+			refuses(wire.Errorf(wire.RateLimited, "slowly"))(w, r)
+			return
+		}
+		written(w, r)
+	}
+	crowdedBubble(t, respond, func(t *testing.T, c *crowded) {
+		c.start(t, 2*maxStarted, "busy", "k")
+		begun := time.Now()
+		if _, err := c.Put(t.Context(), "quiet", "k", 1); err != nil || time.Since(begun) != 0 {
+			t.Errorf("another room got %v after %v", err, time.Since(begun))
+		}
+		open.Store(true)
+		c.calls.Wait()
+		if n := len(c.sequences); n != maxStarted {
+			t.Errorf("got %d sequences, want %d", n, maxStarted)
+		}
+	})
+}
