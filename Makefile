@@ -39,7 +39,7 @@ help: ## this list
 	  awk -F ':.* ## ' '/^[a-z].* ## / { printf "%-21s %s\n", $$1, $$2 }'
 
 # Go starts packages in the order given.
-SLOWEST = ./api ./cluster/sim ./sdk/scenarios ./cmd/conclave ./fsm ./internal/stack ./client/integration
+SLOWEST = ./api ./cluster/sim ./sdk/scenarios ./cmd/conclave/e2e ./fsm ./internal/stack ./client/integration
 
 test: ## every guarantee, with short storms and three real processes; needs only Go
 	@$(SHORT_TEST) -timeout 8m -p 4 $(TESTFLAGS) $(SLOWEST) ./...
@@ -63,7 +63,8 @@ test-all: ## everything, before a release; `.ci/run test-all` also installs the 
 # A test says through internal/tier when it runs, and .ci/tier runs the tests of one tier. make lint runs vet.
 GO_TEST    = go test -vet=off -timeout 30m $(TESTFLAGS)
 SHORT_TEST = go run ./internal/tier/report -short -vet=off -timeout 30m
-PROGRAMS   = ./cmd/conclave ./internal/repotest
+COMMANDS   = ./cmd/conclave/e2e ./cmd/conclave/internal/commands
+PROGRAMS   = $(COMMANDS) ./internal/repotest
 LIBRARIES  = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios) %/charttest,$(shell go list ./...))
 # Linking with the race detector takes seconds for each package, so CI takes only those that import sync or sync/atomic.
 CONCURRENT = $(shell go list -f '{{.ImportPath}} {{.Imports}}' $(LIBRARIES) | awk '/[[ ]sync[] \/]/ { print $$1 }')
@@ -83,13 +84,13 @@ test-race: ## the short tests of concurrent code with the race detector, and a f
 	@test -n "$(RACE)" || echo "LEFT OUT: the race detector, which needs a C compiler"
 	$(CGO) $(SHORT_TEST) -p 2 $(RACE) $(filter-out %/fsm %/sim conclave/docs/%,$(CONCURRENT)) ./client/integration
 	$(CGO) .ci/tier RaceSample ./cluster/sim ./fsm -- $(SHORT_TEST) -p 2 $(RACE)
-	$(CGO) .ci/tier RaceSample ./cmd/conclave -- $(GO_TEST) $(RACE)
+	$(CGO) .ci/tier RaceSample $(COMMANDS) -- $(GO_TEST) $(RACE)
 
 test-processes: ## the long tests of real processes and the command line, without the production set-ups
 	@WITHOUT=Exhaustive,Alone .ci/tier Long $(PROGRAMS) -- $(GO_TEST) -p 1
 
 test-hostile-sample: ## three hostile loads
-	WITHOUT=Exhaustive .ci/tier Alone ./cmd/conclave -- $(GO_TEST)
+	WITHOUT=Exhaustive .ci/tier Alone ./cmd/conclave/e2e -- $(GO_TEST)
 
 test-go: bin/conclave ## the Go packages, with the race detector
 	@test -n "$(RACE)" || echo "LEFT OUT: the race detector, which needs a C compiler"
@@ -100,15 +101,15 @@ test-go-norace: ## those of their tests that must run without it
 
 test-e2e: bin/conclave ## the program: real processes, the command line, the deployment files and the README
 	WITHOUT=Alone $(GO_TEST) -timeout 1h -p 1 $(PROGRAMS)
-	$(if $(RACE),$(CGO) .ci/tier Both ./cmd/conclave -- $(GO_TEST) $(RACE))
+	$(if $(RACE),$(CGO) .ci/tier Both $(COMMANDS) -- $(GO_TEST) $(RACE))
 
 test-hostile: ## every hostile load, for a short time
-	ROUNDS=1 .ci/tier Alone ./cmd/conclave -- $(GO_TEST)
+	ROUNDS=1 .ci/tier Alone ./cmd/conclave/e2e -- $(GO_TEST)
 
 test-only-go: ## as an ordinary user who has only Go; needs root on Debian
 	.ci/only-go make test
 	.ci/only-go go test -vet=off ./access/token ./deploy/...
-	.ci/only-go .ci/tier OnlyGo ./cmd/conclave -- go test -vet=off
+	.ci/only-go .ci/tier OnlyGo $(COMMANDS) -- go test -vet=off
 
 # A plain `go test` skips the tests of deploy/charttest whose tools are missing. These targets fail instead.
 test-kubernetes test-containers manifest: export CHARTTEST_REQUIRED = 1
@@ -136,10 +137,10 @@ sim: ## the simulated cluster, and then the whole server, with many seeds: make 
 
 faults: ## faults of real processes, disks and networks (some need root): make faults ROUNDS=100 SEED=7
 	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) BUSY=$(BUSY) LOADS=all \
-	  go test -count=1 -timeout 0 -v -run 'mixed_load|[fF]aults_' $(TESTFLAGS) ./cmd/conclave
+	  go test -count=1 -timeout 0 -v -run 'mixed_load|[fF]aults_' $(TESTFLAGS) ./cmd/conclave/e2e
 
 upgrade: ## from a release or a commit to this tree, under load: make upgrade FROM=0.1.0
-	cmd/conclave/testdata/releases/run.sh upgrade $(FROM)
+	cmd/conclave/e2e/testdata/releases/run.sh upgrade $(FROM)
 
 bench: ## every benchmark of the packages
 	go test -run '^$$' -bench . -benchmem $(TESTFLAGS) ./...
@@ -148,10 +149,10 @@ bench-defaults: ## a backend beside etcd and NATS, with default flags, into benc
 	cd bench && go run . -workloads defaults -raw results/defaults.json -page results/comparison.md $(BENCHFLAGS)
 
 bench-calls: ## 5,000 small calls on three nodes with 1 GiB, for docs/sizing.md
-	TLS=1 CALLS=$(or $(CALLS),5000) go test -count=1 -timeout 0 -v -run 'TestCalls_capacity/$(RUN)' ./cmd/conclave
+	TLS=1 CALLS=$(or $(CALLS),5000) go test -count=1 -timeout 0 -v -run 'TestCalls_capacity/$(RUN)' ./cmd/conclave/e2e
 
 bench-overload: ## up to ten times the load that three nodes with a CPU quota can admit; needs root and the proxies
-	BENCH_OVERLOAD=1 go test -count=1 -timeout 0 -v -run 'TestBenchOverload/$(RUN)' ./cmd/conclave
+	BENCH_OVERLOAD=1 go test -count=1 -timeout 0 -v -run 'TestBenchOverload/$(RUN)' ./cmd/conclave/e2e
 
 bench-growth: ## how costs grow with rooms, keys, watchers and nodes, into bench/results/growth.md
 	cd bench && go run . growth -page results/growth.md -plot results/growth.svg $(BENCHFLAGS)

@@ -58,4 +58,4 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go test -v -run TestSmoke ./cmd/conclave
+      - run: go test -v -run TestSmoke ./cmd/conclave/e2e

@@ -1,8 +1,8 @@
 // Command conclave is the server and the command line client of Conclave. It also runs a cluster of three nodes to
 // try it out.
 //
-// The package has the commands, which use only the public API. Package node is `conclave serve` and `conclave recover`,
-// package dev is `conclave dev`, package load is `conclave bench`, and package cli has what commands share.
+// Package commands has the tree of commands. Package node is `conclave serve` and `conclave recover`, package dev is
+// `conclave dev`, package load is `conclave bench`, and package cli has what commands share. The system tests are in e2e.
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/commands"
 	"conclave/cmd/conclave/internal/node"
 )
 
@@ -24,14 +25,14 @@ func main() {
 	if slices.Contains(os.Args[1:], "serve") {
 		prepareIfServing(os.Args[1:])
 	}
-	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(commands.Run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
 // prepareIfServing sets up the whole process for a node, if the command is serve. Flags may precede the command's name.
 func prepareIfServing(args []string) {
 	runtime.LockOSThread() // CoarsenTimers must run on the main thread
 	defer runtime.UnlockOSThread()
-	root, _ := newRoot()
+	root, _ := commands.NewRoot()
 	cmd, _, err := root.Find(args)
 	if err == nil && cmd.Name() == "serve" {
 		node.CoarsenTimers()

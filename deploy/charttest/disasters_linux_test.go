@@ -20,7 +20,7 @@ func surviveDisasters(t *testing.T) {
 		kubectl create secret generic conclave-backups -n conclave --from-env-file backups.env`)
 	withStore := "env " + strings.Join(strings.Fields(read(t, "backups.env")), " ") + " "
 	background(t, withStore+"WEED="+run(t, "command -v weed")+
-		" repo/cmd/conclave/testdata/production/bin/object-store store 10.244.0.1 9000")
+		" repo/cmd/conclave/e2e/testdata/production/bin/object-store store 10.244.0.1 9000")
 	write := func(value string) {
 		eventually(t, "a client writes", prints(t, asClient+"put kept answer "+value+withToken, ""))
 	}

@@ -85,6 +85,9 @@ var allowed = map[string][]string{
 	"conclave/api/internal/admin": append(partsOfAPI("web", "watch", "service", "limit", "metrics", "protocol"),
 		"conclave/console", "conclave/access/policytext"),
 	"conclave/cmd/conclave": {
+		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/commands", "conclave/cmd/conclave/internal/node",
+	},
+	"conclave/cmd/conclave/internal/commands": {
 		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/fsm", "conclave/client",
 		"conclave/client/wire", "conclave/access", "conclave/access/token", "conclave/sdk/templates",
 		"conclave/access/usertext", "conclave/internal/errno", "conclave/internal/dialer", "conclave/fsm/jsontext",
@@ -348,7 +351,7 @@ func TestArch_dependencies_have_reasons(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^\| ([a-z]+(?:\.[a-z]+)+/\S+) \| `).FindAllSubmatch(page, -1) {
 		used[string(m[1])] = false
 	}
-	for _, p := range list(t) {
+	for _, p := range listAll(t) {
 		for _, path := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
 			if first, _, _ := strings.Cut(path, "/"); !strings.Contains(first, ".") || strings.HasPrefix(path, "conclave") {
 				continue // the standard library, or ours
@@ -460,7 +463,13 @@ func TestArch_rules_can_fail(t *testing.T) {
 }
 
 // list describes every package of the module.
-func list(t *testing.T) (pkgs []pkg) {
+func list(t *testing.T) []pkg {
+	t.Helper()
+	return slices.DeleteFunc(listAll(t), func(p pkg) bool { return len(p.GoFiles) == 0 })
+}
+
+// listAll also returns the packages that have only tests.
+func listAll(t *testing.T) (pkgs []pkg) {
 	t.Helper()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "go", "list", "-e", "-json", "./...")
@@ -479,8 +488,6 @@ func list(t *testing.T) (pkgs []pkg) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(p.GoFiles) > 0 {
-			pkgs = append(pkgs, p)
-		}
+		pkgs = append(pkgs, p)
 	}
 }

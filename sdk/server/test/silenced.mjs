@@ -1,6 +1,6 @@
 // Usage: node silenced.mjs PORT
 // Runs Node's clients through the proxy at that port, and silences their open connections while new ones work, as when a
-// NAT gateway restarts. cmd/conclave runs it behind each proxy of the manual.
+// NAT gateway restarts. cmd/conclave/e2e runs it behind each proxy of the manual.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'

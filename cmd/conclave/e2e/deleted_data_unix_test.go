@@ -1,0 +1,41 @@
+//go:build unix
+
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"conclave/client"
+	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
+)
+
+// The test follows the steps in the warning.
+func TestStatus_warns_of_a_deleted_data_directory(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c := startCluster(t, 1)
+	node, h := c.nodes[0], c.http(0)
+	_, err := h.OpenRoom(t.Context(), "r", client.Lasting())
+	noError(t, err)
+	node.warns("")
+	noError(t, os.Rename(node.data, node.data+".gone")) // at once, whatever the node is writing
+	noError(t, os.RemoveAll(node.data+".gone"))
+	node.warns("conclave snapshot save FILE")
+	_, err = h.Put(t.Context(), "r", "k", "written afterwards")
+	noError(t, err)
+
+	backup := filepath.Join(t.TempDir(), "backup")
+	if _, errs, code := c.conclave(c.urls(0), "snapshot", "save", backup); code != cli.ExitDone {
+		t.Fatalf("snapshot save exits with %d: %s", code, errs)
+	}
+	node.stop()
+	noError(t, os.RemoveAll(node.data))
+	node.args = append(node.args, "--restore", backup)
+	node.start()
+	node.ready()
+	_, err = node.http1().Get(t.Context(), "r", "k")
+	noError(t, err)
+}

@@ -1,0 +1,85 @@
+//go:build unix
+
+package e2e
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"conclave/internal/tier"
+)
+
+// automaticSNI makes HAProxy send the request's host as SNI, as versions from 3.3 on do by default.
+const automaticSNI = "defaults\n    default-server sni req.hdr(host),field(1,:)\n"
+
+// awaitProxy waits until the proxy passes a request on to a node.
+func (b *balanced) awaitProxy() {
+	secure := trusting(b.t, b.ca)
+	secure.ServerName = "localhost"
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: secure}, Timeout: patience}
+	defer web.CloseIdleConnections()
+	eventually(b.t, "a request reaches a node", func() bool {
+		request, _ := http.NewRequestWithContext(b.t.Context(), http.MethodGet, "https://"+b.addr+"/conclave/v1", nil)
+		request.Host = "localhost"
+		response, err := web.Do(request)
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+	})
+}
+
+func TestProduction_behind_HAProxy_with_automatic_SNI(t *testing.T) {
+	tier.Long(t)
+	tier.Exhaustive(t)
+	t.Parallel()
+	// No certificate has this name. The line applies to the WebSocket too.
+	config := strings.Replace(proxyBlocks(t, "haproxy")[0], "option forwardfor",
+		"http-request set-header Host rooms.localhost", 1)
+	b := startBalanced(t, "haproxy", automaticSNI+config)
+	b.awaitProxy()
+	b.visit()
+}
+
+// The newest Node speaks HTTP/2 if a proxy offers it, and then retries on the connection that has failed.
+func TestProduction_behind_one_address_open_connections_fall_silent(t *testing.T) {
+	tier.Long(t)
+	tier.Exhaustive(t)
+	home, _ := os.UserHomeDir()
+	node := filepath.Join(home, ".cache/conclave/newest/bin/node")
+	for _, needed := range []string{node, "../../../sdk/server/dist"} {
+		if _, err := os.Stat(needed); err != nil {
+			t.Skipf("this test needs %s: run .ci/toolchains newest, and make sdk-build", needed)
+		}
+	}
+	// The proxies get a certificate instead of obtaining one, and the nodes have no admin port.
+	for program, config := range map[string]string{
+		"nginx":   proxyBlocks(t, "nginx")[0],
+		"haproxy": proxyBlocks(t, "haproxy")[0],
+		"caddy": strings.NewReplacer(
+			"tls {", "tls /etc/ssl/rooms.crt /etc/ssl/rooms.key {", "health_port 7600", "",
+		).Replace(proxyBlocks(t, "caddyfile")[0]),
+		"traefik": strings.NewReplacer(
+			"tls:\n", "tls:\n  certificates: [{certFile: /etc/ssl/rooms.crt, keyFile: /etc/ssl/rooms.key}]\n",
+			"certResolver: acme, ", "", "port: 7600, ", "", "rooms.example.com", "localhost",
+		).Replace(proxyBlocks(t, "yaml")[0]),
+	} {
+		t.Run(program, func(t *testing.T) {
+			t.Parallel()
+			b := startBalanced(t, program, config)
+			b.awaitProxy()
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+			defer cancel()
+			_, port, _ := net.SplitHostPort(b.addr)
+			clients := exec.CommandContext(ctx, node, "../../../sdk/server/test/silenced.mjs", port)
+			clients.Env = []string{"NODE_EXTRA_CA_CERTS=" + b.ca}
+			if out, err := clients.CombinedOutput(); err != nil {
+				t.Errorf("%v: %s", err, out[max(0, len(out)-2000):])
+			}
+		})
+	}
+}

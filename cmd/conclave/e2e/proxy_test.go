@@ -1,0 +1,140 @@
+package e2e
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"conclave/client"
+	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
+)
+
+// proxyBlocks returns the blocks of docs/proxy.md in one language.
+func proxyBlocks(t *testing.T, language string) (blocks []string) {
+	page := readFile(t, "../../../docs/proxy.md")
+	for _, match := range regexp.MustCompile("(?s)```"+language+"(.*?)```").FindAllStringSubmatch(page, -1) {
+		blocks = append(blocks, match[1])
+	}
+	return blocks
+}
+
+// startNginx runs nginx with the manual's limits and the content of an http block until the test ends.
+func startNginx(t *testing.T, program, block, addr string) {
+	dir := t.TempDir()
+	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+		block += kind + "_temp_path " + kind + ";\n"
+	}
+	saveFile(t, filepath.Join(dir, "nginx.conf"),
+		"daemon off; master_process off; pid pid; error_log stderr;"+proxyBlocks(t, "nginx")[1]+"http { access_log off;\n"+block+"}")
+	var log lockedBuffer
+	nginx := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf")
+	nginx.Stderr, nginx.SysProcAttr = &log, cli.ChildAttr()
+	if err := nginx.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { t.Logf("nginx: %v\n%.4000s", nginx.Wait(), log.String()) })
+	eventually(t, "nginx listens", func() bool {
+		conn, err := net.Dial("tcp", addr)
+		return err == nil && conn.Close() == nil
+	})
+}
+
+func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	program, err := exec.LookPath("nginx")
+	if err != nil {
+		if program, err = exec.LookPath("/usr/sbin/nginx"); err != nil {
+			t.Skip("this test needs nginx")
+		}
+	}
+	certs := newCertificates(t, "n1")
+	own := filepath.Join(certs, "n1.pem")
+	_, n := one(t, "--cert", own, "--cors-origin", "HTTPS://Rooms.example.com:443/")
+	n.ca = filepath.Join(certs, trustedFile)
+	n.start()
+	n.ready()
+	block := proxyBlocks(t, "nginx")[0]
+	block = regexp.MustCompile(`n\d\.internal:7400`).ReplaceAllString(block, n.http)
+	addr := freeAddr(t)
+	startNginx(t, program, strings.NewReplacer(
+		"listen 443", "listen "+addr, "/etc/ssl/rooms.crt", own, "/etc/ssl/rooms.key", own, "/etc/conclave/ca.crt", n.ca,
+		"location /conclave/ ", fmt.Sprintf(`
+			location /simple/ { proxy_pass https://%s/; proxy_ssl_protocols TLSv1.3; }
+			location /kept/ { proxy_pass https://%[1]s; proxy_ssl_protocols TLSv1.3; }
+			location /old/ { proxy_pass https://%[1]s/; proxy_ssl_protocols TLSv1.2; }
+			location /conclave/ `, n.http),
+	).Replace(block), addr)
+
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	cfg, err := (&cli.Connection{Servers: []string{addr + "/conclave/"}, CA: n.ca}).Config()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := client.Dial(ctx, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	room, err := c.Join(ctx, "class/1", client.JoinOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := room.Put(ctx, "poll/1", "pizza"); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 400 { // more than Debian's default allows
+		if _, err := c.Observe(ctx, "class/1", nil); err != nil {
+			t.Fatalf("socket %d: %v", i, err)
+		}
+	}
+	browser := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: cfg.TLS.RootCAs}}}
+	defer browser.CloseIdleConnections()
+	const key = "/v1/rooms/class%2F1/stores/default/keys/poll%2F1?raw"
+	for path, want := range map[string]string{
+		"/conclave" + key:              `^"pizza"`,
+		"/simple" + key:                "%2F.*proxy",
+		"/simple/v1/rooms/demo/socket": "proxy.*Upgrade",
+		"/kept" + key:                  "proxy.*prefix",
+		"/old" + key:                   "502",
+	} {
+		request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+addr+path, nil)
+		request.Header.Set("Origin", "https://rooms.example.com")
+		request.Header.Set("Cookie", "a="+strings.Repeat("x", 24<<10))
+		answer, err := browser.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, _ := io.ReadAll(answer.Body)
+		answer.Body.Close()
+		if !regexp.MustCompile(want).Match(body) {
+			t.Errorf("%s: got %s, want %s", path, body, want)
+		}
+	}
+	eventually(t, "the log names the cause of 502", func() bool { return strings.Contains(n.log.String(), "speaks TLS 1.2") })
+}
+
+func TestServe_tells_clients_how_long_to_keep_a_connection(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c := startCluster(t, 1, "--idle-timeout", "20s")
+	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, c.nodes[0].url()+"/v1", nil)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if got := response.Header.Get("Keep-Alive"); got != "timeout=20" {
+		t.Errorf("got %q, want the idle timeout", got)
+	}
+}

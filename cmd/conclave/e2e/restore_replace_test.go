@@ -1,0 +1,73 @@
+package e2e
+
+import (
+	"encoding/json"
+	"maps"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"conclave/client"
+	"conclave/cmd/conclave/internal/roomfile"
+	"conclave/conclavetest"
+)
+
+// outdatedBackup saves the room r with the content of a file. Then r is a temporary room with only the key "newer".
+func outdatedBackup(t *testing.T, cfg client.Config, file *roomfile.File) (backup string, saved map[string]client.Entry) {
+	h, backup := newClient(t, cfg), filepath.Join(t.TempDir(), "backup")
+	_, err := importRoom(t.Context(), h, "r", file, false)
+	noError(t, err)
+	if out, code := inProcess(t, "snapshot", "save", backup, "--server", cfg.Servers[0]); code != 0 {
+		t.Fatal(out)
+	}
+	saved, _ = entriesIn(t, h, "r")
+	noError(t, h.EndRoom(t.Context(), "r"))
+	_, err = h.Put(t.Context(), "r", "newer", 1, client.OpenSession(time.Hour))
+	noError(t, err)
+	return backup, saved
+}
+
+func TestRestore_ends_a_room_only_if_the_backup_fits(t *testing.T) {
+	t.Parallel()
+	for _, profile := range []string{"standard", "large"} {
+		cfg, file := conclavetest.Start(t), fileOf(profile, 1500, "1")
+		file.Set("default", "deep", nestedValue(127, "1"), 0)
+		backup, saved := outdatedBackup(t, cfg, file)
+		h := newClient(t, cfg)
+		_, err := h.OpenRoom(t.Context(), "other")
+		noError(t, err)
+		restoreUnder := func(policy string) (string, int) {
+			_, err := h.SetPolicy(t.Context(), "*", json.RawMessage(`{`+policy+`,"roles":{"guest":{"read":true}}}`), nil)
+			noError(t, err)
+			return inProcess(t, "snapshot", "restore", backup, "r", "--replace", "--server", cfg.Servers[0])
+		}
+		for _, policy := range []string{`"limits":{"bytes":5000}`, `"limits":{"rooms":1}`, `"profile":"standard"`} {
+			out, code := restoreUnder(policy)
+			_, err := h.Get(t.Context(), "r", "newer")
+			if code != 1 || strings.Count(out, "r was not replaced") != 1 || err != nil {
+				t.Fatalf("%s under %s: exit code %d, %s; the live room: %v", profile, policy, code, out, err)
+			}
+		}
+		for range 2 { // what the live session holds is free for the new one
+			out, code := restoreUnder(`"limits":{"rooms":2,"bytes":9000}`)
+			if got, _ := entriesIn(t, h, "r"); code != 0 || !maps.EqualFunc(saved, got, sameContent) {
+				t.Errorf("%s: %s, with %d keys", profile, out, len(got))
+			}
+		}
+	}
+}
+
+func TestRestore_saves_the_room_that_it_has_ended_in_vain(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	cfg := conclavetest.Start(t)
+	h := newClient(t, cfg)
+	backup, _ := outdatedBackup(t, cfg, fileOf("", 10, kilobyte()))
+	server := beforeEachTxn(t, cfg, func(int32) { setQuota(t, h, 100) })
+	failed, _ := inProcess(t, "snapshot", "restore", backup, "r", "--replace", "--server", server)
+	_, advice, _ := strings.Cut(failed, "with: conclave ")
+	out, _ := inProcess(t, append(strings.Fields(advice), "--server", cfg.Servers[0])...)
+	if _, err := h.Get(t.Context(), "r", "newer"); err != nil {
+		t.Errorf("%s; that command says %s; then: %v", failed, out, err)
+	}
+}

@@ -1,0 +1,81 @@
+package commands
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"conclave/access/usertext"
+	"conclave/client"
+	"conclave/cmd/conclave/cli"
+)
+
+// newAdd makes `conclave add`.
+func newAdd() *cobra.Command {
+	var (
+		conn        cli.Connection
+		p           writeFlags
+		least, most string
+		raw         bool
+	)
+	cmd := &cobra.Command{
+		Use:   "add ROOM KEY NUMBER",
+		Short: "Add to a number",
+		Long: `Atomically add NUMBER to the value of a key, and print the sum. A missing key counts as 0.
+If the sum would be beyond --min or --max, nothing changes, and the command exits with 1
+and prints "conflict".`,
+		Example: `  build=$(conclave add ci builds 1 --lasting --raw)
+  conclave add shop stock --min 0 -- -1`,
+		Args: cobra.ExactArgs(3),
+		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+			by, err := number("NUMBER", args[2])
+			if err != nil {
+				return err
+			}
+			opts := p.options(cmd, args[0], args[1])
+			for _, bound := range []struct {
+				flag, text string
+				option     func(any) client.WriteOption
+			}{{"min", least, client.Min}, {"max", most, client.Max}} {
+				if !cmd.Flags().Changed(bound.flag) {
+					continue
+				}
+				n, err := number("--"+bound.flag, bound.text)
+				if err != nil {
+					return err
+				}
+				opts = append(opts, bound.option(n))
+			}
+			done, err := h.Add(cmd.Context(), args[0], args[1], by, opts...)
+			if err != nil {
+				return err
+			}
+			p.warnAfterWrite(cmd, h, args[0], done.Rev)
+			if raw {
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s\n", string(done.Value))
+				return err
+			}
+			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) { printComputed(w, done) })
+		}),
+	}
+	conn.Flags(cmd)
+	p.flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&least, "min", "", "refuse a sum below this `number`")
+	f.StringVar(&most, "max", "", "refuse a sum above this `number`")
+	f.DurationVar(&p.ttl, "ttl", 0, "delete the key this long after this write; 0: leave its TTL as it is")
+	f.BoolVar(&raw, "raw", false, "print only the sum")
+	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
+	return cmd
+}
+
+// number returns a JSON number with all of its digits.
+func number(name, text string) (json.Number, error) {
+	n := json.Number(usertext.Trim(text))
+	if _, err := json.Marshal(n); err != nil || n == "" {
+		return "", cli.Usagef("%s: want a number such as 1, -2 or 0.5, got %q", name, text)
+	}
+	return n, nil
+}

@@ -1,0 +1,131 @@
+package commands
+
+import (
+	"context"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"conclave/client"
+	"conclave/client/wire"
+	"conclave/cmd/conclave/cli"
+)
+
+// newPolicyRevoke makes `policy revoke`.
+func newPolicyRevoke(conn *cli.Connection) *cobra.Command {
+	var (
+		user, key string
+		length    time.Duration
+		leaked    bool
+	)
+	cmd := &cobra.Command{
+		Use:   "revoke --user USER | --key ID",
+		Short: "Revoke the tokens of a user or of a signing key",
+		Long: `Revoke all tokens issued so far to a user, or signed so far with a key, and close the
+connections that use them. Tokens with a later issue time (iat) are accepted, unless
+you pass --leaked: then the key is refused for good, also on nodes that still have it.
+
+LiveKit's server renews its participants' tokens automatically. For that reason, all
+LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused until
+--for has elapsed or you run conclave policy unrevoke.`,
+		Args: cobra.NoArgs,
+		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
+			revoke, name := h.RevokeUser, user
+			if (user == "") == (key == "") {
+				return cli.Usagef("want either --user or --key")
+			} else if key != "" {
+				revoke, name = h.RevokeKey, key
+			}
+			if leaked && key == "" {
+				return cli.Usagef("--leaked needs --key, the id of the key whose secret has leaked")
+			} else if leaked {
+				revoke = func(ctx context.Context, id string, _ time.Duration) error { return h.RevokeLeakedKey(ctx, id) }
+			}
+			var keys []wire.SigningKey
+			if key != "" { // afterwards, this caller may be locked out
+				if status, err := h.Cluster(cmd.Context()); err == nil {
+					keys = status.Keys
+				}
+			}
+			if err := revoke(cmd.Context(), name, length); err != nil {
+				return err
+			}
+			explainRevocation(cmd.ErrOrStderr(), keys, key, leaked)
+			answer := map[string]string{"revoked": name}
+			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) { cli.Row(w, "revoked", name) })
+		}),
+	}
+	f := cmd.Flags()
+	f.StringVar(&user, "user", "", "the `user` whose tokens to revoke")
+	f.StringVar(&key, "key", "", "the `id` of the key whose tokens to revoke")
+	f.DurationVar(&length, "for", 24*time.Hour,
+		"how long the revocation lasts; only vendors' tokens can be valid for longer than 24 hours")
+	f.BoolVar(&leaked, "leaked", false, "with --key: also refuse the tokens that it signs later, with no time limit")
+	cmd.MarkFlagsMutuallyExclusive("for", "leaked")
+	return cmd
+}
+
+// explainRevocation says what the revocation of a key has not done. Nodes of earlier releases list no keys.
+func explainRevocation(w io.Writer, keys []wire.SigningKey, id string, leaked bool) {
+	var revoked *wire.SigningKey
+	var valid []string
+	operator := false
+	for i, k := range keys {
+		if k.ID == id {
+			revoked = &keys[i]
+		} else if !k.Leaked {
+			valid, operator = append(valid, k.ID), operator || k.Operator
+		}
+	}
+	if len(keys) > 0 && revoked == nil {
+		cli.PrintLine(w, "warning: the node's keys file has no key %q, so check the id", id)
+	} else if revoked != nil && revoked.Leaked {
+		cli.PrintLine(w, "warning: %q was already revoked for good, so check the id", id)
+	}
+	if len(valid) > 0 {
+		cli.PrintLine(w, "These keys remain valid: %s.", strings.Join(valid, ", "))
+	}
+	if !leaked {
+		return
+	}
+	cli.PrintLine(w, "Restoring an older backup would undo this. To prevent that, run conclave init rotate-key %s --leaked, "+
+		"or add the id to the file %s beside each node's keys file.", id, cli.LeakedKeysFile)
+	if revoked != nil && revoked.Operator && !operator {
+		cli.PrintLine(w, "warning: this was the last operator's key. To get back in, run that rotate-key command and copy "+
+			"the files to the nodes, or add a key with a new id and roles: [operator] to each keys file. No restart is needed.")
+	}
+}
+
+// newPolicyUnrevoke makes `policy unrevoke`.
+func newPolicyUnrevoke(conn *cli.Connection) *cobra.Command {
+	var user, key string
+	cmd := &cobra.Command{
+		Use:   "unrevoke --user USER | --key ID",
+		Short: "End the revocation of a user or a key",
+		Long: `End the revocation of a user or a key. All of its tokens that have not expired are
+accepted again, including those from before the revocation.`,
+		Args: cobra.NoArgs,
+		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
+			unrevoke, name := h.UnrevokeUser, user
+			if (user == "") == (key == "") {
+				return cli.Usagef("want either --user or --key")
+			} else if key != "" {
+				unrevoke, name = h.UnrevokeKey, key
+			}
+			lifted, err := unrevoke(cmd.Context(), name)
+			if err != nil {
+				return err
+			}
+			if !lifted {
+				cli.PrintLine(cmd.ErrOrStderr(), "warning: %q was not revoked, so nothing has changed", name)
+			}
+			answer := map[string]any{"unrevoked": name, "lifted": lifted}
+			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) { cli.Row(w, "unrevoked", name) })
+		}),
+	}
+	cmd.Flags().StringVar(&user, "user", "", "the `user` whose tokens are accepted again")
+	cmd.Flags().StringVar(&key, "key", "", "the `id` of the key whose tokens and webhooks are accepted again")
+	return cmd
+}
