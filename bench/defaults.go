@@ -7,13 +7,17 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"conclave/cmd/conclave/load"
 )
 
-// These workloads measure what a backend gets that follows the guide: default flags, one client, and one room.
+// These workloads measure what a backend gets that follows the guide: default flags and one client. It uses
+// one room, unless its appClient has manyRooms.
 const (
 	appRoom       = "app"
 	appGoroutines = 64
+	manyRooms     = 64
 	listedKeys    = 900
 	storedKeys    = 100_000
 	heldLocks     = 5_000
@@ -21,9 +25,13 @@ const (
 	leaseSeconds  = 15 // the default of Conclave's client
 )
 
+// roundSize is how many puts start together in a round; -round-size sets it.
+var roundSize = 64
+
 // app is the one client of a backend, which knows all nodes.
 type app interface {
-	put(ctx context.Context, key string) error
+	// put writes the key with this number. The keys are spread evenly over the rooms.
+	put(ctx context.Context, key int) error
 	get(ctx context.Context, key string) error
 	list(ctx context.Context) (entries int, err error)
 	// lock takes a lock, and renews it. unlock fails if it was lost.
@@ -43,6 +51,13 @@ type appClient struct {
 	name, detail string
 	joins        bool
 	lockTTL      time.Duration // of a peer's locks
+	rooms        int           // 0 means 1
+}
+
+// inManyRooms returns the same client with its keys in manyRooms rooms.
+func (c appClient) inManyRooms() appClient {
+	c.rooms, c.detail = manyRooms, fmt.Sprintf("%s, %d rooms", c.detail, manyRooms)
+	return c
 }
 
 var (
@@ -62,8 +77,12 @@ type appWorkload struct {
 
 func defaultWorkloads() (list []workload) {
 	both := []appClient{joined, overHTTP}
+	spread := []appClient{joined.inManyRooms(), overHTTP.inManyRooms()}
+	round := fmt.Sprintf("a round of %d puts at once", roundSize)
 	for _, w := range []appWorkload{
 		{"put", "put", byRate, 1, appRun.puts, both},
+		{"put-rooms", "put", byRate, 1, appRun.puts, spread},
+		{"round", round, byP50, 1, appRun.rounds, []appClient{joined, overHTTP.inManyRooms()}},
 		{"put-tls", "put with TLS", byRate, 1, appRun.puts, []appClient{overHTTP}},
 		{"put-two", "put, two backends at two addresses", byRate, 2, appRun.puts, both},
 		{"lock", "lock and unlock of a new key", byRate, 1, appRun.locks, both},
@@ -84,7 +103,7 @@ func defaultWorkloads() (list []workload) {
 func (w appWorkload) with(c appClient) workload {
 	return workload{
 		name: "defaults-" + w.name + "-" + c.name, detail: c.detail + ": " + w.detail, better: w.better,
-		defaults: true, secure: w.name == "put-tls", oneRound: w.better != byRate,
+		defaults: true, secure: w.name == "put-tls", oneRound: w.better == bySeconds || w.better == byCores,
 		skipsNATS: !strings.HasPrefix(w.name, "put"),
 		run: func(ctx context.Context, r *running, p timing) (figures, error) {
 			a := appRun{running: r, timing: p}
@@ -125,13 +144,24 @@ func (a appRun) each(n int, op func(i int) error) (figures, error) {
 func appKey(i int) string { return fmt.Sprint("key-", i) }
 
 func (a appRun) putKeys(ctx context.Context, n int) (figures, error) {
-	return a.each(n, func(i int) error { return a.apps[0].put(ctx, appKey(i)) })
+	return a.each(n, func(i int) error { return a.apps[0].put(ctx, i) })
 }
 
 func (a appRun) store(ctx context.Context) (figures, error) { return a.putKeys(ctx, storedKeys) }
 
 func (a appRun) puts(ctx context.Context) (figures, error) {
-	return a.repeat(ctx, func(backend app, lane int) error { return backend.put(ctx, appKey(lane)) })
+	return a.repeat(ctx, func(backend app, lane int) error { return backend.put(ctx, lane) })
+}
+
+// rounds starts roundSize puts together, and the next round when all have finished. Its figures are those of whole rounds.
+func (a appRun) rounds(ctx context.Context) (figures, error) {
+	return a.load(ctx, 1, a.timing, func(int) (bool, error) {
+		var puts errgroup.Group
+		for i := range roundSize {
+			puts.Go(func() error { return a.apps[0].put(ctx, i) })
+		}
+		return true, puts.Wait()
+	})
 }
 
 func (a appRun) gets(ctx context.Context) (figures, error) {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"time"
 
@@ -17,24 +18,28 @@ import (
 // conclaveApp is set up as in docs/guides/backends.md.
 type conclaveApp struct {
 	h     *client.HTTP
+	rooms []string // the first is appRoom, which has all that is not a put
 	value string
 }
 
 func dialConclaveApp(ctx context.Context, cfg client.Config, i int, c appClient) (app, error) {
 	cfg.LastingRooms = []string{appRoom}
+	for n := 1; n < c.rooms; n++ {
+		cfg.LastingRooms = append(cfg.LastingRooms, fmt.Sprint(appRoom, "-", n))
+	}
 	if i > 0 {
 		cfg.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(1+i))}}).DialContext
 	}
 	h, err := client.NewHTTP(cfg)
-	a := conclaveApp{h, string(valueOf(0))}
+	a := conclaveApp{h, cfg.LastingRooms, string(valueOf(0))}
 	if err != nil || !c.joins {
 		return a, err
 	}
 	return a.join(ctx, cfg, c.lockTTL)
 }
 
-func (a conclaveApp) put(ctx context.Context, key string) error {
-	_, err := a.h.Put(ctx, appRoom, key, a.value)
+func (a conclaveApp) put(ctx context.Context, key int) error {
+	_, err := a.h.Put(ctx, a.rooms[key%len(a.rooms)], appKey(key), a.value)
 	return err
 }
 
@@ -61,39 +66,45 @@ func (a conclaveApp) close() { _ = a.h.Close() }
 // joinedApp is a conclaveApp that puts, gets and locks as a peer.
 type joinedApp struct {
 	conclaveApp
-	room    *client.Room
+	client  *client.Client
+	joined  []*client.Room // in the order of rooms
 	lockTTL time.Duration
 }
 
 func (a conclaveApp) join(ctx context.Context, cfg client.Config, lockTTL time.Duration) (app, error) {
-	if _, err := a.h.OpenRoom(ctx, appRoom, client.LastingFor(0)); err != nil {
-		return nil, err
-	}
 	c, err := client.Dial(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
-	room, err := c.Join(ctx, appRoom, client.JoinOptions{})
-	return joinedApp{a, room, lockTTL}, err
+	joined := make([]*client.Room, len(a.rooms))
+	for i, name := range a.rooms {
+		if _, err := a.h.OpenRoom(ctx, name, client.LastingFor(0)); err != nil {
+			return nil, err
+		}
+		if joined[i], err = c.Join(ctx, name, client.JoinOptions{}); err != nil {
+			return nil, err
+		}
+	}
+	return joinedApp{a, c, joined, lockTTL}, nil
 }
 
-func (a joinedApp) put(ctx context.Context, key string) error {
-	_, err := a.room.Put(ctx, key, a.value)
+func (a joinedApp) put(ctx context.Context, key int) error {
+	_, err := a.joined[key%len(a.joined)].Put(ctx, appKey(key), a.value)
 	return err
 }
 
 func (a joinedApp) get(ctx context.Context, key string) error {
-	_, err := a.room.Get(ctx, key)
+	_, err := a.joined[0].Get(ctx, key)
 	return err
 }
 
 func (a joinedApp) lock(ctx context.Context, key string) (func() error, error) {
-	l, err := a.room.Lock(ctx, key, client.TTL(a.lockTTL))
+	l, err := a.joined[0].Lock(ctx, key, client.TTL(a.lockTTL))
 	return func() error { return l.Unlock(ctx) }, err
 }
 
 func (a joinedApp) close() {
-	_ = a.room.Close()
+	_ = a.client.Close()
 	a.conclaveApp.close()
 }
 
@@ -119,8 +130,8 @@ func dialEtcdApp(endpoints []string, trust *tls.Config) (app, error) {
 	return etcdApp{c, session, string(valueOf(0))}, nil
 }
 
-func (a etcdApp) put(ctx context.Context, key string) error {
-	_, err := a.c.Put(ctx, key, a.value)
+func (a etcdApp) put(ctx context.Context, key int) error {
+	_, err := a.c.Put(ctx, appKey(key), a.value)
 	return err
 }
 
@@ -170,8 +181,8 @@ func (p *natsPool) dialApp(ctx context.Context, i int, _ appClient) (app, error)
 	return natsApp{kv: kv, value: valueOf(0)}, err
 }
 
-func (a natsApp) put(ctx context.Context, key string) error {
-	_, err := a.kv.Put(ctx, key, a.value)
+func (a natsApp) put(ctx context.Context, key int) error {
+	_, err := a.kv.Put(ctx, appKey(key), a.value)
 	return err
 }
 

@@ -88,7 +88,11 @@ func bench(ctx context.Context) error {
 	flag.DurationVar(&p.measure, "duration", 8*time.Second, "how long each run is measured")
 	flag.DurationVar(&p.warmUp, "warm-up", 2*time.Second, "how long each runs before that")
 	flag.IntVar(&valueBytes, "value-bytes", valueBytes, "the size of values, 32 or more")
+	flag.IntVar(&roundSize, "round-size", roundSize, "how many puts start together in the workloads defaults-round-*")
 	flag.Parse()
+	if roundSize < 1 {
+		return errors.New("-round-size: want 1 or more")
+	}
 	if valueBytes < 32 {
 		return errors.New("-value-bytes: want 32 or more")
 	}
