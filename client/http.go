@@ -44,6 +44,7 @@ type HTTP struct {
 	throttled  throttleWarning
 	sequences  sequences
 	queue      callQueue
+	handles    lockHandles
 	abandoned  *sync.Map // a set of grantID: those whose release may still arrive
 
 	ctx    context.Context // ends with Close, and with it the locks

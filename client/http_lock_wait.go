@@ -26,7 +26,8 @@ type lockWait struct {
 	room, key string
 	o         lockOptions
 	until     time.Time
-	confirms  bool // a late grant is renewed before it is returned
+	confirms  bool     // a late grant is renewed before it is returned
+	use       *lockUse // nil unless the grant gets a handle
 
 	call      *call
 	keys      *sequence // each request needs a new key, because the servers remember how the last one ended
@@ -55,7 +56,7 @@ func (w *lockWait) run(ctx context.Context) (*Grant, error) {
 		g, err := w.ask(ctx, server, left)
 		switch {
 		case g != nil && w.isAbandoned(g):
-			err = w.h.Release(ctx, w.room, w.key, g.Fence, w.o.request.owner, InStore(w.o.store))
+			err = w.h.release(ctx, w.call.path, g.Fence, w.o.request.owner, false)
 			if err != nil && !errors.Is(err, ErrNotHolder) {
 				return nil, err
 			}
@@ -184,7 +185,7 @@ func (w *lockWait) round(ctx context.Context, server uint32, token string, last 
 // at any moment.
 func (w *lockWait) isAbandoned(g *Grant) bool {
 	_, abandoned := w.h.abandoned.Load(grantID{w.call.path, g.Fence})
-	return abandoned
+	return abandoned || w.use != nil && w.call.ownKey && w.h.handles.wasReleased(w.use, g.Fence)
 }
 
 // confirm renews a lease that began with the grant, which may be as old as the first request.

@@ -28,6 +28,9 @@ type Grant struct {
 // connection breaks while the call waits, the call asks again for the rest of its time.
 //
 // With OpenLasting, the room needs no session yet.
+//
+// Calls with the same LockOwner share one grant, and an Unlock of one of their handles ends the others too. But a call
+// with the context of WithLock's work only borrows that grant: it keeps the outer TTL, and releases nothing.
 func (h *HTTP) Lock(ctx context.Context, room, key string, opts ...LockOption) (*Lock, error) {
 	return h.lock(ctx, room, key, noLimit, opts)
 }
@@ -44,9 +47,7 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 	if err == nil && !o.shared && o.permits <= 1 { // over HTTP, each call is an owner of its own
 		err = name.refuseNested(ctx, h.log, o)
 	}
-	if outer, nested := ctx.Value(name).(enclosing); nested {
-		o.inherited = outer.lock.fence
-	}
+	lender := h.fitToHandles(ctx, name, &o)
 	if err != nil {
 		return nil, err
 	}
@@ -57,9 +58,12 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 	defer cancel()
 	defer context.AfterFunc(h.ctx, cancel)()
 	w := h.newLockWait(room, key, o)
-	w.confirms = true
+	w.confirms, w.use = true, h.handles.beginLock(o.ownedLock(room, key))
 	g, err := w.run(ctx)
 	closed := h.ctx.Err() != nil // nobody would renew the lock
+	if closed || err != nil {
+		h.handles.remove(w.use)
+	}
 	if MayHaveApplied(err) || g != nil && (err != nil || closed) {
 		h.undo(ctx, room, key, o)
 	}
@@ -72,8 +76,31 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 	l := &Lock{
 		store: storeName(o.store), key: key, owner: o.request.owner, holder: g.Holder, fence: g.Fence,
 		lease: o.ttl, onStatus: o.onStatus, overHTTP: true, named: o.named, instance: o.instance,
+		borrowed: lender != nil && lender.fence == g.Fence && lender.Err() == nil,
 	}
-	return l.begin(h.ctx, &h.work, httpKeeper{h, room, o.request.session}, w.leaseFrom), nil
+	l.begin(h.ctx, &h.work, httpKeeper{h, room, o.request.session, w.use}, w.leaseFrom)
+	h.handles.granted(w.use, l)
+	return l, nil
+}
+
+// fitToHandles keeps an acquire from changing the lease that other handles of its grant count on. It returns the lock
+// of the enclosing WithLock, if the acquire would only borrow that.
+func (h *HTTP) fitToHandles(ctx context.Context, name heldKey, o *lockOptions) (lender *Lock) {
+	if outer, nested := ctx.Value(name).(enclosing); nested {
+		if o.inherited == 0 && outer.lock.Err() == nil && outer.lock.isAcquiredAgain(*o) {
+			lender, o.ttl = outer.lock, outer.lock.lease
+		}
+		o.inherited = outer.lock.fence
+	}
+	isSameGrant := func(l *Lock) bool { return l.isAcquiredAgain(*o) }
+	for _, l := range h.handles.live(o.ownedLock(name.room, name.name.key), isSameGrant) {
+		o.ttl = max(o.ttl, l.lease)
+	}
+	return lender
+}
+
+func (o *lockOptions) ownedLock(room, key string) ownedLock {
+	return ownedLock{roomPath(room, "locks", storeName(o.store), key), o.request.owner}
 }
 
 // newHTTPLockOptions completes the options: a lock over HTTP always has a lease and an owner. The
@@ -100,6 +127,7 @@ func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption
 		return nil, err
 	}
 	o.request = h.opening(room, o.request)
+	h.fitToHandles(ctx, heldKey{h, room, lockName{storeName(o.store), key}}, &o)
 	return h.newLockWait(room, key, o).run(ctx)
 }
 
@@ -137,9 +165,16 @@ func (h *HTTP) Renew(
 }
 
 // Release releases a lock. If the lock is not held with this fence by this owner, the error is
-// ErrNotHolder.
+// ErrNotHolder. This client's handles of the grant end first.
 func (h *HTTP) Release(ctx context.Context, room, key string, fence uint64, owner string, in ...StoreOption) error {
-	c := newCall(http.MethodDelete, lockPath(room, key, in), nil)
+	return h.release(ctx, lockPath(room, key, in), fence, owner, true)
+}
+
+// release is explicit if the program has named the grant, and not a handle.
+func (h *HTTP) release(ctx context.Context, path string, fence uint64, owner string, explicit bool) error {
+	ctx, done := h.handles.beginRelease(ctx, ownedLock{path, owner}, fence, explicit)
+	defer done()
+	c := newCall(http.MethodDelete, path, nil)
 	setNumber(c.query, "fence", fence)
 	setString(c.query, "owner", owner)
 	c.write("").settledBy = settleLocks
@@ -202,7 +237,7 @@ func (h *HTTP) undo(ctx context.Context, room, key string, o lockOptions) {
 	o.wait, o.request.idempotencyKey, o.request.open, o.request.lasting = 0, "", 0, false
 	g, err := h.newLockWait(room, key, o).run(ctx)
 	if err == nil && g.Fence != o.inherited {
-		err = h.Release(ctx, room, key, g.Fence, g.Owner, InStore(o.store))
+		err = h.release(ctx, o.ownedLock(room, key).path, g.Fence, g.Owner, false)
 	}
 	if err != nil {
 		h.log.Debug("a lock may end only with its lease", "room", room, "key", key, "err", err)
@@ -214,6 +249,7 @@ type httpKeeper struct {
 	h       *HTTP
 	room    string
 	session string // in which the lock was taken; "" for the live one
+	use     *lockUse
 }
 
 func (k httpKeeper) confirm(ctx context.Context, l *Lock) error {
@@ -223,8 +259,12 @@ func (k httpKeeper) confirm(ctx context.Context, l *Lock) error {
 
 // release goes on when ctx ends: otherwise the others would wait for the end of the lease.
 func (k httpKeeper) release(ctx context.Context, l *Lock) error {
+	k.forget(l)
+	if l.borrowed {
+		return nil
+	}
 	release := func(ctx context.Context) error {
-		return k.h.Release(ctx, k.room, l.key, l.fence, l.owner, InStore(l.store))
+		return k.h.release(ctx, k.use.of.path, l.fence, l.owner, false)
 	}
 	err := release(ctx)
 	if err != nil && ctx.Err() != nil {
@@ -237,7 +277,7 @@ func (k httpKeeper) release(ctx context.Context, l *Lock) error {
 	return err
 }
 
-func (k httpKeeper) forget(*Lock) {}
+func (k httpKeeper) forget(*Lock) { k.h.handles.remove(k.use) }
 
 func (k httpKeeper) put(ctx context.Context, l *Lock, value any, opts []WriteOption) (*Written, error) {
 	opts = append(opts[:len(opts):len(opts)], InSession(k.session), InStore(l.store), Under(l))

@@ -82,6 +82,18 @@ func (h *HTTP) Txn(ctx context.Context, room string, t Txn, opts ...RequestOptio
 func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*TxnResult, error) {
 	h.shortTimes.check(h.log, o.open, t.Then...)
 	h.shortTimes.check(h.log, 0, t.Else...)
+	for _, op := range slices.Concat(t.Then, t.Else) {
+		if op.Do != "release" || op.Fence == nil {
+			continue
+		}
+		// A grant's only handle stays, because a condition may keep the release from being applied.
+		of := ownedLock{roomPath(room, "locks", storeName(op.Store), op.Key), o.owner}
+		if len(h.handles.ofGrant(of, *op.Fence)) > 1 {
+			var done func()
+			ctx, done = h.handles.beginRelease(ctx, of, *op.Fence, true)
+			defer done()
+		}
+	}
 	c := newCall(http.MethodPost, roomPath(room, "txn"), withThen(t))
 	onLock := func(op Op) bool { return op.Do == "acquire" || op.Do == "release" }
 	c.changesLocks = slices.ContainsFunc(t.Then, onLock) || slices.ContainsFunc(t.Else, onLock)

@@ -36,6 +36,7 @@ type Lock struct {
 	overHTTP          bool             // writes under it must name its owner
 	named             bool             // the caller has chosen the owner, so other processes may use it too
 	instance          string
+	borrowed          bool        // an enclosing WithLock has the same grant, and releases it
 	group             *lockGroup  // nil over HTTP
 	releasedInTxn     atomic.Bool // its Room has sent a transaction that may release it
 

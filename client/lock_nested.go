@@ -22,6 +22,9 @@ type enclosing struct {
 
 // enclose returns the context of the work under l.
 func (k heldKey) enclose(ctx context.Context, l *Lock) context.Context {
+	if outer, nested := ctx.Value(k).(enclosing); nested && l.borrowed {
+		l = outer.lock
+	}
 	return context.WithValue(ctx, k, enclosing{l, ctx.Done()})
 }
 

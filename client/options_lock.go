@@ -61,7 +61,7 @@ func LockInstance(id string) LockOption {
 }
 
 // LockInherited names the fence with which a parent process holds this lock under the same LockOwner. A call over HTTP
-// that fails or is interrupted releases what it may have acquired, but never that grant.
+// that fails or is interrupted releases what it may have acquired, but never that grant. Unlock does release it.
 func LockInherited(fence uint64) LockOption {
 	return lockFunc(func(o *lockOptions) error { o.inherited = fence; return nil })
 }
