@@ -6,13 +6,16 @@ import contextlib
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
+from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._arguments import present, seconds, server_list
 from ._async_lock import AsyncLock
 from ._change import in_place
 from ._credentials import Token
+from ._decorators import async_locked
 from ._draft import Draft
+from ._functions import not_generator
 from ._http_async import AsyncTransport
 from ._http_lock import lock_terms
 from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
@@ -24,6 +27,7 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
 
 
 class AsyncStore:
@@ -137,12 +141,12 @@ class AsyncStore:
 
         async def run(draft: Draft, reads: Reads) -> T:
             result = function(AsyncTransaction(draft, self._remote.store, self._remote.fences(), reads.load))
+            not_generator("transact", function, result)
             return cast(T, await result if inspect.isawaitable(result) else result)
 
         return await self._remote.transact(run, timeout)
 
-    @contextlib.asynccontextmanager
-    async def fenced(
+    def fenced(
         self,
         key: str,
         *,
@@ -152,20 +156,25 @@ class AsyncStore:
         permits: int = 1,
         data: object = None,
         delay: float | None = None,
-    ) -> AsyncIterator[AsyncFenced]:
+    ) -> AsyncFencedBlock:
         """Hold a lock for an `async with` block, which gets a handle to write through.
 
         If the lock is lost, the block is cancelled and `async with` raises `LockLost`. The arguments are those of
         `BlockingStore.fenced`.
         """
-        lock = self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay))
-        await lock.enter()
-        try:
-            yield AsyncFenced(self._remote.under(lock), lock)
-        except BaseException as error:
-            await lock.exit(error)
-            raise
-        await lock.exit(None)
+
+        @contextlib.asynccontextmanager
+        async def block() -> AsyncIterator[AsyncFenced]:
+            lock = self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay))
+            await lock.enter()
+            try:
+                yield AsyncFenced(self._remote.under(lock), lock)
+            except BaseException as error:
+                await lock.exit(error)
+                raise
+            await lock.exit(None)
+
+        return AsyncFencedBlock(block)
 
     async def acquire(
         self,
@@ -232,6 +241,24 @@ class AsyncFenced(AsyncStore):
     async def wait_lost(self) -> None:
         """Return when the lock is lost or its block has ended. This is for tasks beside the block."""
         await self._lock.wait_over()
+
+
+class AsyncFencedBlock:
+    """The context manager that `fenced` returns. It also decorates async functions and async generators."""
+
+    def __init__(self, new_block: Callable[[], contextlib.AbstractAsyncContextManager[AsyncFenced]]) -> None:
+        self._new_block, self._block = new_block, new_block()
+
+    async def __aenter__(self) -> AsyncFenced:
+        return await self._block.__aenter__()
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> bool | None:
+        return await self._block.__aexit__(kind, error, traceback)
+
+    def __call__(self, function: F) -> F:
+        return cast(F, async_locked(self._new_block, function))
 
 
 class AsyncHeld(AsyncFenced):

@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
+import weakref
 
 from ._errors import ConclaveError, log
 from ._http_async import AsyncTransport
-from ._http_lock import HttpLock
+from ._http_lock import HttpLock, _caller, held_in
 from ._interrupt import Interrupter
 from ._model import Place
+from ._nesting import refuse_nesting
 from ._tasks import finishes, stop
 from ._time import now
 
 _LOSS_CHECK = 0.02  # how often a waiter checks the lease if no task on its event loop does
+
+# The last block of each exclusive lock, by client and path. A block can also await a task that it has not started.
+_blocks: weakref.WeakValueDictionary[tuple[int, str], AsyncLock] = weakref.WeakValueDictionary()
 
 
 class AsyncLock(HttpLock):
@@ -24,6 +30,7 @@ class AsyncLock(HttpLock):
 
     async def enter(self) -> None:
         self._begin()
+        self._refuse_deadlock()
         try:
             await self._acquire()
         except asyncio.CancelledError:
@@ -31,8 +38,21 @@ class AsyncLock(HttpLock):
             self._clean_up(self._withdraw())
             raise
         self._block = Interrupter() if self._scoped else None
+        if self._block and not self._terms.keys() & {"mode", "permits"}:
+            _blocks[id(self._transport), self._path] = self
         self._keeper = asyncio.create_task(self._keep(), name="conclave lock")
         self._keeper.add_done_callback(self._renewals_ended)
+
+    def _can_wait_for(self, outer: HttpLock) -> bool:
+        """Only another task of the same thread may, unless it asks through the handle of that lock."""
+        here, there = _caller(), outer._listed_by
+        return outer not in self._guards and isinstance(there, tuple) and there[:2] == here[:2] and there != here
+
+    def _refuse_deadlock(self) -> None:
+        around = [lock for lock in held_in(self._transport, self._room_path) if lock.place == self.place]
+        holder = around[-1] if around and not around[-1]._ended else _blocks.get((id(self._transport), self._path))
+        if self._scoped and isinstance(holder, AsyncLock) and holder._block and not holder._ended:
+            refuse_nesting(self.place[1], holder._block.task, endless=self._wait == math.inf, inside=holder in around)
 
     async def wait_over(self) -> None:
         """Return when the lock is lost or has ended. Without renewals, it is still held for the rest of its lease."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
 from typing import TYPE_CHECKING, Any, TypeVar, cast
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from ._arguments import present, seconds, server_list
 from ._blocking_lock import BlockingLock
 from ._change import in_place
+from ._decorators import locked
 from ._draft import Draft
 from ._http import Transport
 from ._http_blocking import BlockingTransport, finish
@@ -17,7 +17,7 @@ from ._http_lock import lock_terms
 from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
 from ._remote import Reads, Remote
-from ._transaction import Transaction, not_async
+from ._transaction import Transaction, run_at_once
 from ._with_statement import Watched, watched
 
 if TYPE_CHECKING:
@@ -135,7 +135,7 @@ class BlockingStore:
         """
 
         async def run(draft: Draft, _: Reads) -> T:
-            return not_async(function(Transaction(draft, self._remote.store, self._remote.fences())))
+            return run_at_once(function, Transaction(draft, self._remote.store, self._remote.fences()))
 
         return finish(self._remote.transact(run, timeout))
 
@@ -252,7 +252,10 @@ class BlockingFenced(BlockingStore):
 
 
 class FencedBlock(Watched):
-    """The context manager that `fenced` returns. As a decorator, it holds the lock during each call."""
+    """The context manager that `fenced` returns.
+
+    As a decorator, it holds the lock during each call, and for a generator from its first step until it is closed.
+    """
 
     def __init__(self, remote: Remote, new_lock: Callable[[], BlockingLock]) -> None:
         self._remote, self._new_lock = remote, new_lock
@@ -267,12 +270,7 @@ class FencedBlock(Watched):
         self._lock._release_once(error)
 
     def __call__(self, function: F) -> F:
-        @functools.wraps(function)
-        def locked(*args: object, **options: object) -> object:
-            with FencedBlock(self._remote, self._new_lock):
-                return function(*args, **options)
-
-        return cast(F, locked)
+        return cast(F, locked(lambda: FencedBlock(self._remote, self._new_lock), function))
 
 
 class BlockingHeld(BlockingFenced, Watched):

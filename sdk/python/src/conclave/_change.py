@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._errors import ConclaveError, bad_request, log
+from ._functions import not_generator
 from ._json import clone, same
 
 
@@ -51,7 +52,8 @@ def in_place(key: str, function: Callable[[Any], object]) -> Callable[[Any], Non
             hint = "; pass a default for an absent key" if value is None else ""
             message = f"mutate needs a list or dict in {key!r}, not {type(value).__name__}{hint}"
             raise ConclaveError("wrong_type", message, details={"key": key})
-        if inspect.iscoroutine(result := function(value)):
+        result = not_generator("mutate", function, function(value))
+        if inspect.iscoroutine(result):
             result.close()
             raise bad_request("the function of mutate must not be async")
 

@@ -143,7 +143,8 @@ class HttpLock:
         owner = next((lock._owner for lock in outer if lock._owner.caller == _caller()), None) or _Owner()
         handles = [lock for lock in self._guards if not (lock._ended or (self._scoped and lock._scoped))]
         owned = [lock for lock in list(owner.locks.values()) if not lock._ended]
-        if self._entered or any(lock.place == self.place for lock in outer + handles + owned):
+        blocking = [lock for lock in outer if not self._can_wait_for(lock)]
+        if self._entered or any(lock.place == self.place for lock in blocking + handles + owned):
             raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and each lock() can be entered only once")
         self._entered, self._owner = True, owner
         self._for_forks = memoryview(mmap.mmap(-1, 8)).cast("d")
@@ -153,6 +154,10 @@ class HttpLock:
             self._named, self._instance = around[-1]._named, secrets.token_urlsafe(16)
         else:
             self._drop_instance()
+
+    def _can_wait_for(self, outer: HttpLock) -> bool:
+        """Report whether this call may wait for a lock in whose block it was started."""
+        return False
 
     def _drop_instance(self) -> None:
         self._named, self._instance = self._owner, None

@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING
 
 from ._arguments import seconds, segment
 from ._batch import Write
-from ._errors import ConclaveError, LockLost, bad_request, lock_lost, log
-from ._interrupt import Interrupter, awaited_tasks
+from ._errors import ConclaveError, LockLost, bad_request, lock_lost
+from ._interrupt import Interrupter
 from ._json import Object, dumps
 from ._model import Place
+from ._nesting import refuse_nesting
 from ._requests import Request
 from ._tasks import finishes
 from ._time import now
@@ -88,13 +89,9 @@ class Lock:
         return self
 
     def _refuse_nesting(self, outer: Lock | None) -> None:
-        if not outer or not outer._block:
-            return
-        holder, task, endless = outer._block.task, asyncio.current_task(), self._wait == math.inf
-        if holder is task or (endless and task in list(awaited_tasks(holder))):
-            raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and its block is waiting for this call")
-        if endless and outer in _inside.get():
-            log.warning("a task of the block of the lock %r waits for it; the block must not await it", self.place[1])
+        if outer and outer._block:
+            endless, inside = self._wait == math.inf, outer in _inside.get()
+            refuse_nesting(self.place[1], outer._block.task, endless=endless, inside=inside)
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None

@@ -28,7 +28,7 @@ from ._operations import (
 )
 from ._scope import Scope
 from ._streams import Stream
-from ._transaction import Transaction, not_async
+from ._transaction import Transaction, run_at_once
 from ._watch import matches
 
 if TYPE_CHECKING:
@@ -237,7 +237,7 @@ class Store:
         fences, results = self._scope.fences(), list[T]()
 
         def build(draft: Draft) -> None:
-            results[:] = [not_async(function(Transaction(draft, self._store, fences)))]
+            results[:] = [run_at_once(function, Transaction(draft, self._store, fences))]
 
         await _run_function(self._scope, build, timeout)
         return results[0]

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from ._arguments import present, segment
 from ._draft import ABSENT, Draft
 from ._errors import bad_request
+from ._functions import not_generator
 from ._model import Place
 from ._operations import at_field, item_list, message, operation
 
@@ -139,8 +140,9 @@ class AsyncTransaction(_Writes):
         return self._draft.read_all(self._store, prefix)
 
 
-def not_async(result: T) -> T:
-    """Refuse the result of an async function, whose writes would be lost in silence."""
+def run_at_once(function: Callable[[Transaction], T], tx: Transaction) -> T:
+    """Run a function. Refuse an async one or a generator, whose writes would be lost in silence."""
+    result = not_generator("transact", function, function(tx))
     if inspect.iscoroutine(result):
         result.close()
         raise bad_request("the function of this transact must not be async")

@@ -1,0 +1,167 @@
+"""Functions and tasks whose code runs later than their call."""
+
+import asyncio
+import contextlib
+import functools
+import inspect
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Generator, Iterator
+from typing import Any
+
+import pytest
+from nodes import PATIENCE
+
+from conclave import AsyncRoom, BlockingRoom, ConclaveError, ConclaveRoom
+
+
+def hidden(function: Callable[..., Any]) -> Callable[..., Any]:
+    return functools.wraps(function)(lambda *args: function(*args))
+
+
+def plain(function: Callable[..., Any]) -> Callable[..., Any]:
+    return function
+
+
+async def coroutine(*_: object) -> None:
+    pytest.fail("it has run")
+
+
+async def async_generator(*_: object) -> AsyncIterator[None]:
+    yield
+
+
+def generator(*_: object) -> Iterator[None]:
+    yield
+
+
+@pytest.mark.parametrize("wrap", [plain, hidden, functools.partial])
+def test_a_decorated_generator_runs_under_the_lock(backend: BlockingRoom, wrap: Any) -> None:
+    def echo() -> Generator[object, object, str]:
+        yield (yield len(backend.lock_holders("job")))
+        return "done"
+
+    decorated = backend.fenced("job")(wrap(echo))
+    assert inspect.isgeneratorfunction(decorated) == (wrap is not hidden)
+    steps = decorated()
+    assert backend.lock_holders("job") == []
+    assert [next(steps), steps.send("hi"), len(backend.lock_holders("job"))] == [1, "hi", 1]
+    with pytest.raises(StopIteration, match="done"):
+        next(steps)
+    abandoned = decorated()
+    assert next(abandoned) == 1
+    abandoned.close()
+    assert backend.lock_holders("job") == []
+
+
+def test_a_decorated_context_manager_holds_the_lock_for_its_block(backend: BlockingRoom) -> None:
+    with backend.fenced("job")(contextlib.contextmanager(generator))():
+        assert len(backend.lock_holders("job")) == 1
+    assert backend.lock_holders("job") == []
+
+
+@pytest.mark.parametrize("function", [coroutine, async_generator, functools.partial(coroutine)])
+def test_the_blocking_decorator_refuses_an_async_function(backend: BlockingRoom, function: Any) -> None:
+    with pytest.raises(ConclaveError, match="use AsyncClient"):
+        backend.fenced("job")(function)
+
+
+@pytest.mark.parametrize(
+    "function",
+    [hidden(coroutine), lambda: coroutine(), hidden(async_generator), contextlib.asynccontextmanager(async_generator)],
+)
+def test_a_hidden_async_function_is_refused_at_its_call(backend: BlockingRoom, function: Any) -> None:
+    decorated = backend.fenced("job")(function)
+    with pytest.raises(ConclaveError, match="use AsyncClient"):
+        decorated()
+    assert backend.lock_holders("job") == []
+
+
+def test_a_wrapper_may_run_its_async_function(backend: BlockingRoom) -> None:
+    async def holders() -> int:
+        return len(backend.lock_holders("job"))
+
+    assert backend.fenced("job")(functools.wraps(holders)(lambda: asyncio.run(holders())))() == 1
+
+
+async def test_a_decorated_function_may_return_a_task_or_an_iterator(backend: BlockingRoom) -> None:
+    for result in (asyncio.create_task(asyncio.sleep(0)), (n for n in range(2)), async_generator()):
+        assert backend.fenced("job")(plain)(result) is result
+    await asyncio.sleep(0)
+
+
+async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(http: AsyncRoom) -> None:
+    @http.fenced("job")
+    async def holders() -> int:
+        return len(await http.lock_holders("job"))
+
+    @http.fenced("job")
+    async def echo() -> AsyncGenerator[object, object]:
+        try:
+            yield (yield len(await http.lock_holders("job")))
+        except KeyError:
+            yield "caught"
+        finally:
+            at_the_end.append(len(await http.lock_holders("job")))
+
+    at_the_end: list[int] = []
+    assert [await holders(), await holders(), [item async for item in echo()]] == [1, 1, [1, None]]
+    steps = echo()
+    assert [await anext(steps), await steps.asend("hi"), await steps.athrow(KeyError())] == [1, "hi", "caught"]
+    await steps.aclose()
+    assert (at_the_end, await http.lock_holders("job")) == ([1, 1], [])
+    with pytest.raises(ConclaveError, match="use Client"):
+        http.fenced("job")(generator)
+
+
+@pytest.mark.parametrize("function", [generator, async_generator, hidden(generator)])
+async def test_a_generator_cannot_change_the_state(
+    backend: BlockingRoom, http: AsyncRoom, room: ConclaveRoom, function: Any
+) -> None:
+    with pytest.raises(ConclaveError, match="must not be a generator"):
+        backend.transact(function)
+    for store in (http, room):
+        with pytest.raises(ConclaveError, match="must not be a generator"):
+            await store.transact(function)
+        with pytest.raises(ConclaveError, match="must not be a generator"):
+            await store.mutate("list", function, [])
+    assert list(backend.transact(lambda _: (n for n in range(2)))) == [0, 1]
+
+
+async def fence_of(room: Any, wait: float | None = None) -> int:
+    async with room.fenced("order", wait=wait) as held:
+        await held.set("order", held.fence)
+        return int(held.fence)
+
+
+@pytest.mark.parametrize("around", [False, True])
+async def test_a_task_of_a_block_waits_for_its_turn(
+    http: AsyncRoom, caplog: pytest.LogCaptureFixture, around: bool
+) -> None:
+    async with http.fenced("other") if around else contextlib.nullcontext():
+        async with http.fenced("order") as held:
+            queued = asyncio.create_task(fence_of(http))
+            with pytest.raises(ConclaveError, match="lock_timeout"):
+                await asyncio.create_task(fence_of(http, wait=0.05))
+            await held.set("order", held.fence)
+            assert not queued.done()
+        assert await queued > held.fence
+    assert caplog.text.count("must not await it") == 1
+
+
+async def test_a_block_that_waits_for_its_own_lock_is_refused(http: AsyncRoom) -> None:
+    async def later() -> int:
+        await entered.wait()
+        return await fence_of(http)
+
+    entered = asyncio.Event()
+    older = asyncio.create_task(later())
+    async with http.fenced("order") as held:
+        entered.set()
+        for nested in (
+            lambda: older,
+            lambda: fence_of(http),
+            lambda: asyncio.gather(fence_of(http)),
+            lambda: asyncio.create_task(fence_of(held, PATIENCE)),
+            lambda: asyncio.to_thread(asyncio.run, fence_of(http, PATIENCE)),
+        ):
+            with pytest.raises(ConclaveError, match="not reentrant"):
+                await nested()
