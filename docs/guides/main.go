@@ -53,15 +53,24 @@ func run(name string) error {
 		return err
 	}
 	defer c.Close()
+	join := joinCall
+	if name == "queue" {
+		join = JoinQueue
+	}
 	var peers []*client.Room
 	for _, who := range []string{"Ada", "Bob", "Eve"} {
-		peer, err := c.Join(ctx, "guide-"+name, client.JoinOptions{Name: who})
+		peer, err := join(ctx, c, "guide-"+name, who)
 		if err != nil {
 			return err
 		}
 		peers = append(peers, peer)
 	}
 	return plays[name](ctx, peers, func(format string, args ...any) { fmt.Printf(format+"\n", args...) })
+}
+
+// joinCall joins a room whose data ends after its last peer has left.
+func joinCall(ctx context.Context, c *client.Client, room, name string) (*client.Room, error) {
+	return c.Join(ctx, room, client.JoinOptions{Name: name})
 }
 
 // decode reads a value that this app has written.

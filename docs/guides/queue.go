@@ -33,6 +33,11 @@ type Claimed struct {
 	Lock *client.Lock
 }
 
+// JoinQueue joins the room of a queue. It is persistent, so that jobs and results stay while no worker is there.
+func JoinQueue(ctx context.Context, c *client.Client, room, name string) (*client.Room, error) {
+	return c.Join(ctx, room, client.JoinOptions{Name: name, Lasting: true})
+}
+
 // Enqueue adds a job at the end of the queue. If there was ever a job with this id, nothing changes. So it is safe to
 // repeat.
 func Enqueue(ctx context.Context, room *client.Room, id, task string) error {
@@ -139,6 +144,12 @@ func Work(
 
 func playQueue(ctx context.Context, peers []*client.Room, say func(string, ...any)) error {
 	ada := peers[0]
+	// The room still has the results of an earlier run, which would keep these jobs from being added.
+	for _, prefix := range []string{"result/", "failed/"} {
+		if _, err := ada.DeletePrefix(ctx, prefix); err != nil {
+			return err
+		}
+	}
 	for _, task := range []string{"fold", "fail", "iron"} {
 		if err := Enqueue(ctx, ada, task, task+" the shirts"); err != nil {
 			return err

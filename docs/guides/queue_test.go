@@ -110,6 +110,30 @@ func raceQueue(t *testing.T, th *theatre) {
 	}
 }
 
+func TestQueue_outlasts_its_workers(t *testing.T) {
+	ctx, th := patience(t), newTheatre(t)
+	t.Setenv("CONCLAVE_SERVER", th.nodes[0])
+	// Without a linger, a room that is not persistent ends when its last peer leaves.
+	h, err := client.NewHTTP(client.Config{Servers: th.nodes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+	if _, err := h.OpenRoom(ctx, "guide-queue", client.Linger(0)); err != nil {
+		t.Fatal(err)
+	}
+	first := th.peers(t, "guide-queue", 1)[0]
+	if err := errors.Join(run("queue"), Enqueue(ctx, first, "late", "wait"), first.Leave(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	later := th.peers(t, "guide-queue", 1)[0]
+	for _, key := range []string{"job/late", "result/iron"} {
+		if _, err := later.Get(ctx, key); err != nil {
+			t.Errorf("%s: %v", key, err)
+		}
+	}
+}
+
 // In line, who came first is first, and stays so when an attempt fails.
 func TestQueue_is_in_order(t *testing.T) {
 	ctx := patience(t)

@@ -381,7 +381,7 @@ export class Store<S extends object> {
       const run = (tx: Transaction) => {
         const list = (prefix: string) => this.list(prefix, true)
         const [state, more] = txArguments(this.core, tx, this.storeName, this.defaults ?? {}, fences, list)
-        const result = refusePromise(change(state as S, more as Tx<S> & TxOperations<S>))
+        const result = refusePromise(refuseGenerator(change)(state as S, more as Tx<S> & TxOperations<S>))
         return isContainer(result) ? copy(result) : result
       }
       return this.enqueue(run, options)
@@ -413,7 +413,7 @@ export class Store<S extends object> {
         name === storeName ? store : new Store(core, locks, name, undefined, guards)
       return work({ ...lock, store, storeNamed } as FencedLock<S>)
     }
-    return this.attempt(() => locks.use(this.toLock(key), run, options, false))
+    return this.attempt(() => locks.use(this.toLock(key, work), run, options, false))
   }
 
   /**
@@ -421,7 +421,7 @@ export class Store<S extends object> {
    * those of unrelated code, and writes of other keys do not.
    */
   lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
-    return this.attempt(() => this.locks.use(this.toLock(key), lock => work(lock), options, true))
+    return this.attempt(() => this.locks.use(this.toLock(key, work), lock => work(lock), options, true))
   }
 
   /**
@@ -442,7 +442,8 @@ export class Store<S extends object> {
     })
   }
 
-  private toLock(key: string): Place {
+  private toLock(key: string, work: object): Place {
+    refuseGenerator(work)
     const at = this.at(key)
     const isHeld = this.guards?.some(g => placeId(g.at) === placeId(at))
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`)
@@ -453,6 +454,12 @@ export class Store<S extends object> {
   lockOf(key: LockOf<S>) {
     return this.core.replica.locks.get(placeId(this.at(key)))
   }
+}
+
+/** The body of a generator would run only after the lock or the transaction has ended. */
+function refuseGenerator<F>(work: F): F {
+  if (/Generator/.test(Object(work)[Symbol.toStringTag])) throw badRequest('the function must not be a generator')
+  return work
 }
 
 function refusePromise<T>(returned: T): T {

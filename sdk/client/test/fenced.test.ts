@@ -77,3 +77,17 @@ test('a long wait for a lock that the room itself holds causes a warning, and ke
   expect(warn.mock.calls).toEqual([[expect.stringMatching(/"order".*not reentrant/)]])
   warn.mockRestore()
 })
+
+test('a generator, which would run without the lock, is refused, but a function may return an iterator', async () => {
+  const [room] = await enter()
+  const refused = { code: 'bad_request', message: expect.stringContaining('generator') }
+  for (const work of [function* () {}, async function* () {}, async function* () {}.bind(null)] as (() => unknown)[]) {
+    await expect(room.fenced('order', work)).rejects.toMatchObject(refused)
+    await expect(room.lock('order', work)).rejects.toMatchObject(refused)
+    await expect(room.transact(work)).rejects.toMatchObject(refused)
+  }
+  function* items() {
+    yield 1
+  }
+  expect([...(await room.fenced('order', () => items()))]).toEqual([1])
+})

@@ -11,16 +11,17 @@ export const join = (name: string) => joinRoom<State>('standup', { ...options, n
 
 // Its signal aborts if somebody else may lead, and from then on the servers refuse the writes of its store.
 export type Term = FencedLock<State>
+type Work = (term: Term) => Promise<unknown>
 
-export function lead(room: Room<State>, work: (term: Term) => Promise<unknown>): Promise<unknown> {
+export function lead(room: Room<State>, work: Work, signal?: AbortSignal): Promise<unknown> {
   let elected = false
   const run = (term: Term) => {
     elected = true
     return work(term)
   }
-  return room.fenced('leader', run).catch(error => {
-    if (elected || error.code !== 'lock_timeout') throw error
-    return lead(room, work) // a long outage has ended the wait
+  return room.fenced('leader', run, { signal }).catch(error => {
+    if (elected || signal?.aborted || error.code !== 'lock_timeout') throw error
+    return lead(room, work, signal) // a long outage has ended the wait
   })
 }
 

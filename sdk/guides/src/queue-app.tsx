@@ -19,5 +19,5 @@ function Queue() {
 }
 
 export default function App() {
-  return <RoomProvider room="standup" name="Ada" {...options}><Queue /></RoomProvider>
+  return <RoomProvider room="jobs" name="Ada" {...options}><Queue /></RoomProvider>
 }

@@ -6,8 +6,8 @@ export interface State {
   [result: `result/${string}`]: string | undefined
 }
 
-export const options = { servers: 'http://127.0.0.1:7400', defaults: {} }
-export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
+export const options = { servers: 'http://127.0.0.1:7400', lasting: true }
+export const join = (name: string) => joinRoom<State>('jobs', { ...options, name })
 
 // A repeat adds nothing, even if the job is done.
 export const addJob = (room: Room<State>, id: string, task: string) =>

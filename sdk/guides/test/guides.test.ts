@@ -6,7 +6,7 @@ import { moveUser } from '../src/breakout.js'
 import { lead, showSlide } from '../src/election.js'
 import { callFirstHand, raiseHand } from '../src/hands.js'
 import { pinMessage, unpinMessage } from '../src/pinned.js'
-import { addJob, doNextJob } from '../src/queue.js'
+import { addJob, doNextJob, options as queueOptions } from '../src/queue.js'
 import { spotlight } from '../src/spotlight.js'
 import { onStage } from '../src/stage.js'
 import { startTimer, timeLeft } from '../src/timer.js'
@@ -119,6 +119,30 @@ test('one leads at a time, and a leader that was deposed writes nothing', async 
   await expect(deposed).rejects.toMatchObject({ code: 'stale_fence' })
   expect(late).toBe('stale_fence')
   expect(rooms[0]!.get('slide')).not.toBe(99)
+})
+
+test('a candidate whose signal aborts stops waiting', async () => {
+  await lead(rooms[0]!, async () => {
+    const stop = new AbortController()
+    const candidate = lead(rooms[1]!, async () => expect.unreachable(), stop.signal)
+    await allSee(r => r.lockOf('leader')?.waiting === 1)
+    stop.abort()
+    await expect(candidate).rejects.toMatchObject({ code: 'lock_timeout' })
+    await allSee(r => r.lockOf('leader')?.waiting === 0)
+  })
+})
+
+test('jobs and results stay while all workers are away', async () => {
+  // Without a linger, a room that is not persistent ends when its last peer leaves.
+  await fetch(`${cluster.servers[0]}/v1/rooms/jobs`, { method: 'PUT', body: '{"linger_ms":0}' })
+  const connection = { servers: cluster.servers, WebSocket: new Network().WebSocket }
+  const first = await joinRoom<any>('jobs', { ...queueOptions, ...connection })
+  for (const id of 'ab') await addJob(first, id, id)
+  await doNextJob(first, async task => task.toUpperCase())
+  await first.leave()
+  const later = await joinRoom<any>('jobs', { ...queueOptions, ...connection })
+  expect([later.get('result/a'), later.get('job/b')]).toEqual(['A', 'b'])
+  await later.leave()
 })
 
 test('each job is done once', async () => {

@@ -19,7 +19,7 @@ export function toJSON(value: unknown): string {
     if (isPlain(value, 0)) return JSON.stringify(value) // a replacer is several times slower
     return JSON.stringify(value, (field, v) => {
       const lossy = typeof v === 'number' ? !Number.isFinite(v) : v instanceof Map || v instanceof Set
-      if (lossy || typeof v === 'function' || v instanceof Promise) {
+      if (lossy || typeof v === 'function' || v instanceof Promise || isOpaqueBuiltIn(v)) {
         throw new TypeError(`${field ? `the field ${JSON.stringify(field)}` : 'it'} is ${describe(v)}`)
       }
       return v
@@ -39,7 +39,21 @@ function isPlain(value: unknown, depth: number): boolean {
   return true
 }
 
-const describe = (v: object | number) => (typeof v === 'number' ? v : `a ${v.constructor.name}`)
+const tagOf = (value: unknown) => Object.prototype.toString.call(value).slice(8, -1)
+
+/** Reports whether a value is of a built-in type whose content JSON does not see, such as an `Error` or `Headers`. */
+function isOpaqueBuiltIn(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  const tag = tagOf(value)
+  if (tag === 'Object' || tag.endsWith('Array')) return false // a typed array is `{}` only if it is empty
+  return (tag in globalThis || /Generator$|Iterator|^Intl\./.test(tag)) && JSON.stringify(value) === '{}'
+}
+
+function describe(v: object | number) {
+  if (typeof v === 'number') return v
+  const name = v.constructor?.name || tagOf(v)
+  return `${/^[AEIO]/.test(name) ? 'an' : 'a'} ${name}`
+}
 
 /** Returns a deep copy of a value as the servers will store it. */
 export function copy<T>(value: T): T {
@@ -51,6 +65,11 @@ export function copy<T>(value: T): T {
 export function checkOptions(options: object, known: string[]) {
   const unknown = Object.keys(options).find(name => !known.includes(name))
   if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(', ')}`)
+}
+
+/** Rejects a generator, whose body would run only after the lock or the transaction has ended. */
+export function refuseGenerator(work: unknown): void {
+  if (tagOf(work).endsWith('GeneratorFunction')) throw badRequest('the function must not be a generator')
 }
 
 /** Rejects the client's option `while` in a call without options, which would otherwise write regardless. */

@@ -15,7 +15,7 @@ import {
   type UpdateFor,
 } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, hasCode, refuseWhile } from './input.js'
+import { badRequest, hasCode, refuseGenerator, refuseWhile } from './input.js'
 import { type Holding, hold, type LockHolder, type LockOptions, lockPath, withLock } from './lock.js'
 import { hasRoundedInteger, WatchedValue } from './numbers.js'
 import { atomicOperation, putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
@@ -163,6 +163,7 @@ export class ServerStore<S extends object = Record<string, any>> {
   transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>): Promise<T>
   async transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>, options?: unknown): Promise<T> {
     refuseWhile(options)
+    refuseGenerator(work)
     return transact(this.#api, this.#name, tx => work(tx as ServerTx<any> as ServerTx<S> & TxOperations<S>))
   }
 
@@ -215,7 +216,8 @@ export class ServerStore<S extends object = Record<string, any>> {
     }
   }
 
-  #hold<T>(key: string, guardsAll: boolean, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions) {
+  async #hold<T>(key: string, guardsAll: boolean, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions) {
+    refuseGenerator(work)
     return withLock(this.#api, { store: this.#name, key, guardsAll }, holding => work(this.#handle(holding)), options)
   }
 

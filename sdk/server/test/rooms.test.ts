@@ -525,3 +525,35 @@ test('a fenced call that writes nothing sends its fence', async () => {
   await held.catch(() => {})
   expect(outcome).toBe('stale_fence')
 })
+
+test('a generator, which would run without the lock, is refused, but a function may return an iterator', async () => {
+  const room = await open()
+  const refused = { code: 'bad_request', message: expect.stringContaining('generator') }
+  for (const work of [function* () {}, async function* () {}] as (() => unknown)[]) {
+    await expect(room.fenced('order', work)).rejects.toMatchObject(refused)
+    await expect(room.lock('order', work)).rejects.toMatchObject(refused)
+    await expect(room.transact(work)).rejects.toMatchObject(refused)
+  }
+  function* items() {
+    yield 1
+  }
+  expect([...(await room.fenced('order', () => items()))]).toEqual([1])
+})
+
+test('a built-in object that would be stored as {} is refused, and other instances are stored', async () => {
+  const room = await open()
+  class Failure extends Error {}
+  const opaque = [new Error('x'), new Failure('x'), new ArrayBuffer(1), new Headers({ a: 'b' }), /x/, new Blob(['x'])]
+  for (const value of [...opaque, new URLSearchParams('a=b'), new WeakMap(), [1].values(), (function* () {})()]) {
+    await expect(room.set('k', value), `${value}`).rejects.toMatchObject({ code: 'bad_request' })
+  }
+  await expect(room.set('k', { cause: [new Error('x')] })).rejects.toThrow('the field "0" is an Error')
+  class Empty {
+    get [Symbol.toStringTag]() {
+      return 'Empty'
+    }
+  }
+  const others = [new Empty(), Object.assign(new Error('x'), { code: 7 }), new Date(0), new Uint8Array(), Object(1)]
+  await room.set('k', others)
+  expect(await room.get('k')).toEqual([{}, { code: 7 }, '1970-01-01T00:00:00.000Z', {}, 1])
+})

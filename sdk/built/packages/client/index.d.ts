@@ -253,7 +253,7 @@ export interface HeldLock {
 export interface LockOptions {
     /** How long to wait, in ms. Default: until it is granted. With 0, a lock that is held rejects with `locked`. */
     wait?: number;
-    /** Ends the wait. */
+    /** Ends the wait, which then rejects with `lock_timeout`. Check `signal.aborted` before you try again. */
     signal?: AbortSignal;
 }
 /** The options of `joinRoom` and `openRoom`, except for `defaults`. {@link RoomOptions} fills in the type arguments. */

@@ -772,6 +772,11 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   } ];
 }
 
+function refuseGenerator(work) {
+  if (/Generator/.test(Object(work)[Symbol.toStringTag])) throw badRequest("the function must not be a generator");
+  return work;
+}
+
 function refusePromise(returned) {
   if ("function" != typeof returned?.then) return returned;
   throw Promise.resolve(returned).catch(() => {}), badRequest("the function that changes the state must not be async, or write elsewhere");
@@ -3262,7 +3267,7 @@ var Store = class _Store {
       const fences = this.ie();
       return this.ft(tx => {
         const [state, more] = txArguments(this.e, tx, this.y, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
-        const result = refusePromise(change(state, more));
+        const result = refusePromise(refuseGenerator(change)(state, more));
         return isContainer(result) ? copy(result) : result;
       }, options);
     });
@@ -3284,10 +3289,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.i(() => locks.Li(this.Bi(key), run, options, !1));
+    return this.i(() => locks.Li(this.Bi(key, work), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Li(this.Bi(key), lock => work(lock), options, !0));
+    return this.i(() => this.locks.Li(this.Bi(key, work), lock => work(lock), options, !0));
   }
   breakLock(key, options) {
     return this.i(async () => {
@@ -3306,7 +3311,8 @@ var Store = class _Store {
       }
     });
   }
-  Bi(key) {
+  Bi(key, work) {
+    refuseGenerator(work);
     const at = this.at(key);
     const isHeld = this.R?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);

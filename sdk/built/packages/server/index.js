@@ -32,7 +32,7 @@ function toJSON(value) {
     if (isPlain(value, 0)) return JSON.stringify(value);
     return JSON.stringify(value, (field, v) => {
       const lossy = typeof v === "number" ? !Number.isFinite(v) : v instanceof Map || v instanceof Set;
-      if (lossy || typeof v === "function" || v instanceof Promise) {
+      if (lossy || typeof v === "function" || v instanceof Promise || isOpaqueBuiltIn(v)) {
         throw new TypeError(`${field ? `the field ${JSON.stringify(field)}` : "it"} is ${describe(v)}`);
       }
       return v;
@@ -49,7 +49,18 @@ function isPlain(value, depth) {
   for (const item of Array.isArray(value) ? value : Object.values(value)) if (!isPlain(item, depth + 1)) return false;
   return true;
 }
-var describe = (v) => typeof v === "number" ? v : `a ${v.constructor.name}`;
+var tagOf = (value) => Object.prototype.toString.call(value).slice(8, -1);
+function isOpaqueBuiltIn(value) {
+  if (typeof value !== "object" || value === null) return false;
+  const tag = tagOf(value);
+  if (tag === "Object" || tag.endsWith("Array")) return false;
+  return (tag in globalThis || /Generator$|Iterator|^Intl\./.test(tag)) && JSON.stringify(value) === "{}";
+}
+function describe(v) {
+  if (typeof v === "number") return v;
+  const name = v.constructor?.name || tagOf(v);
+  return `${/^[AEIO]/.test(name) ? "an" : "a"} ${name}`;
+}
 function copy(value) {
   if (value === void 0) throw badRequest("the value is undefined; to remove a key, use delete");
   return typeof value === "string" ? value : JSON.parse(toJSON(value));
@@ -57,6 +68,9 @@ function copy(value) {
 function checkOptions(options, known) {
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(", ")}`);
+}
+function refuseGenerator(work) {
+  if (tagOf(work).endsWith("GeneratorFunction")) throw badRequest("the function must not be a generator");
 }
 function refuseWhile(options) {
   if (Object(options).while !== void 0) {
@@ -972,6 +986,7 @@ var _ServerStore = class _ServerStore {
   }
   async transact(work, options) {
     refuseWhile(options);
+    refuseGenerator(work);
     return transact(__privateGet(this, _api), __privateGet(this, _name), (tx) => work(tx));
   }
   /**
@@ -1022,7 +1037,8 @@ var _ServerStore = class _ServerStore {
 _api = new WeakMap();
 _name = new WeakMap();
 _ServerStore_instances = new WeakSet();
-hold_fn = function(key, guardsAll, work, options) {
+hold_fn = async function(key, guardsAll, work, options) {
+  refuseGenerator(work);
   return withLock(__privateGet(this, _api), { store: __privateGet(this, _name), key, guardsAll }, (holding) => work(__privateMethod(this, _ServerStore_instances, handle_fn).call(this, holding)), options);
 };
 handle_fn = function({ api, fence, signal }) {

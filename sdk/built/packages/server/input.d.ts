@@ -9,5 +9,7 @@ export declare function toJSON(value: unknown): string;
 export declare function copy<T>(value: T): T;
 /** Rejects a misspelt option, which would otherwise be ignored. */
 export declare function checkOptions(options: object, known: string[]): void;
+/** Rejects a generator, whose body would run only after the lock or the transaction has ended. */
+export declare function refuseGenerator(work: unknown): void;
 /** Rejects the client's option `while` in a call without options, which would otherwise write regardless. */
 export declare function refuseWhile(options: unknown): void;
