@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,5 +58,19 @@ func TestServer_HandOver(t *testing.T) {
 		if got := <-rushed; got != 0 {
 			t.Errorf("%d sockets were rushed", got)
 		}
+	})
+	memnet.Run(t, "it accepts sockets only while another node can take clients", func(t *testing.T) {
+		s := newSocketServer(t, Config{})
+		for i := range 100 { // they stay away, so the handover takes 14 s
+			go s.wantClose(s.join(fmt.Sprint("call-", i), ""), wire.CloseDraining)
+		}
+		var futile atomic.Bool
+		go s.HandOver(time.Hour, futile.Load, 5*time.Second)
+		time.Sleep(time.Second)
+		late := s.join("late", "")
+		futile.Store(true)
+		time.Sleep(time.Second)
+		s.wantClose(s.dial("later"), wire.CloseDraining)
+		s.wantClose(late, wire.CloseDraining)
 	})
 }

@@ -136,7 +136,8 @@ func (s *Server) Sockets() int { return len(s.hub.Watchers()) }
 func (s *Server) SendSocketsAway(over time.Duration) {
 	s.draining.Store(true)
 	start := time.Now()
-	all := s.hub.RefuseNew() // otherwise those that are sent away could come back
+	s.hub.SetRefusing(true) // otherwise those that are sent away could come back
+	all := s.hub.Watchers()
 	for i, w := range all {
 		w.Drain()
 		time.Sleep(time.Until(start.Add(over * time.Duration(i) / time.Duration(len(all)))))

@@ -21,10 +21,10 @@ type client struct {
 	hasLeft               bool
 }
 
-func (c client) SendAway() func() bool {
+func (c client) SendAway() func() (arrived, cameBack bool) {
 	c.sent = append(c.sent, time.Since(c.began))
 	if c.staysAway || c.hasLeft {
-		return func() bool { return c.hasLeft }
+		return func() (bool, bool) { return c.hasLeft, false }
 	}
 	arrives := time.Now().Add(c.distance)
 	if c.busyUntil.After(arrives) {
@@ -35,8 +35,18 @@ func (c client) SendAway() func() bool {
 	if c.isObserver {
 		return nil
 	}
-	return func() bool { return !time.Now().Before(arrives) }
+	return func() (bool, bool) { return !time.Now().Before(arrives), false }
 }
+
+// leftForGood is a node to which no client comes back.
+type leftForGood []Client
+
+func (n *leftForGood) Clients() (clients []Client) {
+	clients, *n = *n, nil
+	return clients
+}
+func (*leftForGood) Accepted() int    { return 0 }
+func (*leftForGood) SetRefusing(bool) {}
 
 func TestRun(t *testing.T) {
 	const count, limit, whileFutile = 6000, time.Minute, 5 * time.Second
@@ -67,12 +77,12 @@ func TestRun(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				o := &others{each: c.each, distance: c.distance, began: time.Now()}
-				clients := make([]Client, count)
+				clients := make(leftForGood, count)
 				for i := range clients {
 					clients[i] = client{o, c.isObserver(i), c.staysAway(i), i%50 == 49}
 				}
 				futile := func() bool { return time.Since(o.began) >= c.futileFrom && time.Since(o.began) < c.futileUntil }
-				rushed := Run(clients, Plan{Limit: limit, Futile: futile, WhileFutile: whileFutile})
+				rushed := Run(&clients, Plan{Limit: limit, Futile: futile, WhileFutile: whileFutile})
 				if took := time.Since(o.began); len(o.sent) != count || took < c.least || took > c.most {
 					t.Errorf("sent %d clients in %v, want %d in %v to %v", len(o.sent), took, count, c.least, c.most)
 				}

@@ -29,16 +29,28 @@ type window struct {
 
 	sample          []time.Duration // the moves of peers since the last median
 	fastest, latest time.Duration   // of the medians; latest is 0 before the first
+
+	cameBack, gone int // the peers of this round that are on this node again, and the others whose move is over
 }
 
 type move struct {
-	began   time.Time
-	arrived func() bool // nil if the arrival cannot be seen
+	began  time.Time
+	locate func() (arrived, cameBack bool) // nil if the arrival cannot be seen
 }
 
 func newWindow() *window { return &window{size: smallestWindow, fastest: longestMove} }
 
+func (w *window) beginRound() { w.cameBack, w.gone = 0, 0 }
+
 func (w *window) isFull() bool { return len(w.moves) >= w.size }
+
+func (w *window) isEmpty() bool { return len(w.moves) == 0 }
+
+// nearlyAllComeBack reports whether nine in ten peers of this round have returned to this node. Coming back may be faster
+// than moving, so they must also far outnumber the clients that are still on their way.
+func (w *window) nearlyAllComeBack() bool {
+	return w.cameBack >= 9*w.gone && w.cameBack >= 4*max(len(w.moves), smallestWindow)
+}
 
 // hasQueue reports whether clients have to wait at the other nodes, or do not arrive at all.
 func (w *window) hasQueue() bool {
@@ -51,18 +63,24 @@ func (w *window) send(c Client, now time.Time) { w.moves = append(w.moves, move{
 func (w *window) update(now time.Time) {
 	w.moves = slices.DeleteFunc(w.moves, func(m move) bool {
 		took := now.Sub(m.began)
-		if m.arrived == nil {
+		if m.locate == nil {
 			isOver := took >= max(w.latest, shortestUnseenMove)
 			if isOver && w.latest == 0 { // there may be no peers to learn from
 				w.resize(1)
 			}
 			return isOver
 		}
-		isOver := took >= longestMove || m.arrived()
-		if isOver {
+		arrived, cameBack := m.locate()
+		switch {
+		case cameBack: // its time says nothing about the other nodes
+			w.cameBack++
+		case arrived || took >= longestMove:
+			w.gone++
 			w.measure(took)
+		default:
+			return false
 		}
-		return isOver
+		return true
 	})
 }
 

@@ -53,7 +53,7 @@ func (k *Socket) Offer(b *cluster.Burst, m *metrics.Set) {
 func (k *Socket) Drain() { k.closeWith(wire.CloseDraining, "this node is draining") }
 
 // SendAway is Drain, and implements handover.Client. The peer has arrived when it has a newer connection or has left.
-func (k *Socket) SendAway() (arrived func() bool) {
+func (k *Socket) SendAway() (locate func() (arrived, cameBack bool)) {
 	k.Drain()
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -61,13 +61,17 @@ func (k *Socket) SendAway() (arrived func() bool) {
 		return nil
 	}
 	node, room, id, gen := k.handler.node, k.room, k.caller.Peer, k.caller.Gen
-	return func() bool {
+	return func() (arrived, cameBack bool) {
 		session := node.View().Session(room)
 		if session == nil {
-			return true
+			return true, false
 		}
 		p := session.Peer(id)
-		return p == nil || p.Attached && p.Gen > gen
+		if p == nil {
+			return true, false
+		}
+		arrived = p.Attached && p.Gen > gen
+		return arrived, arrived && p.Node == node.ID()
 	}
 }
 

@@ -54,7 +54,8 @@ type Hub struct {
 
 	mu       sync.Mutex
 	pending  int  // watchers, waits, and calls of CleanUp that are not applied yet
-	leaving  bool // no new watchers are accepted: see RefuseNew
+	accepted int  // watchers, since the start
+	leaving  bool // no new watchers are accepted: see SetRefusing
 	draining bool
 	empty    chan struct{} // closed when draining and pending is 0
 }
@@ -142,12 +143,18 @@ func (h *Hub) countIn(room string) int {
 	return len(s.rooms[room])
 }
 
-// RefuseNew makes the hub accept no more watchers, and returns those that it has.
-func (h *Hub) RefuseNew() []Watcher {
+// Accepted returns how many watchers have ever been added.
+func (h *Hub) Accepted() int {
 	h.mu.Lock()
-	h.leaving = true
-	h.mu.Unlock()
-	return h.Watchers()
+	defer h.mu.Unlock()
+	return h.accepted
+}
+
+// SetRefusing says whether the hub refuses new watchers.
+func (h *Hub) SetRefusing(refuse bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.leaving = refuse
 }
 
 // observe receives each publication, on the goroutine that applies the log.
@@ -207,6 +214,7 @@ func (h *Hub) Add(w Watcher, from netip.Addr) (code int, reason string) {
 		return wire.CloseFull, "this node has too many connections from your address"
 	}
 	h.pending++
+	h.accepted++
 	h.metrics.Sockets.Inc()
 	s := h.shardOf(w.WatchedRoom())
 	s.mu.Lock()

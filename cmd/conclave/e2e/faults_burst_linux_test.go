@@ -76,7 +76,7 @@ func (l *limited) startCalls(source string, calls, quiet, holders int) (play fun
 	ca, err := os.ReadFile(l.ca)
 	must(err)
 	ask(map[string]any{
-		"Servers": l.servers, "Tokens": l.guestTokens(min(calls, 200)), "CA": ca,
+		"Servers": l.servers, "Addresses": l.addresses, "Tokens": l.guestTokens(min(calls, 200)), "CA": ca,
 		"Calls": calls, "Quiet": quiet, "Holders": holders,
 	}, nil)
 	return func(p burstPhase) burstResult { return ask(p, p.during) }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,6 +27,7 @@ type limited struct {
 	*balanced
 	certs, keys string
 	servers     []string         // as clients are given them
+	addresses   []string         // if set, the name in servers resolves to these, for the people of startCalls
 	devices     []*client.Client // each has its own address and user
 	operators   []*client.HTTP   // one for the admin port of each node
 	arrived     atomic.Int64     // numbers the people
@@ -58,6 +60,16 @@ func startLimited(t *testing.T, nodes int, args ...string) *limited {
 		t.Fatal(err)
 	}
 	return l
+}
+
+// addReplica starts a second node without a vote, which clients are not told of.
+func (l *limited) addReplica(args ...string) {
+	first := l.nodes[0]
+	n := l.add("n2", append(args, "--cert", filepath.Join(l.certs, "n2.pem"), "--admin", freeAddr(l.t),
+		"--auth", "jwt", "--keys", l.keys, "--replica", "--join", first.dialled())...)
+	n.token, n.admin = first.token, "http://"+n.args[slices.Index(n.args, "--admin")+1]
+	n.start()
+	n.ready()
 }
 
 // connect makes the devices. All people share them, since a new client would first ask for the server's version, which

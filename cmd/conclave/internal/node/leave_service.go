@@ -29,28 +29,48 @@ func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logge
 	defer InBackground(func(ctx context.Context) { transferLeadership(ctx, node, logger) })()
 	time.Sleep(time.Until(delayEnds) - o.drainDelay/2)
 
-	sockets, began := front.Sockets(), time.Now()
-	evenly := o.drainDelay / 2
-	if o.drainDelay == 0 {
-		evenly = spreadFor(sockets, o.stopTimeout)
-	}
-	if sockets <= fewSockets {
-		front.SendSocketsAway(min(evenly, time.Until(delayEnds)))
+	if front.Sockets() <= fewSockets {
+		front.SendSocketsAway(time.Until(delayEnds))
 	} else {
-		limit := time.Until(delayEnds) + o.stopTimeout*2/3
-		logger.Info("closing the sockets", "sockets", sockets, "within", limit.Round(time.Second))
-		rushed := front.HandOver(limit, others.areGone.Load, evenly)
-		logger.Info(others.outcome(), "sockets", sockets, "took", time.Since(began).Round(time.Millisecond))
-		if rushed > 0 {
-			logger.Warn("time ran short, so sockets were closed faster than the other nodes took them: "+
-				"raise --stop-timeout and the supervisor's timeout", "sockets", rushed, "stop_timeout", o.stopTimeout)
-		}
+		o.handOver(front, others, delayEnds, logger)
 	}
-	time.Sleep(time.Until(delayEnds))
 	return time.Since(delayEnds)
 }
 
-// spreadFor returns the time over which a node without --drain-delay closes its sockets if no other node can take them.
+// handOver sheds the sockets that can move. It closes the others last, and not before delayEnds, so that their clients
+// are away only for the restart itself.
+func (o *serveOptions) handOver(front *api.Server, others *otherNodes, delayEnds time.Time, logger *slog.Logger) {
+	sockets, began, ends := front.Sockets(), time.Now(), delayEnds.Add(o.stopTimeout*2/3)
+	logger.Info("closing the sockets", "sockets", sockets, "within", time.Until(ends).Round(time.Second))
+	whileFutile := o.drainDelay / 2
+	if o.drainDelay == 0 {
+		whileFutile = spreadFor(sockets, o.stopTimeout)
+	}
+	rushed := front.ShedSockets(time.Until(ends), others.areGone.Load, whileFutile)
+	if time.Now().Before(delayEnds) {
+		time.Sleep(time.Until(delayEnds))
+		if left := front.Sockets(); left > fewSockets { // the load balancer may only now have stopped sending them back
+			rushed += front.ShedSockets(time.Until(ends), others.areGone.Load, spreadFor(left, o.stopTimeout))
+		}
+	}
+
+	left, took := front.Sockets(), time.Since(began).Round(time.Millisecond)
+	if others.areGone.Load() {
+		logger.Info("closed the sockets, although no other node can take them", "sockets", sockets, "took", took)
+		front.SendSocketsAway(0)
+	} else {
+		logger.Info("sent the sockets to other nodes, and closing those that came back",
+			"sockets", sockets, "came_back", left, "took", took)
+		front.SendSocketsAway(min(spreadFor(left, o.stopTimeout), time.Until(ends)))
+	}
+	if rushed > 0 {
+		logger.Warn("time ran short, so sockets were closed faster than the other nodes took them: "+
+			"raise --stop-timeout and the supervisor's timeout", "sockets", rushed, "stop_timeout", o.stopTimeout)
+	}
+}
+
+// spreadFor returns the time over which a node closes the sockets that cannot move. Their clients are locked out for that
+// long, so it is short.
 func spreadFor(sockets int, stopTimeout time.Duration) time.Duration {
 	const atOnce, perSocket, longest = 1000, 2 * time.Millisecond, 5 * time.Second
 	if sockets <= atOnce {
@@ -77,14 +97,6 @@ type otherNodes struct {
 	areGone  atomic.Bool
 	checks   int // how many have had a verdict
 	failures int // how many of them, in a row, have found no node
-}
-
-// outcome describes a finished handover for the log.
-func (o *otherNodes) outcome() string {
-	if o.areGone.Load() {
-		return "closed the sockets, although no other node can take them"
-	}
-	return "sent the sockets to other nodes"
 }
 
 func (o *otherNodes) watch(ctx context.Context) {

@@ -31,6 +31,7 @@ const (
 
 type setUp struct {
 	Servers, Tokens []string
+	Addresses       []string // if set, every server's name resolves to these
 	CA              []byte
 	Calls, Quiet    int
 	Holders         int // how many people in the calls hold a lock
@@ -100,7 +101,7 @@ func gather(s setUp) *crowd {
 		from := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 2, 0, byte(i+1))}}
 		devices[i], err = client.Dial(ctx, client.Config{
 			Servers: s.Servers, TLS: &tls.Config{RootCAs: roots}, Token: client.StaticToken(s.Tokens[i]),
-			DialContext: from.DialContext, Logger: slog.New(slog.DiscardHandler),
+			DialContext: dialInOrder(from, s.Addresses), Logger: slog.New(slog.DiscardHandler),
 		})
 		return err
 	}))
@@ -122,6 +123,21 @@ func gather(s setUp) *crowd {
 	}))
 	c.broken.Store(0)
 	return c
+}
+
+// dialInOrder connects as a browser does to a name with several addresses: to the first one that accepts.
+func dialInOrder(from *net.Dialer, addresses []string) func(context.Context, string, string) (net.Conn, error) {
+	if len(addresses) == 0 {
+		return from.DialContext
+	}
+	return func(ctx context.Context, network, _ string) (conn net.Conn, err error) {
+		for _, addr := range addresses {
+			if conn, err = from.DialContext(ctx, network, addr); err == nil {
+				break
+			}
+		}
+		return conn, err
+	}
 }
 
 func (c *crowd) join(ctx context.Context, device *client.Client, name string) (*client.Room, error) {

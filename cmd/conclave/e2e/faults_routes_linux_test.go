@@ -1,0 +1,193 @@
+package e2e
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"conclave/client"
+	"conclave/internal/tier"
+)
+
+// route is how the clients of a test reach the nodes.
+type route struct {
+	name  string
+	start func(t *testing.T) *limited
+}
+
+var routes = []route{
+	{"one_address", func(t *testing.T) *limited {
+		l := startForRoutes(t, 3)
+		l.servers = l.servers[:1]
+		return l
+	}},
+	{"one_name", func(t *testing.T) *limited {
+		l := startForRoutes(t, 3)
+		l.servers = l.servers[:1]
+		for _, n := range l.nodes {
+			l.addresses = append(l.addresses, n.http)
+		}
+		return l
+	}},
+	{"three_addresses", func(t *testing.T) *limited { return startForRoutes(t, 3) }},
+	{"nginx_ip_hash", func(t *testing.T) *limited { return startBehindNginx(t, "ip_hash") }},
+	{"nginx_least_conn", func(t *testing.T) *limited { return startBehindNginx(t, "least_conn") }},
+	{"server_with_replica", func(t *testing.T) *limited {
+		l := startForRoutes(t, 1)
+		l.addReplica(routeFlags...)
+		return l
+	}},
+}
+
+// The profile daily erases a call as soon as its last peer is lost.
+var routeFlags = []string{"--stop-timeout", shippedStopTimeout.String(), "--profile", "daily"}
+
+func startForRoutes(t *testing.T, nodes int, flags ...string) *limited {
+	return startLimited(t, nodes, append(flags, routeFlags...)...)
+}
+
+// startBehindNginx uses the manual's recipe, with another method of balancing the sockets.
+func startBehindNginx(t *testing.T, method string) *limited {
+	const upstream = "upstream conclave_sockets {"
+	config := proxyBlocks(t, "nginx")[0]
+	if !strings.Contains(config, upstream) {
+		t.Fatal("the recipe has no upstream for sockets")
+	}
+	l := startForRoutes(t, 3, strings.Fields(trustsProxy)...)
+	l.behind("nginx", strings.Replace(config, upstream, upstream+method+";", 1))
+	l.servers = []string{"https://" + l.addr + "/conclave"}
+	return l
+}
+
+func TestServe_faults_of_a_restart_lock_out_no_client_with_one_route(t *testing.T) {
+	tier.Long(t)
+	tier.Alone(t)
+	for _, r := range []route{routes[0], routes[4]} {
+		t.Run(r.name, func(t *testing.T) { restartUnderCalls(r.start(t), "", (*limited).stopOrFail) })
+	}
+}
+
+func TestServe_faults_of_a_restart_on_every_route(t *testing.T) {
+	tier.Long(t)
+	tier.Alone(t)
+	tier.Exhaustive(t)
+	kill := func(_ *limited, n *testNode) { n.kill() }
+	for _, r := range routes {
+		t.Run(r.name+"/stop", func(t *testing.T) { restartUnderCalls(r.start(t), "", (*limited).stopOrFail) })
+		t.Run(r.name+"/stop_old_clients", func(t *testing.T) { restartUnderCalls(r.start(t), "0.12.0", (*limited).stopOrFail) })
+		t.Run(r.name+"/kill", func(t *testing.T) { restartUnderCalls(r.start(t), "", kill) })
+	}
+}
+
+func (l *limited) stopOrFail(n *testNode) {
+	if code := n.stop(); code != 0 {
+		l.t.Errorf("%s has ended with exit code %d", n.id, code)
+	}
+}
+
+// restartUnderCalls ends the node with the most sockets, starts it at once, and counts what the calls have lost. Each
+// node has more sockets than may close at once.
+func restartUnderCalls(l *limited, release string, end func(*limited, *testNode)) {
+	const calls, holders = 120, 60
+	t := l.t
+	play := l.startCalls(sourceOf(t, release), calls, 0, holders)
+	sockets := l.sockets()
+	victim := l.nodes[slices.Index(sockets, slices.Max(sockets))]
+	before := l.sessions()
+	stopReading := l.readEvents(victim, 8)
+
+	r := play(burstPhase{Rate: 20, during: func() {
+		began := time.Now()
+		end(l, victim)
+		t.Logf("with %v sockets, %s has ended in %.1f s", sockets, victim.id, time.Since(began).Seconds())
+		if strings.Contains(victim.since(), "time ran short") {
+			t.Error("the log advises a longer --stop-timeout")
+		}
+		victim.start()
+		victim.ready()
+		eventually(t, "everybody is back", func() bool { return l.attachedPeers() >= 4*calls })
+	}})
+	after := l.sessions()
+	erased := slices.DeleteFunc(slices.Clone(before), func(session string) bool { return slices.Contains(after, session) })
+	if len(before) != calls || r.LostPeers+r.LostLocks+len(erased) > 0 {
+		t.Errorf("lost %d of %d peers, %d of %d locks and %d of %d calls",
+			r.LostPeers, 4*calls, r.LostLocks, holders, len(erased), len(before))
+	}
+	// A node refuses streams only in its last moment, and a reader tries once a second.
+	if most := stopReading(); most > 5 {
+		t.Errorf("an event stream was refused %d times", most)
+	}
+}
+
+// sessions returns those of all rooms.
+func (l *limited) sessions() (ids []string) {
+	page, err := l.operators[0].Rooms(l.t.Context(), client.Limit(1000))
+	noError(l.t, err)
+	for _, room := range page.Rooms {
+		ids = append(ids, room.Session)
+	}
+	return ids
+}
+
+// attachedPeers returns how many peers of all rooms have a connection.
+func (l *limited) attachedPeers() (count int) {
+	page, err := l.operators[0].Rooms(l.t.Context(), client.Limit(1000))
+	noError(l.t, err)
+	for _, room := range page.Rooms {
+		peers, err := l.operators[0].Peers(l.t.Context(), room.Room)
+		if err != nil {
+			continue // the room has ended, which the caller counts
+		}
+		for _, p := range peers {
+			if p.State == "attached" {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// readEvents opens event streams that know only one node. stop returns how often it has refused one of them at most.
+func (l *limited) readEvents(n *testNode, streams int) (stop func() (mostRefusals int)) {
+	t := l.t
+	ctx, cancel := context.WithCancel(t.Context())
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: trusting(t, l.ca)}}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+n.http+"/v1/rooms/call-0/events?key=none", nil)
+	noError(t, err)
+	request.Header.Set("Authorization", "Bearer "+signed(t, l.keys, "backend", "operator", time.Hour))
+	refusals := make([]int, streams)
+	var reading sync.WaitGroup
+	for i := range streams {
+		response, err := web.Do(request) //nolint:bodyclose // the goroutine closes it
+		if err != nil || response.StatusCode != http.StatusOK {
+			t.Fatalf("open an event stream: %v, %v", response, err)
+		}
+		reading.Go(func() {
+			for ctx.Err() == nil {
+				if err == nil {
+					body, _ := io.ReadAll(response.Body) // until the stream ends
+					response.Body.Close()
+					if strings.Contains(string(body), "draining") {
+						refusals[i]++
+					}
+				}
+				select {
+				case <-ctx.Done():
+				case <-time.After(time.Second):
+				}
+				response, err = web.Do(request) //nolint:bodyclose // the next turn closes it
+			}
+		})
+	}
+	return func() int {
+		cancel()
+		reading.Wait()
+		web.CloseIdleConnections()
+		return slices.Max(refusals)
+	}
+}
