@@ -98,9 +98,8 @@ func (e dayEvent) play(t *testing.T, calls, percent int) burstResult {
 	l := startLimited(t, 3, strings.Fields(flags)...)
 	if e.proxy != "" {
 		config := proxyBlocks(t, e.proxy)[0]
-		if e.proxy == "haproxy" { // with the limits that the manual advises for one core
-			config = "global\n nbthread 1\n maxconnrate 100\n" +
-				strings.Replace(config, "frontend rooms\n", "frontend rooms\n backlog 64\n", 1)
+		if e.proxy == "haproxy" { // the recipe's limits are those for one core
+			config = "global\n nbthread 1\n" + config
 		}
 		l.behind(e.proxy, config)
 		l.servers = []string{map[string]string{"nginx": "https://", "haproxy": "http://"}[e.proxy] + l.addr + "/conclave"}
