@@ -331,6 +331,9 @@ class AsyncClient:
     """Like `Client`, but its calls are awaited, and its token function may be async. Create one for the process.
 
     A call that is cancelled makes no further attempt, but a write that it has already sent may still be applied.
+
+    Each event loop has at most 256 reads and writes of keys in flight. The others wait in a queue, which counts towards
+    their timeouts. A call that runs out of time there is not sent. Locks never queue.
     """
 
     def __init__(

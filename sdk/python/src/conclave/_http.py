@@ -21,7 +21,8 @@ from ._errors import ConclaveError, retry_after
 from ._http_keys import Keys, borrowed_keys
 from ._http_liveness import Liveness, patience
 from ._http_names import Names
-from ._http_outcome import SESSION, NotSentError, is_final_refusal, is_silence, verdict, wrong_shape
+from ._http_outcome import SESSION, NotSentError, blames_node, is_final_refusal, is_silence, verdict, wrong_shape
+from ._http_queue import Ticket, too_many_calls
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object, dumps
 from ._signals import is_from_signal
@@ -59,6 +60,12 @@ class _Call:
     target: Target
     returns: str
     rounds: Rounds | None
+    ticket: Ticket | None  # None if the call does not queue
+    begun: float
+
+    async def take_slot(self, unsure: bool) -> None:
+        if self.ticket and not await self.ticket.take_slot(self.begun + self.timeout - now()):
+            raise verdict(too_many_calls(), unsure)
 
 
 class _Age:
@@ -100,9 +107,13 @@ class Transport(abc.ABC):
         rounds: Rounds | None,
     ) -> Object: ...
 
-    async def _resolve(self, token: object) -> object:
+    async def _resolve(self, token: object, ticket: Ticket | None) -> object:
         """Return the token that the application's function has returned or promised."""
         return token
+
+    def _ticket_for(self, path: str) -> Ticket | None:
+        """Return None if the call does not queue. Blocking calls never do, because their threads bound them."""
+        return None
 
     async def request(
         self,
@@ -128,12 +139,18 @@ class Transport(abc.ABC):
         if target.lasting and method == "POST":
             query = {**(query or {}), "lasting": "true"}
         whole_path = f"{path}?{urlencode(query)}" if query else path
-        with contextlib.nullcontext() if method == "GET" or idempotent else borrowed_keys(path) as keys:
-            return await self._repeat(_Call(method, whole_path, body, timeout, wait, target, returns, rounds), keys)
+        call = _Call(method, whole_path, body, timeout, wait, target, returns, rounds, self._ticket_for(path), now())
+        try:
+            await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
+            with contextlib.nullcontext() if method == "GET" or idempotent else borrowed_keys(path) as keys:
+                return await self._repeat(call, keys)
+        finally:
+            if call.ticket:
+                call.ticket.end()
 
     async def _repeat(self, call: _Call, keys: Keys | None) -> Object:
         body, wait, target = call.body, call.wait, call.target
-        begun, retry_for = now(), max(call.timeout, wait + min(call.timeout, 1))
+        begun, retry_for = call.begun, max(call.timeout, wait + min(call.timeout, 1))
         until, deadline = begun + wait, begun + call.timeout + wait
         data = None if body is None else (body if isinstance(body, str) else dumps(body)).encode()
         headers = {"User-Agent": AGENT, **({"Content-Type": "application/json"} if data else {})}
@@ -143,9 +160,13 @@ class Transport(abc.ABC):
         first_sent: _Age | None = None  # of a write; even "not applied" may be the response to a proxy's own repeat
         untrusted: set[str] = set()
         while True:
+            await call.take_slot(unsure)
             server, moves, sent = self._server, self._moves, None
             try:
-                signed = headers | await self._authorization()
+                signed = headers | await self._authorization(call.ticket)
+                if call.ticket and not await call.ticket.take_slot(deadline - now()):  # the token was slow
+                    error = too_many_calls()
+                    break
                 if first_sent and first_sent.seconds() >= _REPEAT_LIMIT:
                     retry_for = _REPEAT_LIMIT
                     break
@@ -174,12 +195,14 @@ class Transport(abc.ABC):
                 untrusted.add(server)
                 if len(untrusted) == len(self._servers):  # waiting would not help
                     raise ConclaveError(error.code, error.message, "never", error.details) from error.__cause__
-            if error.code != "rate_limited":
+            if blames_node(error):
                 self._leave(server, moves)
             pause = retry_after(error) + backoff(failures, 0.01, 1)
             failures += 1
             if now() + pause >= begun + retry_for:
                 break
+            if call.ticket:
+                call.ticket.free_slot()
             await self.sleep(pause)
             if wait and keys and isinstance(body, dict):
                 # A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
@@ -227,11 +250,11 @@ class Transport(abc.ABC):
         self._tls = self._tls or ssl.create_default_context()
         return http.client.HTTPSConnection(url.netloc, timeout=timeout, context=self._tls)
 
-    async def _authorization(self) -> dict[str, str]:
+    async def _authorization(self, ticket: Ticket | None) -> dict[str, str]:
         token = self._token
         if self._source and not token:
             try:
-                fresh = await self._resolve(self._source())
+                fresh = await self._resolve(self._source(), ticket)
             except Exception as error:
                 if is_from_signal(error):
                     raise

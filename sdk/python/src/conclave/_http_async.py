@@ -21,10 +21,13 @@ from ._http import CONNECT_TIMEOUT, Transport
 from ._http_liveness import PATIENCE
 from ._http_names import Names
 from ._http_outcome import NotSentError, interpret, no_connection, no_response
+from ._http_queue import CallQueue, Ticket
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object
 from ._resolver import Order, Resolver
 from ._time import now
+
+_SLOW_TOKEN = 1  # a token function that takes longer may hang, so its call gives up its slot
 
 _connected: WeakSet[asyncio.Task[Any]] = WeakSet()  # the requests that have had a connection, and so may have been sent
 
@@ -54,6 +57,7 @@ class _Pool:
         self._names, self._order = names, order
         self._newest: aiohttp.ClientSession | None = None
         self._moves = 0
+        self.queue = CallQueue()
         self.sockets: WeakSet[socket.socket] = WeakSet()
         self._requests: Counter[aiohttp.ClientSession] = Counter()  # has all open sessions
 
@@ -96,8 +100,16 @@ class AsyncTransport(Transport):
     async def sleep(self, duration: float) -> None:
         await asyncio.sleep(duration)
 
-    async def _resolve(self, token: object) -> object:
-        return await token if inspect.isawaitable(token) else token
+    async def _resolve(self, token: object, ticket: Ticket | None) -> object:
+        if not inspect.isawaitable(token):
+            return token
+        with contextlib.ExitStack() as stack:
+            if ticket:
+                stack.callback(asyncio.get_running_loop().call_later(_SLOW_TOKEN, ticket.end).cancel)
+            return await token
+
+    def _ticket_for(self, path: str) -> Ticket | None:
+        return self._pool().queue.ticket_for(path)
 
     async def _exchange(
         self,

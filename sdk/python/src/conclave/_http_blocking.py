@@ -29,7 +29,7 @@ from ._time import now
 
 T = TypeVar("T")
 
-_MAX_IDLE = 16
+_MAX_IDLE = 256  # a client has at most as many as it has had threads in a call at once
 
 
 def finish(work: Coroutine[Any, Any, T]) -> T:

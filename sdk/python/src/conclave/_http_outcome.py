@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Mapping
 
 from ._errors import ConclaveError, describe, from_wire, maybe_applied
@@ -39,6 +40,11 @@ def is_final_refusal(error: ConclaveError) -> bool:
 
 def is_silence(error: ConclaveError) -> bool:
     return error.details.get("reason") == "silent"
+
+
+def blames_node(error: ConclaveError) -> bool:
+    """Report whether another node may do better. Without free files, a move would only lose the open connections."""
+    return error.code != "rate_limited" and getattr(error.__cause__, "errno", None) not in (errno.EMFILE, errno.ENFILE)
 
 
 def no_connection(server: str, error: BaseException, untrusted: bool) -> ConclaveError:

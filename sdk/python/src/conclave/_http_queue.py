@@ -1,0 +1,130 @@
+"""Bounds the reads and writes of keys that one event loop has in flight, and so their connections."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections import deque
+from dataclasses import dataclass, field
+
+from ._errors import ConclaveError
+
+# The largest backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
+MAX_IN_FLIGHT = 256
+# Bounds the calls to one room that are in flight or between two attempts. Without it, an outage would let all queued
+# writes start, and the room would have to store a floor for each.
+MAX_STARTED = 2 * MAX_IN_FLIGHT
+# A call leaves the queue this long before its timeout. If it were sent later, its outcome would probably be unknown.
+_TIME_TO_RESPOND = 1
+# Locks must never wait behind these routes: a renewal would come too late, and a release could queue behind the waits
+# for its lock.
+_ROUTES_OF_KEYS = re.compile(r"/v1/rooms/([^/]+)/(?:txn$|stores/)")
+
+
+def too_many_calls() -> ConclaveError:
+    message = "too many calls were started at once, and this one timed out in the client's queue"
+    return ConclaveError("unavailable", message, "safe")
+
+
+@dataclass
+class _Room:
+    """The calls to one room."""
+
+    waiting: deque[Ticket] = field(default_factory=deque)  # they have not had a slot yet
+    calls: int = 0  # that have not ended
+    started: int = 0  # how many of those have had a slot
+    in_turns: bool = False
+
+
+class CallQueue:
+    """Hands out the slots for requests. Retries go first. Then the rooms take turns, each with its oldest call."""
+
+    def __init__(self) -> None:
+        self.in_flight = 0
+        self.retries: deque[Ticket] = deque()
+        self.rooms: dict[str, _Room] = {}  # only those with calls
+        self._turns: deque[_Room] = deque()
+
+    def ticket_for(self, path: str) -> Ticket | None:
+        """Return None unless the path is one of keys."""
+        route = _ROUTES_OF_KEYS.match(path)
+        return Ticket(self, route[1]) if route else None
+
+    def grant(self, changed: _Room) -> None:
+        """Hand out the free slots, after a change to this room's calls."""
+        self._offer_turn(changed)
+        while self.in_flight < MAX_IN_FLIGHT and (self.retries or self._turns):
+            room = None if self.retries else self._turns.popleft()
+            line = room.waiting if room else self.retries
+            while line and not line.popleft().accept():
+                pass
+            if room:
+                room.in_turns = False
+                self._offer_turn(room)
+
+    def _offer_turn(self, room: _Room) -> None:
+        if not room.in_turns and room.waiting and room.started < MAX_STARTED:
+            room.in_turns = True
+            self._turns.append(room)
+
+
+class Ticket:
+    """One call's claim to slots."""
+
+    def __init__(self, queue: CallQueue, name: str) -> None:
+        self._queue, self._name = queue, name
+        self._room = queue.rooms.get(name) or queue.rooms.setdefault(name, _Room())
+        self._room.calls += 1
+        self._has_slot = self._has_started = self._has_ended = False
+        self._loop = asyncio.get_running_loop()
+        self._wait: asyncio.Future[None] | None = None  # None until the call has to wait
+        self._until = 0.0  # the end of that wait, on the loop's clock
+
+    async def take_slot(self, left: float) -> bool:
+        """Wait for a slot, unless the call has one. Return False once too few of its `left` seconds remain."""
+        if not self._has_slot:
+            self._wait = None
+            (self._queue.retries if self._has_started else self._room.waiting).append(self)
+            self._queue.grant(self._room)
+        if not self._has_slot:
+            self._wait = self._loop.create_future()
+            self._until = self._loop.time() + left - min(_TIME_TO_RESPOND, left / 2)
+            timer = self._loop.call_at(self._until, self._wake)
+            try:
+                await self._wait
+            finally:
+                timer.cancel()
+        return self._has_slot
+
+    def accept(self) -> bool:
+        """Take the slot that the queue offers, unless the call no longer wants one. A busy loop runs timers late."""
+        if self._wait and (self._wait.done() or self._loop.time() >= self._until or self._loop.is_closed()):
+            return False
+        self._queue.in_flight += 1
+        if not self._has_started:
+            self._room.started += 1
+        self._has_slot = self._has_started = True
+        self._wake()
+        return True
+
+    def _wake(self) -> None:
+        if self._wait and not self._wait.done():
+            self._wait.set_result(None)
+
+    def free_slot(self) -> None:
+        if self._has_slot:
+            self._has_slot = False
+            self._queue.in_flight -= 1
+            self._queue.grant(self._room)
+
+    def end(self) -> None:
+        """Let the other calls go on as if this one had ended. If it asks for a slot again, it counts as a retry."""
+        if not self._has_ended:
+            self._has_ended = True
+            self._room.calls -= 1
+            if self._has_started:
+                self._room.started -= 1
+            if not self._room.calls:
+                del self._queue.rooms[self._name]
+        self.free_slot()
+        self._queue.grant(self._room)
