@@ -59,6 +59,9 @@ const connectCodes = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|UND_E
 const certificateCodes =
   /^(CERT_|UNABLE_TO_|ERR_TLS_CERT_)|SELF_SIGNED_CERT|^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$/
 
+/** Reports whether the process has run out of files. */
+export const lacksFiles = (error: unknown) => [error, Object(error).cause].some(e => /^E[MN]FILE$/.test(Object(e).code))
+
 /** Reports whether an error of `fetch` comes from looking up the name, connecting, or verifying the certificate. */
 export function failedToConnect(error: unknown): boolean {
   const { cause } = Object(error)

@@ -4,6 +4,7 @@ import {
   direct,
   failedToConnect,
   fetchOptions,
+  lacksFiles,
   type Outgoing,
   type Send,
   senderFor,
@@ -14,6 +15,7 @@ import { badRequest, toJSON } from './input.js'
 import { withDigits } from './numbers.js'
 import { Liveness } from './liveness.js'
 import { interpret, isFinalRefusal, unknownOutcome, verdict } from './outcome.js'
+import { type CallQueue, queueFor, Ticket, tooManyCalls } from './queue.js'
 import { type Sequence, withSequence } from './sequences.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
 
@@ -54,6 +56,15 @@ export interface TransportOptions {
 /** The attempts of one call that have no response yet. */
 type OpenAttempts = Set<Attempt>
 
+/** A call that has not ended. */
+interface Running {
+  open: OpenAttempts
+  /** Returns the milliseconds since the call began, including its time in the queue. */
+  age: () => number
+  /** Absent if the call does not queue. */
+  ticket?: Ticket
+}
+
 /** How many milliseconds an attempt gets for its response. */
 interface Patience {
   usual: number
@@ -74,9 +85,23 @@ const waitRound = 13_000
 const longestRequest = waitRound + 2_000
 /** A retry that takes longer than this no longer keeps the next one waiting. */
 const longestTurn = 1_000
+/** A token function that takes longer than this may hang, or may itself be waiting in the queue. */
+const slowToken = 1_000
+/** An app's tests may replace the timers later. */
+const nextTurn: (callback: () => void) => void = Object(globalThis).setImmediate ?? queueMicrotask
+
+/**
+ * Reports whether a call reads or writes keys. Locks must never wait behind those: a renewal would come too late, and a
+ * release could queue behind the waits for its lock.
+ */
+const isOfKeys = ({ path }: Call) => path === '/txn' || !!path?.startsWith('/stores/')
 
 /** Reports whether an attempt has ended because its node fell silent. */
 export const isSilence = (error: unknown) => error instanceof ConclaveError && error.details.reason === 'silent'
+
+/** Reports whether another node may do better. It has no open connections, and new ones may be slow or impossible. */
+const blamesNode = ({ code, details }: ConclaveError) =>
+  code !== 'rate_limited' && details.reason !== 'slow_connection' && details.reason !== 'no_files'
 
 /** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
 export class Transport {
@@ -84,6 +109,7 @@ export class Transport {
   /** The index of the node in use. It moves on when that node fails. */
   private current: number
   private readonly liveness: Liveness
+  private readonly queue?: CallQueue
   private readonly senders: Send[] = []
   /** When each node has last served a request. */
   private readonly servedAt: number[] = []
@@ -105,24 +131,40 @@ export class Transport {
     }
     this.current = Math.floor(Math.random() * this.servers.length)
     this.liveness = new Liveness(this.servers, options.fetch)
+    this.queue = queueFor(this.servers)
   }
 
   /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
   async request<T>(room: string, roomPath: string, call: Call): Promise<T> {
     const open: OpenAttempts = new Set()
-    const repeat = (keys?: Sequence) => this.repeat<T>(room, roomPath, call, open, keys)
     try {
-      const result = call.method === 'GET' || call.repeatable ? repeat() : withSequence(room, repeat)
+      const result = this.start<T>(room, roomPath, call, open)
       return await (call.signal ? unlessAborted(call.signal, result) : result)
     } finally {
       for (const attempt of open) attempt.abort() // the request of a wait's previous round
     }
   }
 
+  /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
+  private async start<T>(room: string, roomPath: string, call: Call, open: OpenAttempts): Promise<T> {
+    const ticket = this.queue && isOfKeys(call) ? new Ticket(this.queue, room) : undefined
+    const running = { open, ticket, age: stopwatch() }
+    const repeat = (keys?: Sequence) => this.repeat<T>(room, roomPath, call, running, keys)
+    try {
+      const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout) ?? true
+      if (slot !== true && !(await slot)) throw tooManyCalls()
+      return await (call.method === 'GET' || call.repeatable ? repeat() : withSequence(room, repeat))
+    } finally {
+      // Node's `fetch` frees a connection only in the next turn of the event loop. Until then, it would open another.
+      if (ticket && this.queue?.isFull && !(direct in this.options.fetch)) nextTurn(() => ticket.end())
+      else ticket?.end()
+    }
+  }
+
   /** Only a write has `keys`. */
-  private async repeat<T>(room: string, roomPath: string, call: Call, open: OpenAttempts, keys?: Sequence): Promise<T> {
+  private async repeat<T>(room: string, roomPath: string, call: Call, running: Running, keys?: Sequence): Promise<T> {
     const { method, wait = 0, timeout = this.options.timeout, settledBy } = call
-    const age = stopwatch()
+    const { open, age, ticket } = running
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1_000))
     const path = `${roomPath}${call.path ?? ''}${queryString(call.query)}`
     let body = call.body && !wait ? withDigits(toJSON(call.body)) : undefined
@@ -133,6 +175,9 @@ export class Transport {
     let unsure = false // an earlier attempt may have been applied
     let queued = false // a round of the wait has passed
     let previous: ConclaveError | undefined // of the latest attempt
+    const regainSlot = async () => {
+      if (ticket && !(await ticket.takeSlot(timeout - age()))) throw verdict(tooManyCalls(), unsure)
+    }
     for (let failures = 0; ; ) {
       const node = this.current
       // `nodeFetch` shares its lookups, so its retries need no turns.
@@ -140,12 +185,13 @@ export class Transport {
       const endTurn = takesTurns ? await this.takeTurn(node, (retryFor - age()) / 2) : undefined
       let result: object | undefined
       try {
-        const token = await this.options.token(room)
+        const token = await this.token(room, ticket)
         if (token) headers.Authorization = bearer(token)
       } catch (error) {
         if (!unsure && !queued) throw error
         result = new ConclaveError('unauthenticated', `no token for a retry: ${error}`, 'safe')
       }
+      await regainSlot()
       call.signal?.throwIfAborted()
       // Even "not applied" may be the response to a proxy's own repeat, so no write is retried this late.
       if (previous && keys && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy)
@@ -176,7 +222,7 @@ export class Transport {
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === 'limit_exceeded')
       if (result.retry === 'never' && !waitsOn) throw verdict(result, unsure, settledBy)
       unsure ||= !!keys && result.retry === 'unknown'
-      if (result.code !== 'rate_limited' && result.details.reason !== 'slow_connection') this.leave(node)
+      if (blamesNode(result)) this.leave(node)
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++)
       if (age() + pause >= retryFor) {
         const { code, message, retry, details } = result
@@ -184,8 +230,18 @@ export class Transport {
         throw verdict(last, unsure || queued, settledBy)
       }
       previous = result
+      ticket?.freeSlot()
       await sleep(pause)
+      await regainSlot()
     }
+  }
+
+  /** Returns the token for an attempt. If that takes long, the call gives up its slot, which other backends may need. */
+  private token(room: string, ticket?: Ticket): ReturnType<TransportOptions['token']> {
+    const token = this.options.token(room)
+    if (!ticket || typeof token !== 'object') return token
+    const timer = setTimeout(() => ticket.end(), slowToken)
+    return Promise.resolve(token).finally(() => clearTimeout(timer))
   }
 
   /**
@@ -269,7 +325,8 @@ export class Transport {
       const late = `${step} took more than ${Math.round(performance.now() - began)} ms`
       const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : (Object(error).cause ?? error)
       // If the node has served others meanwhile, a retry can use their connections. The next node has none.
-      const details = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: 'slow_connection' } : undefined
+      const slow = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: 'slow_connection' } : undefined
+      const details = lacksFiles(error) ? { reason: 'no_files' } : slow
       return new ConclaveError('unavailable', `no response from ${server}: ${reason}`, retry, details)
     } finally {
       clearTimeout(timer)

@@ -1,0 +1,164 @@
+import { ConclaveError } from '@conclave/client'
+
+/**
+ * Bounds the reads and writes of keys that are in flight, and so their connections. It is the largest backlog that a
+ * node never takes for an overload. A lower bound would limit the rate of a distant backend.
+ */
+export const maxInFlight = 256
+/**
+ * Bounds the calls to one room that are in flight or between two attempts. Without it, an outage would let all queued
+ * writes start, and the room would have to store a floor for each.
+ */
+export const maxStarted = 2 * maxInFlight
+/** A call leaves the queue this long before its timeout. If it were sent later, its outcome would probably be unknown. */
+const timeToRespond = 1_000
+
+export const tooManyCalls = () =>
+  new ConclaveError(
+    'unavailable',
+    "too many calls were started at once, and this one timed out in the client's queue",
+    'safe',
+  )
+
+/** A queue whose operations take constant time, which `Array.shift` does not. */
+class Fifo<T> {
+  private incoming: T[] = []
+  private outgoing: T[] = []
+
+  get isEmpty(): boolean {
+    return !this.incoming.length && !this.outgoing.length
+  }
+
+  push(item: T): void {
+    this.incoming.push(item)
+  }
+
+  shift(): T | undefined {
+    if (!this.outgoing.length) [this.outgoing, this.incoming] = [this.incoming.reverse(), this.outgoing]
+    return this.outgoing.pop()
+  }
+}
+
+/** Offers a slot to a waiting call. It returns false if the call no longer wants one. */
+type Offer = () => boolean
+
+/** The calls to one room. */
+interface RoomQueue {
+  /** The calls that have not had a slot yet. */
+  waiting: Fifo<Offer>
+  /** How many calls have not ended, and how many of those have had a slot. */
+  calls: number
+  started: number
+  inTurns: boolean
+}
+
+/** Hands out the slots for requests. Retries get them first. Then the rooms take turns, each with its oldest call. */
+export class CallQueue {
+  inFlight = 0
+  readonly retries = new Fifo<Offer>()
+  /** Only the rooms with calls. */
+  readonly rooms = new Map<string, RoomQueue>()
+  private readonly turns = new Fifo<RoomQueue>()
+
+  get isFull(): boolean {
+    return this.inFlight >= maxInFlight
+  }
+
+  /** Hands out the free slots, after a change to this room's calls. */
+  grant(changed: RoomQueue): void {
+    this.offerTurn(changed)
+    while (!this.isFull) {
+      const room = this.retries.isEmpty ? this.turns.shift() : undefined
+      const line = room?.waiting ?? this.retries
+      if (line.isEmpty) return
+      while (line.shift()?.() === false);
+      if (!room) continue
+      room.inTurns = false
+      this.offerTurn(room)
+    }
+  }
+
+  private offerTurn(room: RoomQueue): void {
+    if (room.inTurns || room.waiting.isEmpty || room.started >= maxStarted) return
+    room.inTurns = true
+    this.turns.push(room)
+  }
+}
+
+/** One call's claim to slots. */
+export class Ticket {
+  private readonly room: RoomQueue
+  private hasSlot = false
+  private hasStarted = false
+  private hasEnded = false
+
+  constructor(
+    private readonly queue: CallQueue,
+    private readonly name: string,
+  ) {
+    this.room = queue.rooms.get(name) ?? { waiting: new Fifo(), calls: 0, started: 0, inTurns: false }
+    this.room.calls++
+    queue.rooms.set(name, this.room)
+  }
+
+  /** Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain. */
+  takeSlot(left: number): boolean | Promise<boolean> {
+    if (this.hasSlot) return true
+    const { queue, room } = this
+    const patience = Math.floor(left - Math.min(timeToRespond, left / 2))
+    let wait: { until: number; end: (granted: boolean) => void } | undefined
+    const line = this.hasStarted ? queue.retries : room.waiting
+    line.push(() => {
+      if (wait && performance.now() >= wait.until) return false // a busy event loop runs the timer late
+      queue.inFlight++
+      if (!this.hasStarted) room.started++
+      this.hasSlot = this.hasStarted = true
+      wait?.end(true)
+      return true
+    })
+    queue.grant(room)
+    if (this.hasSlot) return true
+    return new Promise(resolve => {
+      const end = (granted: boolean) => {
+        wait = { until: -Infinity, end }
+        clearTimeout(timer)
+        resolve(granted)
+      }
+      const timer = setTimeout(end, Math.max(0, patience), false)
+      wait = { until: performance.now() + patience, end }
+    })
+  }
+
+  /** Follows each attempt. */
+  freeSlot(): void {
+    if (!this.hasSlot) return
+    this.hasSlot = false
+    this.queue.inFlight--
+    this.queue.grant(this.room)
+  }
+
+  /** Lets the other calls go on as if this one had ended. If it asks for a slot again, it counts as a retry. */
+  end(): void {
+    if (!this.hasEnded) {
+      this.hasEnded = true
+      if (this.hasStarted) this.room.started--
+      if (--this.room.calls === 0) this.queue.rooms.delete(this.name)
+    }
+    this.freeSlot()
+    this.queue.grant(this.room)
+  }
+}
+
+const queues = new Map<string, CallQueue>()
+
+/**
+ * Returns the queue that all backends with these servers share, because an app may create one for each request. Workers
+ * and other edge runtimes get none, because their requests cannot share promises.
+ */
+export function queueFor(servers: string[]): CallQueue | undefined {
+  const { process, navigator } = Object(globalThis)
+  if (!process?.versions?.node || navigator?.userAgent === 'Cloudflare-Workers') return undefined
+  const name = [...new Set(servers)].sort().join()
+  if (!queues.has(name)) queues.set(name, new CallQueue())
+  return queues.get(name)
+}

@@ -1,0 +1,173 @@
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { type BackendOptions, createBackend } from '../src/index.js'
+import { Liveness } from '../src/liveness.js'
+import { maxInFlight, maxStarted, queueFor } from '../src/queue.js'
+
+const timers = ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] as const
+beforeEach(() => void vi.useFakeTimers({ toFake: [...timers, 'performance', 'Date'] }))
+afterEach(() => {
+  vi.unstubAllGlobals()
+  vi.useRealTimers()
+})
+
+const success = { applied: true, rev: 1, results: [{ version: 1 }], value: 1, fence: 7, expires_in_ms: 15_000 }
+const reply = (status: number, body: object) => ({
+  ok: status < 300,
+  status,
+  headers: new Headers(),
+  text: async () => JSON.stringify(body),
+})
+const slowDown = () => reply(429, { code: 'rate_limited', retry: 'safe', details: { retry_after_ms: 2_000 } })
+
+/** Lets time pass, and then enough turns of the event loop for a few calls in a row. */
+async function pass(ms = 0) {
+  await vi.advanceTimersByTimeAsync(ms)
+  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate)
+}
+
+// Probes of the held requests would only take time.
+vi.spyOn(Liveness.prototype, 'watch').mockReturnValue(() => undefined)
+
+let clusters = 0
+
+/** Returns two servers that hold each write of the key `held` until the test lets it go. */
+function crowded(respond: (key: string) => ReturnType<typeof reply> = () => reply(200, success)) {
+  const servers = ['a', 'b'].map(node => `http://${node}${clusters}.test`)
+  clusters++
+  const requests: { host: string; key: string; sequence?: string }[] = []
+  const held: (() => void)[] = []
+  const calls: Promise<unknown>[] = []
+  let tokens = 0
+  const fetch = async (url: string, init: RequestInit) => {
+    const { host, pathname } = new URL(url)
+    const key: string = JSON.parse(`${init.body ?? '{}'}`).then?.[0]?.key ?? `${init.method} ${pathname}`
+    requests.push({ host, key, sequence: new Headers(init.headers).get('Idempotency-Key')?.split('.')[0] })
+    if (key !== 'held') return respond(key)
+    await new Promise<void>(proceed => held.push(proceed))
+    return reply(200, success)
+  }
+  const backend = (options?: Partial<BackendOptions>) =>
+    createBackend({ servers, fetch, token: () => `t${++tokens}`, ...options })
+  const start = (count: number, room: string, key: string, from?: ReturnType<typeof backend>) => {
+    for (let i = 0; i < count; i++) calls.push((from ?? backend()).room(room).set(key, 1))
+    return pass()
+  }
+  const finish = async () => {
+    while (held.length) {
+      for (const proceed of held.splice(0)) proceed()
+      await pass()
+    }
+    await Promise.all(calls)
+    await pass()
+  }
+  onTestFinished(() => expect(queueFor(servers)).toMatchObject({ inFlight: 0, rooms: new Map() }))
+  return { servers, requests, held, backend, start, finish, tokens: () => tokens }
+}
+
+test('backends with the same servers share one bound on requests, tokens and sequences', async () => {
+  const { servers, requests, backend, start, finish, tokens } = crowded()
+  await start(2 * maxInFlight, 'r', 'held')
+  await start(maxInFlight, 'r', 'held', backend({ servers: servers.toReversed().join() }))
+  expect([requests.length, tokens()]).toEqual([maxInFlight, maxInFlight])
+  await backend({ servers: 'http://other.test' }).room('elsewhere').get('k')
+  await finish()
+  const writes = requests.filter(({ key }) => key === 'held')
+  expect(writes).toHaveLength(3 * maxInFlight)
+  expect(new Set(writes.map(({ sequence }) => sequence)).size).toBe(maxInFlight)
+})
+
+test('retries go first, and then the rooms take turns', async () => {
+  const { requests, held, start, finish } = crowded(() => (requests.length === 1 ? slowDown() : reply(200, success)))
+  await start(1, 'a', 'retry')
+  await start(maxInFlight, 'a', 'held') // one of them takes the slot of the call that pauses
+  for (const key of ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']) await start(1, key[0]!, key)
+  await pass(3_000)
+  held.pop()!()
+  await pass()
+  expect(requests.slice(1 + maxInFlight).map(({ key }) => key)).toEqual(['retry', 'a1', 'b1', 'c1', 'a2', 'b2', 'a3'])
+  await finish()
+})
+
+test('a call with too little time left fails unsent, and its backend stays with its node', async () => {
+  const { requests, backend, start, finish } = crowded()
+  const room = backend({ timeout: 3_000 }).room('r')
+  await room.set('first', 1)
+  await start(maxInFlight, 'r', 'held')
+  const failed = vi.fn()
+  room.set('late', 1).catch(failed)
+  await pass(1_999)
+  expect(failed).not.toHaveBeenCalled()
+  await pass(1)
+  expect(failed.mock.lastCall?.[0]).toMatchObject({
+    code: 'unavailable',
+    retry: 'safe',
+    message: expect.stringContaining('too many calls were started at once'),
+  })
+  await finish()
+  await room.set('last', 1)
+  const { host } = requests[0]!
+  expect(requests.filter(({ key }) => key !== 'held')).toMatchObject([{ host, key: 'first' }, { host, key: 'last' }])
+})
+
+test('a retry that gets no slot leaves the outcome unknown', async () => {
+  const { backend, start, finish } = crowded(() => reply(502, {}))
+  const outcome = backend({ timeout: 3_000 }).room('r').set('k', 1).catch(error => error)
+  await start(maxInFlight, 'r', 'held')
+  await pass(3_000)
+  expect(await outcome).toMatchObject({ code: 'unknown_outcome', message: expect.stringContaining('too many calls') })
+  await finish()
+})
+
+test('only reads and writes of keys queue, also those under a lock', async () => {
+  const { requests, backend, start, finish } = crowded()
+  await start(maxInFlight, 'r', 'held')
+  const room = backend().room('r')
+  const lock = await room.acquire('k', { ttl: 3_000 })
+  const queued = [room.get('k'), lock.store.set('other', 1)]
+  await pass(2_000)
+  await room.breakLock('other')
+  await lock.release()
+  const methods = requests.slice(maxInFlight).map(({ key }) => key.replace(/ .*\/locks\/.*/, ''))
+  expect(methods.join()).toMatch(/^POST(,PUT)+,DELETE,DELETE$/)
+  await finish()
+  await Promise.all(queued)
+})
+
+test('a room that refuses writes gets a bounded number of sequences, and delays no other', async () => {
+  let refuses = true
+  const { requests, backend, start, finish } = crowded(key => (refuses && key === 'k' ? slowDown() : reply(200, success)))
+  await start(2 * maxStarted, 'busy', 'k')
+  await backend().room('quiet').get('other')
+  refuses = false
+  await pass(3_000)
+  await finish()
+  expect(new Set(requests.filter(({ key }) => key === 'k').map(({ sequence }) => sequence)).size).toBe(maxStarted)
+})
+
+test('a token function may read through another backend with the same servers', async () => {
+  const { requests, backend, start, finish } = crowded()
+  const token = async () => `${await backend().room('r').get('token')}`
+  await start(maxStarted + 1, 'r', 'k', backend({ token }))
+  await pass(5_000)
+  await finish()
+  expect(requests.filter(({ key }) => key === 'k')).toHaveLength(maxStarted + 1)
+})
+
+test('a lack of files causes no change of node', async () => {
+  const { requests, start, finish } = crowded(() => {
+    if (requests.length > 1) return reply(200, success)
+    throw new TypeError('fetch failed', { cause: { code: 'EMFILE', syscall: 'connect' } })
+  })
+  await start(1, 'r', 'k')
+  await pass(100)
+  await finish()
+  expect(requests).toEqual([requests[0], requests[0]])
+})
+
+test('Workers have no bound', async () => {
+  const { requests, start, finish } = crowded()
+  vi.stubGlobal('navigator', { userAgent: 'Cloudflare-Workers' })
+  await start(maxInFlight + 1, 'r', 'held')
+  expect(requests).toHaveLength(maxInFlight + 1)
+  await finish()
+})
