@@ -41,7 +41,7 @@ var languages = []language{
 		{"node-fetch", "Node, `nodeFetch`", nil},
 		{"global-fetch", "Node, the default `fetch`", nil},
 		// This is the floor for a client over HTTP: a put without retries, timeouts or idempotency keys.
-		{"bare-request", "Node, a bare `node:http` request", []string{"get", "lock"}},
+		{"bare-request", "Node, a bare `node:http` request", []string{"get", "lock", "burst"}},
 	}},
 	{"languages/.venv/bin/python", "languages/load.py", "aetcd", []languageClient{
 		{"join", "Python, `join`", nil}, {"async-client", "Python, `AsyncClient`", nil},
@@ -53,6 +53,7 @@ type languageCall struct{ name, detail string }
 
 var languageCalls = []languageCall{
 	{"put", "put"}, {"get", "linearizable get"}, {"lock", "lock and unlock of a new key"},
+	{"burst", "4,000 puts at once"},
 }
 
 // benchLanguages measures one backend process in Node and in Python, on clusters with default flags.
@@ -115,7 +116,7 @@ func (r *results) measureLanguages(ctx context.Context, work string, s *system, 
 				name = l.etcd
 			}
 			if s.name == product || i == 0 { // the rows of a language share the run of etcd's client
-				limit := time.Minute + 3*(p.warmUp+p.measure)
+				limit := 2*time.Minute + 3*(p.warmUp+p.measure)
 				err := c.use(ctx, limit, func(ctx context.Context, on *running) (err error) {
 					rates, err = l.run(ctx, name, on.servers, c.dir, p)
 					return err

@@ -77,6 +77,17 @@ async function measure(operation, seconds) {
     for (; performance.now() - begun < seconds * 1000; count++) await operation(caller)
   }
   await Promise.all(Array.from({ length: callers }, repeat))
+  return figuresOf(count, begun, cpuBefore)
+}
+
+/** Starts 4,000 puts at once. With the default timeouts, all must succeed. */
+async function burst(put) {
+  const [count, begun, cpuBefore] = [4_000, performance.now(), process.cpuUsage()]
+  await Promise.all(Array.from({ length: count }, (_, i) => put(i)))
+  return figuresOf(count, begun, cpuBefore)
+}
+
+function figuresOf(count, begun, cpuBefore) {
   const { user, system } = process.cpuUsage(cpuBefore)
   return { rate: (count * 1000) / (performance.now() - begun), client_cpu_us: (user + system) / count }
 }
@@ -88,8 +99,10 @@ const clients = {
   'bare-request': bareRequest,
   etcd3: etcd,
 }
-const operations = Object.entries(await clients[client]())
+const calls = await clients[client]()
+const operations = Object.entries(calls)
 for (const [, operation] of operations) await measure(operation, warmUp)
 const figures = {}
 for (const [name, operation] of operations) figures[name] = await measure(operation, seconds)
+if (client !== 'bare-request') figures.burst = await burst(calls.put)
 process.stdout.write(`${JSON.stringify(figures)}\n`, () => process.exit())

@@ -68,6 +68,17 @@ async def measure(operation: Operation, callers: int, seconds: float) -> dict[st
             count += 1
 
     await asyncio.gather(*map(repeat, range(callers)))
+    return figures_of(count, begun, cpu_before)
+
+
+async def burst(put: Operation) -> dict[str, float]:
+    """Start 4,000 puts at once. With the default timeouts, all must succeed."""
+    begun, cpu_before, count = time.monotonic(), time.process_time(), 4_000
+    await asyncio.gather(*map(put, range(count)))
+    return figures_of(count, begun, cpu_before)
+
+
+def figures_of(count: int, begun: float, cpu_before: float) -> dict[str, float]:
     took, cpu = time.monotonic() - begun, time.process_time() - cpu_before
     return {"rate": count / took, "client_cpu_us": cpu / count * 1e6}
 
@@ -77,7 +88,8 @@ async def main(client: str, servers: str, callers: str, value_bytes: str, warm_u
     async with on_etcd(servers, value.encode()) if client == "aetcd" else on_conclave(client, servers, value) as calls:
         for operation in calls.values():
             await measure(operation, int(callers), float(warm_up))
-        print(json.dumps({name: await measure(call, int(callers), float(seconds)) for name, call in calls.items()}))
+        figures = {name: await measure(call, int(callers), float(seconds)) for name, call in calls.items()}
+        print(json.dumps(figures | {"burst": await burst(calls["put"])}))
 
 
 if sys.argv[1] == "version":
