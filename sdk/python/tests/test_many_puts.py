@@ -7,11 +7,12 @@ import socket
 import time
 
 import pytest
-from nodes import Cluster, token
+from nodes import PATIENCE, Cluster, token
 
 import conclave
 
 PUTS = int(os.environ.get("PUTS", "2000"))
+TTL = 15 if "PUTS" in os.environ else PATIENCE  # in CI, other tests may starve the process for longer than the default
 
 
 @pytest.fixture
@@ -38,11 +39,11 @@ async def test_many_puts_at_once_succeed_with_1024_files(cluster, connections):
 
         async def wait_for_lock():
             await locked.wait()
-            async with room.fenced("lock", wait=240):
+            async with room.fenced("lock", ttl=TTL, wait=240):
                 pass
 
         waiters = asyncio.gather(*(wait_for_lock() for _ in range(PUTS // 40)))
-        async with room.fenced("lock"):
+        async with room.fenced("lock", ttl=TTL):
             locked.set()
             while len(connections) < PUTS // 40:
                 await asyncio.sleep(0.01)

@@ -1,12 +1,12 @@
-// Usage: node many-puts.mjs nodeFetch|fetch PUTS, with CONCLAVE_SERVER, CONCLAVE_KEY and CONCLAVE_SECRET.
-// Starts the puts at once, while it holds a lock for which one acquire for every 40 puts is waiting. It prints counts as
-// JSON. many-puts.test.ts runs it with a limit on files.
+// Usage: node many-puts.mjs nodeFetch|fetch PUTS TTL, with CONCLAVE_SERVER, CONCLAVE_KEY and CONCLAVE_SECRET.
+// Starts the puts at once, while it holds a lock for which one acquire for every 40 puts is waiting. It prints counts
+// as JSON. many-puts.test.ts runs it with a limit on files.
 import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createBackend } from '@conclave/server'
 import { nodeFetch } from '@conclave/server/node'
 
-const [client, puts] = [process.argv[2], Number(process.argv[3])]
+const [client, puts, ttl] = [process.argv[2], ...process.argv.slice(3).map(Number)]
 const { CONCLAVE_SERVER: servers, CONCLAVE_KEY: id, CONCLAVE_SECRET: secret } = process.env
 const fetch = client === 'nodeFetch' ? nodeFetch : undefined
 const backend = createBackend({ servers, key: { id, secret }, fetch, timeout: 240_000 })
@@ -15,10 +15,10 @@ const times = (length, call) => Promise.all(Array.from({ length }, (_, i) => cal
 let connections = 0
 subscribe('net.client.socket', () => connections++)
 
-const lock = await room.acquire('lock')
+const lock = await room.acquire('lock', { ttl })
 const before = connections
-const waiters = times(puts / 40, () => room.fenced('lock', () => undefined, { wait: Infinity }))
-while (connections - before < puts / 40 - 1) await sleep(10) // one of them finds an idle connection
+const waiters = times(puts / 40, () => room.fenced('lock', () => undefined, { ttl, wait: Infinity }))
+while (connections - before < puts / 80) await sleep(10) // some of them find idle connections
 
 const [begun, idle] = [performance.now(), connections]
 await times(puts, i => room.set(`key-${i}`, 'x'.repeat(256)))

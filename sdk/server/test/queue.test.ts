@@ -135,7 +135,8 @@ test('only reads and writes of keys queue, also those under a lock', async () =>
 
 test('a room that refuses writes gets a bounded number of sequences, and delays no other', async () => {
   let refuses = true
-  const { requests, backend, start, finish } = crowded(key => (refuses && key === 'k' ? slowDown() : reply(200, success)))
+  const respond = (key: string) => (refuses && key === 'k' ? slowDown() : reply(200, success))
+  const { requests, backend, start, finish } = crowded(respond)
   await start(2 * maxStarted, 'busy', 'k')
   await backend().room('quiet').get('other')
   refuses = false
