@@ -16,6 +16,20 @@ func (h *HTTP) Get(ctx context.Context, room, key string, opts ...ReadOption) (*
 	return entry, err
 }
 
+// Reader returns a room for GetAs:
+//
+//	plan, rev, err := client.GetAs[Plan](ctx, h.Reader("jobs"), "plan")
+func (h *HTTP) Reader(room string) Reader { return httpReader{h, room} }
+
+type httpReader struct {
+	h    *HTTP
+	room string
+}
+
+func (r httpReader) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, error) {
+	return r.h.Get(ctx, r.room, key, opts...)
+}
+
 // List reads a page of a store, as Room.List does. In Config.LastingRooms, a store that does not exist is empty.
 func (h *HTTP) List(ctx context.Context, room string, opts ...ListOption) (*Entries, error) {
 	q := newQuery("list", opts)

@@ -194,10 +194,25 @@ type grantID struct {
 }
 
 // Break takes a lock away from its holders. The next in the queue gets it. If nobody holds it, the
-// error is ErrNotHolder.
+// error is ErrNotHolder. A late call can end the next holder's lock, so prefer BreakFence.
 func (h *HTTP) Break(ctx context.Context, room, key string, in ...StoreOption) error {
+	return h.breakLock(ctx, room, key, 0, in)
+}
+
+// BreakFence is like Break, but ends only the grant with this fence, which LockInfo shows. If that grant has already
+// ended, the error is ErrNotHolder. A fence of 0 is refused with ErrBadRequest.
+func (h *HTTP) BreakFence(ctx context.Context, room, key string, fence uint64, in ...StoreOption) error {
+	if fence == 0 {
+		return wire.Errorf(wire.BadRequest, "fence: 0 is not the fencing token of a holder")
+	}
+	return h.breakLock(ctx, room, key, fence, in)
+}
+
+// breakLock ends all grants if fence is 0.
+func (h *HTTP) breakLock(ctx context.Context, room, key string, fence uint64, in []StoreOption) error {
 	c := newCall(http.MethodDelete, lockPath(room, key, in), nil)
 	c.query.Set("break", "true")
+	setNumber(c.query, "fence", fence)
 	return h.unopenedAs(wire.NotHolder, room, h.do(ctx, c.write(""), nil))
 }
 

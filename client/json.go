@@ -8,7 +8,7 @@ import (
 	"fmt"
 )
 
-// Reader is what GetAs reads from: a Room or a Tx.
+// Reader is what GetAs reads from: a Room, a Tx, or the result of HTTP.Reader.
 type Reader interface {
 	Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, error)
 }

@@ -173,3 +173,31 @@ func TestHTTP_leaves_no_memory_behind_while_another_call_waits(t *testing.T) {
 		}
 	})
 }
+
+func TestHTTP_BreakFence_spares_the_next_holder(t *testing.T) {
+	asBackend(t, func(ctx context.Context, t *testing.T, _ *servers, h *client.HTTP) {
+		in := client.InStore("s")
+		first, err := h.Lock(ctx, "jobs", "a", client.OpenLasting(), in)
+		wantError(t, "lock", err, nil)
+		wantError(t, "break", h.BreakFence(ctx, "jobs", "a", first.Fence(), in), nil)
+		next, err := h.TryLock(ctx, "jobs", "a", in)
+		wantError(t, "the next lock", err, nil)
+		wantError(t, "a late break", h.BreakFence(ctx, "jobs", "a", first.Fence(), in), client.ErrNotHolder)
+		wantError(t, "the fence 0", h.BreakFence(ctx, "jobs", "a", 0, in), client.ErrBadRequest)
+		wantError(t, "unlock", next.Unlock(ctx), nil)
+	})
+}
+
+func TestHTTP_Reader_serves_GetAs(t *testing.T) {
+	asBackend(t, func(ctx context.Context, t *testing.T, _ *servers, h *client.HTTP) {
+		in := client.InStore("s")
+		w, err := h.Put(ctx, "jobs", "n", 7, client.OpenLasting(), in)
+		wantError(t, "put", err, nil)
+		if n, rev, err := client.GetAs[int](ctx, h.Reader("jobs"), "n", in); n != 7 || rev != w.Rev || err != nil {
+			t.Errorf("got %d at %d, %v; want 7 at %d", n, rev, err, w.Rev)
+		}
+		if n, rev, err := client.GetAs[int](ctx, h.Reader("jobs"), "absent", in); n != 0 || rev != 0 || err != nil {
+			t.Errorf("an absent key: got %d at %d, %v", n, rev, err)
+		}
+	})
+}

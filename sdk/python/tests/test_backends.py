@@ -50,6 +50,24 @@ async def test_break_lock(room, http, backend):
                 assert await moderator.break_lock("stage")
 
 
+@pytest.mark.parametrize("kind", ["joined", "async", "blocking"])
+async def test_break_lock_with_a_fence_spares_the_next_holder(room, http, backend, kind):
+    async def break_lock(fence):
+        if kind == "blocking":
+            return backend.break_lock("stage", fence=fence)
+        return await (room if kind == "joined" else http).break_lock("stage", fence=fence)
+
+    first = backend.acquire("stage", ttl=600)
+    assert await break_lock(first.fence)
+    with pytest.raises(LockLost):
+        first.release()
+    with backend.fenced("stage", ttl=600):
+        assert not await break_lock(first.fence)
+        for empty in (0, None, "", False):
+            with pytest.raises(ConclaveError, match="not the fencing token"):
+                await break_lock(empty)
+
+
 async def test_the_write_of_another_task_depends_on_the_outer_lock(node, http, backend, monkeypatch):
     transport = http._remote.transport
     exchange = transport._exchange

@@ -10,7 +10,7 @@ export const maxInFlight = 256
  * writes start, and the room would have to store a floor for each.
  */
 export const maxStarted = 2 * maxInFlight
-/** A call leaves the queue this long before its timeout. If it were sent later, its outcome would probably be unknown. */
+/** A call leaves the queue this long before its timeout. Sent any later, it would risk an unknown outcome. */
 const timeToRespond = 1_000
 
 export const tooManyCalls = () =>

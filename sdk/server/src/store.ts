@@ -15,10 +15,19 @@ import {
   type UpdateFor,
 } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, hasCode, refuseGenerator, refuseWhile } from './input.js'
+import { badRequest, checkOptions, hasCode, refuseGenerator, refuseWhile } from './input.js'
 import { type Holding, hold, type LockHolder, type LockOptions, lockPath, withLock } from './lock.js'
 import { hasRoundedInteger, WatchedValue } from './numbers.js'
-import { atomicOperation, putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
+import {
+  atomicOperation,
+  putOperation,
+  revCondition,
+  type RevOption,
+  type ServerTx,
+  type SetOptions,
+  transact,
+  type Under,
+} from './transaction.js'
 
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
 export interface HeldLock<S extends object> {
@@ -76,11 +85,13 @@ export class ServerStore<S extends object = Record<string, any>> {
     await this.#api.commit([putOperation(this.#name, key, value, options)])
   }
 
+  /** Deletes a key, if it exists. With `ifRev`, it must have that revision. */
+  delete(key: KeyOf<S>, options: RevOption | undefined): Promise<void>
   /** Deletes a key, if it exists. */
   delete(key: KeyOf<S>): Promise<void>
   async delete(key: KeyOf<S>, options?: unknown): Promise<void> {
     refuseWhile(options)
-    await this.#api.commit([{ do: 'delete', store: this.#name, key }])
+    await this.#api.commit([{ do: 'delete', store: this.#name, key, if: revCondition(options) }])
   }
 
   /**
@@ -90,9 +101,9 @@ export class ServerStore<S extends object = Record<string, any>> {
   async add<K extends KeyOf<S>, P extends Path = []>(
     key: K,
     by: AmountFor<FieldAt<S[K], P>>,
-    options?: AddOptions<P> & { initial?: S[K] } & Pick<SetOptions, 'ttl'>,
+    options?: AddOptions<P> & { initial?: S[K] } & Pick<SetOptions, 'ttl' | 'ifRev'>,
   ): Promise<number> {
-    const results = await this.#api.apply([atomicOperation('add', this.#name, key, by, options)])
+    const results = await this.#compute('add', key, by, options)
     const result = results?.[0] ?? {}
     return result.value === undefined || hasRoundedInteger(result) ? Number.NaN : (result.value as number)
   }
@@ -101,23 +112,27 @@ export class ServerStore<S extends object = Record<string, any>> {
   async append<K extends KeyOf<S>, P extends Path = []>(
     key: K,
     items: ItemsFor<FieldAt<S[K], P>>,
-    options?: AppendOptions<P> & { initial?: S[K] },
+    options?: AppendOptions<P> & { initial?: S[K] } & RevOption,
   ): Promise<void> {
-    await this.#api.apply([atomicOperation('append', this.#name, key, items, options)])
+    await this.#compute('append', key, items, options)
   }
 
   /** Removes all items from a list that equal one of these. */
   async remove<K extends KeyOf<S>, P extends Path = []>(
     key: K,
     items: ItemsFor<FieldAt<S[K], P>>,
-    options?: PathOption<P> & { initial?: S[K] },
+    options?: PathOption<P> & { initial?: S[K] } & RevOption,
   ): Promise<void> {
-    await this.#api.apply([atomicOperation('remove', this.#name, key, items, options)])
+    await this.#compute('remove', key, items, options)
   }
 
   /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
-  async update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: { initial?: S[K] }): Promise<void> {
-    await this.#api.apply([atomicOperation('update', this.#name, key, fields, options)])
+  async update<K extends KeyOf<S>>(
+    key: K,
+    fields: UpdateFor<S[K]>,
+    options?: { initial?: S[K] } & RevOption,
+  ): Promise<void> {
+    await this.#compute('update', key, fields, options)
   }
 
   /**
@@ -134,6 +149,7 @@ export class ServerStore<S extends object = Record<string, any>> {
     options?: unknown,
   ): Promise<S[K] | undefined> {
     refuseWhile(options)
+    if (revCondition(options)) throw badRequest('ifRev: change sets its own condition')
     return transact(this.#api, this.#name, async tx => {
       const entry = await tx.stored(key)
       if (entry && hasRoundedInteger(entry)) {
@@ -203,12 +219,24 @@ export class ServerStore<S extends object = Record<string, any>> {
     return (lock?.holders ?? []).map(({ fence, since, data }) => ({ fence, since, data }))
   }
 
+  /**
+   * With the `fence` of a holder from `lockHolders`, ends only that grant, so a late call does not hit the next holder.
+   * Reports whether it was still held. A `fence` of 0 or `undefined` rejects with `bad_request`.
+   */
+  breakLock(key: LockOf<S>, options: { fence?: number } | undefined): Promise<boolean>
   /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
-  async breakLock(key: LockOf<S>): Promise<boolean> {
+  breakLock(key: LockOf<S>): Promise<boolean>
+  async breakLock(key: LockOf<S>, given?: { fence?: number }): Promise<boolean> {
+    const options = { ...given } // `keys.map` passes an index
+    checkOptions(options, ['fence'])
+    const { fence } = options
+    if ('fence' in options && !(Number.isSafeInteger(fence) && fence! > 0)) {
+      throw badRequest(`fence: ${JSON.stringify(fence)} is not the fencing token of a holder`)
+    }
     if (this.#api.held) throw badRequest('the handle of a lock cannot break locks; use the room')
     const path = lockPath(this.#name, key)
     try {
-      await this.#api.call({ method: 'DELETE', path, query: { break: true } })
+      await this.#api.call({ method: 'DELETE', path, query: { break: true, fence } })
       return true
     } catch (error) {
       if (hasCode(error, 'not_holder', 'no_session')) return false
@@ -219,6 +247,11 @@ export class ServerStore<S extends object = Record<string, any>> {
   async #hold<T>(key: string, guardsAll: boolean, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions) {
     refuseGenerator(work)
     return withLock(this.#api, { store: this.#name, key, guardsAll }, holding => work(this.#handle(holding)), options)
+  }
+
+  #compute(verb: Parameters<typeof atomicOperation>[0], key: string, operand: unknown, options: RevOption = {}) {
+    const { ifRev, ...rest } = options
+    return this.#api.apply([{ ...atomicOperation(verb, this.#name, key, operand, rest), if: revCondition({ ifRev }) }])
   }
 
   #handle({ api, fence, signal }: Holding): HeldLock<S> {

@@ -12,8 +12,14 @@ import { badRequest, checkOptions, copy, hasCode } from './input.js'
 import { exactCopy } from './numbers.js'
 import { backoff, sleep } from './time.js'
 
+/** The condition of a write to one key. */
+export interface RevOption {
+  /** Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise reject with `conflict`. */
+  ifRev?: number
+}
+
 /** How an entry is written. */
-export interface SetOptions {
+export interface SetOptions extends RevOption {
   /** The entry is deleted after this many milliseconds. */
   ttl?: number
   /** Write only if the key is absent. Otherwise the call rejects with `conflict`. */
@@ -40,9 +46,19 @@ export interface ServerTx<S> {
   send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>): void
 }
 
+/** Returns the condition for the option `ifRev`, if there is one. */
+export function revCondition(options: unknown): Clause | undefined {
+  const { ifRev } = Object(options)
+  if (ifRev === undefined) return undefined
+  if (!Number.isSafeInteger(ifRev) || ifRev < 0) {
+    throw badRequest(`ifRev: must be the rev of an entry, or 0 for an absent key, not the ${typeof ifRev} ${ifRev}`)
+  }
+  return ifRev ? { rev: ifRev } : { absent: true }
+}
+
 export function putOperation(store: string, key: string, value: unknown, options: SetOptions): Clause {
-  checkOptions(options, ['ttl', 'absent'])
-  const condition = options.absent ? { absent: true } : undefined
+  checkOptions(options, ['ttl', 'absent', 'ifRev'])
+  const condition = options.absent ? { ...revCondition(options), absent: true } : revCondition(options)
   return { do: 'put', store, key, value: copy(value), ttl_ms: options.ttl, if: condition }
 }
 

@@ -236,7 +236,7 @@ export class Transport {
     }
   }
 
-  /** Returns the token for an attempt. If that takes long, the call gives up its slot, which other backends may need. */
+  /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
   private token(room: string, ticket?: Ticket): ReturnType<TransportOptions['token']> {
     const token = this.options.token(room)
     if (!ticket || typeof token !== 'object') return token

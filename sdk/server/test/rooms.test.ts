@@ -451,6 +451,43 @@ describe('a backend', () => {
     expect(await room.fenced('a', () => room.end(), { ttl: 600_000 })).toBe(true)
   })
 
+  test('breaks a lock by its fence, and spares the next holder', async () => {
+    const room = lasting()
+    const { fence, release } = await room.acquire('a', { ttl: 600_000 })
+    expect(await room.breakLock('a', { fence })).toBe(true)
+    await expect(release()).rejects.toMatchObject({ code: 'not_holder' })
+    await room.fenced('a', async () => {
+      expect(await room.breakLock('a', { fence })).toBe(false)
+      for (const options of [{ fence: 0 }, { fence: undefined }, { fence: '' }, { fence: null }, { fense: fence }])
+        await expect(room.breakLock('a', options as never)).rejects.toMatchObject({ code: 'bad_request' })
+    })
+  })
+
+  test('compares a revision that it has read earlier', async () => {
+    const room = lasting()
+    const writes: [unknown, (key: string, options: { ifRev: number }) => Promise<unknown>][] = [
+      [1, (key, options) => room.set(key, 2, options)],
+      [1, (key, options) => room.delete(key, options)],
+      [1, (key, options) => room.add(key, 1, options)],
+      [[1], (key, options) => room.append(key, [2], options)],
+      [[1], (key, options) => room.remove(key, [1], options)],
+      [{ a: 1 }, (key, options) => room.update(key, { a: 2 }, options)],
+    ]
+    for (const [i, [value, write]] of writes.entries()) {
+      const key = `k${i}`
+      await room.set(key, value, { ifRev: 0 })
+      const { rev } = (await room.entry(key))!
+      for (const ifRev of [0, rev + 1]) await expect(write(key, { ifRev })).rejects.toMatchObject({ code: 'conflict' })
+      for (const ifRev of [null, `${rev}`, Number.NaN, -1])
+        await expect(write(key, { ifRev } as never)).rejects.toMatchObject({ code: 'bad_request' })
+      await write(key, { ifRev: rev })
+      expect(await room.get(key)).not.toEqual(value)
+      await expect(write(key, { ifRev: rev })).rejects.toMatchObject({ code: 'conflict' })
+    }
+    const change = Reflect.apply(room.change, room, ['k0', () => 3, { ifRev: 1 }])
+    await expect(change).rejects.toMatchObject({ code: 'bad_request' })
+  })
+
   test('does not share a nested lock between two calls', async () => {
     const both = lasting().fenced('a', ({ store }) => store.fenced('b', () => store.fenced('b', () => 1, { wait: 0 })))
     await expect(both).rejects.toMatchObject({ code: 'locked' })

@@ -19,23 +19,33 @@ func newLocks() *cobra.Command {
 		conn  cli.Connection
 		store string
 		end   bool
+		fence uint64
 	)
 	cmd := &cobra.Command{
 		Use:   "locks ROOM [KEY]",
 		Short: "Show the holders and waiters of a room's locks, or break a lock",
 		Long: `Show the holders of a lock, or of all locks in a room, followed by the waiters in queue
 order. UNTIL is when a lease expires unless it is renewed. With --break, the holders of
-KEY lose the lock, and the next waiter acquires it.`,
+KEY lose the lock, and the next waiter acquires it. Add the holder's --fence, so that a
+late command cannot end the next holder's lock.`,
 		Example: `  conclave locks jobs
-  conclave locks jobs report --break`,
+  conclave locks jobs report --break --fence 42`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			key, err := optionalKey(args)
+			fenced := cmd.Flags().Changed("fence")
 			switch {
 			case err != nil:
 				return err
 			case end && key == "":
 				return cli.Usagef("--break needs the KEY of one lock")
+			case fenced && !end:
+				return cli.Usagef("--fence needs --break")
+			case fenced && fence == 0:
+				return cli.Usagef("--fence needs a holder's number from the column FENCE, not 0")
+			case fenced:
+				err := h.BreakFence(cmd.Context(), args[0], key, fence, client.InStore(store))
+				return conn.PrintDone(cmd, "broken", key, err)
 			case end:
 				return conn.PrintDone(cmd, "broken", key, h.Break(cmd.Context(), args[0], key, client.InStore(store)))
 			}
@@ -54,6 +64,7 @@ KEY lose the lock, and the next waiter acquires it.`,
 	conn.Flags(cmd)
 	cmd.Flags().StringVar(&store, "store", "", "`name` of the store; default: \"default\" with KEY, all stores without")
 	cmd.Flags().BoolVar(&end, "break", false, "take the lock on KEY from its holders")
+	cmd.Flags().Uint64Var(&fence, "fence", 0, "with --break, end only the grant with this fencing `token`")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	return cmd
 }

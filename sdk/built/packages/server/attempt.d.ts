@@ -29,5 +29,7 @@ export declare const fetchOptions: ({ method, headers, body }: Outgoing) => Requ
 export declare function senderFor(fetch: DirectFetch, server: string): Send;
 /** Returns advice for a timeout. Over HTTP/2, Node's `fetch` sends each retry on the connection that has failed. */
 export declare function timeoutHint(fetch: DirectFetch, server: string): string;
+/** Reports whether the process has run out of files. */
+export declare const lacksFiles: (error: unknown) => boolean;
 /** Reports whether an error of `fetch` comes from looking up the name, connecting, or verifying the certificate. */
 export declare function failedToConnect(error: unknown): boolean;

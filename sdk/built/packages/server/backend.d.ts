@@ -11,7 +11,7 @@ export interface BackendOptions {
     key?: SigningKey;
     /** The backend's token, or a function that returns one for a room. Use it if you sign tokens in another way. */
     token?: string | ((room: string) => string | Promise<string>);
-    /** How long a call keeps retrying, in milliseconds. Default: 15,000. */
+    /** How long a call may queue and retry, in milliseconds. Default: 15,000. */
     timeout?: number;
     /** Replaces the global `fetch`. On Node, `nodeFetch` from `@conclave/server/node` is much faster. */
     fetch?: Fetch;

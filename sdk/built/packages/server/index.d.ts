@@ -13,5 +13,5 @@ export type { LockHolder, LockOptions } from './lock.js';
 export type { OpenOptions, RoomInfo, ServerRoom } from './room.js';
 export type { AcquiredLock, HeldLock, ServerStore } from './store.js';
 export { type Claims, type SigningKey, signToken } from './token.js';
-export type { ServerTx, SetOptions } from './transaction.js';
+export type { RevOption, ServerTx, SetOptions } from './transaction.js';
 export { type Delivery, type EndedKey, type SessionState, type VerifyOptions, verifyWebhook, type WebhookEvent, type WebhookUser, } from './webhook.js';

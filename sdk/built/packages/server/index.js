@@ -7,12 +7,13 @@ import {
   direct,
   failedToConnect,
   fetchOptions,
+  lacksFiles,
   senderFor,
   timeoutHint
-} from "./chunk-RPPXGPEB.js";
+} from "./chunk-PWVSLIVV.js";
 
 // src/index.ts
-import { ConclaveError as ConclaveError8, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError9, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -197,7 +198,7 @@ import {
 } from "../client/index.js";
 
 // src/lock.ts
-import { ConclaveError as ConclaveError5 } from "../client/index.js";
+import { ConclaveError as ConclaveError6 } from "../client/index.js";
 
 // src/outcome.ts
 import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
@@ -251,7 +252,7 @@ function stopwatch() {
 }
 
 // src/transport.ts
-import { ConclaveError as ConclaveError4 } from "../client/index.js";
+import { ConclaveError as ConclaveError5 } from "../client/index.js";
 
 // src/numbers.ts
 import { exactNumber } from "../client/index.js";
@@ -374,6 +375,128 @@ var Liveness = class {
   }
 };
 
+// src/queue.ts
+import { ConclaveError as ConclaveError4 } from "../client/index.js";
+var maxInFlight = 256;
+var maxStarted = 2 * maxInFlight;
+var timeToRespond = 1e3;
+var tooManyCalls = () => new ConclaveError4(
+  "unavailable",
+  "too many calls were started at once, and this one timed out in the client's queue",
+  "safe"
+);
+var Fifo = class {
+  constructor() {
+    __publicField(this, "incoming", []);
+    __publicField(this, "outgoing", []);
+  }
+  get isEmpty() {
+    return !this.incoming.length && !this.outgoing.length;
+  }
+  push(item) {
+    this.incoming.push(item);
+  }
+  shift() {
+    if (!this.outgoing.length) [this.outgoing, this.incoming] = [this.incoming.reverse(), this.outgoing];
+    return this.outgoing.pop();
+  }
+};
+var CallQueue = class {
+  constructor() {
+    __publicField(this, "inFlight", 0);
+    __publicField(this, "retries", new Fifo());
+    /** Only the rooms with calls. */
+    __publicField(this, "rooms", /* @__PURE__ */ new Map());
+    __publicField(this, "turns", new Fifo());
+  }
+  get isFull() {
+    return this.inFlight >= maxInFlight;
+  }
+  /** Hands out the free slots, after a change to this room's calls. */
+  grant(changed) {
+    this.offerTurn(changed);
+    while (!this.isFull) {
+      const room = this.retries.isEmpty ? this.turns.shift() : void 0;
+      const line = room?.waiting ?? this.retries;
+      if (line.isEmpty) return;
+      while (line.shift()?.() === false) ;
+      if (!room) continue;
+      room.inTurns = false;
+      this.offerTurn(room);
+    }
+  }
+  offerTurn(room) {
+    if (room.inTurns || room.waiting.isEmpty || room.started >= maxStarted) return;
+    room.inTurns = true;
+    this.turns.push(room);
+  }
+};
+var Ticket = class {
+  constructor(queue, name) {
+    this.queue = queue;
+    this.name = name;
+    __publicField(this, "room");
+    __publicField(this, "hasSlot", false);
+    __publicField(this, "hasStarted", false);
+    __publicField(this, "hasEnded", false);
+    this.room = queue.rooms.get(name) ?? { waiting: new Fifo(), calls: 0, started: 0, inTurns: false };
+    this.room.calls++;
+    queue.rooms.set(name, this.room);
+  }
+  /** Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain. */
+  takeSlot(left) {
+    if (this.hasSlot) return true;
+    const { queue, room } = this;
+    const patience2 = Math.floor(left - Math.min(timeToRespond, left / 2));
+    let wait;
+    const line = this.hasStarted ? queue.retries : room.waiting;
+    line.push(() => {
+      if (wait && performance.now() >= wait.until) return false;
+      queue.inFlight++;
+      if (!this.hasStarted) room.started++;
+      this.hasSlot = this.hasStarted = true;
+      wait?.end(true);
+      return true;
+    });
+    queue.grant(room);
+    if (this.hasSlot) return true;
+    return new Promise((resolve) => {
+      const end = (granted) => {
+        wait = { until: -Infinity, end };
+        clearTimeout(timer);
+        resolve(granted);
+      };
+      const timer = setTimeout(end, Math.max(0, patience2), false);
+      wait = { until: performance.now() + patience2, end };
+    });
+  }
+  /** Follows each attempt. */
+  freeSlot() {
+    if (!this.hasSlot) return;
+    this.hasSlot = false;
+    this.queue.inFlight--;
+    this.queue.grant(this.room);
+  }
+  /** Lets the other calls go on as if this one had ended. If it asks for a slot again, it counts as a retry. */
+  end() {
+    if (!this.hasEnded) {
+      this.hasEnded = true;
+      if (this.hasStarted) this.room.started--;
+      if (--this.room.calls === 0) this.queue.rooms.delete(this.name);
+    }
+    this.freeSlot();
+    this.queue.grant(this.room);
+  }
+};
+var queues = /* @__PURE__ */ new Map();
+function queueFor(servers) {
+  const { process, navigator } = Object(globalThis);
+  if (!process?.versions?.node || navigator?.userAgent === "Cloudflare-Workers") return void 0;
+  const name = [...new Set(servers)].sort().join();
+  if (!queues.has(name)) queues.set(name, new CallQueue());
+  return queues.get(name);
+}
+
 // src/sequences.ts
 var longestPause = 6e4;
 var Sequence = class {
@@ -417,7 +540,11 @@ var longestTimeout = 3e5;
 var waitRound = 13e3;
 var longestRequest = waitRound + 2e3;
 var longestTurn = 1e3;
-var isSilence = (error) => error instanceof ConclaveError4 && error.details.reason === "silent";
+var slowToken = 1e3;
+var nextTurn = Object(globalThis).setImmediate ?? queueMicrotask;
+var isOfKeys = ({ path }) => path === "/txn" || !!path?.startsWith("/stores/");
+var isSilence = (error) => error instanceof ConclaveError5 && error.details.reason === "silent";
+var blamesNode = ({ code, details }) => code !== "rate_limited" && details.reason !== "slow_connection" && details.reason !== "no_files";
 var Transport = class {
   constructor(options) {
     this.options = options;
@@ -425,6 +552,7 @@ var Transport = class {
     /** The index of the node in use. It moves on when that node fails. */
     __publicField(this, "current");
     __publicField(this, "liveness");
+    __publicField(this, "queue");
     __publicField(this, "senders", []);
     /** When each node has last served a request. */
     __publicField(this, "servedAt", []);
@@ -441,22 +569,36 @@ var Transport = class {
     }
     this.current = Math.floor(Math.random() * this.servers.length);
     this.liveness = new Liveness(this.servers, options.fetch);
+    this.queue = queueFor(this.servers);
   }
   /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
   async request(room, roomPath, call) {
     const open = /* @__PURE__ */ new Set();
-    const repeat = (keys) => this.repeat(room, roomPath, call, open, keys);
     try {
-      const result = call.method === "GET" || call.repeatable ? repeat() : withSequence(room, repeat);
+      const result = this.start(room, roomPath, call, open);
       return await (call.signal ? unlessAborted(call.signal, result) : result);
     } finally {
       for (const attempt of open) attempt.abort();
     }
   }
+  /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
+  async start(room, roomPath, call, open) {
+    const ticket = this.queue && isOfKeys(call) ? new Ticket(this.queue, room) : void 0;
+    const running = { open, ticket, age: stopwatch() };
+    const repeat = (keys) => this.repeat(room, roomPath, call, running, keys);
+    try {
+      const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout) ?? true;
+      if (slot !== true && !await slot) throw tooManyCalls();
+      return await (call.method === "GET" || call.repeatable ? repeat() : withSequence(room, repeat));
+    } finally {
+      if (ticket && this.queue?.isFull && !(direct in this.options.fetch)) nextTurn(() => ticket.end());
+      else ticket?.end();
+    }
+  }
   /** Only a write has `keys`. */
-  async repeat(room, roomPath, call, open, keys) {
+  async repeat(room, roomPath, call, running, keys) {
     const { method, wait = 0, timeout = this.options.timeout, settledBy } = call;
-    const age = stopwatch();
+    const { open, age, ticket } = running;
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1e3));
     const path = `${roomPath}${call.path ?? ""}${queryString(call.query)}`;
     let body = call.body && !wait ? withDigits(toJSON(call.body)) : void 0;
@@ -466,18 +608,22 @@ var Transport = class {
     let unsure = false;
     let queued = false;
     let previous;
+    const regainSlot = async () => {
+      if (ticket && !await ticket.takeSlot(timeout - age())) throw verdict(tooManyCalls(), unsure);
+    };
     for (let failures = 0; ; ) {
       const node = this.current;
       const takesTurns = previous?.details.reason === "slow_connection" && !(direct in this.options.fetch);
       const endTurn = takesTurns ? await this.takeTurn(node, (retryFor - age()) / 2) : void 0;
       let result;
       try {
-        const token = await this.options.token(room);
+        const token = await this.token(room, ticket);
         if (token) headers.Authorization = bearer(token);
       } catch (error) {
         if (!unsure && !queued) throw error;
-        result = new ConclaveError4("unauthenticated", `no token for a retry: ${error}`, "safe");
+        result = new ConclaveError5("unauthenticated", `no token for a retry: ${error}`, "safe");
       }
+      await regainSlot();
       call.signal?.throwIfAborted();
       if (previous && keys && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy);
       const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait);
@@ -501,21 +647,30 @@ var Transport = class {
         failures = 0;
         continue;
       }
-      if (!(result instanceof ConclaveError4)) return result;
+      if (!(result instanceof ConclaveError5)) return result;
       if (wait && isSilence(result)) throw result;
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === "limit_exceeded");
       if (result.retry === "never" && !waitsOn) throw verdict(result, unsure, settledBy);
       unsure || (unsure = !!keys && result.retry === "unknown");
-      if (result.code !== "rate_limited" && result.details.reason !== "slow_connection") this.leave(node);
+      if (blamesNode(result)) this.leave(node);
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++);
       if (age() + pause >= retryFor) {
         const { code, message, retry, details } = result;
-        const last = new ConclaveError4(code, `no success within ${retryFor} ms: ${message}`, retry, details);
+        const last = new ConclaveError5(code, `no success within ${retryFor} ms: ${message}`, retry, details);
         throw verdict(last, unsure || queued, settledBy);
       }
       previous = result;
+      ticket?.freeSlot();
       await sleep(pause);
+      await regainSlot();
     }
+  }
+  /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
+  token(room, ticket) {
+    const token = this.options.token(room);
+    if (!ticket || typeof token !== "object") return token;
+    const timer = setTimeout(() => ticket.end(), slowToken);
+    return Promise.resolve(token).finally(() => clearTimeout(timer));
   }
   /**
    * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
@@ -582,14 +737,15 @@ var Transport = class {
     } catch (error) {
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? "safe" : "unknown";
       if (gaveUp === "silent") {
-        return new ConclaveError4("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
+        return new ConclaveError5("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
       }
       if (Object(error).digest !== void 0 || !canBuild(server, request)) throw error;
       const step = attempt?.resolvedAt === Infinity ? "the lookup of its name" : "it";
       const late = `${step} took more than ${Math.round(performance.now() - began)} ms`;
       const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : Object(error).cause ?? error;
-      const details = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: "slow_connection" } : void 0;
-      return new ConclaveError4("unavailable", `no response from ${server}: ${reason}`, retry, details);
+      const slow = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: "slow_connection" } : void 0;
+      const details = lacksFiles(error) ? { reason: "no_files" } : slow;
+      return new ConclaveError5("unavailable", `no response from ${server}: ${reason}`, retry, details);
     } finally {
       clearTimeout(timer);
       if (attempt) open.delete(attempt);
@@ -744,7 +900,7 @@ var Lease = class {
         if (this.ended) return;
         if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
         if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
-        if (isFinalRefusal(error) || !(error instanceof ConclaveError5)) this.whyUnrenewed = `${Object(error).message}`;
+        if (isFinalRefusal(error) || !(error instanceof ConclaveError6)) this.whyUnrenewed = `${Object(error).message}`;
       });
     }, ttl / 4);
     this.check();
@@ -760,7 +916,7 @@ var Lease = class {
     this.end();
     const { key } = this;
     this.lost.abort(
-      new ConclaveError5("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+      new ConclaveError6("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
     );
   }
   end() {
@@ -772,11 +928,19 @@ var Lease = class {
 
 // src/transaction.ts
 import {
-  ConclaveError as ConclaveError6
+  ConclaveError as ConclaveError7
 } from "../client/index.js";
+function revCondition(options) {
+  const { ifRev } = Object(options);
+  if (ifRev === void 0) return void 0;
+  if (!Number.isSafeInteger(ifRev) || ifRev < 0) {
+    throw badRequest(`ifRev: must be the rev of an entry, or 0 for an absent key, not the ${typeof ifRev} ${ifRev}`);
+  }
+  return ifRev ? { rev: ifRev } : { absent: true };
+}
 function putOperation(store, key, value, options) {
-  checkOptions(options, ["ttl", "absent"]);
-  const condition = options.absent ? { absent: true } : void 0;
+  checkOptions(options, ["ttl", "absent", "ifRev"]);
+  const condition = options.absent ? { ...revCondition(options), absent: true } : revCondition(options);
   return { do: "put", store, key, value: copy(value), ttl_ms: options.ttl, if: condition };
 }
 var atomics = {
@@ -901,7 +1065,7 @@ async function transact(api, store, work) {
     }
     if (outcome && await attempt.commit(true)) return outcome.result;
     if (Date.now() >= deadline) {
-      throw new ConclaveError6(
+      throw new ConclaveError7(
         "conflict",
         `others changed what the transaction read, ${conflicts + 1} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
@@ -912,7 +1076,7 @@ async function transact(api, store, work) {
 
 // src/store.ts
 var asyncDispose = Object(Symbol).asyncDispose ?? Symbol.for("Symbol.asyncDispose");
-var _api, _name, _ServerStore_instances, hold_fn, handle_fn;
+var _api, _name, _ServerStore_instances, hold_fn, compute_fn, handle_fn;
 var _ServerStore = class _ServerStore {
   /** @internal */
   constructor(api, name) {
@@ -940,31 +1104,32 @@ var _ServerStore = class _ServerStore {
   }
   async delete(key, options) {
     refuseWhile(options);
-    await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key }]);
+    await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key, if: revCondition(options) }]);
   }
   /**
    * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
    * or for an integer that JavaScript would round. With `ttl`, each call restarts the entry's TTL.
    */
   async add(key, by, options) {
-    const results = await __privateGet(this, _api).apply([atomicOperation("add", __privateGet(this, _name), key, by, options)]);
+    const results = await __privateMethod(this, _ServerStore_instances, compute_fn).call(this, "add", key, by, options);
     const result = results?.[0] ?? {};
     return result.value === void 0 || hasRoundedInteger(result) ? Number.NaN : result.value;
   }
   /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
   async append(key, items, options) {
-    await __privateGet(this, _api).apply([atomicOperation("append", __privateGet(this, _name), key, items, options)]);
+    await __privateMethod(this, _ServerStore_instances, compute_fn).call(this, "append", key, items, options);
   }
   /** Removes all items from a list that equal one of these. */
   async remove(key, items, options) {
-    await __privateGet(this, _api).apply([atomicOperation("remove", __privateGet(this, _name), key, items, options)]);
+    await __privateMethod(this, _ServerStore_instances, compute_fn).call(this, "remove", key, items, options);
   }
   /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
   async update(key, fields, options) {
-    await __privateGet(this, _api).apply([atomicOperation("update", __privateGet(this, _name), key, fields, options)]);
+    await __privateMethod(this, _ServerStore_instances, compute_fn).call(this, "update", key, fields, options);
   }
   async change(key, change, options) {
     refuseWhile(options);
+    if (revCondition(options)) throw badRequest("ifRev: change sets its own condition");
     return transact(__privateGet(this, _api), __privateGet(this, _name), async (tx) => {
       const entry = await tx.stored(key);
       if (entry && hasRoundedInteger(entry)) {
@@ -1021,12 +1186,17 @@ var _ServerStore = class _ServerStore {
     const lock = await __privateGet(this, _api).read(lockPath(__privateGet(this, _name), key), "holders");
     return (lock?.holders ?? []).map(({ fence, since, data }) => ({ fence, since, data }));
   }
-  /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
-  async breakLock(key) {
+  async breakLock(key, given) {
+    const options = { ...given };
+    checkOptions(options, ["fence"]);
+    const { fence } = options;
+    if ("fence" in options && !(Number.isSafeInteger(fence) && fence > 0)) {
+      throw badRequest(`fence: ${JSON.stringify(fence)} is not the fencing token of a holder`);
+    }
     if (__privateGet(this, _api).held) throw badRequest("the handle of a lock cannot break locks; use the room");
     const path = lockPath(__privateGet(this, _name), key);
     try {
-      await __privateGet(this, _api).call({ method: "DELETE", path, query: { break: true } });
+      await __privateGet(this, _api).call({ method: "DELETE", path, query: { break: true, fence } });
       return true;
     } catch (error) {
       if (hasCode(error, "not_holder", "no_session")) return false;
@@ -1040,6 +1210,10 @@ _ServerStore_instances = new WeakSet();
 hold_fn = async function(key, guardsAll, work, options) {
   refuseGenerator(work);
   return withLock(__privateGet(this, _api), { store: __privateGet(this, _name), key, guardsAll }, (holding) => work(__privateMethod(this, _ServerStore_instances, handle_fn).call(this, holding)), options);
+};
+compute_fn = function(verb, key, operand, options = {}) {
+  const { ifRev, ...rest } = options;
+  return __privateGet(this, _api).apply([{ ...atomicOperation(verb, __privateGet(this, _name), key, operand, rest), if: revCondition({ ifRev }) }]);
 };
 handle_fn = function({ api, fence, signal }) {
   return { fence, signal, store: new _ServerStore(api, __privateGet(this, _name)) };
@@ -1164,7 +1338,7 @@ function backendTokens(key) {
 }
 
 // src/webhook.ts
-import { ConclaveError as ConclaveError7, parseJSON as parseJSON2 } from "../client/index.js";
+import { ConclaveError as ConclaveError8, parseJSON as parseJSON2 } from "../client/index.js";
 async function verifyWebhook(delivery, { secret, tolerance = 3e5 }) {
   const keys = await Promise.all([secret].flat().map(webhookKey));
   const body = await rawBody(delivery);
@@ -1184,7 +1358,7 @@ async function verifyWebhook(delivery, { secret, tolerance = 3e5 }) {
   }
   return { ...parseJSON2(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError7("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError8("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -1252,7 +1426,7 @@ function createBackend(options) {
   };
 }
 export {
-  ConclaveError8 as ConclaveError,
+  ConclaveError9 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

@@ -1,7 +1,7 @@
 import {
   __publicField,
   direct
-} from "./chunk-RPPXGPEB.js";
+} from "./chunk-PWVSLIVV.js";
 
 // src/node.ts
 import http from "node:http";

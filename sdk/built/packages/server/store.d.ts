@@ -1,6 +1,6 @@
 import { type AddOptions, type AmountFor, type AppendOptions, DELETE, type Entry, type FieldAt, type ItemsFor, type KeyOf, type LockOf, type Path, type PathOption, type PrefixOf, type TxOperations, type UpdateFor } from '../client/index.js';
 import { type LockHolder, type LockOptions } from './lock.js';
-import { type ServerTx, type SetOptions, type Under } from './transaction.js';
+import { type RevOption, type ServerTx, type SetOptions, type Under } from './transaction.js';
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
 export interface HeldLock<S extends object> {
     /** The fencing token. It grows with each grant, so another system can reject the writes of an earlier holder. */
@@ -30,6 +30,8 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     entries<P extends PrefixOf<S>>(prefix: P): Promise<Entry<S[Under<S, P>]>[]>;
     /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
     set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions): Promise<void>;
+    /** Deletes a key, if it exists. With `ifRev`, it must have that revision. */
+    delete(key: KeyOf<S>, options: RevOption | undefined): Promise<void>;
     /** Deletes a key, if it exists. */
     delete(key: KeyOf<S>): Promise<void>;
     /**
@@ -38,19 +40,19 @@ export declare class ServerStore<S extends object = Record<string, any>> {
      */
     add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & {
         initial?: S[K];
-    } & Pick<SetOptions, 'ttl'>): Promise<number>;
+    } & Pick<SetOptions, 'ttl' | 'ifRev'>): Promise<number>;
     /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
     append<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: AppendOptions<P> & {
         initial?: S[K];
-    }): Promise<void>;
+    } & RevOption): Promise<void>;
     /** Removes all items from a list that equal one of these. */
     remove<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: PathOption<P> & {
         initial?: S[K];
-    }): Promise<void>;
+    } & RevOption): Promise<void>;
     /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
     update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: {
         initial?: S[K];
-    }): Promise<void>;
+    } & RevOption): Promise<void>;
     /**
      * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
      * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
@@ -78,6 +80,13 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     acquire(key: LockOf<S>, options?: LockOptions): Promise<AcquiredLock<S>>;
     /** Lists who holds a lock, in the order of their grants. The list is empty if nobody does. */
     lockHolders(key: LockOf<S>): Promise<LockHolder[]>;
+    /**
+     * With the `fence` of a holder from `lockHolders`, ends only that grant, so a late call does not hit the next holder.
+     * Reports whether it was still held. A `fence` of 0 or `undefined` rejects with `bad_request`.
+     */
+    breakLock(key: LockOf<S>, options: {
+        fence?: number;
+    } | undefined): Promise<boolean>;
     /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
     breakLock(key: LockOf<S>): Promise<boolean>;
 }

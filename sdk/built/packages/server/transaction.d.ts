@@ -1,7 +1,12 @@
 import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type TopicOf, type TxOperations } from '../client/index.js';
 import type { Clause, RoomApi } from './api.js';
+/** The condition of a write to one key. */
+export interface RevOption {
+    /** Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise reject with `conflict`. */
+    ifRev?: number;
+}
 /** How an entry is written. */
-export interface SetOptions {
+export interface SetOptions extends RevOption {
     /** The entry is deleted after this many milliseconds. */
     ttl?: number;
     /** Write only if the key is absent. Otherwise the call rejects with `conflict`. */
@@ -27,6 +32,8 @@ export interface ServerTx<S> {
     /** Sends a message to everybody if the transaction commits. */
     send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>): void;
 }
+/** Returns the condition for the option `ifRev`, if there is one. */
+export declare function revCondition(options: unknown): Clause | undefined;
 export declare function putOperation(store: string, key: string, value: unknown, options: SetOptions): Clause;
 declare const atomics: {
     readonly add: readonly ["by", "path", "min", "max", "ttl"];

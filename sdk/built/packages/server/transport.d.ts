@@ -40,6 +40,7 @@ export declare class Transport {
     /** The index of the node in use. It moves on when that node fails. */
     private current;
     private readonly liveness;
+    private readonly queue?;
     private readonly senders;
     /** When each node has last served a request. */
     private readonly servedAt;
@@ -53,8 +54,12 @@ export declare class Transport {
     constructor(options: TransportOptions);
     /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
     request<T>(room: string, roomPath: string, call: Call): Promise<T>;
+    /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
+    private start;
     /** Only a write has `keys`. */
     private repeat;
+    /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
+    private token;
     /**
      * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
      * stays open, and if it still gets the lock, so does the next one.

@@ -6,7 +6,7 @@ import contextlib
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
-from types import TracebackType
+from types import EllipsisType, TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._arguments import present, seconds, server_list
@@ -204,9 +204,12 @@ class AsyncStore:
         """Return who holds a lock, in the order of their grants. The list is empty if nobody does."""
         return await self._remote.lock_holders(key)
 
-    async def break_lock(self, key: str) -> bool:
-        """Take a lock away from its holders, so that the next waiter gets it. Return whether anybody held it."""
-        return await self._remote.break_lock(key)
+    async def break_lock(self, key: str, *, fence: int | EllipsisType = ...) -> bool:
+        """Take a lock away from its holders, so that the next waiter gets it. Return whether a grant was ended.
+
+        With the `fence` of a holder, end only that grant, so that a late call cannot hit the next holder.
+        """
+        return await self._remote.break_lock(key, fence)
 
 
 class AsyncFenced(AsyncStore):

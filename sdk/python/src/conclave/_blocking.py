@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
+from types import EllipsisType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._arguments import present, seconds, server_list
@@ -216,9 +217,12 @@ class BlockingStore:
         """Return who holds a lock, in the order of their grants. The list is empty if nobody does."""
         return finish(self._remote.lock_holders(key))
 
-    def break_lock(self, key: str) -> bool:
-        """Take a lock away from its holders, so that the next waiter gets it. Return whether anybody held it."""
-        return finish(self._remote.break_lock(key))
+    def break_lock(self, key: str, *, fence: int | EllipsisType = ...) -> bool:
+        """Take a lock away from its holders, so that the next waiter gets it. Return whether a grant was ended.
+
+        With the `fence` of a holder, end only that grant, so that a late call cannot hit the next holder.
+        """
+        return finish(self._remote.break_lock(key, fence))
 
 
 class BlockingFenced(BlockingStore):

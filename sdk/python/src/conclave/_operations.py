@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from types import EllipsisType
 from typing import Any, Protocol, TypedDict, runtime_checkable
 
 from ._arguments import millis, present
@@ -53,6 +54,15 @@ def operation(do: str, place: Place, options: WriteOptions, fence: int | None, f
     write = {"do": do, "store": place[0], "key": place[1], **fields, **optional}
     rev = options.get("if_rev")
     return write if rev is None else conditional(write, rev)
+
+
+def fence_to_break(fence: int | EllipsisType) -> Object:
+    """Return the field that limits a break to one grant. Even None is refused, because it would break every holder."""
+    if fence is ...:
+        return {}
+    if isinstance(fence, bool) or not isinstance(fence, int) or fence < 1:
+        raise bad_request(f"fence: {fence!r} is not the fencing token of a holder")
+    return {"fence": fence}
 
 
 def conditional(write: Object, rev: int) -> Object:

@@ -6,6 +6,7 @@ import itertools
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from types import EllipsisType
 from typing import Any, TypeVar
 
 from ._arguments import millis, present, seconds, segment
@@ -17,7 +18,7 @@ from ._http_blocking import finish
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, LockHolder, Peer, Place, Tally, to_holder, to_kept, to_peer
-from ._operations import WriteOptions, computed, may_end, message, operation, replacing, was_held
+from ._operations import WriteOptions, computed, fence_to_break, may_end, message, operation, replacing, was_held
 from ._signals import is_from_signal
 from ._time import OVERTIME, backoff, now
 
@@ -250,10 +251,11 @@ class Remote:
             raise
         return [to_holder(holder) for holder in lock["holders"]]
 
-    async def break_lock(self, key: str) -> bool:
+    async def break_lock(self, key: str, fence: int | EllipsisType) -> bool:
         if self.guards:
             raise bad_request("the handle of a lock cannot break locks; use the room")
-        return await was_held(self._request("DELETE", self._lock_path(key), query={"break": "true"}))
+        query = {"break": "true", **fence_to_break(fence)}
+        return await was_held(self._request("DELETE", self._lock_path(key), query=query))
 
     async def peers(self) -> list[Peer]:
         peers, _ = _joined(await self._pages(f"{self.room_path}/peers", "peers", {}, None), "peers")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from types import TracebackType
+from types import EllipsisType, TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._arguments import present
@@ -20,6 +20,7 @@ from ._operations import (
     at_field,
     computed,
     conditional,
+    fence_to_break,
     item_list,
     message,
     operation,
@@ -262,11 +263,14 @@ class Store:
         """
         return Lock(self._core, self._watched(key), wait)
 
-    async def break_lock(self, key: str) -> bool:
-        """Take a lock away from its holders, so that the next waiter gets it. Return whether anybody held it."""
+    async def break_lock(self, key: str, *, fence: int | EllipsisType = ...) -> bool:
+        """Take a lock away from its holders, so that the next waiter gets it. Return whether a grant was ended.
+
+        With the `fence` of a holder, end only that grant, so that a late call cannot hit the next holder.
+        """
         if self._scope.guards:
             raise bad_request("the handle of a lock cannot break locks; use the room")
-        body = dumps({"do": "release", "store": self._store, "key": key, "break": True})
+        body = dumps({"do": "release", "store": self._store, "key": key, "break": True, **fence_to_break(fence)})
         return await was_held(self._scope.submit(Write(request=body)))
 
     def claim(self, key: str) -> Claim:

@@ -32,6 +32,7 @@ function timeoutHint(fetch, server) {
 }
 var connectCodes = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|UND_ERR_CONNECT_TIMEOUT)$/;
 var certificateCodes = /^(CERT_|UNABLE_TO_|ERR_TLS_CERT_)|SELF_SIGNED_CERT|^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$/;
+var lacksFiles = (error) => [error, Object(error).cause].some((e) => /^E[MN]FILE$/.test(Object(e).code));
 function failedToConnect(error) {
   const { cause } = Object(error);
   return [error, cause].map(Object).some(({ code, syscall, errors }) => {
@@ -50,5 +51,6 @@ export {
   fetchOptions,
   senderFor,
   timeoutHint,
+  lacksFiles,
   failedToConnect
 };
