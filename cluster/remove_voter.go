@@ -43,7 +43,7 @@ func (m *memberManager) keepingQuorum(ctx context.Context, s raft.Server, force 
 			return refuseConflict("quorum", "%s is the last voter", nodeOf(s.ID))
 		case !force && !left.HasQuorum(proof):
 			return refuseLostQuorum(left, proof)
-		case !force && !left.CanServe():
+		case !force && !left.CanServe() && !m.isDead(s.ID): // a dead voter connects nobody
 			return refuseConflict("quorum", "the voters left cannot connect to each other: quorum would be lost. "+
 				"See conclave cluster status")
 		case s.ID == m.self.ServerID():
@@ -51,6 +51,11 @@ func (m *memberManager) keepingQuorum(ctx context.Context, s raft.Server, force 
 		}
 		return commit(t)
 	}
+}
+
+// isDead reports whether a member is silent, or its process has ended.
+func (m *memberManager) isDead(id raft.ServerID) bool {
+	return m.health.of(id).Condition >= health.Silent
 }
 
 // refuseLostQuorum explains why the voters that would be left are no majority.
@@ -101,7 +106,7 @@ func (m *memberManager) removeReplaced() {
 // With Config.KeepVoters a silent member gives it up, because its removal waits for that node.
 func (m *memberManager) refuseTakenAddress(name, addr string) error {
 	o, taken := memberAt(m.members.configuration().Servers, addr)
-	if !taken || nodeOf(o.ID) == name || m.cfg.KeepVoters > 0 && m.health.of(o.ID).Condition >= health.Silent {
+	if !taken || nodeOf(o.ID) == name || m.cfg.KeepVoters > 0 && m.isDead(o.ID) {
 		return nil
 	}
 	return refuse(fsm.CodeConflict, "%s is the address of the member %s. If that one is gone for good: "+

@@ -36,6 +36,14 @@ var repeated = []string{
 	"pipelining replication", "rejecting pre-vote request since we have a leader",
 }
 
+// lostMajority begins like one of those, but comes once, and is the only reason that a leader gives for stepping down.
+const lostMajority = "failed to contact quorum of nodes, stepping down"
+
+func isRepeated(msg string) bool {
+	return msg != lostMajority &&
+		slices.ContainsFunc(repeated, func(begin string) bool { return strings.HasPrefix(msg, begin) })
+}
+
 // Cause returns the error that raft's codec has wrapped without an Unwrap method, or else err.
 func Cause(err error) error {
 	var wrapped interface{ Cause() error }
@@ -61,8 +69,7 @@ func closedThere(arg any) bool {
 
 func (s raftLogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	l := slog.LevelDebug
-	if slices.ContainsFunc(repeated, func(begin string) bool { return strings.HasPrefix(msg, begin) }) ||
-		slices.ContainsFunc(args, closedHere) || msg == "failed to flush response" ||
+	if isRepeated(msg) || slices.ContainsFunc(args, closedHere) || msg == "failed to flush response" ||
 		msg == "failed to decode incoming command" && slices.ContainsFunc(args, closedThere) {
 		level = hclog.Debug
 	}

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"conclave/cluster"
 	"conclave/internal/tier"
 )
@@ -203,4 +205,93 @@ func TestG15_ANewVoterIsReadyOnceItVotes(t *testing.T) {
 		}
 		c.addMember(true) // a replica is ready without a vote
 	})
+}
+
+// dialless is the network of a node that cannot open new connections to one address, while its old ones work.
+type dialless struct {
+	cluster.Network
+	blocked func(addr string) bool
+}
+
+type diallessChannel struct {
+	cluster.Channel
+	blocked func(addr string) bool
+}
+
+func (d dialless) Open(
+	self cluster.Identity, resolve func(raft.ServerID) (string, bool),
+) (raft.Transport, cluster.Channel, error) {
+	transport, channel, err := d.Network.Open(self, resolve)
+	return transport, diallessChannel{channel, d.blocked}, err
+}
+
+func (d diallessChannel) Dial(
+	ctx context.Context, addr string, m cluster.Method, req []byte,
+) (cluster.Identity, []byte, error) {
+	if d.blocked(addr) {
+		return cluster.Identity{}, nil, errTimeout
+	}
+	return d.Channel.Dial(ctx, addr, m, req)
+}
+
+// A cannot open new connections to the leader, so B is needed while it runs. Once it is dead, it only holds up its
+// replacement.
+func TestG15_ADeadVoterIsRemovedDespiteABrokenLink(t *testing.T) {
+	remove := func(c *Cluster, leader, b int) error {
+		return c.Node(leader).RemoveMember(context.Background(), c.Server(b).Name, false, 0)
+	}
+	for name, replace := range map[string]func(t *testing.T, c *Cluster, leader, b int){
+		"it starts with an empty directory": func(_ *testing.T, c *Cluster, _, b int) {
+			c.Kill(b)
+			c.Wipe(b)
+			c.Restart(b)
+			c.AwaitVoter(b)
+		},
+		"its process has ended": func(t *testing.T, c *Cluster, leader, b int) {
+			c.Retire(b)
+			time.Sleep(time.Second)
+			if err := remove(c, leader, b); err != nil {
+				t.Error(err)
+			}
+		},
+		"it is silent": func(t *testing.T, c *Cluster, leader, b int) {
+			c.Isolate(b)
+			time.Sleep(4 * time.Second)
+			if err := remove(c, leader, b); err != nil {
+				t.Error(err)
+			}
+			c.Retire(b)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var firewall atomic.Value // a link from a node's name to an address
+			opts := ordinary(1345)
+			opts.Configure = func(cfg *cluster.Config) {
+				cfg.Settings = changingSettings(time.Second)
+				cfg.Network = dialless{cfg.Network, func(addr string) bool { return firewall.Load() == link{cfg.ID, addr} }}
+			}
+			inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+				leader, a, b := c.settled(), c.Followers()[0], c.Followers()[1]
+				firewall.Store(link{c.Server(a).Name, c.Net.Addr(c.Server(leader).Name)})
+				c.Await("the link to count as broken", func() bool { return len(c.reportedLinks()) > 0 })
+				if err := remove(c, leader, b); !strings.Contains(fmt.Sprint(err), "cannot connect") {
+					t.Fatalf("removing B while it runs: got %v, want a refusal", err)
+				}
+				replace(t, c, leader, b)
+			})
+		})
+	}
+}
+
+func TestCheckLinks_CatchesALinkWithoutAFirewall(t *testing.T) {
+	s, opts := CompactStorm(4)
+	s.Calm, s.Schedule, s.Duration = true, Schedule{}, 2*time.Second
+	configure := opts.Configure
+	opts.Configure = func(cfg *cluster.Config) {
+		configure(cfg)
+		cfg.Network = dialless{cfg.Network, func(addr string) bool { return cfg.ID == "n3" && addr == "n2:7500" }}
+	}
+	if _, wrong := Trial(t, s, opts); !strings.Contains(fmt.Sprint(wrong), "false alarm: n3 cannot dial n2") {
+		t.Errorf("got %v, want a false alarm", wrong)
+	}
 }

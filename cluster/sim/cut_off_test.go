@@ -24,9 +24,9 @@ func TestCutOff_OnlyTheLinkToTheLeaderFails(t *testing.T) {
 		cut  func(n *Network, leader, follower string)
 		most time.Duration
 	}{
-		"dropped both ways":        {func(n *Network, l, f string) { n.Cut(l, f); n.Cut(f, l) }, 2100 * time.Millisecond},
-		"dropped to the leader":    {func(n *Network, l, f string) { n.Cut(f, l) }, 2100 * time.Millisecond},
-		"the follower cannot dial": {func(n *Network, l, f string) { n.Sever(f, l) }, 2100 * time.Millisecond},
+		"dropped both ways":        {func(n *Network, l, f string) { n.Cut(l, f); n.Cut(f, l) }, 2600 * time.Millisecond},
+		"dropped to the leader":    {func(n *Network, l, f string) { n.Cut(f, l) }, 2600 * time.Millisecond},
+		"the follower cannot dial": {func(n *Network, l, f string) { n.Sever(f, l) }, 2600 * time.Millisecond},
 		// Here raft's timeout comes first.
 		"the leader cannot dial": {func(n *Network, l, f string) { n.Sever(l, f) }, 4100 * time.Millisecond},
 	} {
@@ -66,6 +66,33 @@ func TestCutOff_OnlyTheLinkToTheLeaderFails(t *testing.T) {
 	}
 }
 
+// After a blip, TCP stays silent until its next retransmission. Each blip falls differently between the checks.
+func TestCutOff_NotByABlip(t *testing.T) {
+	inBubble(t, ordinary(196), func(t *testing.T, c *Cluster, _ *History) {
+		leader, follower := c.settled(), c.Followers()[0]
+		for blip := range 16 {
+			_, changed := c.Node(follower).CutOff()
+			if blip%2 == 0 {
+				c.Isolate(follower)
+			} else {
+				c.Net.Partition([]string{c.Server(follower).Name}, []string{c.Server(leader).Name})
+			}
+			time.AfterFunc(900*time.Millisecond, c.Net.Heal)
+			if !c.writesLarge(follower) { // its first packet is lost, and holds up all that follow
+				t.Errorf("a write in blip %d has failed", blip)
+			}
+			select {
+			case <-changed:
+				t.Fatalf("blip %d has cut the follower off", blip)
+			case <-time.After(3*time.Second + time.Second/7):
+			}
+		}
+		if c.Leader() != leader {
+			t.Error("there was an election")
+		}
+	})
+}
+
 // statusNamesTheLink checks that a node's status names the leader, and blames only the links of those that are cut off.
 func (c *Cluster) statusNamesTheLink(t *testing.T, asked, leader int, cut ...int) {
 	t.Helper()
@@ -94,6 +121,9 @@ func TestCutOff_NoFollowerCanDialTheLeader(t *testing.T) {
 		}
 		if len(c.Node(old).WhyNotReady()) == 0 {
 			t.Error("the old leader is ready, although it cannot write")
+		}
+		if got := c.handovers.Load(); got != 1 {
+			t.Errorf("%d handovers were counted, want 1", got)
 		}
 	})
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"conclave/cluster"
 )
 
 // The faults of a firewall that filters by who dials. They spare a majority whose members all connect to each other.
@@ -16,12 +18,22 @@ const (
 	firewallRejects = "firewall rejects"
 )
 
+// lossyTimeout exceeds the longest delay of the Lossy network, 320 ms. With less, a bare majority loses its leader so
+// often that no bound on its liveness holds.
+const lossyTimeout = 400 * time.Millisecond
+
 // FirewallStorm is like CompactStorm, but every other fault is a firewall, and every other seed has five voters.
 func FirewallStorm(seed uint64) (Storm, Options) {
 	s, opts := CompactStorm(seed)
 	s.Schedule, s.Replica = s.schedule(), false
 	rng := rand.New(rand.NewPCG(seed, 9))
 	opts.Nodes = 3 + 2*int((seed+seed/4)%2) // each kind of network gets both sizes
+	if configure := opts.Configure; opts.Net == Lossy {
+		opts.Configure = func(cfg *cluster.Config) {
+			configure(cfg)
+			cfg.Timeout = lossyTimeout
+		}
+	}
 	for i := rng.IntN(2); i < len(s.Schedule); i += 2 {
 		if f := &s.Schedule[i]; f.Lasts > 0 { // not the upgrade
 			f.Kind = []string{firewallDrops, firewallDrops, firewallRejects}[rng.IntN(3)]
@@ -35,6 +47,7 @@ func FirewallStorm(seed uint64) (Storm, Options) {
 func (n *Network) Drop(from, to string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.blocked[link{from, to}] = true
 	if l := (link{from, to}); n.dropped[l] == nil {
 		n.dropped[l] = make(chan struct{})
 	}
@@ -70,23 +83,9 @@ func (t *activeFault) firewall(block func(from, to string)) {
 func (f Fault) isFirewall() bool { return f.Kind == firewallDrops || f.Kind == firewallRejects }
 
 // checkMajorityServes is the checker for liveness behind a firewall. It keeps the fault in place until most nodes have
-// served. On a lossy network, a bare majority loses its leader so often that no bound holds for every run. There it
-// gets a second chance, behind the same firewall but with fewer lost packets.
+// served. They need not do so at the same time, because a bare majority on a lossy network may lose its leader.
 func (t *activeFault) checkMajorityServes() {
-	bound := liveWithin * t.timeout()
-	served := t.majorityServesWithin(bound)
-	if !served && t.opts.Net == Lossy {
-		t.Net.SetConditions(Rough)
-		served = t.majorityServesWithin(bound)
-	}
-	if !served {
-		t.t.Errorf("liveness: most nodes have not served after %v of %v", bound, t.Fault)
-	}
-}
-
-// majorityServesWithin waits until most nodes have served, not necessarily at the same time.
-func (t *activeFault) majorityServesWithin(bound time.Duration) bool {
-	all, began := append([]int{t.victim}, t.others...), time.Now()
+	all, bound, began := append([]int{t.victim}, t.others...), liveWithin*t.timeout(), time.Now()
 	var (
 		asking  sync.WaitGroup
 		serving atomic.Int64
@@ -103,7 +102,9 @@ func (t *activeFault) majorityServesWithin(bound time.Duration) bool {
 		})
 	}
 	asking.Wait()
-	return isMajority()
+	if !isMajority() {
+		t.t.Errorf("liveness: only %d nodes have served after %v of %v", serving.Load(), bound, t.Fault)
+	}
 }
 
 // checkHandovers is the checker for needless elections: without a firewall, no leader may take itself for unreachable.
@@ -114,6 +115,7 @@ func (c *Cluster) checkHandovers(faults Schedule) {
 }
 
 // handoverCounter is a slog.Handler that counts the leaders that hand over because a majority cannot connect to them.
+// It depends on the wording of a message, so the tests in which a handover is due check the count too.
 type handoverCounter struct {
 	slog.Handler
 	count *atomic.Int64

@@ -61,10 +61,11 @@ func (c *Cluster) serving(nodes []int) string {
 	return strings.Join(letters, "")
 }
 
-// behindFirewall blocks links, and checks who serves from 10 s on. wanted judges the result of Cluster.serving. There
-// must be no election after that, and all nodes must serve 5 s after the fault has ended.
+// behindFirewall blocks links, and checks who serves from 10 s on. wanted judges the result of Cluster.serving, and
+// handsOver says whether the leader must hand over. There must be no election after that, and all nodes must serve 5 s
+// after the fault has ended.
 func behindFirewall(
-	t *testing.T, opts Options, block func(*Network, string, string), r rules, wanted func(string) bool,
+	t *testing.T, opts Options, block func(*Network, string, string), r rules, handsOver bool, wanted func(string) bool,
 ) {
 	t.Helper()
 	// Without new entries, no node's log is longer than another's, so it is certain who can win an election.
@@ -91,8 +92,8 @@ func behindFirewall(
 		if now := latestTerm(); now != term {
 			t.Errorf("the term has gone from %d to %d while the firewall stayed the same", term, now)
 		}
-		if got := c.handovers.Load(); got > 1 || got > 0 && len(nodes) == 3 && !slices.Equal(r.goodPairs(), []string{"AB"}) {
-			t.Errorf("%d leaders have handed over", got)
+		if got := c.handovers.Load(); got > 1 || (got == 1) != handsOver {
+			t.Errorf("%d leaders have handed over; a handover is due: %v", got, handsOver)
 		}
 		c.Net.Heal()
 		time.Sleep(4500 * time.Millisecond)
@@ -123,7 +124,9 @@ func everyFirewall(t *testing.T, block func(*Network, string, string)) {
 	}
 	for i, r := range all {
 		t.Run(strings.Join(r, " "), func(t *testing.T) {
-			behindFirewall(t, ordinary(uint64(1290+i)), block, r, func(serving string) bool {
+			keepsOffice := !slices.Contains(r, "LA") || !slices.Contains(r, "LB")
+			handsOver := keepsOffice && slices.Equal(r.goodPairs(), []string{"AB"})
+			behindFirewall(t, ordinary(uint64(1290+i)), block, r, handsOver, func(serving string) bool {
 				if pairs := r.goodPairs(); len(pairs) > 0 {
 					return slices.ContainsFunc(pairs, func(pair string) bool { return strings.Trim(pair, serving) == "" })
 				}
@@ -153,7 +156,8 @@ func TestG16_FirewallsBetweenFiveVoters_NoRace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			opts := ordinary(1330)
 			opts.Nodes = 5
-			behindFirewall(t, opts, test.block, test.blocked, func(serving string) bool { return serving == test.want })
+			handsOver := strings.HasSuffix(test.want, "ABCD") // otherwise the leader's side serves
+			behindFirewall(t, opts, test.block, test.blocked, handsOver, func(got string) bool { return got == test.want })
 		})
 	}
 }
@@ -194,15 +198,78 @@ func (f filteredChannel) Handle(serve func(cluster.Identity, cluster.Method, []b
 	})
 }
 
+// The numbers of these requests never change.
+const heartbeat, connections, dialBack cluster.Method = 9, 26, 27
+
+// blockLeader drops the connections that the followers open to the leader.
+func (c *Cluster) blockLeader(leader int, followers []int) {
+	for _, f := range followers {
+		c.Net.Drop(c.Server(f).Name, c.Server(leader).Name)
+	}
+}
+
+// One survey may fall into a pause of the leader, and several into an overload.
+func TestG16_AHandoverTakesSeveralSurveys(t *testing.T) {
+	for name, test := range map[string]struct {
+		busy bool
+		want int64
+	}{"a calm leader": {false, 2}, "a busy leader": {true, 6}} {
+		t.Run(name, func(t *testing.T) {
+			var asked atomic.Int64
+			opts := ordinary(1332)
+			opts.Configure = func(cfg *cluster.Config) {
+				cfg.Network = filtered{cfg.Network, func(m cluster.Method) error {
+					if m == connections {
+						asked.Add(1)
+					}
+					return nil
+				}}
+			}
+			inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+				leader, followers := c.settled(), c.Followers()
+				c.blockLeader(leader, followers)
+				c.Await("the handover", func() bool {
+					if test.busy {
+						c.Node(leader).WriteGate().NoteStarved(time.Now())
+					}
+					return c.handovers.Load() > 0
+				})
+				if got := asked.Load() / int64(len(followers)); got != test.want {
+					t.Errorf("the leader has handed over after %d surveys, want %d", got, test.want)
+				}
+			})
+		})
+	}
+}
+
+// Otherwise leadership could circle between a node with a flaky firewall and one with a slow disk.
+func TestG16_AnUnreachableLeaderGetsItsOfficeBackSlowly(t *testing.T) {
+	inBubble(t, ordinary(1333), func(t *testing.T, c *Cluster, _ *History) {
+		old := c.settled()
+		c.blockLeader(old, c.Followers())
+		c.Await("another leader", func() bool { return c.Leader() != old })
+		c.Net.Heal()
+		c.AwaitReady()
+		sick := c.settled()
+		c.Node(3 - old - sick).WillStop() // only the old leader is left to succeed
+		c.Server(sick).Disk.Throttle(400 * time.Millisecond)
+		began := time.Now()
+		c.Await("the old leader to lead again", func() bool {
+			c.writesLarge(sick)
+			return c.Leader() == old
+		})
+		if took := time.Since(began); took < 8*time.Second {
+			t.Errorf("it leads again after %v, want at least 8 s", took)
+		}
+		c.Server(sick).Disk.Throttle(0)
+		c.Stop(3 - old - sick)
+	})
+}
+
 func TestG16_NoNeedlessHandover_NoRace(t *testing.T) {
 	tier.Long(t)
 	tier.NoRace(t)
-	const heartbeat, connections, dialBack = 9, 26, 27 // the numbers of these requests never change
-	block := func(c *Cluster, leader int, followers []int) {
-		for _, f := range followers {
-			c.Net.Drop(c.Server(f).Name, c.Server(leader).Name)
-		}
-	}
+	block := (*Cluster).blockLeader
 	for name, test := range map[string]struct {
 		refused []cluster.Method
 		fault   func(c *Cluster, leader int, followers []int)
@@ -218,7 +285,12 @@ func TestG16_NoNeedlessHandover_NoRace(t *testing.T) {
 			block(c, leader, followers)
 			c.Pause(followers[0])
 		}},
-		"the firewall lasts for one survey": {nil, func(c *Cluster, leader int, followers []int) {
+		"a follower's disk hangs": {nil, func(c *Cluster, leader int, followers []int) {
+			block(c, leader, followers)
+			c.Server(followers[0]).Disk.Hang()
+			c.writesLarge(leader)
+		}},
+		"the firewall ends during the first survey": {nil, func(c *Cluster, leader int, followers []int) {
 			block(c, leader, followers)
 			time.Sleep(4 * time.Second)
 			c.Net.Heal()

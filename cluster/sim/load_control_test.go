@@ -92,7 +92,7 @@ func TestLoadControl_AmongStarvedNodesAFollowerWaitsLongerForItsLeader(t *testin
 			}
 			time.Sleep(2 * time.Second) // the heartbeats carry the reports and the verdict
 			c.Net.Sever(c.Server(follower).Name, c.Server(leader).Name)
-			time.Sleep(2200 * time.Millisecond)
+			time.Sleep(2700 * time.Millisecond)
 			if got := c.isCutOff(follower); got == starved {
 				t.Errorf("with starved nodes: %t, the follower sends its clients away: %t", starved, got)
 			}

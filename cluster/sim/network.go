@@ -69,6 +69,7 @@ type Network struct {
 	// severed are the links on which new connections are refused. The first host of the link is the one that dials.
 	severed map[link]bool
 	dropped map[link]chan struct{} // like severed, but see Drop; closed when the link heals
+	blocked map[link]bool          // every link that has ever been cut, severed or dropped
 	half    chan link              // see Midway; nil if no test waits
 
 	roundTrip time.Duration          // see Options.RoundTrip
@@ -101,7 +102,7 @@ func NewNetwork(rng *rand.Rand, cond Conditions) *Network {
 	return &Network{
 		done: make(chan struct{}), wg: newTasks(), rng: rng, cond: cond,
 		hosts: map[string]*host{}, addrs: map[string]*host{}, cuts: map[link]chan struct{}{}, severed: map[link]bool{},
-		dropped: map[link]chan struct{}{}, distances: map[link]time.Duration{},
+		dropped: map[link]chan struct{}{}, blocked: map[link]bool{}, distances: map[link]time.Duration{},
 	}
 }
 
@@ -148,6 +149,7 @@ func (n *Network) SetConditions(c Conditions) {
 func (n *Network) Cut(from, to string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.blocked[link{from, to}] = true
 	if l := (link{from, to}); n.cuts[l] == nil {
 		n.cuts[l] = make(chan struct{})
 	}
@@ -167,7 +169,7 @@ func (n *Network) Reset(from, to string) {
 // that rejects. The other direction still works.
 func (n *Network) Sever(from, to string) {
 	n.mu.Lock()
-	n.severed[link{from, to}] = true
+	n.severed[link{from, to}], n.blocked[link{from, to}] = true, true
 	n.mu.Unlock()
 	n.Reset(from, to)
 }

@@ -50,6 +50,7 @@ func (s Storm) pace() faultPace {
 func (s Storm) configure(timeout time.Duration, short bool) func(*cluster.Config) {
 	return func(cfg *cluster.Config) {
 		cfg.Timeout, cfg.DiskLimit = timeout, s.pace().diskLimit()
+		cfg.Settings = changingSettings(timeout)
 		if s.Compact {
 			cfg.Deadline = time.Second
 		}
@@ -130,6 +131,7 @@ func (s Storm) Run(c *Cluster, h *History) {
 		think = s.Think
 	}
 	var clients sync.WaitGroup
+	clients.Go(func() { c.checkLinks(stop) })
 	whole := false
 	defer func() { // after a failure, end all clients too
 		if !whole {

@@ -15,6 +15,13 @@ type Contact struct {
 	Heard   time.Time // when that one's latest request arrived
 }
 
+// How many checks in a row must agree before a node is cut off, and before that ends without a leader's response. The
+// first outlasts a second of lost packets, after which TCP stays silent until its retransmission at 1.4 s.
+const (
+	checksToCutOff = 3
+	checksToReturn = 2
+)
+
 // Link decides whether a node takes clients. It is safe for concurrent use. A leader always takes them. Any other node
 // steps aside if the leader's verdict says so, if its large packets are lost, or if it is cut off.
 //
@@ -23,7 +30,7 @@ type Contact struct {
 // the leader, none can give it. Then the leader's own requests show that it serves, but only after DeadAfter timeouts,
 // when it detaches this node's peers anyway: a leader that is merely slow must not get the clients of all nodes.
 //
-// That state changes only if two checks in a row agree, because during an election nodes learn of the new leader at
+// That state changes only if several checks in a row agree, because during an election nodes learn of the new leader at
 // different times. A response from a leader ends it at once.
 type Link struct {
 	timeout time.Duration
@@ -34,6 +41,7 @@ type Link struct {
 	sharesLoad bool      // see Verdict.SharesLoad; as of that response
 	cutOff     bool
 	seemed     bool // the result of the last check
+	agreeing   int  // how many checks in a row have had that result
 	packets    Packets
 	yields     elections
 }
@@ -139,8 +147,13 @@ func (k *Link) Suspects(c Contact) (suspects, certain bool) {
 func (k *Link) Check(c Contact, seems bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	agree, reaches := seems == k.seemed, k.reaches(c)
-	if k.seemed = seems; agree || reaches {
+	if seems != k.seemed {
+		k.seemed, k.agreeing = seems, 0
+	}
+	k.agreeing++
+	agree := k.agreeing >= checksToCutOff || !seems && k.agreeing >= checksToReturn
+	reaches := k.reaches(c)
+	if agree || reaches {
 		k.cutOff = seems
 	}
 	if c.Leads || agree && !reaches { // the verdict is out of date
