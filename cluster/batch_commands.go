@@ -424,7 +424,7 @@ func (b *batcher) observeRestored(p *fsm.Published) {
 	known = known && info.Incarnation == b.incarnation && info.Process == b.process
 	waiting := append([]*sentBatch(nil), b.inflight...)
 	if !known && b.registered { // a backup was restored: the numbers start again
-		b.registered, b.nextSeq, b.inflight, b.delay = false, 1, nil, b.leader.newDelay(manyInBatch)
+		b.registered, b.nextSeq, b.inflight, b.delay = false, 1, nil, b.leader.newDelay(false)
 		b.reportOpen()
 	} else {
 		b.registered = b.registered || known

@@ -124,6 +124,6 @@ func idleBatcher() *batcher {
 	leader := &leaderWatch{env: e}
 	return &batcher{
 		env: e, machine: fsm.NewMachine(nil), progress: &progress{}, tracer: &tracer{env: e},
-		link: &leaderLink{env: e, leader: leader}, nextSeq: 1, epoch: 1, delay: leader.newDelay(manyInBatch),
+		link: &leaderLink{env: e, leader: leader}, nextSeq: 1, epoch: 1, delay: leader.newDelay(false),
 	}
 }

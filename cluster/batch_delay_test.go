@@ -16,7 +16,7 @@ func TestBatchDelay(t *testing.T) {
 		}
 	}
 	t.Run("one client never waits", func(t *testing.T) {
-		g := batchDelay{many: manyInBatch}
+		g := batchDelay{}
 		for range 3 {
 			expect(t, &g, start, 1, 0)
 			g.sent(1)
@@ -24,30 +24,51 @@ func TestBatchDelay(t *testing.T) {
 		}
 	})
 	t.Run("two halves become one entry", func(t *testing.T) {
-		g := batchDelay{many: manyInBatch}
+		g := batchDelay{}
 		g.sent(32)
 		expect(t, &g, start, 32, -1) // the other half comes while it is in flight
 		g.done(start, 32, 32, took)
-		expect(t, &g, start.Add(time.Millisecond), 32, 8*took-time.Millisecond)
-		expect(t, &g, start.Add(time.Millisecond), 60, 8*took-time.Millisecond)
-		expect(t, &g, start.Add(time.Millisecond), 61, 0) // enough
-		g.sent(61)
-		g.done(start, 61, 3, took)
-		expect(t, &g, start, 3, 8*took)
-		expect(t, &g, start, 64, 0)
+		expect(t, &g, start, 32, maxPause)
+		for i := 1; i < 32; i++ {
+			now := start.Add(time.Duration(i) * took / 8)
+			g.arrived(now)
+			expect(t, &g, now, 32+i, maxPause)
+		}
+		expect(t, &g, start.Add(4*took), 64, 0)
 	})
-	t.Run("few wait briefly, and not for all", func(t *testing.T) {
-		g := batchDelay{many: manyInEntry}
+	t.Run("a round that was split waits briefly, and the next one is one entry", func(t *testing.T) {
+		g := batchDelay{}
+		g.sent(3)
+		g.done(start, 3, 61, took)
+		expect(t, &g, start, 61, maxPause)
+		now := start.Add(maxPause)
+		expect(t, &g, now, 61, 0)
+		g.sent(61)
+		for range 3 {
+			g.done(now, g.inFlightCommands, 0, took)
+			expect(t, &g, now, 63, maxPause)
+			expect(t, &g, now, 64, 0)
+			g.sent(64)
+		}
+	})
+	t.Run("clients that have left are soon forgotten", func(t *testing.T) {
+		g, now, waits := batchDelay{}, start, 0
 		g.sent(64)
-		g.done(start, 64, 0, took)
-		expect(t, &g, start, 55, 2*took)
-		expect(t, &g, start, 56, 0)
-		g.sent(64)
-		g.done(start, 64, 0, time.Second)
-		expect(t, &g, start, 1, maxFewDelay)
+		for range 100 {
+			g.done(now, g.inFlightCommands, 0, took)
+			if wait := g.wait(now, 1); wait > 0 {
+				waits++
+				now = now.Add(wait)
+				expect(t, &g, now, 1, 0)
+			}
+			g.sent(1)
+		}
+		if waits > 2 {
+			t.Errorf("the last client has waited %d times", waits)
+		}
 	})
 	t.Run("who does not come back is waited for less and less often", func(t *testing.T) {
-		g := batchDelay{many: manyInBatch}
+		g := batchDelay{}
 		waits := 0
 		for range 10_000 {
 			if g.wait(start, 4) > 0 {
@@ -62,7 +83,7 @@ func TestBatchDelay(t *testing.T) {
 		}
 	})
 	t.Run("it is waited for again once it helps", func(t *testing.T) {
-		g := batchDelay{many: manyInBatch, lastSkip: maxSkip, skip: 1}
+		g := batchDelay{lastSkip: maxSkip, skip: 1}
 		expect(t, &g, start, 1, 0)
 		g.sent(4)
 		g.done(start, 4, 0, took)
@@ -72,17 +93,19 @@ func TestBatchDelay(t *testing.T) {
 		}
 	})
 	t.Run("no longer than the bound", func(t *testing.T) {
-		g := batchDelay{many: manyInBatch}
+		g := batchDelay{}
 		g.sent(1000)
 		g.done(start, 1000, 0, time.Second)
-		expect(t, &g, start, 1, maxDelay)
-		g = batchDelay{many: manyInBatch}
+		late := start.Add(maxDelay - took)
+		g.arrived(late)
+		expect(t, &g, late, 1, took)
+		g = batchDelay{}
 		g.sent(2)
 		g.done(start, 2, 0, time.Second)
 		expect(t, &g, start, 1, 2*perCommand) // a write of somebody else must not wait for one client
 	})
 	t.Run("several in flight, while it does not help", func(t *testing.T) {
-		g := batchDelay{many: manyInBatch, skip: 10}
+		g := batchDelay{skip: 10}
 		g.sent(3)
 		expect(t, &g, start, 3, 0)
 		g.sent(3)
@@ -99,7 +122,7 @@ func TestBatchDelay_SpacesOnlyAHeavyLoadBetweenDistantNodes(t *testing.T) {
 		inFlight, queued int
 		want             time.Duration
 	}{{0, 100, 0}, {fewInFlight - 1, 1, 0}, {fewInFlight, 1, work}, {1, fewCommands, work}} {
-		d := batchDelay{many: manyInEntry, took: trip + work, roundTrip: func() time.Duration { return trip }}
+		d := batchDelay{ofLeader: true, took: trip + work, roundTrip: func() time.Duration { return trip }}
 		for range c.inFlight {
 			d.sent(1)
 		}

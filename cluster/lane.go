@@ -96,6 +96,7 @@ func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 	first.more, first.returns = len(group)-1, l.answered.IsZero() || now.Sub(l.answered) < maxDelay
 	b.queuedBytes += first.size
 	b.queuedCommands += len(group)
+	b.delay.arrived(now)
 	if l.queue = append(l.queue, group...); len(l.queue) == len(group) {
 		b.enqueue(l)
 	}

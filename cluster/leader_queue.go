@@ -61,6 +61,7 @@ func (l *leadership) enqueue(b *fsm.Batch, reply func(proposed bool)) {
 		l.underWay[id] = p
 		l.queue = append(l.queue, p)
 		p.set(l.withoutApplied(b))
+		l.delay.arrived(time.Now())
 		l.wake.send()
 	} else if !p.inEntry && b.Len() < p.batch.Len() {
 		p.set(b) // the sender has given up the commands

@@ -192,7 +192,7 @@ func TestLeadership_clientsThatHaveReturnedAreNotExpectedTwice(t *testing.T) {
 		return &queuedBatch{batch: &fsm.Batch{Node: node, Commands: make([]fsm.Command, commands)}}
 	}
 	entry, queue := []*queuedBatch{batch("n1", 80), batch("n2", 80)}, []*queuedBatch{batch("n2", 80), batch("n3", 50)}
-	delay, now := batchDelay{many: manyInEntry}, time.Now()
+	delay, now := batchDelay{ofLeader: true}, time.Now()
 	delay.sent(160)
 	delay.done(now, 160, ofOtherNodes(queue, entry), 5*time.Millisecond)
 	if some, all := delay.peek(now, 160), delay.peek(now, 210); some <= 0 || all != 0 {
