@@ -110,7 +110,9 @@ func restartUnderCalls(l *limited, release string, end func(*limited, *testNode)
 		}
 		victim.start()
 		victim.ready()
-		eventually(t, "everybody is back", func() bool { return l.attachedPeers() >= 4*calls })
+		if !within(patience, func() bool { return l.attachedPeers() >= 4*calls }) {
+			t.Error("not everybody is back")
+		}
 	}})
 	after := l.sessions()
 	erased := slices.DeleteFunc(slices.Clone(before), func(session string) bool { return slices.Contains(after, session) })
