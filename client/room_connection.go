@@ -14,7 +14,7 @@ import (
 var errSilent = errors.New("connection: the server has stopped responding")
 
 // connect keeps the room connected, on a goroutine of its own: it connects, serves the connection
-// until it breaks, waits, and starts again with the next server, until the room ends.
+// until it breaks, waits, and starts again with another server, until the room ends.
 func (r *Room) connect() {
 	to := route{server: r.c.firstServer()}
 	var err error

@@ -102,7 +102,7 @@ func (r *Room) search(ctx context.Context, silent int) *opened {
 	if stays {
 		return nil
 	}
-	next, _ := r.race(ctx, silent+1) // the silent server may still recover
+	next, _ := r.race(ctx, silent+1+r.serversToSkip()) // the silent server may still recover
 	return next
 }
 

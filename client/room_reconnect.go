@@ -29,15 +29,16 @@ func (r *Room) awaitNextAttempt(to *route, n int, wasAttached bool, err error) {
 	if sleep(r.ctx, retryAfter(err)+pause) != nil || !wasAttached {
 		return
 	}
+	to.server += r.serversToSkip()
 	closed, ok := errors.AsType[*CloseError](err)
-	switch {
-	case ok && closed.Code == wire.CloseDraining:
-		// The node paces its clients itself. If they all took the next server, that one would get every socket.
-		to.server += rand.N(max(1, len(r.c.bases)-1))
-	case !holds:
+	isPaced := ok && closed.Code == wire.CloseDraining // by the node itself
+	if !holds && !isPaced {
 		r.letHoldersGoFirst()
 	}
 }
+
+// serversToSkip spreads the clients of a node over the others. Otherwise the next one would get every socket (C4).
+func (r *Room) serversToSkip() int { return rand.N(max(1, len(r.c.bases)-1)) }
 
 // holdsLock reports whether the peer has a lock whose lease has not run out.
 func (r *Room) holdsLock() bool {

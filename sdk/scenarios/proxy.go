@@ -233,7 +233,7 @@ func (p *proxy) apply(c command) error {
 			p.silent = p.sockets[len(p.sockets)-1].nodeIndex
 		}
 	}
-	if len(p.sockets) > 0 && (c.Close != 0 || c.Do == "cut" || c.Do == "down") {
+	if len(p.sockets) > 0 && (c.Close != 0 || c.Do == "cut" || c.Do == "down" || c.Do == "silence_node") {
 		p.pace.broke(p.sockets[len(p.sockets)-1].nodeIndex)
 	}
 	for _, s := range p.sockets {

@@ -314,6 +314,8 @@ export class Connection {
     this.liveness.connected(ok.ping_ms ?? 20_000)
     this.failures = 0
     this.delay = Math.min(300, (ok.grace_ms ?? 0) / 50)
+    // The next server is a random other one. Otherwise all clients of this node would move to the same one.
+    this.server += Math.floor(Math.random() * (this.options.servers.length - 1))
     this.lastError = undefined
     this.status = 'connected'
     this.requests.resend(ok.features) // before the room can add requests, which would be sent twice
@@ -379,11 +381,7 @@ export class Connection {
         new ConclaveError(closeCodes[code] ?? 'unavailable', reason || `the server closed the connection with ${code}`),
       )
     }
-    if (code === 4002 && this.status === 'connected') {
-      // The node paces its clients itself. If they all took the next server, that one would get every socket.
-      this.delay = 0
-      this.server += Math.floor(Math.random() * (this.options.servers.length - 1))
-    }
+    if (code === 4002) this.delay = 0 // the node paces its clients itself
     this.retry(unavailable(reason || 'the servers could not be reached'))
   }
 

@@ -1214,7 +1214,8 @@ var Connection = class {
       session: ok.session,
       ...asPeer
     } : void 0, this.Z.ps(ok.ping_ms ?? 2e4), this.M = 0, this.xs = Math.min(300, (ok.grace_ms ?? 0) / 50), 
-    this.ce = void 0, this.status = "connected", this.w.tr(ok.features), this.Un(ok.now, this.Ue, 5), 
+    this.he += Math.floor(Math.random() * (this.options.servers.length - 1)), this.ce = void 0, 
+    this.status = "connected", this.w.tr(ok.features), this.Un(ok.now, this.Ue, 5), 
     this.K.ur(ok, anew), this.K.status("connected");
   }
   Un(time, sentAt, more) {
@@ -1248,8 +1249,7 @@ var Connection = class {
         session: this.resume.session
       }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
       if (code >= 4100 && code < 4200) return this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`));
-      4002 === code && "connected" === this.status && (this.xs = 0, this.he += Math.floor(Math.random() * (this.options.servers.length - 1))), 
-      this.retry(unavailable(reason || "the servers could not be reached"));
+      4002 === code && (this.xs = 0), this.retry(unavailable(reason || "the servers could not be reached"));
     }
   }
   retry(e, atLeast = 0) {

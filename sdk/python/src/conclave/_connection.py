@@ -190,13 +190,18 @@ class Connection:
     def search(self) -> asyncio.Task[None]:
         """Move to another server if its socket opens before the task is cancelled."""
         link = self._link
+        first = link.server + 1 + self._servers_to_skip()
 
         def won(offset: int, socket: Socket) -> None:
-            link.successor = Link(link.server + 1 + offset, socket)
+            link.successor = Link(first + offset, socket)
             self._liveness.moved()
             self.give_up()
 
-        return link.start_aside(race(self._connect, self._urls_from(link.server + 1), won))
+        return link.start_aside(race(self._connect, self._urls_from(first), won))
+
+    def _servers_to_skip(self) -> int:
+        """Spread the clients of a node over the others. Otherwise the next one would get every socket."""
+        return random.randrange(max(1, len(self._urls) - 1))
 
     def give_up(self) -> None:
         self._link.end(unavailable("the server has stopped responding"))
@@ -304,9 +309,8 @@ class Connection:
         self.requests.disconnected(unavailable(error.message))
         if self.status == "connected":
             if isinstance(cause, SocketClosed) and cause.code == _DRAINING:
-                # The node paces its clients itself. If they all took the next server, it would get every socket.
-                self._delay = 0
-                self._link.server += random.randrange(max(1, len(self._urls) - 1))
+                self._delay = 0  # the node paces its clients itself
+            self._link.server += self._servers_to_skip()
             self.status = "reconnecting"
             self._handler.on_disconnect(error)
             self.changed.notify()

@@ -81,15 +81,19 @@ final class Connection {
 
   /// Moves to another server if its socket opens before the race is cancelled.
   func search() -> Race {
-    Race(urls(from: server + 1), in: core) { [self] index, socket in
+    let last = skippingSome()
+    return Race(urls(from: last + 1), in: core) { [self] index, socket in
       liveness.moved()
       giveUp()
       guard isPausing else { return socket.close() }
-      server += index
+      server = (last + index) % urls.count
       connect(over: socket)
     } failed: { _ in
     }
   }
+
+  /// Returns the server after which to go on. Otherwise all clients of a node would move to the same one.
+  private func skippingSome() -> Int { (server + .random(in: 0..<max(1, urls.count - 1))) % urls.count }
 
   private func urls(from first: Int) -> [URL] { urls.indices.map { urls[(first + $0) % urls.count] } }
 
@@ -100,7 +104,7 @@ final class Connection {
     // The jitter spreads out the clients of a failed node.
     let longest = core.lease.holds ? Self.holderBackoff : 3.3
     let pause = failures == 0 ? 0.03 : min(longest, 0.1 * pow(2, Double(failures)))
-    if !core.isConnected { delay = 0 }
+    if core.isConnected { server = skippingSome() } else { delay = 0 }
     failures += 1
     lastError = error
     isPausing = true
@@ -277,13 +281,8 @@ final class Connection {
     } else if code == UnreadableFrames.closeCode {
       cannotRead("a message is too large")
     } else {
-      let error = failure(reason.isEmpty ? "it was closed" : reason)
-      if code == Self.draining && core.isConnected {
-        // The node paces its clients itself. If they all took the next server, that one would get every socket.
-        delay = 0
-        server = (server + .random(in: 0..<max(1, urls.count - 1))) % urls.count
-      }
-      retry(after: error)
+      if code == Self.draining { delay = 0 }  // The node paces its clients itself.
+      retry(after: failure(reason.isEmpty ? "it was closed" : reason))
     }
   }
 

@@ -258,6 +258,8 @@ final class Connection {
     _needsToken = _tokenRefused = _newSession = false;
     _failures = 0;
     _delay = min(_bystanderDelay, (ok['grace_ms'] as int? ?? 0) ~/ 50);
+    // The next server is a random other one. Otherwise all clients of this node would move to the same one.
+    _server += random.nextInt(max(1, urls.length - 1));
     if (ok['stream_resumed'] != true) _replica.reset();
     status = ConclaveStatus.connected;
     _liveness.start(ok['ping_ms'] as int? ?? 20000);
@@ -303,11 +305,7 @@ final class Connection {
   void _ended(int code, String reason) {
     final message = reason.isEmpty ? 'the connection has ended with code $code' : reason;
     if (code == UnreadableFrames.closeCode) return _cannotRead(message);
-    if (code == _draining && isConnected) {
-      // The node paces its clients itself. If they all took the next server, that one would get every socket.
-      _delay = 0;
-      _server += random.nextInt(max(1, urls.length - 1));
-    }
+    if (code == _draining) _delay = 0; // the node paces its clients itself
     if (_leaving || code < 4100 || code > 4199) return _retry(unavailable(message));
     close(ConclaveException(_finalCodes[code] ?? 'unavailable', message));
   }

@@ -76,11 +76,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
             if (error is UnreadableFrame && isWelcomed && !unreadable.mayPass()) {
                 return ConclaveException("internal", error.message, cause = error)
             }
-            if (isWelcomed && socket?.isDraining == true) {
-                // The node paces its clients itself. If they all took the next server, it would get every socket.
-                bystanderDelay = 0
-                nextUrl = (nextUrl + Random.nextInt(maxOf(1, urls.size - 1))) % urls.size
-            }
+            if (socket?.isDraining == true) bystanderDelay = 0 // The node paces its clients itself.
             socket?.abort()
             socket = null
             isWelcomed = false
@@ -145,6 +141,8 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         helloId = null
         failures = 0
         bystanderDelay = minOf(BYSTANDER_DELAY, (welcome.long("grace_ms") ?: 0) / 50)
+        // The next server is a random other one. Otherwise all clients of this node would move to the same one.
+        nextUrl = (nextUrl + Random.nextInt(maxOf(1, urls.size - 1))) % urls.size
         isWelcomed = true
         tokens.accepted()
         core.connected(socket, welcome, sentAt)
