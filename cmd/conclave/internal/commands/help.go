@@ -41,6 +41,7 @@ var serveTasks = []task{
 func groupHelp(root *cobra.Command) {
 	ordinary := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		cmd.Flags().VisitAll(showAsSwitch)
 		tasks, describe, usage := commandTasks, describeCommands, "conclave COMMAND [--help]\n  conclave --version"
 		if cmd.CommandPath() == "conclave serve" {
 			tasks, describe, usage = serveTasks, describeFlags, cmd.UseLine()
@@ -56,6 +57,13 @@ func groupHelp(root *cobra.Command) {
 		}
 		fmt.Fprintln(out, details)
 	})
+}
+
+// showAsSwitch keeps pflag from printing [=true|false] after a flag, which it does if the value has IsBoolFlag.
+func showAsSwitch(f *pflag.Flag) {
+	if f.Value.Type() == "bool" {
+		f.Value = struct{ pflag.Value }{f.Value}
+	}
 }
 
 func describeCommands(root *cobra.Command, names []string) string {

@@ -32,3 +32,17 @@ func TestRoot_the_help_has_a_task_for_every_command_and_flag(t *testing.T) {
 		}
 	}
 }
+
+func TestRoot_no_help_page_shows_values_for_a_switch(t *testing.T) {
+	root, _ := NewRoot()
+	for _, cmd := range append(leafCommands(root), root.Commands()...) {
+		path := strings.Fields(cmd.CommandPath())[1:]
+		for _, args := range [][]string{append([]string{"help"}, path...), append(path, "--help")} {
+			var out strings.Builder
+			Run(t.Context(), args, nil, &out, &out)
+			if page := out.String(); strings.Contains(page, "true|false") || !strings.Contains(page, "Usage:") {
+				t.Errorf("%s:\n%s", args, page)
+			}
+		}
+	}
+}
