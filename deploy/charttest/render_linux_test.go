@@ -88,6 +88,11 @@ func TestChart_renders_its_options(t *testing.T) {
 		{"service.type=NodePort", "[{port: 7400}]", "conclave-client"},
 		{"podDisruptionBudget.enabled=false,stopWaitSeconds=3600", "GracePeriodSeconds: 3735", "maxUnavailable"},
 		{"stopTimeoutSeconds=300", "GracePeriodSeconds: 1245", "value: 90s"},
+		{"extraEnv[0].name=CONCLAVE_STOP_TIMEOUT,extraEnv[0].value=5m30s", "GracePeriodSeconds: 1275", "TIMEOUT, value: 90"},
+		{"extraEnv[0].name=CONCLAVE_STOP_WAIT,extraEnv[0].value=1h", "GracePeriodSeconds: 3735", "STOP_WAIT, value"},
+		{"extraEnv[0].name=CONCLAVE_DRAIN_DELAY,extraEnv[0].valueFrom.secretKeyRef.key=k", "Seconds: 1035", "DELAY, value"},
+		{"extraEnv[0].name=CONCLAVE_DATA,extraEnv[0].value=/data/mine", "value: /data/mine", "CONCLAVE_DATA,"},
+		{"extraEnv[0].name=CONCLAVE_HTTP,extraEnv[0].value=:7400", "CONCLAVE_HTTP_ADVERTISE,", "CONCLAVE_HTTP,"},
 	} {
 		out := run(t, template+"--set "+test.values)
 		if !strings.Contains(out, test.has) || strings.Contains(out, test.lacks) {

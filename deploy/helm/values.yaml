@@ -177,7 +177,8 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 
-# Every flag of `conclave serve` has a variable, such as {name: CONCLAVE_LOG_FORMAT, value: json}.
+# Every flag of `conclave serve` has a variable, such as {name: CONCLAVE_LOG_FORMAT, value: json}. It overrides the
+# chart's own. The pod's grace period covers the durations of a stop that you set here, unless they use valueFrom.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
