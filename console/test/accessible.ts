@@ -16,6 +16,8 @@ export async function expectAccessible(page: Page): Promise<void> {
     return result.violations.flatMap(({ id, nodes }) => nodes.map(n => `${id}: ${n.html} ${n.failureSummary}`))
   })
   expect(findings).toEqual([])
+  const overflowing = (links: Element[]) => links.filter(a => a.scrollWidth > a.clientWidth).map(a => a.textContent)
+  expect(await page.locator('.bar nav a').evaluateAll(overflowing)).toEqual([])
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(
     page.viewportSize()!.width,
   )

@@ -1,4 +1,4 @@
-import { openRoom } from '@conclave/client'
+import { joinRoom } from '@conclave/client'
 import { useState } from 'react'
 import { type Node, roomName } from './state.js'
 
@@ -6,6 +6,7 @@ import { type Node, roomName } from './state.js'
 export function Kill({ nodes }: { nodes: Node[] }) {
   const [gap, setGap] = useState<{ ms: number; node: string }>()
   const [running, setRunning] = useState(false)
+  const [failure, setFailure] = useState('')
   const leader = nodes.find(n => n.leads)
   const down = nodes.find(n => !n.up)
 
@@ -14,7 +15,7 @@ export function Kill({ nodes }: { nodes: Node[] }) {
     setRunning(true)
     // This client writes all the time, through a node that stays.
     const servers = nodes.filter(n => n.up && n !== leader).map(n => n.url)
-    const probe = await openRoom(roomName, { servers, observe: true }).ready
+    const probe = await joinRoom(roomName, { servers, observe: true })
     const store = probe.store('probe')
     let longest = 0
     let killed = 0
@@ -32,7 +33,13 @@ export function Kill({ nodes }: { nodes: Node[] }) {
     await store.delete('at')
     await probe.leave()
     setGap({ ms: Math.round(longest), node: leader.id })
-    setRunning(false)
+  }
+
+  const start = () => {
+    setFailure('')
+    void kill()
+      .catch(error => setFailure(`The measurement has failed: ${error.message}. Try again.`))
+      .finally(() => setRunning(false))
   }
 
   return (
@@ -40,7 +47,7 @@ export function Kill({ nodes }: { nodes: Node[] }) {
       <h2>Kill the server that leads</h2>
       <p>Ada and Bob go on. Another server takes over, and the dead one comes back soon.</p>
       <div className="controls">
-        <button type="button" className="danger" disabled={running || !leader || !!down} onClick={() => void kill()}>
+        <button type="button" className="danger" disabled={running || !leader || !!down} onClick={start}>
           {running
             ? 'Writing all the time…'
             : down
@@ -49,6 +56,11 @@ export function Kill({ nodes }: { nodes: Node[] }) {
                 ? `Kill ${leader.id}`
                 : 'Nobody leads'}
         </button>
+        {failure && (
+          <p className="failure" role="alert">
+            {failure}
+          </p>
+        )}
       </div>
       <div className={`result conclave ${gap ? '' : 'none'}`} role="status">
         <strong>{gap ? `${gap.ms} ms` : '–'}</strong>

@@ -35,6 +35,7 @@ async function race(voters: Room<State>[], way: Way): Promise<number> {
 export function Race({ servers }: { servers: string[] }) {
   const [arrived, setArrived] = useState<Partial<Record<Way, number>>>({})
   const [running, setRunning] = useState(false)
+  const [failure, setFailure] = useState('')
   const rooms = useRef<Room<State>[]>([])
 
   const vote = async () => {
@@ -43,14 +44,24 @@ export function Race({ servers }: { servers: string[] }) {
         openRoom<State>(roomName, { servers, defaults, observe: true }),
       )
     }
-    const voters = await Promise.all(rooms.current.map(r => r.ready))
+    const tooLate = pause(20_000).then(() => Promise.reject(new Error('the clients could not connect')))
+    const voters = await Promise.race([Promise.all(rooms.current.map(r => r.ready)), tooLate])
     const [old, conclave] = await Promise.all([race(voters, 'old'), race(voters, 'conclave')])
     setArrived({ old, conclave })
   }
 
+  const fail = (error: Error) => {
+    setArrived({})
+    setFailure(`The vote has failed: ${error.message}. Try again.`)
+    for (const room of rooms.current.splice(0)) void room.leave() // one that has failed to join stays closed
+  }
+
   const start = () => {
     setRunning(true)
-    void vote().finally(() => setRunning(false))
+    setFailure('')
+    void vote()
+      .catch(fail)
+      .finally(() => setRunning(false))
   }
 
   const result = (w: Way, text: string) => (
@@ -67,6 +78,11 @@ export function Race({ servers }: { servers: string[] }) {
         <button type="button" className="primary" disabled={running} onClick={start}>
           {running ? 'Voting…' : `Vote with ${clients} clients`}
         </button>
+        {failure && (
+          <p className="failure" role="alert">
+            {failure}
+          </p>
+        )}
       </div>
       <div className="results">
         {result('old', 'votes arrived with read, change, write back')}

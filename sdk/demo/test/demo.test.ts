@@ -85,6 +85,25 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     await page.close()
   })
 
+  test('a vote that times out says so, and can be repeated', async () => {
+    const page = await browser.newPage({ viewport: { width: 390, height: 844 } })
+    await page.clock.install()
+    let isCutOff = false
+    await page.routeWebSocket(/socket/, socket => (isCutOff ? socket.close({ code: 4000 }) : socket.connectToServer()))
+    await page.goto(url)
+    await page.locator('.where b').nth(1).waitFor()
+    isCutOff = true
+    const vote = page.getByRole('button', { name: 'Vote with 20 clients' })
+    await vote.click()
+    await page.clock.fastForward(20_000)
+    await page.getByRole('alert').getByText('The vote has failed').click() // so nothing covers it
+    isCutOff = false
+    await vote.click()
+    await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
+    expect(await page.getByRole('alert').count()).toBe(0)
+    await page.close()
+  })
+
   test('two people share a room, twenty votes arrive, and the leader may die', async () => {
     const page = await browser.newPage()
     const errors: string[] = []
