@@ -198,6 +198,11 @@ func testServer_unknownRoutesAndMethods(t *testing.T) {
 	if allow := r.header.Get("Allow"); !strings.Contains(allow, "PUT") || !strings.Contains(allow, "DELETE") {
 		t.Errorf("got Allow %q", allow)
 	}
+	for _, path := range []string{"/v1/cluster/members", "/v1/cluster/members/n1"} {
+		if r := s.do("GET", path, "").want(405); !strings.Contains(r.body, "GET /v1/cluster lists the members") {
+			t.Errorf("%s: got %s", path, r.body)
+		}
+	}
 }
 
 func TestServer_describesItself(t *testing.T) { memnet.Bubble(t, testServer_describesItself) }

@@ -4,6 +4,8 @@
 # fits. Sets of answers that many routes share stand under x-answers, which is not
 # served. A GET answers HEAD too, streams and /metrics excepted.
 # testdata/generated/check makes sure that code generators accept it. They need a different name for each component.
+# They make a field with a `default` required, and lose the fields of an object with `anyOf` or `oneOf`. So a field's
+# default is in its description, and a request body says with `if` and `else` which fields it needs.
 openapi: 3.1.0
 info:
   title: Conclave
@@ -183,7 +185,7 @@ paths:
         "503": {$ref: "#/components/responses/Unavailable"}
         "200":
           description: The profile.
-          content: {application/octet-stream: {}, text/plain: {schema: {type: string}}}
+          content: {application/octet-stream: {schema: {type: string, format: binary}}, text/plain: {schema: {type: string}}}
   /v1/log-level:
     get:
       operationId: getLogLevel
@@ -590,7 +592,8 @@ paths:
                 delete: {type: array, maxItems: 20000, items: {$ref: "#/components/schemas/Key"}}
                 fences: {$ref: "#/components/schemas/Fences"}
                 as_put: {$ref: "#/components/schemas/AsPut"}
-              anyOf: [{required: [set]}, {required: [delete]}]
+              if: {anyOf: [{required: [set]}, {required: [delete]}]}
+              else: false
               additionalProperties: false
       responses:
         <<: *keyed
@@ -694,7 +697,8 @@ paths:
                 min: {$ref: "#/components/schemas/Bound"}
                 max: {$ref: "#/components/schemas/Bound"}
                 max_length: {$ref: "#/components/schemas/MaxLength"}
-              oneOf: [{required: [update]}, {required: [append]}, {required: [remove]}, {required: [add]}]
+              if: {oneOf: [{required: [update]}, {required: [append]}, {required: [remove]}, {required: [add]}]}
+              else: false
               additionalProperties: false
           application/merge-patch+json:
             schema: {description: A JSON merge patch (RFC 7396)., $ref: "#/components/schemas/Value"}
@@ -1323,7 +1327,7 @@ paths:
               properties:
                 user: {type: string}
                 key: {type: string, description: The id of the key.}
-                for_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000, default: 86400000}
+                for_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000, description: "Default: 86400000."}
                 leaked: {type: boolean, description: "With `key`, and in place of `for_ms`: refuse all of the key's tokens, whatever their `iat`, until `unrevoke`. Needs the feature `leaked_keys`."}
               additionalProperties: false
       responses:
@@ -1618,7 +1622,7 @@ paths:
         "200":
           description: The backup.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
-          content: {application/octet-stream: {}}
+          content: {application/octet-stream: {schema: {type: string, format: binary}}}
   /v1/cluster/members:
     post:
       operationId: addMember
@@ -1639,11 +1643,12 @@ paths:
               type: object
               properties:
                 id: {$ref: "#/components/schemas/Store"}
-                peer_addr: {type: string, minLength: 1, maxLength: 256, description: "Optional with `replace`, if exactly one node with that id has asked to join."}
+                peer_addr: {type: string, minLength: 1, maxLength: 256, description: "`HOST:PORT` of its peer port. Optional with `replace`, if exactly one node with that id has asked to join."}
                 replica: {type: boolean, description: "The node never votes. For a new id, its own `--replica` has the same effect."}
                 replace: {type: boolean, description: "Immediately replaces an unreachable member, and keeps its role unless `replica` is set. A member that still responds is not replaced."}
               required: [id]
-              anyOf: [{required: [peer_addr]}, {required: [replace], properties: {replace: {type: boolean, const: true}}}]
+              if: {required: [replace], properties: {replace: {const: true}}}
+              else: {required: [peer_addr]}
               additionalProperties: false
       responses: {<<: *member}
   /v1/cluster/members/{id}:
@@ -1684,7 +1689,7 @@ paths:
         "503": {$ref: "#/components/responses/Unavailable"}
         "200":
           description: The archive.
-          content: {application/gzip: {}, application/octet-stream: {schema: {type: string, format: binary}}}
+          content: {application/gzip: {schema: {type: string, format: binary}}, application/octet-stream: {schema: {type: string, format: binary}}}
   /v1/cluster/members/{id}/promote:
     parameters: *ofMember
     post:
@@ -2275,7 +2280,7 @@ components:
             the policy names another profile or the caller is no server (`forbidden`).
         linger_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000}
         grace_ms: {type: integer, format: int64, minimum: 0, maximum: 600000}
-        idle_timeout_ms: {type: integer, format: int64, minimum: 1, maximum: 86400000, default: 300000}
+        idle_timeout_ms: {type: integer, format: int64, minimum: 1, maximum: 86400000, description: "Default: 300000."}
         lasting:
           type: boolean
           description: >-
@@ -2620,7 +2625,8 @@ components:
             merge: {$ref: "#/components/schemas/Value"}
             ops: {$ref: "#/components/schemas/JSONPatch"}
           required: [do, key]
-          oneOf: [{required: [merge]}, {required: [ops]}]
+          if: {oneOf: [{required: [merge]}, {required: [ops]}]}
+          else: false
           additionalProperties: false
         - type: object
           properties: &delete
@@ -2648,7 +2654,8 @@ components:
             fences: {$ref: "#/components/schemas/Fences"}
             as_put: {$ref: "#/components/schemas/AsPut"}
           required: [do]
-          anyOf: [{required: [set]}, {required: [delete]}]
+          if: {anyOf: [{required: [set]}, {required: [delete]}]}
+          else: false
           additionalProperties: false
         - type: object
           properties: &replace
@@ -2716,9 +2723,9 @@ components:
               rev: {$ref: "#/components/schemas/Rev", description: The revision of a `get` that has no `entry`.}
       required: [applied, rev, results]
 
-    Mode: {type: string, enum: [exclusive, shared], default: exclusive, description: Any number of owners can hold a shared lock at the same time.}
-    Permits: {type: integer, format: int64, minimum: 1, maximum: 100000, default: 1, description: How many owners may hold an exclusive lock at a time (a semaphore).}
-    Delay: {type: integer, format: int64, minimum: 0, maximum: 3600000, default: 0, description: How long the lock stays unavailable after its lease has expired.}
+    Mode: {type: string, enum: [exclusive, shared], description: "Any number of owners can hold a shared lock at the same time. Default: `exclusive`."}
+    Permits: {type: integer, format: int64, minimum: 1, maximum: 100000, description: "How many owners may hold an exclusive lock at a time (a semaphore). Default: 1."}
+    Delay: {type: integer, format: int64, minimum: 0, maximum: 3600000, description: "How long the lock stays unavailable after its lease has expired. Default: 0."}
     Acquire:
       type: object
       properties:
@@ -2732,7 +2739,7 @@ components:
             request without one acquires any grant of its owner again, and a grant without one goes to the first
             instance that asks. Not for peers. It needs the feature `lock_instances`.
         ttl_ms: {$ref: "#/components/schemas/LockTTL"}
-        wait_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000, default: 0}
+        wait_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000, description: "Default: 0."}
         mode: {$ref: "#/components/schemas/Mode"}
         permits: {$ref: "#/components/schemas/Permits"}
         delay_ms: {$ref: "#/components/schemas/Delay"}
@@ -3640,7 +3647,7 @@ components:
         session: {$ref: "#/components/schemas/WriteSession"}
         do: {const: remove_peer}
         peer: {$ref: "#/components/schemas/ID"}
-        bar: {type: boolean, default: true, description: Ban the user of the peer.}
+        bar: {type: boolean, description: "Ban the user of the peer. Default: true."}
       required: [id, do, peer]
       additionalProperties: false
     SetRoleRequest:
@@ -3831,8 +3838,8 @@ components:
       properties: &webhookSettings
         url: {type: string, maxLength: 2048, description: "An HTTPS URL. Plain HTTP is allowed only to loopback, or with `allow_http`."}
         key: {type: string, description: "The id of a key in the keys file, whose secret begins with `whsec_`."}
-        rooms: {$ref: "#/components/schemas/Pattern", default: "*"}
-        events: {type: array, minItems: 1, items: {$ref: "#/components/schemas/WebhookType"}, default: [session.ended]}
+        rooms: {$ref: "#/components/schemas/Pattern", description: "Default: `*`."}
+        events: {type: array, minItems: 1, items: {$ref: "#/components/schemas/WebhookType"}, description: "Default: `session.ended`."}
         stores: {type: array, minItems: 1, maxItems: 100, items: {$ref: "#/components/schemas/Store"}}
         watch: {type: array, minItems: 1, maxItems: 16, items: {$ref: "#/components/schemas/Pattern"}, description: The keys of `key.ended`.}
         max_bytes: {type: integer, format: int64, minimum: 65536, description: "The size of the outbox. When it is full, the deliveries of its largest user are dropped first."}

@@ -56,8 +56,12 @@ func (s *Server) engine(first ...gin.HandlerFunc) *gin.Engine {
 			"there is no such route; GET /openapi.json describes all routes%s", where)
 	}))
 	g.NoMethod(func(c *gin.Context) {
+		where := ""
+		if c.Request.Method == http.MethodGet && strings.HasPrefix(c.Request.URL.Path, "/v1/cluster/members") {
+			where = "; GET /v1/cluster lists the members"
+		}
 		s.front.FailStatus(c, http.StatusMethodNotAllowed,
-			protocol.BadRequest("method", "this path does not support %s", c.Request.Method))
+			protocol.BadRequest("method", "this path does not support %s%s", c.Request.Method, where))
 	})
 	s.front.Probe(g, "/livez", s.getLive)
 	s.front.Probe(g, "/readyz", s.getReady)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -100,6 +102,10 @@ func (m *memberManager) probeApplicant(ctx context.Context, r memberRequest) (*a
 	probe, cancel := context.WithTimeout(ctx, m.timeout*3/2)
 	defer cancel()
 	who, data, err := m.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
+	if err != nil && !isHostPort(r.PeerAddr) {
+		return nil, refuseField("peer_addr",
+			fmt.Sprintf("must be HOST:PORT without a scheme, such as n4.internal:7500, not %q", r.PeerAddr))
+	}
 	if err != nil {
 		// It may start later, so the caller can ask again.
 		return nil, refuse(fsm.CodeUnavailable, "no node responds at %s yet: %v", r.PeerAddr, err)
@@ -122,6 +128,12 @@ func (m *memberManager) probeApplicant(ctx context.Context, r memberRequest) (*a
 			"give one of them another --id and another --peer-advertise", r.ID, r.PeerAddr)
 	}
 	return &applicant{who, r.PeerAddr, found}, nil
+}
+
+func isHostPort(addr string) bool {
+	host, port, _ := net.SplitHostPort(addr)
+	number, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && number > 0 && host != "" && !strings.ContainsAny(host, "/@ \t\n")
 }
 
 // successorMark is the name under which the node is marked as a replica while it replaces a member. That takes two

@@ -191,6 +191,12 @@ func testG15_whatIsWrongIsRefusedAndChangesNothing(t *testing.T) {
 			t.Errorf("%s: %s, want %s", what, got, c.want)
 		}
 	}
+	for _, addr := range []string{"http://" + n5.addr, "http://127.0.0.1", "127.0.0.1", n5.addr + "/", "127.0.0.1:99999"} {
+		err := change(t, func(ctx context.Context) error { return asked.AddMember(ctx, "n5", addr, false, 0) })
+		if code(err) != fsm.CodeBadRequest || !strings.Contains(err.Error(), "HOST:PORT") {
+			t.Errorf("%s: got %v", addr, err)
+		}
+	}
 	if got := asked.members.configIndex(); got != index {
 		t.Errorf("the configuration went from %d to %d", index, got)
 	}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"conclave/client"
 	"conclave/internal/tier"
 )
 
@@ -23,7 +24,9 @@ func TestManual_the_tours_print_what_they_show(t *testing.T) {
 		t.Skip("this test needs curl")
 	}
 	for _, page := range []string{"README", "docs/api", "docs/writes", "docs/locks", "docs/operations"} {
-		t.Run(page, func(t *testing.T) { followTour(t, fileText(t, "../../..", page+".md"), "bash") })
+		t.Run(page, func(t *testing.T) {
+			followTour(t, operatorToken.ReplaceAllString(fileText(t, "../../..", page+".md"), ""), "bash")
+		})
 	}
 	// An interactive zsh, as in a Mac's terminal, has no comments, and refuses patterns that match no file.
 	t.Run("README in zsh", func(t *testing.T) {
@@ -34,26 +37,74 @@ func TestManual_the_tours_print_what_they_show(t *testing.T) {
 	})
 }
 
+// operatorToken is the step that the manual tells users of `conclave dev` to skip.
+var operatorToken = regexp.MustCompile(`\$ TOKEN=.* --role operator\)\n`)
+
+func TestManual_the_admin_API_works_with_a_token(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	for _, needed := range []string{"curl", "openssl"} {
+		if _, err := exec.LookPath(needed); err != nil {
+			t.Skip("this test needs", needed)
+		}
+	}
+	if allCertificates != "" {
+		t.Skip("the manual's commands use no TLS")
+	}
+	keys := exec.CommandContext(t.Context(), "sh", "-ec", `openssl genpkey -algorithm ed25519 -out ops.key
+		openssl pkey -in ops.key -pubout -out ops.pem
+		echo 'keys: [{id: ops, public_file: ops.pem, roles: [operator]}]' >keys.yaml
+		"$0" token new --keys keys.yaml --key ops --private-key ops.key --user test --role operator`, binary)
+	keys.Dir = t.TempDir()
+	keys.Stderr = t.Output()
+	signed, err := keys.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	token := client.StaticToken(strings.TrimSpace(string(signed)))
+	c := prepareCluster(t, 3)
+	for _, n := range c.nodes {
+		n.token = token
+	}
+	c.found("--auth", "jwt", "--keys", filepath.Join(keys.Dir, "keys.yaml"))
+	shell := exec.CommandContext(t.Context(), "bash")
+	shell.Dir, shell.Env = keys.Dir, []string{"CONCLAVE_AUTH=jwt", "CONCLAVE_KEYS=keys.yaml"}
+	servers := []string{"http://" + c.nodes[0].http, "http://" + c.nodes[1].http, "http://" + c.nodes[2].http}
+	typeTour(t, shell, fileText(t, "../../..", "docs/operations.md"), servers, token,
+		[]string{"127.0.0.1:7400", c.nodes[0].http})
+}
+
 func followTour(t *testing.T, page, program string, flags ...string) {
 	d := startDev(t, "--restart", "1s")
-	ports := []string{"127.0.0.1:7404", freeAddr(t), "127.0.0.1:7504", freeAddr(t), "PID", d.expect(`kill -9 (\d+)`)[1]}
+	defer func() {
+		_ = d.cmd.Process.Signal(syscall.SIGTERM)
+		<-d.done
+	}()
+	ports := []string{"PID", d.expect(`kill -9 (\d+)`)[1]}
 	for i := range d.http {
 		ports = append(ports, loopbackAddr(7400+i), loopbackAddr(d.httpPort+i), loopbackAddr(7500+i), loopbackAddr(d.peerPort+i))
 	}
-	var out lockedBuffer
 	shell := exec.CommandContext(t.Context(), program, flags...)
-	shell.Env = append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "TMPDIR="+t.TempDir(),
-		"CONCLAVE_SERVER="+strings.Join(d.http, ","))
+	shell.Dir = t.TempDir()
+	typeTour(t, shell, page, d.http, nil, ports)
+}
+
+// typeTour types a page's console blocks into a shell. ports has pairs of a text in the page and its replacement.
+func typeTour(t *testing.T, shell *exec.Cmd, page string, servers []string, token client.TokenSource, ports []string) {
+	for _, addr := range []string{"127.0.0.1:7404", "127.0.0.1:7504", "127.0.0.1:7505"} {
+		ports = append(ports, addr, freeAddr(t))
+	}
+	var out lockedBuffer
+	shell.Env = append(append(os.Environ(), shell.Env...), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"),
+		"TMPDIR="+t.TempDir(), "CONCLAVE_SERVER="+strings.Join(servers, ","))
 	shell.Stdout, shell.Stderr, shell.SysProcAttr = &out, &out, &syscall.SysProcAttr{Setsid: true}
 	keyboard, err := shell.StdinPipe()
 	if err != nil || shell.Start() != nil {
-		t.Fatal(program, "does not start", err)
+		t.Fatal(shell.Path, "does not start", err)
 	}
 	defer func() {
 		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
 		_ = shell.Wait()
-		_ = d.cmd.Process.Signal(syscall.SIGTERM)
-		<-d.done
 	}()
 
 	tour := ""
@@ -67,8 +118,8 @@ func followTour(t *testing.T, page, program string, flags ...string) {
 	for _, step := range steps {
 		lines, before := strings.Split(step, "\n"), len(out.String())
 		if strings.Contains(lines[0], "curl") { // it does not go on to another node
-			for _, url := range d.http {
-				(&testNode{t: t, http: strings.TrimPrefix(url, "http://")}).ready()
+			for _, url := range servers {
+				(&testNode{t: t, http: strings.TrimPrefix(url, "http://"), token: token}).ready()
 			}
 		}
 		fmt.Fprintf(keyboard, "%s\necho typed\n", lines[0])

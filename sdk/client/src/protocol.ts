@@ -580,21 +580,18 @@ export interface components {
          */
         LockTTL: number;
         /**
-         * @description Any number of owners can hold a shared lock at the same time.
-         * @default exclusive
+         * @description Any number of owners can hold a shared lock at the same time. Default: `exclusive`.
          * @enum {string}
          */
         Mode: "exclusive" | "shared";
         /**
          * Format: int64
-         * @description How many owners may hold an exclusive lock at a time (a semaphore).
-         * @default 1
+         * @description How many owners may hold an exclusive lock at a time (a semaphore). Default: 1.
          */
         Permits: number;
         /**
          * Format: int64
-         * @description How long the lock stays unavailable after its lease has expired.
-         * @default 0
+         * @description How long the lock stays unavailable after its lease has expired. Default: 0.
          */
         Delay: number;
         /** @description The results of `update`, `append`, `remove` and `patch` have no `value`. It needs the feature `sums_only`. */
@@ -822,10 +819,7 @@ export interface components {
             /** @constant */
             do: "remove_peer";
             peer: components["schemas"]["ID"];
-            /**
-             * @description Ban the user of the peer.
-             * @default true
-             */
+            /** @description Ban the user of the peer. Default: true. */
             bar?: boolean;
         };
         /** @description Gives a peer another role. */
