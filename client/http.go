@@ -27,8 +27,8 @@ import (
 // again. If no attempt tells what became of such a change, the error is ErrUnknownOutcome.
 //
 // All methods may be called from any goroutine. At most 256 reads and writes of keys are in flight. The others wait in
-// a queue, where the rooms take turns. A call that runs out of Config.Patience there, or has less than a second of its
-// context left, fails without being sent. Locks and streams never queue.
+// a queue, where the rooms take turns. A call that runs out of Config.Patience there, or has too little of its context's
+// time left, fails without being sent. Locks and streams never queue.
 type HTTP struct {
 	cfg      Config
 	log      *slog.Logger

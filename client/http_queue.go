@@ -17,9 +17,9 @@ const (
 	// maxStarted bounds the calls to one room that are in flight or between two attempts. Without it, an outage would
 	// let all queued writes start, and the room would have to store a floor for each.
 	maxStarted = 2 * maxInFlight
-	// timeToRespond is how long before its deadline a call leaves the queue. If it were sent later, its outcome would
-	// probably be unknown.
-	timeToRespond = time.Second
+	// timeToRespond is how long before its deadline a call leaves the queue, or half of its time if that is less. Sent
+	// any later, it would risk an unknown outcome.
+	timeToRespond = 2 * time.Second
 )
 
 // callQueue hands out the slots for requests. Retries get them first. Then the rooms take turns, each with its oldest

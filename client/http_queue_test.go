@@ -150,7 +150,7 @@ func TestHTTP_queue_fails_a_call_unsent(t *testing.T) {
 			}
 		}
 		for timeout, after := range map[time.Duration]time.Duration{
-			3 * time.Second: 2 * time.Second, 200 * time.Millisecond: 100 * time.Millisecond,
+			5 * time.Second: 3 * time.Second, 200 * time.Millisecond: 100 * time.Millisecond,
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			check(ctx, context.DeadlineExceeded, after)

@@ -11,7 +11,7 @@ export const maxInFlight = 256
  */
 export const maxStarted = 2 * maxInFlight
 /** A call leaves the queue this long before its timeout. Sent any later, it would risk an unknown outcome. */
-const timeToRespond = 1_000
+const timeToRespond = 2_000
 
 export const tooManyCalls = () =>
   new ConclaveError(

@@ -90,12 +90,12 @@ test('retries go first, and then the rooms take turns', async () => {
 
 test('a call with too little time left fails unsent, and its backend stays with its node', async () => {
   const { requests, backend, start, finish } = crowded()
-  const room = backend({ timeout: 3_000 }).room('r')
+  const room = backend({ timeout: 5_000 }).room('r')
   await room.set('first', 1)
   await start(maxInFlight, 'r', 'held')
   const failed = vi.fn()
   room.set('late', 1).catch(failed)
-  await pass(1_999)
+  await pass(2_999)
   expect(failed).not.toHaveBeenCalled()
   await pass(1)
   expect(failed.mock.lastCall?.[0]).toMatchObject({

@@ -379,7 +379,7 @@ var Liveness = class {
 import { ConclaveError as ConclaveError4 } from "../client/index.js";
 var maxInFlight = 256;
 var maxStarted = 2 * maxInFlight;
-var timeToRespond = 1e3;
+var timeToRespond = 2e3;
 var tooManyCalls = () => new ConclaveError4(
   "unavailable",
   "too many calls were started at once, and this one timed out in the client's queue",

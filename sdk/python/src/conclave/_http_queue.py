@@ -15,7 +15,7 @@ MAX_IN_FLIGHT = 256
 # writes start, and the room would have to store a floor for each.
 MAX_STARTED = 2 * MAX_IN_FLIGHT
 # A call leaves the queue this long before its timeout. If it were sent later, its outcome would probably be unknown.
-_TIME_TO_RESPOND = 1
+_TIME_TO_RESPOND = 2
 # Locks must never wait behind these routes: a renewal would come too late, and a release could queue behind the waits
 # for its lock.
 _ROUTES_OF_KEYS = re.compile(r"/v1/rooms/([^/]+)/(?:txn$|stores/)")
