@@ -34,7 +34,11 @@ func prepareIncoming(dir string) error {
 	if dir == "" {
 		return nil
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	err := os.MkdirAll(dir, 0o700)
+	if errors.Is(err, fs.ErrExist) { // that is all that MkdirAll says if the disk fails its stat
+		_, err = os.Stat(dir)
+	}
+	if err != nil {
 		return err
 	}
 	left, err := fs.Glob(os.DirFS(dir), incomingPattern) // the folder's own name may have characters of patterns

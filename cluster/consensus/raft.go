@@ -9,7 +9,7 @@
 //	raft ─► transport ────────────────────► the network
 //	     ─► raftLog ──────────► watchdog ─► the log store
 //	     ─► termStore ────────► watchdog ─► the stable store
-//	     ─► observedSnapshots ────────────► the snapshot store
+//	     ─► observedSnapshots ─► continuedSnapshots ─► the snapshot store
 //	     ─► durableMachine ───────────────► fsm.Machine
 package consensus
 
@@ -131,11 +131,12 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	c.SnapshotInterval = r.cfg.SnapshotInterval
 	c.NoLegacyTelemetry = true
 	c.Logger = Logger(r.cfg.Logger)
+	snapshots := &continuedSnapshots{SnapshotStore: r.cfg.Snapshots, loaded: r.startedFrom}
 	r.Raft, err = raft.NewRaft(c,
 		durableMachine{r.cfg.Machine, r.log, r.committed, new(atomic.Uint64), r.mayPause},
 		r.log,
 		termStore{r.Stable, r.stopped},
-		observedSnapshots{r.cfg.Snapshots, r.snapshotTaken, &r.damaged},
+		observedSnapshots{snapshots, r.snapshotTaken, &r.damaged},
 		r.transport,
 	)
 	if err != nil {

@@ -91,3 +91,30 @@ func (r *Raft) restoreNewest() error {
 type verifiedSnapshots interface {
 	OpenAtStart(id string) (io.ReadCloser, error)
 }
+
+// continuedSnapshots keeps raft from starting after any snapshot but the one that restoreNewest has loaded. Raft lists
+// the snapshots itself when it starts, and takes the newest for the machine's state. It compares ids, because a state's
+// index may trail that of its snapshot.
+type continuedSnapshots struct {
+	raft.SnapshotStore
+	loaded  *raft.SnapshotMeta // nil if there was none
+	started atomic.Bool        // raft has made that first call of List
+}
+
+func (s *continuedSnapshots) List() ([]*raft.SnapshotMeta, error) {
+	metas, err := s.SnapshotStore.List()
+	if s.started.Swap(true) || err != nil {
+		return metas, err
+	}
+	loaded, newest := "none", "none"
+	if s.loaded != nil {
+		loaded = s.loaded.ID
+	}
+	if len(metas) > 0 {
+		newest = metas[0].ID
+	}
+	if newest != loaded {
+		return nil, fmt.Errorf("the newest snapshot has changed during the start, from %s to %s", loaded, newest)
+	}
+	return metas, nil
+}

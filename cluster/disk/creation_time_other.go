@@ -3,4 +3,4 @@
 package disk
 
 // creationTime returns 0: this version does not know when a file was made.
-func creationTime(string) uint64 { return 0 }
+func creationTime(string) (uint64, error) { return 0, nil }

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
+	"path"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -15,6 +15,8 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+
+	"conclave/internal/errno"
 )
 
 // Folder is a node's data folder, locked against other processes:
@@ -64,7 +66,7 @@ const (
 
 // Open opens a data folder, or makes a new one, which is on the disk when Open returns. The error says whether
 // another process uses the folder, or what in it is damaged or does not fit together. If the folder is damaged, empty
-// it and let the node join again.
+// it and let the node join again. A read that the system fails is no damage, because the next attempt may succeed.
 func Open(dir string, o Options) (*Folder, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -73,6 +75,9 @@ func Open(dir string, o Options) (*Folder, error) {
 		o.JournalBytes = defaultJournalBytes
 	}
 	d, err := open(dir, o)
+	if damage, ok := errors.AsType[*DamagedError](err); ok && errno.IsSystemFault(damage.Err) {
+		err = damage.Err
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open data directory %s: %w", dir, err)
 	}
@@ -104,11 +109,10 @@ func open(dir string, o Options) (_ *Folder, err error) {
 	if d.store, err = openStore(dir, d.db, o.JournalBytes); err != nil {
 		return nil, err
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, o.Logger) // see deleteOld
+	snapshots, err := openSnapshots(dir, o.Logger)
 	if err != nil {
-		return nil, fmt.Errorf("open snapshots: %w", err)
+		return nil, err
 	}
-	snapshots := &checksummedSnapshots{files, filepath.Join(dir, snapshotsDir)}
 	if err := snapshots.verifyLatest(); err != nil {
 		return nil, err
 	}
@@ -159,7 +163,10 @@ func (d *Folder) RefuseCopy(accept bool) error {
 	if err != nil {
 		return err
 	}
-	made := creationTime(d.db.path)
+	made, err := creationTime(d.db.path)
+	if err != nil {
+		return err
+	}
 	elsewhere := made != 0 && known != 0 && made != known
 	if (elsewhere || newest > start) && !accept {
 		return &CopyError{d.dir}
@@ -268,10 +275,8 @@ func openDB(dir string) (*checksummedStore, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	for _, others := range []string{snapshotsDir + "/*", "journal-*", walDir + "/*.wal"} {
-		if names, _ := fs.Glob(os.DirFS(dir), others); len(names) > 0 {
-			return nil, damaged(dir, "there is %s but no %s: the log is lost", names[0], dbName)
-		}
+	if err := refuseLostLog(dir); err != nil {
+		return nil, err
 	}
 	draft := path + ".new"
 	if err := os.Remove(draft); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -293,15 +298,31 @@ func openDB(dir string) (*checksummedStore, error) {
 	return openBolt(path)
 }
 
+// refuseLostLog returns an error if a directory without raft.db has other files of a node. fs.Glob would take a
+// directory that it cannot read for an empty one.
+func refuseLostLog(dir string) error {
+	for _, pattern := range []string{snapshotsDir + "/*", "journal-*", walDir + "/*.wal"} {
+		parent, _ := path.Split(pattern)
+		files, err := os.ReadDir(filepath.Join(dir, parent))
+		if errno.IsSystemFault(err) {
+			return err
+		}
+		for _, f := range files {
+			if matches, _ := path.Match(pattern, parent+f.Name()); matches {
+				return damaged(dir, "there is %s but no %s: the log is lost", parent+f.Name(), dbName)
+			}
+		}
+	}
+	return nil
+}
+
 // openBolt opens a bolt file. It first checks the structure of an existing one, its values and its commands.
 // checkLog checks the rest of the log.
 func openBolt(path string) (_ *checksummedStore, err error) {
 	defer recoverPanic(path, &err)()
 	s := &checksummedStore{path: path, commands: map[uint64]int{}}
-	if _, err := os.Stat(path); err == nil {
-		if err := checkBolt(path, s.checkElement); err != nil {
-			return nil, err
-		}
+	if err := checkBolt(path, s.checkElement); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
 	}
 	db, err := raftboltdb.New(raftboltdb.Options{
 		Path: path,

@@ -217,7 +217,7 @@ func TestRegression_ACopyDoesNotStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if creationTime(filepath.Join(dir, dbName)) == 0 {
+	if made, _ := creationTime(filepath.Join(dir, dbName)); made == 0 {
 		t.Skip("the file system does not tell when a file was made")
 	}
 	if err := os.Rename(dir, moved); err != nil {

@@ -8,13 +8,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/errno"
 )
 
 // checksummedSnapshots are raft's snapshot files with a checksum of their metadata. Raft's own checksum covers only
@@ -30,6 +35,29 @@ const (
 	metaChecksumFile = "meta.sum" // beside raft's meta.json and state.bin
 	draftSuffix      = ".tmp"     // of the folder of a snapshot that is being written
 )
+
+// openSnapshots opens the snapshots of a data directory.
+func openSnapshots(dir string, logger hclog.Logger) (*checksummedSnapshots, error) {
+	path := filepath.Join(dir, snapshotsDir)
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, logger) // see deleteOld
+	if err != nil {
+		// Raft returns only the text of the cause, but the exit code depends on its type.
+		return nil, fmt.Errorf("open snapshots: %w", cmp.Or(checkWritable(path), err))
+	}
+	return &checksummedSnapshots{files, path}, nil
+}
+
+// checkWritable repeats raft's test of the directory for snapshots.
+func checkWritable(dir string) error {
+	if err := os.MkdirAll(dir, dirMode); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	probe, err := os.Create(filepath.Join(dir, "permTest"))
+	if err != nil {
+		return err
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}
 
 // metaChecksum returns the checksum of a snapshot's metadata.
 func metaChecksum(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64) string {
@@ -120,12 +148,18 @@ func writeSynced(path string, data []byte) error {
 
 // List returns the snapshots whose metadata are intact and whose state has its size, the newest first. Raft's own list
 // trusts the metadata, so one flipped bit could make an old snapshot the newest.
+//
+// It fails if the newest one cannot be read, because the caller would take an older one for it. A missing file is no
+// such failure: deleteOld may have deleted the snapshot meanwhile.
 func (s *checksummedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	names, _, err := s.names()
 	var metas []*raft.SnapshotMeta
-	for _, name := range names {
-		if meta, err := s.readMeta(name.id); err == nil {
+	for i, name := range names {
+		switch meta, err := s.readMeta(name.id); {
+		case err == nil:
 			metas = append(metas, meta)
+		case i == 0 && (errno.IsSystemFault(err) || errors.Is(err, fs.ErrPermission)):
+			return nil, err
 		}
 	}
 	return metas, err
@@ -216,7 +250,7 @@ func (s *checksummedSnapshots) verifyLatest() error {
 				return err
 			}
 			_ = state.Close() // it was only read
-		} else if _, err := s.readMeta(name.id); err != nil || i >= keptSnapshots {
+		} else if _, err := s.readMeta(name.id); err != nil && !errno.IsSystemFault(err) || i >= keptSnapshots {
 			left = append(left, name.id)
 		}
 	}

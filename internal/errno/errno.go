@@ -5,6 +5,7 @@ package errno
 
 import (
 	"errors"
+	"io/fs"
 	"runtime"
 	"slices"
 	"syscall"
@@ -21,6 +22,7 @@ var onWindows = map[syscall.Errno][]syscall.Errno{
 	syscall.ECONNREFUSED:  {10061, 1225}, // WSAECONNREFUSED, ERROR_CONNECTION_REFUSED
 	syscall.ECONNRESET:    {10054, 64},   // WSAECONNRESET, ERROR_NETNAME_DELETED
 	syscall.EPIPE:         {10053},       // WSAECONNABORTED, for a write after the peer has closed
+	syscall.EISDIR:        {1},           // ERROR_INVALID_FUNCTION, for reading a directory
 	syscall.ELOOP:         {1921},        // ERROR_CANT_RESOLVE_FILENAME
 	syscall.ENAMETOOLONG:  {206, 123},    // ERROR_FILENAME_EXCED_RANGE, ERROR_INVALID_NAME
 	syscall.ENOEXEC:       {193, 216},    // ERROR_BAD_EXE_FORMAT, ERROR_EXE_MACHINE_TYPE_MISMATCH
@@ -30,6 +32,19 @@ var onWindows = map[syscall.Errno][]syscall.Errno{
 
 // Is reports whether err is one of the POSIX errors, or this platform's equivalent of one.
 func Is(err error, wanted ...syscall.Errno) bool { return isOn(runtime.GOOS, err, wanted) }
+
+// IsSystemFault reports whether a file operation has failed for a reason that may pass, such as a failing disk or too
+// many open files. That excludes a path that is missing, forbidden, malformed or of the wrong type.
+func IsSystemFault(err error) bool {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	if !ok {
+		return false
+	}
+	number, ok := errors.AsType[syscall.Errno](failed)
+	return ok && !number.Is(fs.ErrNotExist) && !number.Is(fs.ErrExist) && !number.Is(fs.ErrPermission) &&
+		!Is(number, syscall.ENOTDIR, syscall.EISDIR, syscall.ENAMETOOLONG, syscall.ELOOP, syscall.EINVAL, syscall.ENXIO,
+			syscall.EROFS)
+}
 
 func isOn(system string, err error, wanted []syscall.Errno) bool {
 	got, _ := errors.AsType[syscall.Errno](err)

@@ -55,3 +55,17 @@ func TestPortableCodeComparesErrorNumbersWithIs(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestIsSystemFault(t *testing.T) {
+	for number, want := range map[syscall.Errno]bool{
+		syscall.EIO: true, syscall.ENFILE: true, syscall.EMFILE: true, syscall.ENOMEM: true,
+		syscall.ENOENT: false, syscall.EACCES: false, syscall.EPERM: false, syscall.EISDIR: false, syscall.ENOTDIR: false,
+	} {
+		if got := IsSystemFault(&fs.PathError{Op: "open", Path: "f", Err: number}); got != want {
+			t.Errorf("%v: got %v", number, got)
+		}
+	}
+	if IsSystemFault(syscall.ECONNRESET) || IsSystemFault(nil) {
+		t.Error("an error without a file counts")
+	}
+}

@@ -58,7 +58,7 @@ var allowed = map[string][]string{
 		"conclave/cluster/internal/failover", "conclave/internal/errno", "conclave/internal/admission",
 	},
 	"conclave/cluster/consensus": {"conclave/fsm", "conclave/internal/errno"},
-	"conclave/cluster/disk":      {},
+	"conclave/cluster/disk":      {"conclave/internal/errno"},
 	"conclave/cluster/cert":      {"conclave/access/usertext"},
 	"conclave/cluster/tcp":       {"conclave/cluster", "conclave/cluster/cert", "conclave/cluster/consensus", "conclave/internal/errno", "conclave/internal/dialer"},
 	"conclave/client/wire":       {},
@@ -130,6 +130,7 @@ var allowed = map[string][]string{
 	},
 	"conclave/cmd/conclave/internal/exitcode": {
 		"conclave/client/wire", "conclave/cluster", "conclave/cluster/disk", "conclave/cmd/conclave/cli",
+		"conclave/internal/errno",
 	},
 	"conclave/cmd/conclave/cli": {
 		"conclave", "conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/usertext",

@@ -3,9 +3,11 @@ package cli
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"syscall"
 
 	"github.com/spf13/pflag"
@@ -46,6 +48,8 @@ func CheckFolder(flag, path string) error {
 		case missing && !Exists(path) && path != filepath.Dir(path):
 			path = filepath.Dir(path)
 			continue
+		case errno.IsSystemFault(err):
+			return fmt.Errorf("--%s: %w", flag, err)
 		case err != nil:
 			return Usagef("--%s: %w", flag, err)
 		case !info.IsDir():
@@ -92,6 +96,7 @@ func IsLocalMistake(err error) bool {
 func WriteSecret(path string, text []byte) error { return ReplaceFile(path, text, 0o600) }
 
 // ReplaceFile replaces a file. A running node that reads it again sees the old or the new file, and no part of one.
+// The new file is on the disk when ReplaceFile returns.
 func ReplaceFile(path string, text []byte, mode fs.FileMode) error {
 	f, err := os.CreateTemp(filepath.Dir(path), ".conclave-*") // with mode 0600
 	if err != nil {
@@ -104,5 +109,35 @@ func ReplaceFile(path string, text []byte, mode fs.FileMode) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	return nil
+	return SyncDir(filepath.Dir(path))
+}
+
+// MakeDirs is like os.MkdirAll, but the new directories are on the disk when it returns.
+func MakeDirs(path string, mode fs.FileMode) error {
+	path = filepath.Clean(path)
+	existing := path
+	for !Exists(existing) && existing != filepath.Dir(existing) {
+		existing = filepath.Dir(existing)
+	}
+	err := os.MkdirAll(path, mode)
+	for ; err == nil && path != existing; path = filepath.Dir(path) {
+		err = SyncDir(filepath.Dir(path))
+	}
+	return err
+}
+
+// SyncDir waits until the names in a directory are on the disk. It does nothing where that is impossible: on Windows,
+// on some file systems, and without the permission to read the directory.
+func SyncDir(path string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	dir, err := os.Open(path)
+	if err == nil {
+		err = errors.Join(dir.Sync(), dir.Close())
+	}
+	if errors.Is(err, errors.ErrUnsupported) || errno.Is(err, syscall.EBADF) || !errno.IsSystemFault(err) {
+		return nil
+	}
+	return err
 }

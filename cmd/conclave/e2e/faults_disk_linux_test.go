@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,6 +143,9 @@ type badDisk struct {
 	only  string        // the file whose fsyncs are slow or hang, "" for all
 	fail  map[string]syscall.Errno
 	met   map[string]int // how often a fault was made
+
+	// observe is told of each open, stat, read, change of a name and fsync, and may fail it. It is called under mu.
+	observe func(what, path string) syscall.Errno
 }
 
 // mountBad mounts a bad disk over a folder, good as yet, for those who use it.
@@ -237,7 +241,13 @@ type badFile struct{ *fs.LoopbackFile }
 func (f badFile) PassthroughFd() (int, bool) { return 0, false }
 
 func (n *badNode) Open(ctx context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
+	if errno := n.observed("open", ""); errno != 0 {
+		return nil, 0, errno
+	}
 	f, with, errno := n.LoopbackNode.Open(ctx, flags)
+	if flags&syscall.O_ACCMODE == syscall.O_RDONLY { // the page cache would repeat a read that fails
+		with |= fuse.FOPEN_DIRECT_IO
+	}
 	if own, ok := f.(*fs.LoopbackFile); ok {
 		return badFile{own}, with, errno
 	}
@@ -247,6 +257,9 @@ func (n *badNode) Open(ctx context.Context, flags uint32) (fs.FileHandle, uint32
 func (n *badNode) Create(ctx context.Context, name string, flags, mode uint32, out *fuse.EntryOut) (
 	*fs.Inode, fs.FileHandle, uint32, syscall.Errno,
 ) {
+	if errno := n.observed("open", name); errno != 0 {
+		return nil, nil, 0, errno
+	}
 	node, f, with, errno := n.LoopbackNode.Create(ctx, name, flags, mode, out)
 	if own, ok := f.(*fs.LoopbackFile); ok {
 		return node, badFile{own}, with, errno
@@ -255,7 +268,7 @@ func (n *badNode) Create(ctx context.Context, name string, flags, mode uint32, o
 }
 
 func (n *badNode) Fsync(ctx context.Context, f fs.FileHandle, flags uint32) syscall.Errno {
-	if errno := n.disk.do("fsync", filepath.Base(n.Path(nil))); errno != 0 {
+	if errno := cmp.Or(n.disk.do("fsync", filepath.Base(n.Path(nil))), n.observed("fsync", "")); errno != 0 {
 		return errno
 	}
 	if s, ok := f.(fs.FileFsyncer); ok {
@@ -272,7 +285,7 @@ func (n *badNode) Write(ctx context.Context, f fs.FileHandle, data []byte, off i
 }
 
 func (n *badNode) Read(ctx context.Context, f fs.FileHandle, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	if errno := n.disk.do("read", ""); errno != 0 {
+	if errno := cmp.Or(n.disk.do("read", ""), n.observed("read", "")); errno != 0 {
 		return nil, errno
 	}
 	return f.(fs.FileReader).Read(ctx, dest, off)

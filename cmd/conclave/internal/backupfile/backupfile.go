@@ -56,11 +56,7 @@ func Write(path string, write func(to io.Writer) error) (info fsm.BackupInfo, er
 	if err := os.Rename(path+Unfinished, path); err != nil {
 		return info, err
 	}
-	// Put the name on the disk too, where folders can be synced.
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_ = dir.Sync()
-		dir.Close()
-	}
+	_ = cli.SyncDir(filepath.Dir(path)) // the backup is whole and has its name, so it is no failure
 	return info, nil
 }
 

@@ -139,7 +139,7 @@ func writeCertificates(
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := cli.MakeDirs(dir, 0o700); err != nil {
 		return nil, err
 	}
 	if text != nil {

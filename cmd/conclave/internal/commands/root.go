@@ -35,6 +35,9 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		// An error before the command runs is one of the command line, such as an unknown flag.
 		err = &cli.UsageError{Err: explainUsage(cmd, err)}
 	}
+	if cmd.Name() == "serve" {
+		err = exitcode.OfServe(err)
+	}
 	if err != nil {
 		asJSON, _ := cmd.Flags().GetBool("json")
 		report(stderr, err, asJSON)

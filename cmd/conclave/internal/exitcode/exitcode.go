@@ -10,6 +10,7 @@ import (
 	"conclave/cluster"
 	"conclave/cluster/disk"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/errno"
 )
 
 // Error ends the process with a certain exit code. If err is nil, nothing is printed.
@@ -54,6 +55,15 @@ func Of(err error) int {
 		return cli.ExitUsage
 	}
 	return cli.ExitUnavailable
+}
+
+// OfServe corrects an error of serve. If the system has failed to read a file that a setting names, the setting is not
+// wrong, and a supervisor should start the node again.
+func OfServe(err error) error {
+	if Of(err) == cli.ExitUsage && errno.IsSystemFault(err) {
+		return &Error{Code: cli.ExitUnavailable, Err: err}
+	}
+	return err
 }
 
 // unusableFolder reports whether a node cannot start with its data folder before somebody has looked at it.

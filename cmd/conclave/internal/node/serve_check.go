@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -196,8 +197,11 @@ func (o *serveOptions) checkMachine(ctx context.Context) error {
 	return err
 }
 
-// hasNode reports whether a node has used a data folder.
-func hasNode(data string) bool { return cli.Exists(filepath.Join(data, "raft.db")) }
+// hasNode reports whether a node has used a data folder. If the disk fails, it may have: disk.Open then decides.
+func hasNode(data string) bool {
+	_, err := os.Lstat(filepath.Join(data, "raft.db"))
+	return err == nil || errno.IsSystemFault(err)
+}
 
 // checkMonitorSecrets reads the secrets of serve.
 func (o *serveOptions) checkMonitorSecrets() (err error) {

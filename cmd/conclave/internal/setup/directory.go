@@ -3,6 +3,7 @@ package setup
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -152,7 +153,8 @@ func (d *directory) save() (changed []string, err error) {
 		if text, stays := d.files[name]; stays {
 			err = writeFile(d.root, name, text)
 		} else {
-			err = os.Remove(filepath.Join(d.root, name))
+			path := filepath.Join(d.root, name)
+			err = errors.Join(os.Remove(path), cli.SyncDir(filepath.Dir(path)))
 		}
 		if err != nil {
 			return nil, err

@@ -141,7 +141,7 @@ func (p *plan) write() (err error) {
 		all = append(slices.Clone(all), p.CA)
 	}
 	for _, m := range all {
-		if err := os.MkdirAll(filepath.Dir(m.Dir), 0o755); err != nil {
+		if err := cli.MakeDirs(filepath.Dir(m.Dir), 0o755); err != nil {
 			return err
 		}
 		if err := os.Mkdir(m.Dir, 0o700); errors.Is(err, fs.ErrExist) {
@@ -150,6 +150,9 @@ func (p *plan) write() (err error) {
 			return err
 		}
 		created = append(created, m.Dir)
+		if err := cli.SyncDir(filepath.Dir(m.Dir)); err != nil {
+			return err
+		}
 		for name, text := range m.files {
 			if err := writeFile(m.Dir, name, text); err != nil {
 				return err
@@ -164,7 +167,7 @@ func (p *plan) write() (err error) {
 
 // writeFile sets the modes explicitly, because a strict umask would lock the service out.
 func writeFile(root, name string, text []byte) error {
-	if err := os.MkdirAll(filepath.Join(root, path.Dir(name)), 0o755); err != nil {
+	if err := cli.MakeDirs(filepath.Join(root, path.Dir(name)), 0o755); err != nil {
 		return err
 	}
 	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
