@@ -188,8 +188,11 @@ func (r *recordReader) scan(f func(kind byte, data []byte) error) error {
 			if first {
 				return errOrder
 			}
-			if _, err := r.from.ReadByte(); err != io.EOF {
+			switch _, err := r.from.ReadByte(); {
+			case err == nil:
 				return errors.New("something follows the checksum")
+			case !errors.Is(err, io.EOF):
+				return err
 			}
 			return nil
 		}

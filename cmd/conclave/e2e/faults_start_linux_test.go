@@ -52,12 +52,12 @@ func TestG1_faults_of_a_start(t *testing.T) {
 	}
 }
 
-// This is the sample for CI. Every list of the snapshots opens their metadata.
+// This is the sample for CI. It covers the settings, every list of the snapshots, and loading the newest.
 func TestG1_faults_of_a_start_that_lists_snapshots(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	s := prepareStarts(t, 1)
-	s.failEach(startFault{"^open .*(meta.json|yaml)$", syscall.ENFILE, false})
+	s.failEach(startFault{"^open .*(meta.json|yaml)$|^read .*state.bin$", syscall.ENFILE, false})
 	s.refusesDamage()
 }
 
