@@ -196,7 +196,7 @@ func (s *failingStarts) dropOldSnapshots() {
 func byIndex(dirs []string) []string {
 	numbers := func(dir string) []int64 {
 		n := make([]int64, 3)
-		fmt.Sscanf(filepath.Base(dir), "%d-%d-%d", &n[0], &n[1], &n[2])
+		_, _ = fmt.Sscanf(filepath.Base(dir), "%d-%d-%d", &n[0], &n[1], &n[2]) // raft has made the name
 		return n
 	}
 	slices.SortFunc(dirs, func(a, b string) int { return slices.Compare(numbers(a), numbers(b)) })
