@@ -52,7 +52,9 @@ var languages = []language{
 type languageCall struct{ name, detail string }
 
 var languageCalls = []languageCall{
-	{"put", "put"}, {"get", "linearizable get"}, {"lock", "lock and unlock of a new key"},
+	{"put", "put"},
+	{"get", "linearizable get"},
+	{"lock", "lock and unlock of a new key"},
 	{"burst", "4,000 puts at once"},
 }
 

@@ -160,7 +160,7 @@ func (h *HTTP) backOff(ctx context.Context, c *call, server uint32, err error, m
 	if !mayRetry(err) || h.patience < 0 || time.Now().Add(pause).After(c.giveUp) || c.unverified >= len(h.bases) {
 		return c.verdict(c.mostTelling(err))
 	}
-	if !errors.Is(err, ErrRateLimited) {
+	if !errors.Is(err, ErrRateLimited) && !errors.As(err, new(noFilesError)) {
 		h.leave(server)
 	}
 	h.throttled.note(h.log, err)

@@ -67,11 +67,19 @@ func notAnswered(parent context.Context, c *call, base serverURL, err error, sen
 	case !sent && errno.Is(err, syscall.ECONNREFUSED) && !viaProxy(err):
 		return wire.Errorf(wire.Unavailable,
 			"%s: connection refused; check that a node is running at this address", base)
+	case !sent && (errno.Is(err, syscall.EMFILE) || errno.Is(err, syscall.ENFILE)):
+		return noFilesError{wire.Errorf(wire.Unavailable, "%s: %v", base, err)}
 	case !sent:
 		return wire.Errorf(wire.Unavailable, "%s: %v", base, err)
 	}
 	return wire.Errorf(wire.UnknownOutcome, "%s at %s: %v", c.name(), base, err)
 }
+
+// noFilesError says that this process has run out of files. Moving to another server would only lose the connections
+// that it has.
+type noFilesError struct{ error }
+
+func (e noFilesError) Unwrap() error { return e.error }
 
 // viaProxy reports whether it is the connection to an HTTP proxy that has failed, and not that to the server.
 func viaProxy(err error) bool {

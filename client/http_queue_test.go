@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,7 +53,7 @@ func crowdedBubble(t *testing.T, respond http.HandlerFunc, test func(t *testing.
 			<-c.proceed
 			written(w, r)
 		})}
-		go s.server.Serve(s)
+		go func() { _ = s.server.Serve(s) }()
 		defer s.server.Close()
 		cfg := s.patient()
 		cfg.Token = func(context.Context) (string, error) { return fmt.Sprint(c.tokens.Add(1)), nil }
@@ -244,6 +245,18 @@ func TestHTTP_queue_bounds_the_sequences_of_a_room_that_refuses_writes(t *testin
 		c.calls.Wait()
 		if n := len(c.sequences); n != maxStarted {
 			t.Errorf("got %d sequences, want %d", n, maxStarted)
+		}
+	})
+}
+
+func TestHTTP_a_lack_of_files_causes_no_change_of_node(t *testing.T) {
+	crowdedBubble(t, written, func(t *testing.T, c *crowded) {
+		c.dialer.Connect = func(context.Context, string, string) (net.Conn, error) {
+			return nil, &net.OpError{Op: "dial", Err: syscall.EMFILE}
+		}
+		_, err := c.Put(t.Context(), "r", "k", 1)
+		if attempts, moves := c.tokens.Load(), c.current.Load(); !errors.Is(err, ErrUnavailable) || attempts < 2 || moves != 0 {
+			t.Errorf("got %v after %d attempts and %d changes of node", err, attempts, moves)
 		}
 	})
 }

@@ -41,8 +41,11 @@ func TestHTTP_many_puts_at_once(t *testing.T) {
 	cfg := clientConfig(t, c.urls(0)[0])
 	cfg.Token, cfg.LastingRooms, cfg.Patience = client.ServerToken(key), []string{"import"}, 4*time.Minute
 	cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		dials.Add(1)
-		return dialNode(ctx, network, addr)
+		conn, err := dialNode(ctx, network, addr)
+		if err == nil {
+			dials.Add(1)
+		}
+		return conn, err
 	}
 	h, ctx := newClient(t, cfg), t.Context()
 	defer h.Close()

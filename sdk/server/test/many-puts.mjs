@@ -13,7 +13,7 @@ const backend = createBackend({ servers, key: { id, secret }, fetch, timeout: 24
 const room = backend.room(client, { lasting: true })
 const times = (length, call) => Promise.all(Array.from({ length }, (_, i) => call(i)))
 let connections = 0
-subscribe('net.client.socket', () => connections++)
+subscribe('net.client.socket', ({ socket }) => socket.once('connect', () => connections++))
 
 const lock = await room.acquire('lock', { ttl })
 const before = connections
