@@ -4,13 +4,14 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Generator, Iterator
 from typing import Any
 
 import pytest
 from nodes import PATIENCE
 
-from conclave import AsyncRoom, BlockingRoom, ConclaveError, ConclaveRoom
+from conclave import AsyncRoom, BlockingRoom, ConclaveError, ConclaveRoom, LockLost
 
 
 def hidden(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -165,3 +166,62 @@ async def test_a_block_that_waits_for_its_own_lock_is_refused(http: AsyncRoom) -
         ):
             with pytest.raises(ConclaveError, match="not reentrant"):
                 await nested()
+
+
+def test_a_decorated_generator_stops_when_its_lock_is_lost(backend: BlockingRoom) -> None:
+    @backend.fenced("job", ttl=2)
+    def endless() -> Iterator[None]:
+        try:
+            while True:
+                yield
+        finally:
+            closed.append(True)
+
+    closed: list[bool] = []
+    steps = endless()
+    next(steps)
+    backend.break_lock("job")
+    time.sleep(2.1)  # longer than the lease
+    with pytest.raises(LockLost):
+        next(steps)
+    assert closed == [True]
+
+
+async def test_a_loss_between_two_steps_does_not_cancel_the_consumer(http: AsyncRoom) -> None:
+    @http.fenced("job", ttl=2)
+    async def endless() -> AsyncIterator[None]:
+        while True:
+            yield
+
+    async def consume() -> None:
+        async for _ in endless():
+            await http.break_lock("job")
+            await asyncio.sleep(2.1)  # longer than the lease
+
+    with pytest.raises(LockLost):
+        await consume()
+
+
+async def test_a_loss_stops_a_step_in_another_task_than_the_first(http: AsyncRoom) -> None:
+    @http.fenced("job", ttl=2)
+    async def stuck() -> AsyncIterator[None]:
+        yield
+        await http.break_lock("job")
+        await asyncio.sleep(PATIENCE)
+        pytest.fail("it was not stopped")
+
+    steps = stuck()
+    await asyncio.ensure_future(anext(steps))
+    with pytest.raises(LockLost):
+        await anext(steps)
+
+
+async def test_a_loss_stops_the_block_of_a_context_manager_around_a_decorated_generator(http: AsyncRoom) -> None:
+    async def work() -> None:
+        async with contextlib.asynccontextmanager(http.fenced("job", ttl=2)(async_generator))():
+            await http.break_lock("job")
+            await asyncio.sleep(PATIENCE)
+            pytest.fail("it was not stopped")
+
+    with pytest.raises(LockLost):
+        await work()

@@ -27,6 +27,7 @@ class AsyncLock(HttpLock):
         super().__init__(transport, room_path, place, ttl, wait, lends=False)
         self._unrenewed = asyncio.Event()  # the lock is lost, its block has ended, or its task was cancelled
         self._clean_up = transport.clean_up
+        self._suspended = False  # its block is a generator that is between two steps
 
     async def enter(self) -> None:
         self._begin()
@@ -53,6 +54,16 @@ class AsyncLock(HttpLock):
         holder = around[-1] if around and not around[-1]._ended else _blocks.get((id(self._transport), self._path))
         if self._scoped and isinstance(holder, AsyncLock) and holder._block and not holder._ended:
             refuse_nesting(self.place[1], holder._block.task, endless=self._wait == math.inf, inside=holder in around)
+
+    def suspend(self) -> None:
+        """Keep a loss from cancelling a generator's consumer, where nothing would turn that into `LockLost`."""
+        self.check()
+        self._suspended = True
+
+    def resume(self) -> None:
+        """Let a loss cancel the present task, which takes the generator's next step."""
+        self.check()
+        self._suspended, self._block = False, Interrupter()
 
     async def wait_over(self) -> None:
         """Return when the lock is lost or has ended. Without renewals, it is still held for the rest of its lease."""
@@ -82,7 +93,7 @@ class AsyncLock(HttpLock):
             while not self.lost:  # this clock also runs while the machine is suspended, unlike the event loop's
                 await finishes(renewals, min(1, self._trusted_until - now()))
             self._unrenewed.set()
-            if self._block:
+            if self._block and not self._suspended:
                 self._block.start()
         finally:
             await stop(renewals)

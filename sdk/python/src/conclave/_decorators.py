@@ -5,26 +5,46 @@ from __future__ import annotations
 import contextlib
 import functools
 import inspect
+import sys
 from collections.abc import AsyncGenerator, Callable, Generator, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from typing import Any
+from types import FrameType
+from typing import TYPE_CHECKING, Any
 
 from ._errors import bad_request
 from ._functions import has_yield
+
+if TYPE_CHECKING:
+    from ._async_client import AsyncFenced
+    from ._blocking import BlockingFenced
 
 Function = Callable[..., Any]
 
 _NEEDS_ASYNC_CLIENT = "the fenced of Client cannot hold a lock for an async function; use AsyncClient"
 
 
-def locked(block: Callable[[], AbstractContextManager[object]], function: Function) -> Function:
+def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function: Function) -> Function:
     """Return a function whose body runs in a new block each time."""
     if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
         raise bad_request(_NEEDS_ASYNC_CLIENT)
 
     def generate(function: Function, /, *args: object, **options: object) -> Generator[object, object, object]:
-        with block():
-            return (yield from function(*args, **options))
+        with block() as held, contextlib.closing(function(*args, **options)) as inner:
+            step, given = inner.send, None
+            while True:  # `yield from` could not check the lock, and the generator has no handle to do so itself
+                try:
+                    item = step(given)
+                except StopIteration as end:
+                    return end.value
+                held.check()
+                try:
+                    step, given = inner.send, (yield item)
+                except GeneratorExit:
+                    raise
+                except BaseException as error:
+                    step, given = inner.throw, error
+                else:
+                    held.check()
 
     @contextlib.contextmanager
     def manage(manager: AbstractContextManager[object]) -> Iterator[object]:
@@ -54,28 +74,38 @@ def locked(block: Callable[[], AbstractContextManager[object]], function: Functi
     return functools.wraps(function)(generator if inspect.isgeneratorfunction(function) else call)
 
 
-def async_locked(block: Callable[[], AbstractAsyncContextManager[object]], function: Function) -> Function:
+def async_locked(block: Callable[[], AbstractAsyncContextManager[AsyncFenced]], function: Function) -> Function:
     """Like `locked`, for a function that returns an awaitable, or an async generator."""
     if inspect.isgeneratorfunction(function):
         raise bad_request("the fenced of AsyncClient cannot hold a lock for a plain generator; use Client")
 
     async def generator(*args: object, **options: object) -> AsyncGenerator[object, object]:
-        async with block(), contextlib.aclosing(function(*args, **options)) as inner:
-            step = inner.asend(None)
+        # For a context manager, as from `asynccontextmanager`, a loss must also stop the code between the two steps.
+        manages = _is_entering(sys._getframe().f_back)
+        async with block() as held, contextlib.aclosing(function(*args, **options)) as inner:
+            step, given = inner.asend, None
             while True:  # async generators have no `yield from`
                 try:
-                    item = await step
+                    item = await step(given)
                 except StopAsyncIteration:
                     return
+                if not manages:
+                    held._lock.suspend()
                 try:
-                    step = inner.asend((yield item))
+                    step, given = inner.asend, (yield item)
                 except GeneratorExit:
                     raise
                 except BaseException as error:
-                    step = inner.athrow(error)
+                    step, given = inner.athrow, error
+                if not manages:
+                    held._lock.resume()
 
     async def call(*args: object, **options: object) -> object:
         async with block():
             return await function(*args, **options)
 
     return functools.wraps(function)(generator if inspect.isasyncgenfunction(function) else call)
+
+
+def _is_entering(caller: FrameType | None) -> bool:
+    return caller is not None and caller.f_code.co_name == "__aenter__"
