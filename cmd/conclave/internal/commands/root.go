@@ -45,7 +45,7 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if code := exitcode.Of(err); code != cli.ExitUsage {
 		return code
 	}
-	io.WriteString(stderr, "see "+strings.TrimSpace(cmd.CommandPath())+" --help\n")
+	_, _ = io.WriteString(stderr, "see "+strings.TrimSpace(cmd.CommandPath())+" --help\n")
 	return cli.ExitUsage
 }
 
