@@ -175,10 +175,12 @@ func mountBad(t *testing.T, dir string, users ...*testNode) *badDisk {
 		for _, n := range users {
 			n.kill()
 		}
-		if err := server.Unmount(); err != nil {
-			syscall.Unmount(dir, syscall.MNT_DETACH)
+		// Other tests' mount namespaces may have copied the mount. Without force, the server would wait for them to end.
+		if err := syscall.Unmount(dir, syscall.MNT_FORCE|syscall.MNT_DETACH); err != nil {
 			t.Errorf("unmount %s: %v", dir, err)
+			return
 		}
+		server.Wait()
 	})
 	return d
 }
