@@ -66,7 +66,7 @@ const (
 
 // Open opens a data folder, or makes a new one, which is on the disk when Open returns. The error says whether
 // another process uses the folder, or what in it is damaged or does not fit together. If the folder is damaged, empty
-// it and let the node join again. A read that the system fails is no damage, because the next attempt may succeed.
+// it and let the node join again. A read that the system fails or forbids is no damage: the data may be intact.
 func Open(dir string, o Options) (*Folder, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -75,7 +75,8 @@ func Open(dir string, o Options) (*Folder, error) {
 		o.JournalBytes = defaultJournalBytes
 	}
 	d, err := open(dir, o)
-	if damage, ok := errors.AsType[*DamagedError](err); ok && errno.IsSystemFault(damage.Err) {
+	damage, ok := errors.AsType[*DamagedError](err)
+	if ok && (errno.IsSystemFault(damage.Err) || errors.Is(damage.Err, fs.ErrPermission)) {
 		err = damage.Err
 	}
 	if err != nil {

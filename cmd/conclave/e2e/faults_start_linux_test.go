@@ -168,11 +168,11 @@ func (s *failingStarts) startWith(fail func(startOp) syscall.Errno) (serves bool
 // checkExit checks that a supervisor retries a start that has failed, unless a permission is missing.
 func (s *failingStarts) checkExit(when string, errno syscall.Errno) {
 	code, said := s.wait(), s.since()
-	right := code == cli.ExitUnavailable && !strings.Contains(said, "is damaged")
+	right := code == cli.ExitUnavailable
 	if errno == syscall.EACCES {
 		right = code == cli.ExitUsage || code == cli.ExitFolder
 	}
-	if !right || !strings.Contains(said, errno.Error()) {
+	if !right || strings.Contains(said, "is damaged") || !strings.Contains(said, errno.Error()) {
 		s.t.Errorf("%s: %v gives exit code %d:\n%s", when, errno, code, said)
 	}
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,6 +44,9 @@ func TestOtherNodes_note(t *testing.T) {
 		}
 		if got := others.areGone.Load(); got != c.areGone {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.areGone)
+		}
+		if got := others.outcome(); strings.Contains(got, "no other node") != c.areGone {
+			t.Errorf("%s: the log says %q", c.name, got)
 		}
 	}
 }
