@@ -69,6 +69,9 @@ func Run(node Node, plan Plan) (rushed int) {
 		}
 		clients = left
 	}
+	if time.Until(h.ends) > plan.Limit/4 {
+		return 0 // the time that was reserved for further rounds was not needed, so a longer limit would not have helped
+	}
 	return h.rushed
 }
 

@@ -88,6 +88,7 @@ func TestRun_ClientsThatComeBack(t *testing.T) {
 	const ms, s = time.Millisecond, time.Second
 	all := func(int, int) bool { return true }
 	aThird := func(_, close int) bool { return close%3 == 0 }
+	allButAFifth := func(id, _ int) bool { return id%5 > 0 }
 	aTenth := func(id, _ int) bool { return id%10 == 0 }
 	for _, c := range []struct {
 		name                 string
@@ -101,6 +102,11 @@ func TestRun_ClientsThatComeBack(t *testing.T) {
 		{"a balancer sends a third back", stopping{comesBack: aThird, each: 8 * ms}, FewClients, count * 3 / 2, 50 * s, false},
 		{"later rounds get their time", stopping{comesBack: aThird, each: 20 * ms}, count / 20, count * 3 / 2, limit, true},
 		{"a minority has one address", stopping{comesBack: aTenth, each: 8 * ms}, count / 10, count + 600, 47 * s, false},
+		{
+			"a hurry that ends early is no lack of time",
+			stopping{comesBack: allButAFifth, each: 20 * ms},
+			count, count + 600, 30 * s, false,
+		},
 		{
 			"half come back, faster than the others move",
 			stopping{comesBack: func(id, _ int) bool { return id%2 == 0 }, each: 8 * ms},

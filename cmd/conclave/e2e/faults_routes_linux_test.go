@@ -42,6 +42,12 @@ var routes = []route{
 		l.addReplica(routeFlags...)
 		return l
 	}},
+	{"one_address_with_delay", func(t *testing.T) *limited {
+		l := startForRoutes(t, 3, "--drain-delay", "16s")
+		l.servers = l.servers[:1]
+		return l
+	}},
+	{"single_server_with_delay", func(t *testing.T) *limited { return startForRoutes(t, 1, "--drain-delay", "16s") }},
 }
 
 // The profile daily erases a call as soon as its last peer is lost.
@@ -79,6 +85,9 @@ func TestServe_faults_of_a_restart_on_every_route(t *testing.T) {
 	kill := func(_ *limited, n *testNode) { n.kill() }
 	for _, r := range routes {
 		t.Run(r.name+"/stop", func(t *testing.T) { restartUnderCalls(r.start(t), "", (*limited).stopOrFail) })
+		if strings.HasSuffix(r.name, "with_delay") {
+			continue // the delay does not apply to a crash, and clients cannot see it
+		}
 		t.Run(r.name+"/stop_old_clients", func(t *testing.T) { restartUnderCalls(r.start(t), "0.12.0", (*limited).stopOrFail) })
 		t.Run(r.name+"/kill", func(t *testing.T) { restartUnderCalls(r.start(t), "", kill) })
 	}

@@ -101,7 +101,7 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 				return err
 			}
 			child := exec.Command(path, args[3:]...) //nolint:noctx // package job stops it, with a grace period
-			if runtime.GOOS != "windows" { // there, cmd.exe finds a batch file by it
+			if runtime.GOOS != "windows" {           // there, cmd.exe finds a batch file by it
 				child.Args[0] = args[2] // programs name themselves by it
 			}
 			child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()

@@ -15,58 +15,48 @@ import (
 const fewSockets = 100
 
 // leaveService moves the sockets to other nodes before anything closes, and returns how much of --stop-timeout it has
-// used. In the first half of --drain-delay it only fails /readyz, so that a load balancer notices. The node serves
-// throughout, and transfers leadership at once, so that writes do not wait for that at the end.
+// used. The node serves throughout, and transfers leadership at once, so that writes do not wait for that at the end. It
+// refuses sockets only after --drain-delay, and as late as it can, because some clients have no other route.
 func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logger *slog.Logger) (used time.Duration) {
 	if o.drainDelay == 0 && front.Sockets() <= fewSockets {
 		return 0
 	}
 	delayEnds := time.Now().Add(o.drainDelay)
+	ends := delayEnds.Add(o.stopTimeout * 2 / 3)
 	front.BeginDrain()
 	others := &otherNodes{node: node, timeout: o.timeout}
 	others.check(context.Background()) // before the transfer, during which there is no leader
 	defer InBackground(others.watch)()
 	defer InBackground(func(ctx context.Context) { transferLeadership(ctx, node, logger) })()
-	time.Sleep(time.Until(delayEnds) - o.drainDelay/2)
 
-	if front.Sockets() <= fewSockets {
-		front.SendSocketsAway(time.Until(delayEnds))
-	} else {
-		o.handOver(front, others, delayEnds, logger)
-	}
-	return time.Since(delayEnds)
-}
-
-// handOver sheds the sockets that can move. It closes the others last, and not before delayEnds, so that their clients
-// are away only for the restart itself.
-func (o *serveOptions) handOver(front *api.Server, others *otherNodes, delayEnds time.Time, logger *slog.Logger) {
-	sockets, began, ends := front.Sockets(), time.Now(), delayEnds.Add(o.stopTimeout*2/3)
-	logger.Info("closing the sockets", "sockets", sockets, "within", time.Until(ends).Round(time.Second))
-	whileFutile := o.drainDelay / 2
-	if o.drainDelay == 0 {
-		whileFutile = spreadFor(sockets, o.stopTimeout)
-	}
-	rushed := front.ShedSockets(time.Until(ends), others.areGone.Load, whileFutile)
-	if time.Now().Before(delayEnds) {
-		time.Sleep(time.Until(delayEnds))
-		if left := front.Sockets(); left > fewSockets { // the load balancer may only now have stopped sending them back
-			rushed += front.ShedSockets(time.Until(ends), others.areGone.Load, spreadFor(left, o.stopTimeout))
+	futile := func() bool { return others.areGone.Load() && !time.Now().Before(delayEnds) }
+	shed := func() {
+		sockets, began := front.Sockets(), time.Now()
+		logger.Info("closing the sockets", "sockets", sockets, "within", time.Until(ends).Round(time.Second))
+		rushed := front.ShedSockets(time.Until(ends), futile, spreadFor(sockets, o.stopTimeout))
+		logger.Info(others.outcome(), "sockets", sockets, "left", front.Sockets(),
+			"took", time.Since(began).Round(time.Millisecond))
+		if rushed > 0 {
+			logger.Warn("time ran short, so sockets were closed faster than the other nodes took them: "+
+				"raise --stop-timeout and the supervisor's timeout", "sockets", rushed, "stop_timeout", o.stopTimeout)
 		}
 	}
 
-	left, took := front.Sockets(), time.Since(began).Round(time.Millisecond)
-	if others.areGone.Load() {
-		logger.Info("closed the sockets, although no other node can take them", "sockets", sockets, "took", took)
-		front.SendSocketsAway(0)
-	} else {
-		logger.Info("sent the sockets to other nodes, and closing those that came back",
-			"sockets", sockets, "came_back", left, "took", took)
-		front.SendSocketsAway(min(spreadFor(left, o.stopTimeout), time.Until(ends)))
+	time.Sleep(time.Until(delayEnds) - o.drainDelay/2) // so that a load balancer notices that /readyz fails
+	if o.drainDelay > 0 && front.Sockets() > 0 && !others.areGone.Load() {
+		shed()
 	}
-	if rushed > 0 {
-		logger.Warn("time ran short, so sockets were closed faster than the other nodes took them: "+
-			"raise --stop-timeout and the supervisor's timeout", "sockets", rushed, "stop_timeout", o.stopTimeout)
+	// A load balancer may have sent the sockets back until the end of the delay, so they get another chance to move.
+	if o.drainDelay == 0 || time.Now().Before(delayEnds) {
+		time.Sleep(time.Until(delayEnds))
+		if front.Sockets() > fewSockets {
+			shed()
+		}
 	}
+	if !futile() { // otherwise the closes have already been spread
+		front.SendSocketsAway(min(spreadFor(front.Sockets(), o.stopTimeout), time.Until(ends)))
+	}
+	return time.Since(delayEnds)
 }
 
 // spreadFor returns the time over which a node closes the sockets that cannot move. Their clients are locked out for that
@@ -97,6 +87,14 @@ type otherNodes struct {
 	areGone  atomic.Bool
 	checks   int // how many have had a verdict
 	failures int // how many of them, in a row, have found no node
+}
+
+// outcome describes a finished handover for the log.
+func (o *otherNodes) outcome() string {
+	if o.areGone.Load() {
+		return "closed the sockets, although no other node can take them"
+	}
+	return "sent the sockets to other nodes, except for those that came back"
 }
 
 func (o *otherNodes) watch(ctx context.Context) {
