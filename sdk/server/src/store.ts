@@ -226,8 +226,12 @@ export class ServerStore<S extends object = Record<string, any>> {
   breakLock(key: LockOf<S>, options: { fence?: number } | undefined): Promise<boolean>
   /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
   breakLock(key: LockOf<S>): Promise<boolean>
-  async breakLock(key: LockOf<S>, given?: { fence?: number }): Promise<boolean> {
-    const options = { ...given } // `keys.map` passes an index
+  async breakLock(key: LockOf<S>, given?: { fence?: number }, ...more: unknown[]): Promise<boolean> {
+    const isIndex = more.length > 0 // `keys.map` passes an index and the array
+    if (!isIndex && (typeof given === 'number' || typeof given === 'string')) {
+      throw badRequest('breakLock takes the fence as an option: { fence }')
+    }
+    const options = { ...given }
     checkOptions(options, ['fence'])
     const { fence } = options
     if ('fence' in options && !(Number.isSafeInteger(fence) && fence! > 0)) {

@@ -458,7 +458,7 @@ describe('a backend', () => {
     await expect(release()).rejects.toMatchObject({ code: 'not_holder' })
     await room.fenced('a', async () => {
       expect(await room.breakLock('a', { fence })).toBe(false)
-      for (const options of [{ fence: 0 }, { fence: undefined }, { fence: '' }, { fence: null }, { fense: fence }])
+      for (const options of [{ fence: 0 }, { fence: undefined }, { fence: '' }, { fence: null }, { fense: fence }, fence])
         await expect(room.breakLock('a', options as never)).rejects.toMatchObject({ code: 'bad_request' })
     })
   })

@@ -1186,7 +1186,11 @@ var _ServerStore = class _ServerStore {
     const lock = await __privateGet(this, _api).read(lockPath(__privateGet(this, _name), key), "holders");
     return (lock?.holders ?? []).map(({ fence, since, data }) => ({ fence, since, data }));
   }
-  async breakLock(key, given) {
+  async breakLock(key, given, ...more) {
+    const isIndex = more.length > 0;
+    if (!isIndex && (typeof given === "number" || typeof given === "string")) {
+      throw badRequest("breakLock takes the fence as an option: { fence }");
+    }
     const options = { ...given };
     checkOptions(options, ["fence"]);
     const { fence } = options;
