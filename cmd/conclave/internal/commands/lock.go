@@ -100,8 +100,9 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 			if err := checkScript(path); err != nil {
 				return err
 			}
-			child := exec.Command(path, args[3:]...) //nolint:noctx // package job stops it, with a grace period
-			if runtime.GOOS != "windows" {           // there, cmd.exe finds a batch file by it
+			//nolint:noctx // package job stops it, with a grace period
+			child := exec.Command(path, args[3:]...)
+			if runtime.GOOS != "windows" { // there, cmd.exe finds a batch file by it
 				child.Args[0] = args[2] // programs name themselves by it
 			}
 			child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
