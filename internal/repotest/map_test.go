@@ -25,8 +25,9 @@ func TestArch_the_map_has_every_package(t *testing.T) {
 			t.Errorf("the map in CONTRIBUTING.md names %s, which does not exist", pattern)
 		}
 	}
+	module := regexp.MustCompile(`(?m)^module (\S+)`).FindStringSubmatch(textOf(t, filepath.Join(root, "go.mod")))[1]
 	for _, p := range listAll(t) {
-		dir := path.Clean("./" + strings.TrimPrefix(p.ImportPath, "conclave"))
+		dir := path.Clean("./" + strings.TrimPrefix(p.ImportPath, module))
 		names := func(pattern string) bool {
 			matches, _ := path.Match(pattern, dir)
 			return matches
