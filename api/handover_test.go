@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -61,11 +62,14 @@ func TestServer_HandOver(t *testing.T) {
 	})
 	memnet.Run(t, "it accepts sockets only while another node can take clients", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
+		var running sync.WaitGroup
+		defer running.Wait()
 		for i := range 100 { // they stay away, so the handover takes 14 s
-			go s.wantClose(s.join(fmt.Sprint("call-", i), ""), wire.CloseDraining)
+			c := s.join(fmt.Sprint("call-", i), "")
+			running.Go(func() { s.wantClose(c, wire.CloseDraining) })
 		}
 		var futile atomic.Bool
-		go s.HandOver(time.Hour, futile.Load, 5*time.Second)
+		running.Go(func() { s.HandOver(time.Hour, futile.Load, 5*time.Second) })
 		time.Sleep(time.Second)
 		late := s.join("late", "")
 		futile.Store(true)
