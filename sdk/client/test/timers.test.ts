@@ -140,7 +140,7 @@ test('a write on a silent node is sent to the next after 0.8 s, and after twice 
     await pass(0.02)
     expect(written).toHaveBeenCalled()
   }
-  expect(new Set(tried).size).toBe(3)
+  expect(tried.map((url, i) => url === tried[i - 1])).toEqual([false, false, false]) // each is a random other one
 })
 
 test('a client that only listens leaves a silent node after 22 s', async () => {
