@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/errno"
 )
 
 // watchdog measures every write to the log and the stable store. It stops the node when a write fails or takes longer
-// than the limit, and when the log reports damage.
+// than the limit, and when the log is damaged or unreadable.
 //
 // Raft alone would go on. It keeps a leader whose disk no longer answers (hashicorp/raft#503). After a failed fsync,
 // another attempt may seem to succeed although the data is lost; so after the first failure all further writes fail.
@@ -174,9 +176,9 @@ func (w *watchdog) fail(err error) {
 	}
 }
 
-// read returns the error of a read, and stops the node if it says that a file is damaged.
+// read returns the error of a read, and stops the node if a file is damaged or cannot be read.
 func (w *watchdog) read(err error) error {
-	if isDamage(err) {
+	if isDamage(err) || errno.IsSystemFault(err) {
 		w.fail(fmt.Errorf("disk: %w", err))
 	}
 	return err

@@ -2,7 +2,9 @@ package consensus
 
 import (
 	"errors"
+	"io/fs"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -219,5 +221,21 @@ func TestG1_DamageOfTheLogWhileRunningIsFatal(t *testing.T) {
 	err := testLog(damagedStore{raft.NewInmemStore()}, w, 0).GetLog(1, new(raft.Log))
 	if err == nil || len(fatal) != 1 || !strings.Contains(fatal[0].Error(), "raft.db") {
 		t.Errorf("read %v, fatal %v, want one that names the file", err, fatal)
+	}
+}
+
+// unreadableStore is a store whose disk fails reads.
+type unreadableStore struct{ raft.LogStore }
+
+func (unreadableStore) GetLog(uint64, *raft.Log) error {
+	return &fs.PathError{Op: "read", Path: "raft.db", Err: syscall.EIO}
+}
+
+func TestG1_AFailedReadOfTheLogWhileRunningIsFatal(t *testing.T) {
+	var fatal []error
+	w := newWatchdog(time.Minute, func(err error) { fatal = append(fatal, err) })
+	err := testLog(unreadableStore{raft.NewInmemStore()}, w, 0).GetLog(1, new(raft.Log))
+	if err == nil || len(fatal) != 1 || !errors.Is(fatal[0], syscall.EIO) {
+		t.Errorf("read %v, fatal %v, want one with the system's error", err, fatal)
 	}
 }

@@ -38,34 +38,38 @@ func leanStore(s *raftboltdb.BoltStore) boltStore {
 // StoreLog implements raft.LogStore.
 func (s *leanBolt) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs implements raft.LogStore.
+// StoreLogs implements raft.LogStore. It avoids DB.Update, which after a memory fault would read all pages again, in a
+// goroutine where the next fault crashes the process.
 func (s *leanBolt) StoreLogs(logs []*raft.Log) error {
-	return s.db.Update(func(tx *bbolt.Tx) error {
-		size := 0
-		for _, l := range logs {
-			size += entryHeads + len(l.Data) + len(l.Extensions)
+	tx, err := s.db.Begin(true)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }() // it fails only after a commit
+	size := 0
+	for _, l := range logs {
+		size += entryHeads + len(l.Data) + len(l.Extensions)
+	}
+	buf := s.buf[:0]
+	if cap(buf) < size {
+		buf = make([]byte, 0, size+size/4)
+	}
+	if cap(buf) <= keptBufferBytes {
+		s.buf = buf
+	}
+	bucket := tx.Bucket([]byte(logsBucket))
+	bucket.FillPercent = 1 // nothing is ever inserted between entries
+	for _, l := range logs {
+		value, err := appendLog(buf, l)
+		if err == nil {
+			err = bucket.Put(binary.BigEndian.AppendUint64(nil, l.Index), value)
 		}
-		buf := s.buf[:0]
-		if cap(buf) < size {
-			buf = make([]byte, 0, size+size/4)
+		if err != nil {
+			return err
 		}
-		if cap(buf) <= keptBufferBytes {
-			s.buf = buf
-		}
-		bucket := tx.Bucket([]byte(logsBucket))
-		bucket.FillPercent = 1 // nothing is ever inserted between entries
-		for _, l := range logs {
-			value, err := appendLog(buf, l)
-			if err == nil {
-				err = bucket.Put(binary.BigEndian.AppendUint64(nil, l.Index), value)
-			}
-			if err != nil {
-				return err
-			}
-			buf = value[len(value):]
-		}
-		return nil
-	})
+		buf = value[len(value):]
+	}
+	return tx.Commit()
 }
 
 // GetLog implements raft.LogStore. The library reads what parseLog cannot, and reports the errors.

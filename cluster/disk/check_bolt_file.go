@@ -23,12 +23,7 @@ import (
 //
 // A crash causes no such damage. Bolt writes new pages beside the old ones, and then one first page, whose content
 // fits into one sector of the disk.
-func checkBolt(path string, visit func(bucket, key, value []byte) error) (err error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
+func checkBolt(file *os.File, visit func(bucket, key, value []byte) error) error {
 	info, err := file.Stat()
 	if err != nil {
 		return err
@@ -46,7 +41,7 @@ func checkBolt(path string, visit func(bucket, key, value []byte) error) (err er
 		err = fmt.Errorf("it has the buckets %q, not %q", buckets, boltBuckets)
 	}
 	if err != nil {
-		return &DamagedError{path, err}
+		return &DamagedError{file.Name(), err}
 	}
 	return nil
 }

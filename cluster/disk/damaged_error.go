@@ -1,9 +1,6 @@
 package disk
 
-import (
-	"fmt"
-	"runtime/debug"
-)
+import "fmt"
 
 // DamagedError says that the disk has changed a file of the data folder. The node neither starts nor continues with
 // such a folder: nothing in it can be trusted, least of all the node's vote.
@@ -20,16 +17,4 @@ func (e *DamagedError) Damaged() string { return e.Path }
 
 func damaged(path, format string, args ...any) error {
 	return &DamagedError{path, fmt.Errorf(format, args...)}
-}
-
-// recoverPanic turns a panic of bolt into an error, and also a memory fault because the file has become shorter: bolt
-// trusts its pages. Use it as `defer recoverPanic(path, &err)()`.
-func recoverPanic(path string, err *error) func() {
-	before := debug.SetPanicOnFault(true)
-	return func() {
-		debug.SetPanicOnFault(before)
-		if r := recover(); r != nil {
-			*err = damaged(path, "%v", r)
-		}
-	}
 }

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // failReads makes every read of a file fail with EIO, until mend is called. No process has memory at address 0.
@@ -71,5 +74,44 @@ func TestSnapshots_ListSkipsOneWhoseFileIsMissing(t *testing.T) {
 	}
 	if metas, err := d.Snapshots.List(); err != nil || len(metas) != 1 || metas[0].ID != older {
 		t.Errorf("got %v, %v, want only %s", metas, err, older)
+	}
+}
+
+// A memory map faults beyond the end of its file, as it does when the disk fails a read. Bolt reads the first two pages
+// while it holds its locks, and the others without them.
+func TestG1_AFailedReadOfTheMemoryMapIsNeitherDamageNorAHang(t *testing.T) {
+	for _, pages := range []int{0, 2} {
+		dir := t.TempDir()
+		d := mustOpen(t, dir)
+		fill(t, d, 1, 50)
+		d.Close()
+		d, err := Open(dir, Options{}) // without a cleanup, which could hang too
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Truncate(filepath.Join(dir, dbName), int64(pages*os.Getpagesize())); err != nil {
+			t.Fatal(err)
+		}
+		results := make(chan error, 5)
+		go func() {
+			results <- d.Log.GetLog(1, new(raft.Log))
+			results <- d.Log.GetLog(2, new(raft.Log))
+			results <- d.RefuseCopy(false)
+			results <- d.Log.DeleteRange(1, 2)
+			results <- d.Close()
+		}()
+		for call := range cap(results) {
+			select {
+			case err := <-results:
+				if !errors.Is(err, syscall.EIO) || errors.As(err, new(*DamagedError)) {
+					t.Errorf("%d pages, call %d: got %v, want only the system's error", pages, call, err)
+				}
+			case <-time.After(30 * time.Second):
+				t.Fatalf("%d pages: call %d hangs", pages, call)
+			}
+		}
+		if _, err := Open(dir, Options{}); !errors.As(err, new(*DamagedError)) {
+			t.Errorf("%d pages: the next start gets %v, although the file is cut short", pages, err)
+		}
 	}
 }

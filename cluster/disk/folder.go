@@ -283,11 +283,7 @@ func openDB(dir string) (*checksummedStore, error) {
 	if err := os.Remove(draft); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	db, err := openBolt(draft)
-	if err != nil {
-		return nil, err
-	}
-	if err := db.Close(); err != nil {
+	if err := createBolt(draft); err != nil {
 		return nil, err
 	}
 	if err := os.Rename(draft, path); err != nil {
@@ -317,18 +313,53 @@ func refuseLostLog(dir string) error {
 	return nil
 }
 
-// openBolt opens a bolt file. It first checks the structure of an existing one, its values and its commands.
-// checkLog checks the rest of the log.
-func openBolt(path string) (_ *checksummedStore, err error) {
-	defer recoverPanic(path, &err)()
-	s := &checksummedStore{path: path, commands: map[uint64]int{}}
-	if err := checkBolt(path, s.checkElement); err != nil && !errors.Is(err, fs.ErrNotExist) {
+// openBolt opens an existing bolt file. It first checks the file's structure, its values and its commands. checkLog
+// checks the rest of the log.
+//
+// Bolt then looks for free pages in a goroutine of its own, where a failed read would crash the process. It gets the
+// descriptor that the check has used, so that it finds all pages in the cache: NFS and FUSE may drop them at an open.
+func openBolt(path string) (*checksummedStore, error) {
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
 		return nil, err
 	}
+	s := &checksummedStore{file: file, path: path, commands: map[uint64]int{}}
+	err = s.guarded(func() error {
+		if err := checkBolt(file, s.checkElement); err != nil {
+			return err
+		}
+		db, err := newBolt(path, func(string, int, os.FileMode) (*os.File, error) { return file, nil })
+		if err == nil {
+			s.db = leanStore(db)
+		}
+		return err
+	})
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// createBolt makes an empty bolt file.
+func createBolt(path string) error {
+	s := &checksummedStore{path: path}
+	return s.guarded(func() error {
+		db, err := newBolt(path, os.OpenFile)
+		if err != nil {
+			return err
+		}
+		return db.Close()
+	})
+}
+
+// newBolt hands a file to bolt, which initializes it if it is empty.
+func newBolt(path string, open func(string, int, os.FileMode) (*os.File, error)) (*raftboltdb.BoltStore, error) {
 	db, err := raftboltdb.New(raftboltdb.Options{
 		Path: path,
 		BoltOptions: &bbolt.Options{
-			Timeout: time.Second, // for bolt's own file lock; lockDir has locked the folder already
+			OpenFile: open,
+			Timeout:  time.Second, // for bolt's own file lock; lockDir has locked the folder already
 			// Do not write the list of free pages with each commit; bolt finds them at each start. Keep it in a map,
 			// since a log frees many pages at once.
 			NoFreelistSync: true,
@@ -338,8 +369,7 @@ func openBolt(path string) (_ *checksummedStore, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
-	s.db = leanStore(db)
-	return s, nil
+	return db, nil
 }
 
 // checkLog verifies the entries that openBolt has not, and that none is missing between the first and the last or after

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"os"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	bolterrors "go.etcd.io/bbolt/errors"
@@ -17,10 +19,13 @@ import (
 // does not use; reads remove it.
 type checksummedStore struct {
 	db   boltStore
+	file *os.File // bolt closes it, unless it has panicked
 	path string
 	runs []run // the entries that the log had when it was opened, ascending
 
 	commands map[uint64]int // the sizes of the commands that checkElement has verified, by index; nil after Open
+
+	panicked atomic.Pointer[error] // see guarded
 }
 
 // boltStore is what a *raftboltdb.BoltStore does. Each write is one transaction. Tests cut the power in it.
@@ -114,8 +119,7 @@ func (s *checksummedStore) found(index uint64) {
 
 // journalMark returns what setJournalMark has written.
 func (s *checksummedStore) journalMark() (m journalMark, err error) {
-	defer recoverPanic(s.path, &err)()
-	stored, err := s.db.Get(keyJournal)
+	stored, err := s.get(keyJournal)
 	if isNotFound(err) {
 		return m, nil
 	}
@@ -129,28 +133,36 @@ func (s *checksummedStore) journalMark() (m journalMark, err error) {
 }
 
 // setJournalMark says which records of the journal count. The zero mark says that none does.
-func (s *checksummedStore) setJournalMark(m journalMark) (err error) {
+func (s *checksummedStore) setJournalMark(m journalMark) error {
 	if m.id == 0 {
 		return s.Set(keyJournal, nil)
 	}
-	defer recoverPanic(s.path, &err)()
-	return s.db.Set(keyJournal, m.seal())
+	return s.guarded(func() error { return s.db.Set(keyJournal, m.seal()) })
 }
 
 func (s *checksummedStore) FirstIndex() (index uint64, err error) {
-	defer recoverPanic(s.path, &err)()
-	return s.db.FirstIndex()
+	err = s.guarded(func() (err error) {
+		index, err = s.db.FirstIndex()
+		return err
+	})
+	return index, err
 }
 
 func (s *checksummedStore) LastIndex() (index uint64, err error) {
-	defer recoverPanic(s.path, &err)()
-	return s.db.LastIndex()
+	err = s.guarded(func() (err error) {
+		index, err = s.db.LastIndex()
+		return err
+	})
+	return index, err
 }
 
-func (s *checksummedStore) GetLog(index uint64, l *raft.Log) (err error) {
-	defer recoverPanic(s.path, &err)()
+func (s *checksummedStore) GetLog(index uint64, l *raft.Log) error {
+	return s.guarded(func() error { return s.getLog(index, l) })
+}
+
+func (s *checksummedStore) getLog(index uint64, l *raft.Log) error {
 	l.Extensions = nil
-	err = s.db.GetLog(index, l)
+	err := s.db.GetLog(index, l)
 	switch {
 	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, bolterrors.ErrDatabaseNotOpen): // closed is not damaged
 		return err
@@ -162,19 +174,25 @@ func (s *checksummedStore) GetLog(index uint64, l *raft.Log) (err error) {
 
 func (s *checksummedStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-func (s *checksummedStore) StoreLogs(logs []*raft.Log) (err error) {
-	defer recoverPanic(s.path, &err)()
-	return s.db.StoreLogs(sealLogs(logs))
+func (s *checksummedStore) StoreLogs(logs []*raft.Log) error {
+	return s.guarded(func() error { return s.db.StoreLogs(sealLogs(logs)) })
 }
 
-func (s *checksummedStore) DeleteRange(first, last uint64) (err error) {
-	defer recoverPanic(s.path, &err)()
-	return s.db.DeleteRange(first, last)
+func (s *checksummedStore) DeleteRange(first, last uint64) error {
+	return s.guarded(func() error { return s.db.DeleteRange(first, last) })
+}
+
+// get returns a value with its checksum.
+func (s *checksummedStore) get(key []byte) (stored []byte, err error) {
+	err = s.guarded(func() (err error) {
+		stored, err = s.db.Get(key)
+		return err
+	})
+	return stored, err
 }
 
 func (s *checksummedStore) Get(key []byte) (value []byte, err error) {
-	defer recoverPanic(s.path, &err)()
-	stored, err := s.db.Get(key)
+	stored, err := s.get(key)
 	if err != nil {
 		return nil, err
 	}
@@ -184,9 +202,8 @@ func (s *checksummedStore) Get(key []byte) (value []byte, err error) {
 	return value, nil
 }
 
-func (s *checksummedStore) Set(key, value []byte) (err error) {
-	defer recoverPanic(s.path, &err)()
-	return s.db.Set(key, append(bytes.Clone(value), valueChecksum(key, value)...))
+func (s *checksummedStore) Set(key, value []byte) error {
+	return s.guarded(func() error { return s.db.Set(key, append(bytes.Clone(value), valueChecksum(key, value)...)) })
 }
 
 func (s *checksummedStore) GetUint64(key []byte) (uint64, error) {
@@ -209,7 +226,9 @@ func (s *checksummedStore) SetUint64(key []byte, n uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, n))
 }
 
-func (s *checksummedStore) Close() (err error) {
-	defer recoverPanic(s.path, &err)()
-	return s.db.Close()
+func (s *checksummedStore) Close() error {
+	if s.panicked.Load() != nil {
+		return s.file.Close()
+	}
+	return s.guarded(s.db.Close)
 }

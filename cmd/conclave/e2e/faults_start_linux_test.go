@@ -61,6 +61,38 @@ func TestG1_faults_of_a_start_that_lists_snapshots(t *testing.T) {
 	s.refusesDamage()
 }
 
+// Bolt reads raft.db through a memory map, where a failed read is a signal and not an error. The disk dies at each of
+// those reads in turn, which includes the ones that bolt makes while it holds its locks.
+func TestG1_faults_of_a_start_that_maps_the_log(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	s := prepareStarts(t, 1)
+	for nth := 1; ; nth++ {
+		met := false
+		serves := s.startWith(func(op startOp) syscall.Errno {
+			if op.name == "read data/raft.db" && op.nth >= nth {
+				met = true
+				return syscall.EIO
+			}
+			return 0
+		})
+		when := fmt.Sprint("from read ", nth, " of raft.db on")
+		if !serves {
+			s.checkExit(when, syscall.EIO)
+			s.start()
+		}
+		s.hasAllData(when)
+		s.kill()
+		if !met {
+			t.Logf("a start has %d reads", nth-1)
+			if nth < 5 {
+				t.Error("the memory map does not read from the disk")
+			}
+			return
+		}
+	}
+}
+
 // prepareStarts leaves a server with a held lock, and with keys in each snapshot and in the log after them.
 func prepareStarts(t *testing.T, copies int) *failingStarts {
 	c, mount := prepareCluster(t, 0), filepath.Join(t.TempDir(), "disk")
