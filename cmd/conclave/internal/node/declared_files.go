@@ -18,6 +18,7 @@ import (
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/declared"
 	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/internal/errno"
 )
 
 // fileOptions are the flags of serve that name a policy and webhooks. At its start, the node sets those that the
@@ -103,21 +104,27 @@ func (o *fileOptions) run(ctx context.Context, front *api.Server, node *cluster.
 
 // read returns the files that can be used, and a warning about each of the others.
 func (o *fileOptions) read() (files declared.Files, found []string) {
-	const invalid = "a file of --policy or --webhooks is invalid, and the node will not start again until you fix it: "
 	switch policy, err := declared.Read(o.policy, "", io.Discard); {
 	case err == nil:
 		files = policy
-	case !cli.Exists(o.policy):
+	case !errno.IsSystemFault(err) && !cli.Exists(o.policy):
 		found = append(found, "the file "+o.policy+" of --policy is missing: put it back, or remove that setting")
 	default:
-		found = append(found, invalid+err.Error())
+		found = append(found, unusableFile(err))
 	}
 	hooks, err := declared.Read("", o.webhooks, io.Discard)
 	if err != nil {
-		return files, append(found, invalid+err.Error())
+		return files, append(found, unusableFile(err))
 	}
 	files.Webhooks = hooks.Webhooks
 	return files, found
+}
+
+func unusableFile(err error) string {
+	if errno.IsSystemFault(err) {
+		return "a file of --policy or --webhooks cannot be read: " + err.Error()
+	}
+	return "a file of --policy or --webhooks is invalid, and the node will not start again until you fix it: " + err.Error()
 }
 
 // lacksPolicy reports whether --policy is set, and the cluster has no policy for all rooms.

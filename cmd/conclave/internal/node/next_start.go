@@ -14,6 +14,7 @@ import (
 
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/internal/errno"
 )
 
 // nextStart finds out what the next start of the node would make of its config file, which may have been edited.
@@ -65,6 +66,9 @@ func (n *nextStart) problem(running *serveOptions) string {
 	next, err := n.read()
 	if err == nil && next.data == running.data && !maybeSameNode(next.id, running.id) {
 		err = fmt.Errorf("--id is %s, and the data directory belongs to %s", next.id, running.id)
+	}
+	if errno.IsSystemFault(err) {
+		return fmt.Sprintf("the settings in %s cannot be checked for the next start: %v", n.config, err)
 	}
 	if err != nil {
 		return fmt.Sprintf("%s has changed, and the node will not start again until you fix it: %v", n.config, err)
