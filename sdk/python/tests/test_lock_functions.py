@@ -18,6 +18,29 @@ def hidden(function: Callable[..., Any]) -> Callable[..., Any]:
     return functools.wraps(function)(lambda *args: function(*args))
 
 
+def nameless(function: Callable[..., Any]) -> Callable[..., Any]:
+    return lambda *args: function(*args)
+
+
+def by_default(function: Callable[..., Any]) -> Callable[..., Any]:
+    return lambda *args, inner=function: inner(*args)
+
+
+class Counted:
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self.function, self.itself = function, self
+
+    def __call__(self, *args: object) -> Any:
+        return self.function(*args)
+
+
+def stacked(function: Callable[..., Any]) -> Callable[..., Any]:
+    return hidden(functools.partial(nameless(Counted(function).__call__)))
+
+
+WRAPPERS = [hidden, nameless, by_default, Counted, stacked]
+
+
 def plain(function: Callable[..., Any]) -> Callable[..., Any]:
     return function
 
@@ -34,14 +57,14 @@ def generator(*_: object) -> Iterator[None]:
     yield
 
 
-@pytest.mark.parametrize("wrap", [plain, hidden, functools.partial])
+@pytest.mark.parametrize("wrap", [plain, functools.partial, *WRAPPERS])
 def test_a_decorated_generator_runs_under_the_lock(backend: BlockingRoom, wrap: Any) -> None:
     def echo() -> Generator[object, object, str]:
         yield (yield len(backend.lock_holders("job")))
         return "done"
 
     decorated = backend.fenced("job")(wrap(echo))
-    assert inspect.isgeneratorfunction(decorated) == (wrap is not hidden)
+    assert inspect.isgeneratorfunction(decorated) == (wrap not in WRAPPERS)
     steps = decorated()
     assert backend.lock_holders("job") == []
     assert [next(steps), steps.send("hi"), len(backend.lock_holders("job"))] == [1, "hi", 1]
@@ -53,10 +76,17 @@ def test_a_decorated_generator_runs_under_the_lock(backend: BlockingRoom, wrap: 
     assert backend.lock_holders("job") == []
 
 
-def test_a_decorated_context_manager_holds_the_lock_for_its_block(backend: BlockingRoom) -> None:
-    with backend.fenced("job")(contextlib.contextmanager(generator))():
+@pytest.mark.parametrize("wrap", [plain, nameless])
+def test_a_decorated_context_manager_holds_the_lock_for_its_block(backend: BlockingRoom, wrap: Any) -> None:
+    with backend.fenced("job")(wrap(contextlib.contextmanager(generator)))():
         assert len(backend.lock_holders("job")) == 1
     assert backend.lock_holders("job") == []
+
+
+async def test_a_decorated_async_context_manager_holds_the_lock_for_its_block(http: AsyncRoom) -> None:
+    async with http.fenced("job")(contextlib.asynccontextmanager(async_generator))():
+        assert len(await http.lock_holders("job")) == 1
+    assert await http.lock_holders("job") == []
 
 
 @pytest.mark.parametrize("function", [coroutine, async_generator, functools.partial(coroutine)])
@@ -67,7 +97,13 @@ def test_the_blocking_decorator_refuses_an_async_function(backend: BlockingRoom,
 
 @pytest.mark.parametrize(
     "function",
-    [hidden(coroutine), lambda: coroutine(), hidden(async_generator), contextlib.asynccontextmanager(async_generator)],
+    [
+        hidden(coroutine),
+        lambda: coroutine(),
+        hidden(async_generator),
+        nameless(async_generator),
+        contextlib.asynccontextmanager(async_generator),
+    ],
 )
 def test_a_hidden_async_function_is_refused_at_its_call(backend: BlockingRoom, function: Any) -> None:
     decorated = backend.fenced("job")(function)
@@ -87,6 +123,22 @@ async def test_a_decorated_function_may_return_a_task_or_an_iterator(backend: Bl
     for result in (asyncio.create_task(asyncio.sleep(0)), (n for n in range(2)), async_generator()):
         assert backend.fenced("job")(plain)(result) is result
     await asyncio.sleep(0)
+
+
+async def test_returning_the_generator_of_another_function_warns_once(
+    backend: BlockingRoom, http: AsyncRoom, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def returns() -> AsyncIterator[None]:
+        return async_generator()
+
+    assert list(backend.fenced("job")(lambda: (n for n in range(2)))()) == [0, 1]
+    assert caplog.text == ""
+    blocking, awaited = backend.fenced("job")(lambda: generator()), http.fenced("job")(returns)
+    for _ in range(2):
+        assert [backend.lock_holders("job") for _ in blocking()] == [[]]
+        assert [item async for item in await awaited()] == [None]
+    assert caplog.text.count("'generator', which runs without the lock") == 1
+    assert caplog.text.count("'async_generator', which runs without the lock") == 1
 
 
 async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(http: AsyncRoom) -> None:
@@ -113,7 +165,7 @@ async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(h
         http.fenced("job")(generator)
 
 
-@pytest.mark.parametrize("function", [generator, async_generator, hidden(generator)])
+@pytest.mark.parametrize("function", [generator, async_generator, hidden(generator), nameless(generator)])
 async def test_a_generator_cannot_change_the_state(
     backend: BlockingRoom, http: AsyncRoom, room: ConclaveRoom, function: Any
 ) -> None:

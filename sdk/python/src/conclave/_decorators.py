@@ -11,8 +11,8 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from ._errors import bad_request
-from ._functions import has_yield
+from ._errors import bad_request, log
+from ._functions import hides_generator, pending_body
 
 if TYPE_CHECKING:
     from ._async_client import AsyncFenced
@@ -22,11 +22,15 @@ Function = Callable[..., Any]
 
 _NEEDS_ASYNC_CLIENT = "the fenced of Client cannot hold a lock for an async function; use AsyncClient"
 
+# All functions that `asynccontextmanager` returns share this code.
+_ASYNC_MANAGER = contextlib.asynccontextmanager(aiter).__code__
+
 
 def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function: Function) -> Function:
     """Return a function whose body runs in a new block each time."""
     if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
         raise bad_request(_NEEDS_ASYNC_CLIENT)
+    unlocked = _warn_once_of_generators()
 
     def generate(function: Function, /, *args: object, **options: object) -> Generator[object, object, object]:
         with block() as held, contextlib.closing(function(*args, **options)) as inner:
@@ -61,8 +65,8 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
         if inspect.iscoroutine(result):
             result.close()
             raise bad_request(_NEEDS_ASYNC_CLIENT)
-        if not has_yield(function):
-            return result
+        if not hides_generator(function, result):
+            return unlocked(result)
         if inspect.isgenerator(result):
             return generate(lambda: result)
         if isinstance(result, contextlib.ContextDecorator) and isinstance(result, AbstractContextManager):
@@ -78,6 +82,9 @@ def async_locked(block: Callable[[], AbstractAsyncContextManager[AsyncFenced]], 
     """Like `locked`, for a function that returns an awaitable, or an async generator."""
     if inspect.isgeneratorfunction(function):
         raise bad_request("the fenced of AsyncClient cannot hold a lock for a plain generator; use Client")
+    if inspect.isfunction(function) and function.__code__ is _ASYNC_MANAGER:
+        return contextlib.asynccontextmanager(async_locked(block, vars(function)["__wrapped__"]))
+    unlocked = _warn_once_of_generators()
 
     async def generator(*args: object, **options: object) -> AsyncGenerator[object, object]:
         # For a context manager, as from `asynccontextmanager`, a loss must also stop the code between the two steps.
@@ -102,9 +109,27 @@ def async_locked(block: Callable[[], AbstractAsyncContextManager[AsyncFenced]], 
 
     async def call(*args: object, **options: object) -> object:
         async with block():
-            return await function(*args, **options)
+            return unlocked(await function(*args, **options))
 
     return functools.wraps(function)(generator if inspect.isasyncgenfunction(function) else call)
+
+
+def _warn_once_of_generators() -> Callable[[object], object]:
+    """A function may return another function's generator, like any iterator. Its author should know when that runs."""
+    warned = False
+
+    def unlocked(result: object) -> object:
+        nonlocal warned
+        if not warned and (code := pending_body(result)):
+            warned = True
+            log.warning(
+                "a function under fenced has returned the generator %r, which runs without the lock; "
+                "to hold the lock, yield its items instead",
+                code.co_name,
+            )
+        return result
+
+    return unlocked
 
 
 def _is_entering(caller: FrameType | None) -> bool:
