@@ -66,6 +66,21 @@ Future<void> testLocks(Node node) async {
     await room.fenced('k', (_) {}, wait: patience);
   });
 
+  await test('a generator as the function of a lock causes one warning', () async {
+    final generators = <String, Object Function(Object)>{'async': (_) async* {}, 'sync': (_) sync* {}};
+    for (final MapEntry(:key, value: generator) in generators.entries) {
+      final room = await node.join('lazy-$key');
+      final warnings = <String>[];
+      room.errors.listen((e) => warnings.add(e.message));
+      await room.fenced('list', (_) => [1].map((n) => n));
+      await room.fenced('first', generator);
+      await room.lock('second', generator);
+      await room.set('done', true);
+      expect(warnings.length, 1);
+      expect(warnings.single.contains('"first"'), true);
+    }
+  });
+
   await test('work that a function has only started queues for its lock, with a warning', () async {
     final room = await node.join('queued');
     late final Future<String> queued;

@@ -1,4 +1,5 @@
 import 'dart:async';
+import 'dart:developer' as developer;
 import 'dart:math';
 
 import 'batch.dart';
@@ -66,6 +67,8 @@ final class Locks {
 
   /// The callers with `wait: Duration.zero` that are queued behind another caller. They fail if that one gets the lock.
   final _tries = <_Waiter>{};
+
+  var _hasWarnedOfLazyResult = false;
 
   /// Runs [body] under a lock. If it is [fenced], no other caller gets its fence, and a loss fails the call.
   Future<T> run<T>(
@@ -152,6 +155,7 @@ final class Locks {
       check(null);
       if (lock._ended) throw await lock.lost;
       result = await awaitLockFunction(lock, () => body(lock));
+      _warnIfLazy(at, result);
       if (fenced) check(null);
     } finally {
       lock.isRunning = false;
@@ -165,6 +169,16 @@ final class Locks {
     if (_core.isShutOut) lock.loss ??= _gone; // its release has got no response
     if (lock.loss case final loss? when fenced) throw loss;
     return result;
+  }
+
+  /// A generator's body runs only after the release. It cannot be refused, because a plain function may return the same.
+  void _warnIfLazy(Place at, Object? result) {
+    final isLazy = result is Stream ? !result.isBroadcast : '${result.runtimeType}'.contains('SyncStar');
+    if (!isLazy || _hasWarnedOfLazyResult) return;
+    _hasWarnedOfLazyResult = true;
+    final warning = 'the function of the lock "${at.key}" has returned a stream or generator, which runs without it';
+    developer.log(warning, name: 'conclave', level: 900);
+    _core.hub.emit(Topic.errors, badRequest(warning));
   }
 
   /// Releases a grant after the writes that were made under it. Returns false if the servers had already ended it.

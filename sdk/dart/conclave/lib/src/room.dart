@@ -131,7 +131,7 @@ interface class ConclaveRoom extends ConclaveStore {
   /// Every change of [status]. The last one is [ConclaveStatus.closed].
   Stream<ConclaveStatusChange> get statusChanges => _core.hub.events(Topic.status);
 
-  /// Errors that no call waits for: refusals of presence values and of ephemeral messages, and nested locks.
+  /// Errors that no call waits for: refusals of presence values and of ephemeral messages, and warnings about locks.
   Stream<ConclaveException> get errors => _core.hub.events(Topic.errors);
 
   /// The id of this client's peer. It changes after an outage that is longer than the grace period.

@@ -181,7 +181,7 @@ class ConclaveStore {
   ///
   /// If the lock is lost, the handle's writes and this call fail with `stale_fence`. Dart cannot interrupt [body], so
   /// long work should watch [ConclaveLock.lost]. Locks are not reentrant. A stream or iterable that [body] returns, as
-  /// with `async*` or `sync*`, runs without the lock, so consume it inside [body].
+  /// with `async*` or `sync*`, runs without the lock and causes a warning, so consume it inside [body].
   ///
   /// The wait ends with `lock_timeout` after [wait], or when [cancel] completes. If [wait] is zero, a lock that is
   /// taken fails with `locked`.
