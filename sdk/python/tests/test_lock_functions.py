@@ -4,8 +4,12 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import itertools
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Generator, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import Context
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -51,6 +55,10 @@ async def coroutine(*_: object) -> None:
 
 async def async_generator(*_: object) -> AsyncIterator[None]:
     yield
+
+
+def generator_of(given: object) -> Iterator[object]:
+    yield given
 
 
 def generator(*_: object) -> Iterator[None]:
@@ -137,8 +145,8 @@ async def test_returning_the_generator_of_another_function_warns_once(
     for _ in range(2):
         assert [backend.lock_holders("job") for _ in blocking()] == [[]]
         assert [item async for item in await awaited()] == [None]
-    assert caplog.text.count("'generator', which runs without the lock") == 1
-    assert caplog.text.count("'async_generator', which runs without the lock") == 1
+    assert caplog.text.count("'generator' has run, which runs without the lock") == 1
+    assert caplog.text.count("'async_generator' has run, which runs without the lock") == 1
 
 
 async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(http: AsyncRoom) -> None:
@@ -165,7 +173,9 @@ async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(h
         http.fenced("job")(generator)
 
 
-@pytest.mark.parametrize("function", [generator, async_generator, hidden(generator), nameless(generator)])
+@pytest.mark.parametrize(
+    "function", [generator, async_generator, hidden(generator), nameless(generator), lambda given: generator_of(given)]
+)
 async def test_a_generator_cannot_change_the_state(
     backend: BlockingRoom, http: AsyncRoom, room: ConclaveRoom, function: Any
 ) -> None:
@@ -268,12 +278,107 @@ async def test_a_loss_stops_a_step_in_another_task_than_the_first(http: AsyncRoo
         await anext(steps)
 
 
-async def test_a_loss_stops_the_block_of_a_context_manager_around_a_decorated_generator(http: AsyncRoom) -> None:
+@pytest.mark.parametrize("stacked", [False, True])
+async def test_a_loss_stops_the_block_of_a_context_manager_around_a_decorated_generator(
+    http: AsyncRoom, stacked: bool
+) -> None:
+    outer: Any = http.fenced("other") if stacked else plain
+
     async def work() -> None:
-        async with contextlib.asynccontextmanager(http.fenced("job", ttl=2)(async_generator))():
+        async with contextlib.asynccontextmanager(outer(http.fenced("job", ttl=2)(async_generator)))():
             await http.break_lock("job")
             await asyncio.sleep(PATIENCE)
             pytest.fail("it was not stopped")
 
     with pytest.raises(LockLost):
         await work()
+
+
+def test_a_decorated_context_manager_can_decorate_a_function(backend: BlockingRoom) -> None:
+    @backend.fenced("job")(contextlib.contextmanager(generator))()
+    def holders() -> int:
+        return len(backend.lock_holders("job"))
+
+    assert [holders(), holders(), backend.lock_holders("job")] == [1, 1, []]
+
+
+def test_a_function_may_return_the_generator_of_a_local_helper(backend: BlockingRoom) -> None:
+    def rows(items: list[int]) -> Iterator[int]:
+        yield from items
+
+    save = backend.fenced("job")(plain)
+    assert [save(row) for row in backend.fenced("job")(lambda: rows([1, 2]))()] == [1, 2]
+    assert list(backend.transact(lambda _: rows([1, 2]))) == [1, 2]
+
+
+def primed(steps: Iterator[None]) -> Iterator[None]:
+    next(steps)
+    return steps
+
+
+@pytest.mark.parametrize("change", [primed, enumerate, lambda steps: itertools.islice(steps, 1)])
+def test_a_wrapper_that_may_have_started_its_generator_is_refused(backend: BlockingRoom, change: Any) -> None:
+    wrapper = functools.wraps(generator)(lambda: change(generator()))
+    with pytest.raises(ConclaveError, match="put fenced below it"):
+        backend.fenced("job")(wrapper)()
+    assert backend.lock_holders("job") == []
+
+
+async def test_other_code_that_runs_after_the_lock_causes_a_warning(
+    backend: BlockingRoom, http: AsyncRoom, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def work() -> None:
+        pass
+
+    async def forgets_await() -> Any:
+        return work()
+
+    backend.fenced("job")(lambda: SimpleNamespace(body_iterator=generator()))()
+    await backend.fenced("job")(functools.wraps(work)(lambda: asyncio.ensure_future(work())))()
+    await (await http.fenced("job")(forgets_await)())
+    assert [caplog.text.count(f"before {name!r} has run") for name in ("generator", "work")] == [1, 2]
+
+
+async def test_an_open_generator_is_named_when_its_consumer_asks_for_the_lock(
+    backend: BlockingRoom, http: AsyncRoom
+) -> None:
+    with contextlib.closing(backend.fenced("job")(generator)()) as steps:
+        next(steps)
+        with pytest.raises(ConclaveError, match="open generator"), backend.fenced("job"):
+            pass
+    async with contextlib.aclosing(http.fenced("job")(async_generator)()) as items:
+        await anext(items)
+        with pytest.raises(ConclaveError, match="open generator"):
+            await http.fenced("job")(coroutine)()
+
+
+@pytest.fixture
+def short_rounds(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("conclave._http_lock._ROUND", 0.3)
+
+
+@pytest.mark.usefixtures("short_rounds")
+def test_a_waiter_gives_its_thread_back_to_the_generator_that_holds_the_lock(backend: BlockingRoom) -> None:
+    steps, waits = backend.fenced("job", ttl=2)(generator)(), backend.fenced("job")(plain)
+    with ThreadPoolExecutor(1) as pool:  # like FastAPI's, it gives each job a context of its own
+        pool.submit(Context().run, next, steps).result()
+        waiters = [pool.submit(Context().run, waits, 1) for _ in range(3)]
+        last_step = pool.submit(Context().run, list, steps)
+        try:
+            assert last_step.result(PATIENCE) == []
+        finally:
+            backend.break_lock("job")
+        for waiter in waiters:
+            with pytest.raises(ConclaveError, match="thread pool is full"):
+                waiter.result()
+        assert pool.submit(waits, 1).result() == 1
+
+
+@pytest.mark.usefixtures("short_rounds")
+def test_a_waiter_outlasts_the_slow_consumer_of_a_generator(backend: BlockingRoom) -> None:
+    with ThreadPoolExecutor(1) as pool:
+        for _ in backend.fenced("job", ttl=2)(generator)():
+            waiter = pool.submit(backend.fenced("job")(plain), 1)
+            time.sleep(3)  # longer than the lease
+            assert not waiter.done()
+        assert waiter.result() == 1

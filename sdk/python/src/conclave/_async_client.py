@@ -140,9 +140,10 @@ class AsyncStore:
         """
 
         async def run(draft: Draft, reads: Reads) -> T:
-            result = function(AsyncTransaction(draft, self._remote.store, self._remote.fences(), reads.load))
-            not_generator("transact", function, result)
-            return cast(T, await result if inspect.isawaitable(result) else result)
+            tx = AsyncTransaction(draft, self._remote.store, self._remote.fences(), reads.load)
+            returned = function(tx)
+            result = await returned if inspect.isawaitable(returned) else returned
+            return cast(T, not_generator("transact", function, tx, result))
 
         return await self._remote.transact(run, timeout)
 

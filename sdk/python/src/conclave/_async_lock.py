@@ -27,7 +27,6 @@ class AsyncLock(HttpLock):
         super().__init__(transport, room_path, place, ttl, wait, lends=False)
         self._unrenewed = asyncio.Event()  # the lock is lost, its block has ended, or its task was cancelled
         self._clean_up = transport.clean_up
-        self._suspended = False  # its block is a generator that is between two steps
 
     async def enter(self) -> None:
         self._begin()

@@ -17,6 +17,7 @@ from ._http import Transport
 from ._http_blocking import finish
 from ._http_lock import HttpLock
 from ._model import Place
+from ._paused import is_holder_starved
 from ._with_statement import Statement, Watched, watched
 
 T = TypeVar("T")
@@ -62,6 +63,9 @@ class BlockingLock(HttpLock, Watched):
         except BaseException:
             self._give_up()
             raise
+
+    def _starves_holder(self) -> bool:
+        return is_holder_starved(self)
 
     def _release_once(self, error: BaseException | None) -> None:
         if not self._releasing.acquire(blocking=False):

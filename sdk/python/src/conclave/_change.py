@@ -52,7 +52,7 @@ def in_place(key: str, function: Callable[[Any], object]) -> Callable[[Any], Non
             hint = "; pass a default for an absent key" if value is None else ""
             message = f"mutate needs a list or dict in {key!r}, not {type(value).__name__}{hint}"
             raise ConclaveError("wrong_type", message, details={"key": key})
-        result = not_generator("mutate", function, function(value))
+        result = not_generator("mutate", function, value, function(value))
         if inspect.iscoroutine(result):
             result.close()
             raise bad_request("the function of mutate must not be async")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import concurrent.futures
 import contextlib
 import functools
 import inspect
@@ -12,7 +14,8 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from ._errors import bad_request, log
-from ._functions import hides_generator, pending_body
+from ._functions import hides_generator, innermost, pending_body
+from ._paused import paused
 
 if TYPE_CHECKING:
     from ._async_client import AsyncFenced
@@ -21,6 +24,7 @@ if TYPE_CHECKING:
 Function = Callable[..., Any]
 
 _NEEDS_ASYNC_CLIENT = "the fenced of Client cannot hold a lock for an async function; use AsyncClient"
+_NEEDS_GENERATOR = "fenced cannot hold a lock for what this decorator makes of a generator; put fenced below it"
 
 # All functions that `asynccontextmanager` returns share this code.
 _ASYNC_MANAGER = contextlib.asynccontextmanager(aiter).__code__
@@ -30,7 +34,7 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
     """Return a function whose body runs in a new block each time."""
     if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
         raise bad_request(_NEEDS_ASYNC_CLIENT)
-    unlocked = _warn_once_of_generators()
+    unlocked = _warn_once_of_later_code(function)
 
     def generate(function: Function, /, *args: object, **options: object) -> Generator[object, object, object]:
         with block() as held, contextlib.closing(function(*args, **options)) as inner:
@@ -42,7 +46,8 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
                     return end.value
                 held.check()
                 try:
-                    step, given = inner.send, (yield item)
+                    with paused(held._lock):
+                        step, given = inner.send, (yield item)
                 except GeneratorExit:
                     raise
                 except BaseException as error:
@@ -51,8 +56,8 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
                     held.check()
 
     @contextlib.contextmanager
-    def manage(manager: AbstractContextManager[object]) -> Iterator[object]:
-        with block(), manager as value:
+    def manage(unused: list[AbstractContextManager[object]], again: Function) -> Iterator[object]:
+        with block(), unused.pop() if unused else again() as value:  # as a decorator, it is entered for each call
             yield value
 
     def generator(*args: object, **options: object) -> Generator[object, object, object]:
@@ -67,10 +72,12 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
             raise bad_request(_NEEDS_ASYNC_CLIENT)
         if not hides_generator(function, result):
             return unlocked(result)
+        if _is_under_way(result):
+            raise bad_request(_NEEDS_GENERATOR)
         if inspect.isgenerator(result):
             return generate(lambda: result)
         if isinstance(result, contextlib.ContextDecorator) and isinstance(result, AbstractContextManager):
-            return manage(result)
+            return manage([result], functools.partial(function, *args, **options))
         if inspect.isasyncgen(result) or isinstance(result, contextlib.AsyncContextDecorator):
             raise bad_request(_NEEDS_ASYNC_CLIENT)
         return result
@@ -84,11 +91,11 @@ def async_locked(block: Callable[[], AbstractAsyncContextManager[AsyncFenced]], 
         raise bad_request("the fenced of AsyncClient cannot hold a lock for a plain generator; use Client")
     if inspect.isfunction(function) and function.__code__ is _ASYNC_MANAGER:
         return contextlib.asynccontextmanager(async_locked(block, vars(function)["__wrapped__"]))
-    unlocked = _warn_once_of_generators()
+    unlocked = _warn_once_of_later_code(function)
 
     async def generator(*args: object, **options: object) -> AsyncGenerator[object, object]:
         # For a context manager, as from `asynccontextmanager`, a loss must also stop the code between the two steps.
-        manages = _is_entering(sys._getframe().f_back)
+        manages = _is_entering(sys._getframe())
         async with block() as held, contextlib.aclosing(function(*args, **options)) as inner:
             step, given = inner.asend, None
             while True:  # async generators have no `yield from`
@@ -114,23 +121,44 @@ def async_locked(block: Callable[[], AbstractAsyncContextManager[AsyncFenced]], 
     return functools.wraps(function)(generator if inspect.isasyncgenfunction(function) else call)
 
 
-def _warn_once_of_generators() -> Callable[[object], object]:
-    """A function may return another function's generator, like any iterator. Its author should know when that runs."""
+def _is_under_way(result: object) -> bool:
+    """Report whether a wrapper may have started the generator that it hides, without finishing it."""
+    if inspect.isgenerator(result):
+        return inspect.getgeneratorstate(result) == inspect.GEN_SUSPENDED
+    return type(result) in (map, filter, zip, enumerate) or type(result).__module__ == "itertools"
+
+
+def _warn_once_of_later_code(function: Function) -> Callable[[object], object]:
+    """A function may return an iterator or a task. Its author should know that their code runs without the lock."""
     warned = False
 
     def unlocked(result: object) -> object:
         nonlocal warned
-        if not warned and (code := pending_body(result)):
+        if not warned and (name := _later_code(function, result)):
             warned = True
-            log.warning(
-                "a function under fenced has returned the generator %r, which runs without the lock; "
-                "to hold the lock, yield its items instead",
-                code.co_name,
-            )
+            log.warning("a function under fenced has returned before %r has run, which runs without the lock", name)
         return result
 
     return unlocked
 
 
-def _is_entering(caller: FrameType | None) -> bool:
-    return caller is not None and caller.f_code.co_name == "__aenter__"
+def _later_code(function: Function, result: object) -> str | None:
+    """Name the generator or async function that a result has yet to run."""
+    if inspect.iscoroutine(result):
+        return result.__name__
+    inner = innermost(function)
+    is_future = isinstance(result, asyncio.Future | concurrent.futures.Future)
+    if is_future and inspect.iscoroutinefunction(inner) and not inspect.iscoroutinefunction(function):
+        return inner.__name__
+    parts = [result]
+    with contextlib.suppress(AttributeError):  # a streaming response has its generator in an attribute
+        parts += object.__getattribute__(result, "__dict__").values()  # without running a proxy's `__getattr__`
+    return next((code.co_name for code in map(pending_body, parts) if code), None)
+
+
+def _is_entering(frame: FrameType) -> bool:
+    """Report whether `asynccontextmanager` takes this frame's first step, perhaps through the frames of other locks."""
+    caller = frame.f_back
+    while caller is not None and caller.f_code is frame.f_code:
+        caller = caller.f_back
+    return caller is not None and caller.f_code.co_name == "__aenter__" and caller.f_globals is vars(contextlib)

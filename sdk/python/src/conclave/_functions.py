@@ -6,7 +6,7 @@ import contextlib
 import functools
 import inspect
 from collections.abc import Callable
-from types import CodeType
+from types import AsyncGeneratorType, CodeType, GeneratorType
 from typing import TypeVar
 
 from ._errors import bad_request
@@ -24,23 +24,30 @@ def innermost(function: Callable[..., object]) -> Callable[..., object]:
 
 def pending_body(result: object) -> CodeType | None:
     """Return the code of a generator function that has yet to run for this result. Expressions do not count."""
-    if isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator):
+    if issubclass(type(result), contextlib.ContextDecorator | contextlib.AsyncContextDecorator):
         result = getattr(result, "gen", None)  # where `contextmanager` keeps its generator
-    code = result.gi_code if inspect.isgenerator(result) else result.ag_code if inspect.isasyncgen(result) else None
-    return None if code is None or code.co_name == "<genexpr>" else code
+    if type(result) is AsyncGeneratorType:  # `isinstance` would evaluate Django's lazy objects
+        return result.ag_code if result.ag_frame else None
+    if type(result) is GeneratorType and result.gi_frame and result.gi_code.co_name != "<genexpr>":
+        return result.gi_code
+    return None
 
 
 def hides_generator(function: Callable[..., object], result: object) -> bool:
-    """Report whether the function is, or wraps, the generator function whose result it has returned."""
+    """Report whether the function is, or wraps, the generator function whose result it has returned.
+
+    Without `functools.wraps`, a wrapper is known by taking any arguments, and by holding that function.
+    """
     inner = innermost(function)
     if inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner):
         return True
-    code = pending_body(result)
-    return code is not None and _holds(function, code)
+    code, own = pending_body(result), getattr(inner, "__code__", None)
+    forwards = own is not None and bool(own.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS))
+    return code is not None and forwards and _holds(function, code)
 
 
 def _holds(wrapper: object, code: CodeType) -> bool:
-    """Without `functools.wraps`, only its closure, defaults or attributes show which function a wrapper hides."""
+    """Search a wrapper's closure, defaults and attributes for the function that has this code."""
     left, seen = [wrapper], {id(wrapper): wrapper}
     while left:
         holder = left.pop()
@@ -67,8 +74,12 @@ def _parts(holder: object) -> list[object]:
     return parts
 
 
-def not_generator(call: str, function: Callable[..., object], result: T) -> T:
-    """Refuse the result of a generator function, whose writes would be lost in silence. Other iterators may pass."""
-    if (inspect.isgenerator(result) or inspect.isasyncgen(result)) and hides_generator(function, result):
+def not_generator(call: str, function: Callable[..., object], argument: object, result: T) -> T:
+    """Refuse a generator that has yet to work on the argument: its writes would be lost. Other iterators may pass."""
+    frame = result.gi_frame if inspect.isgenerator(result) else result.ag_frame if inspect.isasyncgen(result) else None
+    if frame is None:
+        return result
+    has_argument = pending_body(result) is not None and any(value is argument for value in frame.f_locals.values())
+    if has_argument or hides_generator(function, result):
         raise bad_request(f"the function of {call} must not be a generator")
     return result

@@ -26,10 +26,19 @@ from ._with_statement import Statement
 _LONGEST_WAIT = 15  # of one request
 _ROUND = 13  # after this long, a longer wait sends its next request
 
+_STARVED = (
+    "a generator of this process holds the lock {!r}, and has not been continued for a whole TTL, perhaps because its "
+    "thread pool is full of callers like this one; use an async generator, or pass wait to wait longer"
+)
+
 L = TypeVar("L", bound="HttpLock")
 
 # The locks in whose blocks the present code runs, or was started. Threads that share a client must not share fences.
 _held: ContextVar[tuple[HttpLock, ...]] = ContextVar("conclave_locks", default=())
+
+
+def around_caller() -> tuple[HttpLock, ...]:
+    return _held.get()
 
 
 def held_in(transport: Transport, room_path: str) -> list[HttpLock]:
@@ -81,6 +90,7 @@ class HttpLock:
         self._ended_room = False  # its block has ended the session
         self._why_unrenewed = "it could not be renewed within its TTL"
         self._entered = self._left = False
+        self._suspended = False  # its block is a generator that is between two steps
         self._in_statement: Statement | None = None  # the lock ends with this `with` statement at the latest
         self._listed_by: object = None  # the caller that has added the lock to `_held`, until it has removed it
         self._trusted_until = math.inf
@@ -144,6 +154,11 @@ class HttpLock:
         handles = [lock for lock in self._guards if not (lock._ended or (self._scoped and lock._scoped))]
         owned = [lock for lock in list(owner.locks.values()) if not lock._ended]
         blocking = [lock for lock in outer if not self._can_wait_for(lock)]
+        if any(lock.place == self.place and lock._suspended for lock in blocking + owned):
+            raise bad_request(
+                f"the lock {self.place[1]!r} is not reentrant, and an open generator of this caller holds it; "
+                "close that first, as with contextlib.closing or aclosing"
+            )
         if self._entered or any(lock.place == self.place for lock in blocking + handles + owned):
             raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and each lock() can be entered only once")
         self._entered, self._owner = True, owner
@@ -157,6 +172,10 @@ class HttpLock:
 
     def _can_wait_for(self, outer: HttpLock) -> bool:
         """Report whether this call may wait for a lock in whose block it was started."""
+        return False
+
+    def _starves_holder(self) -> bool:
+        """Report whether this wait may keep the lock's holder from ever continuing."""
         return False
 
     def _drop_instance(self) -> None:
@@ -174,8 +193,9 @@ class HttpLock:
     async def _acquire_in(self, rounds: Rounds) -> None:
         until = now() + self._wait
         while True:
+            starves = self._starves_holder() and until == math.inf
             sent_at, self.fence = now(), 0
-            wait = min(_LONGEST_WAIT, max(0.001 if self._wait else 0, until - sent_at))
+            wait = min(_LONGEST_WAIT, max(0.001 if self._wait else 0, 0 if starves else until - sent_at))
             rounds.ends_at = sent_at + _ROUND if until - sent_at > _LONGEST_WAIT else math.inf
             try:
                 await self._ask(wait, rounds=rounds)
@@ -187,6 +207,8 @@ class HttpLock:
             except RoundOver:
                 continue
             except ConclaveError as error:
+                if starves and error.code == "lock_timeout":
+                    raise ConclaveError("lock_timeout", _STARVED.format(self.place[1]), error.retry) from error
                 if wait and is_silence(error) and not self.fence:
                     continue  # under the old key, the silent node's late copy would take over the place and cancel it
                 if self._instance and error.details.get("field") == "instance":  # the cluster is older

@@ -142,7 +142,7 @@ class AsyncTransaction(_Writes):
 
 def run_at_once(function: Callable[[Transaction], T], tx: Transaction) -> T:
     """Run a function. Refuse an async one or a generator, whose writes would be lost in silence."""
-    result = not_generator("transact", function, function(tx))
+    result = not_generator("transact", function, tx, function(tx))
     if inspect.iscoroutine(result):
         result.close()
         raise bad_request("the function of this transact must not be async")
