@@ -280,7 +280,7 @@ func (l *raftLog) FirstIndex() (uint64, error) {
 	pending := l.pending
 	l.mu.Unlock()
 	first, err := l.store.FirstIndex()
-	return cmp.Or(first, pending), err
+	return cmp.Or(first, pending), l.dog.read(err)
 }
 
 // LastIndex implements raft.LogStore.
@@ -291,7 +291,8 @@ func (l *raftLog) LastIndex() (uint64, error) {
 		return l.entries[len(l.entries)-1].index, nil
 	}
 	l.mu.Unlock()
-	return l.store.LastIndex()
+	last, err := l.store.LastIndex()
+	return last, l.dog.read(err)
 }
 
 // DeleteRange implements raft.LogStore. Entries that a snapshot has replaced are deleted while newer ones are written.

@@ -202,6 +202,16 @@ type watchedStable struct {
 	dog *watchdog
 }
 
+func (s *watchedStable) Get(key []byte) ([]byte, error) {
+	value, err := s.StableStore.Get(key)
+	return value, s.dog.read(err)
+}
+
+func (s *watchedStable) GetUint64(key []byte) (uint64, error) {
+	n, err := s.StableStore.GetUint64(key)
+	return n, s.dog.read(err)
+}
+
 func (s *watchedStable) Set(key, value []byte) error {
 	return s.dog.write("set "+string(key), func() error { return s.StableStore.Set(key, value) })
 }

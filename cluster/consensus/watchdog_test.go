@@ -225,17 +225,32 @@ func TestG1_DamageOfTheLogWhileRunningIsFatal(t *testing.T) {
 }
 
 // unreadableStore is a store whose disk fails reads.
-type unreadableStore struct{ raft.LogStore }
+type unreadableStore struct{ *raft.InmemStore }
 
-func (unreadableStore) GetLog(uint64, *raft.Log) error {
-	return &fs.PathError{Op: "read", Path: "raft.db", Err: syscall.EIO}
-}
+var errUnreadable = &fs.PathError{Op: "read", Path: "raft.db", Err: syscall.EIO}
 
-func TestG1_AFailedReadOfTheLogWhileRunningIsFatal(t *testing.T) {
-	var fatal []error
-	w := newWatchdog(time.Minute, func(err error) { fatal = append(fatal, err) })
-	err := testLog(unreadableStore{raft.NewInmemStore()}, w, 0).GetLog(1, new(raft.Log))
-	if err == nil || len(fatal) != 1 || !errors.Is(fatal[0], syscall.EIO) {
-		t.Errorf("read %v, fatal %v, want one with the system's error", err, fatal)
+func (unreadableStore) GetLog(uint64, *raft.Log) error   { return errUnreadable }
+func (unreadableStore) FirstIndex() (uint64, error)      { return 0, errUnreadable }
+func (unreadableStore) LastIndex() (uint64, error)       { return 0, errUnreadable }
+func (unreadableStore) Get([]byte) ([]byte, error)       { return nil, errUnreadable }
+func (unreadableStore) GetUint64([]byte) (uint64, error) { return 0, errUnreadable }
+
+func TestG1_AFailedReadWhileRunningIsFatal(t *testing.T) {
+	second := func(_ any, err error) error { return err }
+	for name, read := range map[string]func(raft.LogStore, raft.StableStore) error{
+		"GetLog":     func(l raft.LogStore, _ raft.StableStore) error { return l.GetLog(1, new(raft.Log)) },
+		"FirstIndex": func(l raft.LogStore, _ raft.StableStore) error { return second(l.FirstIndex()) },
+		"LastIndex":  func(l raft.LogStore, _ raft.StableStore) error { return second(l.LastIndex()) },
+		"Get":        func(_ raft.LogStore, s raft.StableStore) error { return second(s.Get(nil)) },
+		"GetUint64":  func(_ raft.LogStore, s raft.StableStore) error { return second(s.GetUint64(nil)) },
+	} {
+		var fatal []error
+		w := newWatchdog(time.Minute, func(err error) { fatal = append(fatal, err) })
+		store := unreadableStore{raft.NewInmemStore()}
+		log := testLog(store.InmemStore, w, 0)
+		log.store = store
+		if err := read(log, w.stableStore(store)); err == nil || len(fatal) != 1 || !errors.Is(fatal[0], syscall.EIO) {
+			t.Errorf("%s: got %v and fatal %v, want one with the system's error", name, err, fatal)
+		}
 	}
 }

@@ -23,12 +23,8 @@ import (
 //
 // A crash causes no such damage. Bolt writes new pages beside the old ones, and then one first page, whose content
 // fits into one sector of the disk.
-func checkBolt(file *os.File, visit func(bucket, key, value []byte) error) error {
-	info, err := file.Stat()
-	if err != nil {
-		return err
-	}
-	f := &boltFile{file: file, size: info.Size(), seen: map[uint64]bool{}}
+func checkBolt(file *os.File, size int64, visit func(bucket, key, value []byte) error) error {
+	f := &boltFile{file: file, size: size, seen: map[uint64]bool{}}
 	root, err := f.metas()
 	var buckets []string
 	if err == nil {

@@ -13,8 +13,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
 	"conclave/internal/errno"
 )
@@ -53,6 +51,9 @@ type Options struct {
 	// JournalBytes is the size of each of the journal's two files, in whole sectors of 512 bytes; 0 means 4 MiB.
 	// Storms of the simulation use small ones.
 	JournalBytes int64
+	// DiskLimit is the node's time limit for a write. Opening or writing raft.db fails after twice that time, plus a
+	// second for each megabyte of the file; 0 means never.
+	DiskLimit time.Duration
 }
 
 const (
@@ -98,7 +99,7 @@ func open(dir string, o Options) (_ *Folder, err error) {
 	if d.lock, err = lockDir(dir); err != nil {
 		return nil, err
 	}
-	if d.db, err = openDB(dir); err != nil {
+	if d.db, err = openDB(dir, o.DiskLimit); err != nil {
 		return nil, err
 	}
 	if err := d.finishReplace(); err != nil {
@@ -267,11 +268,11 @@ func (d *Folder) Close() error {
 }
 
 // openDB opens raft.db. It makes a new one under another name first, so that a crash never leaves half a file.
-func openDB(dir string) (*checksummedStore, error) {
+func openDB(dir string, diskLimit time.Duration) (*checksummedStore, error) {
 	path := filepath.Join(dir, dbName)
 	_, err := os.Stat(path)
 	if err == nil {
-		return openBolt(path)
+		return openBolt(path, diskLimit)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -292,7 +293,7 @@ func openDB(dir string) (*checksummedStore, error) {
 	if err := syncDir(dir); err != nil { // before the journal is made, which is never there without raft.db
 		return nil, err
 	}
-	return openBolt(path)
+	return openBolt(path, diskLimit)
 }
 
 // refuseLostLog returns an error if a directory without raft.db has other files of a node. fs.Glob would take a
@@ -311,65 +312,6 @@ func refuseLostLog(dir string) error {
 		}
 	}
 	return nil
-}
-
-// openBolt opens an existing bolt file. It first checks the file's structure, its values and its commands. checkLog
-// checks the rest of the log.
-//
-// Bolt then looks for free pages in a goroutine of its own, where a failed read would crash the process. It gets the
-// descriptor that the check has used, so that it finds all pages in the cache: NFS and FUSE may drop them at an open.
-func openBolt(path string) (*checksummedStore, error) {
-	file, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return nil, err
-	}
-	s := &checksummedStore{file: file, path: path, commands: map[uint64]int{}}
-	err = s.guarded(func() error {
-		if err := checkBolt(file, s.checkElement); err != nil {
-			return err
-		}
-		db, err := newBolt(path, func(string, int, os.FileMode) (*os.File, error) { return file, nil })
-		if err == nil {
-			s.db = leanStore(db)
-		}
-		return err
-	})
-	if err != nil {
-		file.Close()
-		return nil, err
-	}
-	return s, nil
-}
-
-// createBolt makes an empty bolt file.
-func createBolt(path string) error {
-	s := &checksummedStore{path: path}
-	return s.guarded(func() error {
-		db, err := newBolt(path, os.OpenFile)
-		if err != nil {
-			return err
-		}
-		return db.Close()
-	})
-}
-
-// newBolt hands a file to bolt, which initializes it if it is empty.
-func newBolt(path string, open func(string, int, os.FileMode) (*os.File, error)) (*raftboltdb.BoltStore, error) {
-	db, err := raftboltdb.New(raftboltdb.Options{
-		Path: path,
-		BoltOptions: &bbolt.Options{
-			OpenFile: open,
-			Timeout:  time.Second, // for bolt's own file lock; lockDir has locked the folder already
-			// Do not write the list of free pages with each commit; bolt finds them at each start. Keep it in a map,
-			// since a log frees many pages at once.
-			NoFreelistSync: true,
-			FreelistType:   bbolt.FreelistMapType,
-		},
-	})
-	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
-	}
-	return db, nil
 }
 
 // checkLog verifies the entries that openBolt has not, and that none is missing between the first and the last or after

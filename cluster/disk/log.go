@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 	bolterrors "go.etcd.io/bbolt/errors"
@@ -19,13 +20,14 @@ import (
 // does not use; reads remove it.
 type checksummedStore struct {
 	db   boltStore
-	file *os.File // bolt closes it, unless it has panicked
+	file *os.File // bolt closes it, unless it was abandoned
 	path string
 	runs []run // the entries that the log had when it was opened, ascending
 
 	commands map[uint64]int // the sizes of the commands that checkElement has verified, by index; nil after Open
 
-	panicked atomic.Pointer[error] // see guarded
+	limit     time.Duration         // see limited; 0 means none
+	abandoned atomic.Pointer[error] // why bolt must not be called any more
 }
 
 // boltStore is what a *raftboltdb.BoltStore does. Each write is one transaction. Tests cut the power in it.
@@ -137,7 +139,7 @@ func (s *checksummedStore) setJournalMark(m journalMark) error {
 	if m.id == 0 {
 		return s.Set(keyJournal, nil)
 	}
-	return s.guarded(func() error { return s.db.Set(keyJournal, m.seal()) })
+	return s.limited(func() error { return s.db.Set(keyJournal, m.seal()) })
 }
 
 func (s *checksummedStore) FirstIndex() (index uint64, err error) {
@@ -175,11 +177,11 @@ func (s *checksummedStore) getLog(index uint64, l *raft.Log) error {
 func (s *checksummedStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
 func (s *checksummedStore) StoreLogs(logs []*raft.Log) error {
-	return s.guarded(func() error { return s.db.StoreLogs(sealLogs(logs)) })
+	return s.limited(func() error { return s.db.StoreLogs(sealLogs(logs)) })
 }
 
 func (s *checksummedStore) DeleteRange(first, last uint64) error {
-	return s.guarded(func() error { return s.db.DeleteRange(first, last) })
+	return s.limited(func() error { return s.db.DeleteRange(first, last) })
 }
 
 // get returns a value with its checksum.
@@ -203,7 +205,7 @@ func (s *checksummedStore) Get(key []byte) (value []byte, err error) {
 }
 
 func (s *checksummedStore) Set(key, value []byte) error {
-	return s.guarded(func() error { return s.db.Set(key, append(bytes.Clone(value), valueChecksum(key, value)...)) })
+	return s.limited(func() error { return s.db.Set(key, append(bytes.Clone(value), valueChecksum(key, value)...)) })
 }
 
 func (s *checksummedStore) GetUint64(key []byte) (uint64, error) {
@@ -227,7 +229,7 @@ func (s *checksummedStore) SetUint64(key []byte, n uint64) error {
 }
 
 func (s *checksummedStore) Close() error {
-	if s.panicked.Load() != nil {
+	if s.abandoned.Load() != nil {
 		return s.file.Close()
 	}
 	return s.guarded(s.db.Close)

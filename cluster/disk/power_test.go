@@ -112,7 +112,7 @@ func (m *machine) start(dir string) (*journaledStore, error) {
 			m.left = 1 + m.rng.IntN(5)
 		}
 		m.mu.Unlock()
-		db, err := openDB(dir)
+		db, err := openDB(dir, 0)
 		if err != nil {
 			return nil, err
 		}

@@ -39,7 +39,7 @@ func walFolder(t *testing.T, killed bool) (dir string) {
 
 func changeDB(t *testing.T, dir string, change func(*checksummedStore) error) {
 	t.Helper()
-	db, err := openDB(dir)
+	db, err := openDB(dir, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

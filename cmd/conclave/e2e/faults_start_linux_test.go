@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
@@ -72,6 +73,7 @@ func TestG1_faults_of_a_start_that_maps_the_log(t *testing.T) {
 		serves := s.startWith(func(op startOp) syscall.Errno {
 			if op.name == "read data/raft.db" && op.nth >= nth {
 				met = true
+				time.Sleep(30 * time.Millisecond) // like a real disk; meanwhile Go tries to preempt the reader
 				return syscall.EIO
 			}
 			return 0

@@ -32,7 +32,7 @@ func (o *serveOptions) isEmpty() (empty bool, err error) {
 	if !hasNode(o.data) {
 		return true, nil
 	}
-	dir, err := disk.Open(o.data, disk.Options{Logger: cluster.RaftLogger(slog.New(slog.DiscardHandler))})
+	dir, err := disk.Open(o.data, disk.Options{DiskLimit: o.diskLimit})
 	if err != nil {
 		return false, err
 	}

@@ -80,7 +80,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		return err
 	}
 	// The data folder comes first: its lock stops a second process of this node before that takes the ports.
-	dir, err := disk.Open(o.data, disk.Options{Logger: cluster.RaftLogger(logger)})
+	dir, err := disk.Open(o.data, disk.Options{Logger: cluster.RaftLogger(logger), DiskLimit: o.diskLimit})
 	if err != nil {
 		return err // it names the folder
 	}
@@ -251,7 +251,10 @@ func (o *serveOptions) timeForClients(left time.Duration) time.Duration {
 	return min(left/2, max(2*o.deadline, defaultStopTimeout/2))
 }
 
-const defaultStopTimeout = 15 * time.Second
+const (
+	defaultStopTimeout = 15 * time.Second
+	defaultDiskLimit   = 10 * time.Second
+)
 
 // removedGrace is how long a removed node waits for its clients to disconnect.
 const removedGrace = time.Second

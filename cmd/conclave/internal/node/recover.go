@@ -66,7 +66,7 @@ func recoverNode(ctx context.Context, data string, do bool, out io.Writer) error
 	if _, err := os.Stat(filepath.Join(data, "raft.db")); errors.Is(err, fs.ErrNotExist) {
 		return cli.Usagef("--data %s: there is no node in this directory", data) // Open would make one
 	}
-	dir, err := disk.Open(data, disk.Options{})
+	dir, err := disk.Open(data, disk.Options{DiskLimit: defaultDiskLimit})
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (
 	if o.restore == "" {
 		return nil, nil
 	}
-	dir, err := disk.Open(o.data, disk.Options{Logger: cluster.RaftLogger(logger)})
+	dir, err := disk.Open(o.data, disk.Options{Logger: cluster.RaftLogger(logger), DiskLimit: o.diskLimit})
 	if err != nil {
 		return nil, err
 	}

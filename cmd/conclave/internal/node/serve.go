@@ -177,7 +177,7 @@ On other systems, or as process 1 of a container, a crash exits with code 2 inst
 		"how long a write or a linearizable read may wait for its outcome")
 	f.DurationVar(&o.compareInterval, "compare-interval", time.Minute,
 		"how often the replicas compare some of their rooms to detect divergence, if anything has changed; 0: never")
-	f.DurationVar(&o.diskLimit, "disk-limit", 10*time.Second,
+	f.DurationVar(&o.diskLimit, "disk-limit", defaultDiskLimit,
 		"stop the node when one write to its disk takes longer than this")
 	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", defaultSnapshotThreshold,
 		"number of log entries between Raft snapshots, more if the state exceeds 256 MiB; "+
