@@ -145,8 +145,8 @@ async def test_returning_the_generator_of_another_function_warns_once(
     for _ in range(2):
         assert [backend.lock_holders("job") for _ in blocking()] == [[]]
         assert [item async for item in await awaited()] == [None]
-    assert caplog.text.count("'generator' has run, which runs without the lock") == 1
-    assert caplog.text.count("'async_generator' has run, which runs without the lock") == 1
+    assert caplog.text.count("'generator' runs without the lock") == 1
+    assert caplog.text.count("'async_generator' runs without the lock") == 1
 
 
 async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(http: AsyncRoom) -> None:
@@ -311,6 +311,13 @@ def test_a_function_may_return_the_generator_of_a_local_helper(backend: Blocking
     assert list(backend.transact(lambda _: rows([1, 2]))) == [1, 2]
 
 
+def test_an_expression_over_a_hidden_generator_runs_under_the_lock(backend: BlockingRoom) -> None:
+    def holders() -> Iterator[int]:
+        yield len(backend.lock_holders("job"))
+
+    assert list(backend.fenced("job")(lambda *args: (str(n) for n in holders(*args)))()) == ["1"]
+
+
 def primed(steps: Iterator[None]) -> Iterator[None]:
     next(steps)
     return steps
@@ -334,9 +341,10 @@ async def test_other_code_that_runs_after_the_lock_causes_a_warning(
         return work()
 
     backend.fenced("job")(lambda: SimpleNamespace(body_iterator=generator()))()
+    backend.fenced("job")(functools.wraps(generator)(lambda: SimpleNamespace(response=generator())))()
     await backend.fenced("job")(functools.wraps(work)(lambda: asyncio.ensure_future(work())))()
     await (await http.fenced("job")(forgets_await)())
-    assert [caplog.text.count(f"before {name!r} has run") for name in ("generator", "work")] == [1, 2]
+    assert [caplog.text.count(f"{name!r} runs without") for name in ("generator", "work")] == [2, 2]
 
 
 async def test_an_open_generator_is_named_when_its_consumer_asks_for_the_lock(

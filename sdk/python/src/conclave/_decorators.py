@@ -80,7 +80,7 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
             return manage([result], functools.partial(function, *args, **options))
         if inspect.isasyncgen(result) or isinstance(result, contextlib.AsyncContextDecorator):
             raise bad_request(_NEEDS_ASYNC_CLIENT)
-        return result
+        return unlocked(result)
 
     return functools.wraps(function)(generator if inspect.isgeneratorfunction(function) else call)
 
@@ -136,7 +136,7 @@ def _warn_once_of_later_code(function: Function) -> Callable[[object], object]:
         nonlocal warned
         if not warned and (name := _later_code(function, result)):
             warned = True
-            log.warning("a function under fenced has returned before %r has run, which runs without the lock", name)
+            log.warning("%r runs without the lock, because the function under fenced has returned first", name)
         return result
 
     return unlocked

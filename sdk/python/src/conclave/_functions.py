@@ -23,14 +23,16 @@ def innermost(function: Callable[..., object]) -> Callable[..., object]:
 
 
 def pending_body(result: object) -> CodeType | None:
-    """Return the code of a generator function that has yet to run for this result. Expressions do not count."""
+    """Return the code of a generator function that has yet to run for this result."""
     if issubclass(type(result), contextlib.ContextDecorator | contextlib.AsyncContextDecorator):
         result = getattr(result, "gen", None)  # where `contextmanager` keeps its generator
     if type(result) is AsyncGeneratorType:  # `isinstance` would evaluate Django's lazy objects
         return result.ag_code if result.ag_frame else None
-    if type(result) is GeneratorType and result.gi_frame and result.gi_code.co_name != "<genexpr>":
-        return result.gi_code
-    return None
+    if type(result) is not GeneratorType or not result.gi_frame:
+        return None
+    if result.gi_code.co_name == "<genexpr>":
+        return pending_body(result.gi_frame.f_locals.get(".0"))  # what the expression iterates over
+    return result.gi_code
 
 
 def hides_generator(function: Callable[..., object], result: object) -> bool:
