@@ -174,7 +174,15 @@ async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(h
 
 
 @pytest.mark.parametrize(
-    "function", [generator, async_generator, hidden(generator), nameless(generator), lambda given: generator_of(given)]
+    "function",
+    [
+        generator,
+        async_generator,
+        hidden(generator),
+        nameless(generator),
+        contextlib.contextmanager(generator),
+        lambda given: generator_of(given),
+    ],
 )
 async def test_a_generator_cannot_change_the_state(
     backend: BlockingRoom, http: AsyncRoom, room: ConclaveRoom, function: Any
@@ -390,3 +398,14 @@ def test_a_waiter_outlasts_the_slow_consumer_of_a_generator(backend: BlockingRoo
             time.sleep(3)  # longer than the lease
             assert not waiter.done()
         assert waiter.result() == 1
+
+
+def test_decorating_a_registered_task_causes_a_warning(backend: BlockingRoom, caplog: pytest.LogCaptureFixture) -> None:
+    class Task(Counted):  # like Celery's, whose workers call the function that it has registered
+        def apply_async(self) -> None:
+            pass
+
+    backend.fenced("job")(Counted(plain))
+    assert caplog.text == ""
+    assert backend.fenced("job")(Task(plain))(1) == 1
+    assert caplog.text.count("workers run it without the lock") == 1

@@ -34,6 +34,8 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
     """Return a function whose body runs in a new block each time."""
     if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
         raise bad_request(_NEEDS_ASYNC_CLIENT)
+    if hasattr(function, "apply_async"):  # a Celery task; it is not refused, because a direct call does hold the lock
+        log.warning("fenced is above the decorator of a task, so workers run it without the lock; put fenced below it")
     unlocked = _warn_once_of_later_code(function)
 
     def generate(function: Function, /, *args: object, **options: object) -> Generator[object, object, object]:

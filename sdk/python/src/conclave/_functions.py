@@ -22,10 +22,15 @@ def innermost(function: Callable[..., object]) -> Callable[..., object]:
     return function if inspect.isroutine(function) else inspect.unwrap(type(function).__call__)
 
 
+def _generator_of(result: object) -> object:
+    """Return the generator inside a result of `contextmanager`, and any other result as it is."""
+    is_manager = issubclass(type(result), contextlib.ContextDecorator | contextlib.AsyncContextDecorator)
+    return getattr(result, "gen", None) if is_manager else result
+
+
 def pending_body(result: object) -> CodeType | None:
     """Return the code of a generator function that has yet to run for this result."""
-    if issubclass(type(result), contextlib.ContextDecorator | contextlib.AsyncContextDecorator):
-        result = getattr(result, "gen", None)  # where `contextmanager` keeps its generator
+    result = _generator_of(result)
     if type(result) is AsyncGeneratorType:  # `isinstance` would evaluate Django's lazy objects
         return result.ag_code if result.ag_frame else None
     if type(result) is not GeneratorType or not result.gi_frame:
@@ -78,7 +83,8 @@ def _parts(holder: object) -> list[object]:
 
 def not_generator(call: str, function: Callable[..., object], argument: object, result: T) -> T:
     """Refuse a generator that has yet to work on the argument: its writes would be lost. Other iterators may pass."""
-    frame = result.gi_frame if inspect.isgenerator(result) else result.ag_frame if inspect.isasyncgen(result) else None
+    body = _generator_of(result)
+    frame = body.gi_frame if inspect.isgenerator(body) else body.ag_frame if inspect.isasyncgen(body) else None
     if frame is None:
         return result
     has_argument = pending_body(result) is not None and any(value is argument for value in frame.f_locals.values())
