@@ -28,9 +28,9 @@ func (s *checksummedStore) guarded(call func() error) (err error) {
 	return call()
 }
 
-// limited is guarded for opening and writing. Bolt looks for free pages when it opens a file, and again after a failed
-// commit. It does so in a goroutine of its own, where a failing read is repeated forever (see blockPreemption) or
-// crashes the process. After s.limit, the call is left behind.
+// limited is like guarded, but abandons the call after s.limit. Use it for opening and writing: bolt looks for free
+// pages when it opens a file, and again after a failed commit. It does so in a goroutine of its own, where a read that
+// fails slowly is repeated forever (see blockPreemption).
 func (s *checksummedStore) limited(call func() error) error {
 	if s.limit == 0 {
 		return s.guarded(call)

@@ -6,6 +6,6 @@
 // node needs.
 //
 // The package knows nothing of a cluster. A Folder's stores may be used by several goroutines, as raft does. Each
-// folder has one goroutine, which moves what was written from the journal to raft.db; Close ends it. With a DiskLimit, each
-// write to raft.db has another, which is left behind if it hangs.
+// folder has one goroutine, which moves what was written from the journal to raft.db; Close ends it. With a DiskLimit,
+// each write to raft.db has another, which is left behind if it hangs.
 package disk
