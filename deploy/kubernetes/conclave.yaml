@@ -125,7 +125,7 @@ spec:
                   app.kubernetes.io/name: conclave
       containers:
         - name: conclave
-          image: "conclave:0.14.0"
+          image: "conclave:0.15.0"
           imagePullPolicy: IfNotPresent
           args: [serve]
           env:

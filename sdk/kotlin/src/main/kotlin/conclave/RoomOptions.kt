@@ -106,7 +106,7 @@ public class RoomOptions internal constructor() {
         "do" to "hello",
         "floors" to true,
         "v" to 1,
-        "agent" to "kotlin/0.14.0",
+        "agent" to "kotlin/0.15.0",
         "name" to name,
         "ref" to ref,
         "data" to data,
