@@ -30,8 +30,9 @@ type sentBatch struct {
 	// not answered.
 	attempts  int
 	firstSent time.Time // when it was first sent
-	returning int       // commands that it had then whose clients may return
+	count     int       // of the commands that it had then
 	bytes     int       // of the commands
+	large     bool      // one of the commands is large
 }
 
 // batcher collects the node's commands into numbered batches and sends them to the leader. After a change of leader
@@ -60,7 +61,7 @@ type batcher struct {
 	largeFirst        bool    // the last batch had no room for the next large command
 	queuedBytes       int     // in lanes
 	queuedCommands    int     // in lanes
-	delay             batchDelay
+	spacing           spacing
 	inflight          []*sentBatch
 	nextSeq           uint64    // number of the next batch
 	registered        bool      // this incarnation is registered in the log
@@ -71,7 +72,7 @@ type batcher struct {
 	retryAfter        time.Time // batches without an outcome are not sent again before
 	closed            bool
 	idle              bool // run has found nothing that waits for an outcome, and has no ticker
-	timed             bool // run will look again when the present delay ends
+	timed             bool // run will look again when the next batch may go
 }
 
 // run sends what is due, and ends commands whose deadline has passed.
@@ -79,13 +80,13 @@ func (b *batcher) run() {
 	tick := time.NewTicker(b.timeout / 10)
 	tick.Stop()
 	ticking := false
-	gathered := time.NewTimer(0)
-	defer gathered.Stop()
+	spaced := time.NewTimer(0)
+	defer spaced.Stop()
 	for {
 		changed := b.leader.changes()
 		busy, wait := b.sendDue()
 		if wait > 0 {
-			gathered.Reset(wait)
+			spaced.Reset(wait)
 		}
 		if busy != ticking { // an idle node has no ticker
 			ticking = busy
@@ -97,7 +98,7 @@ func (b *batcher) run() {
 		}
 		select {
 		case <-b.wake:
-		case <-gathered.C:
+		case <-spaced.C:
 		case <-tick.C:
 			b.expireCommands(time.Now())
 		case <-changed:
@@ -111,8 +112,7 @@ func (b *batcher) run() {
 }
 
 // sendDue sends the registration, batches that must be sent again, and new batches while fewer than fsm.BatchWindow
-// are in flight. busy reports whether anything waits for an outcome. wait is how long the next batch waits for more
-// commands: see batchDelay.wait.
+// are in flight. busy reports whether anything waits for an outcome. wait is that of untilNextBatch.
 func (b *batcher) sendDue() (busy bool, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -137,7 +137,7 @@ func (b *batcher) sendDue() (busy bool, wait time.Duration) {
 		}
 	}
 	for len(b.inflight) < fsm.BatchWindow && b.queuedCommands > 0 && b.settings.isCleared() {
-		if wait = b.delay.wait(time.Now(), b.queuedCommands); wait != 0 {
+		if wait = b.untilNextBatch(time.Now()); wait != 0 {
 			break
 		}
 		b.send(b.nextBatch())
@@ -145,10 +145,17 @@ func (b *batcher) sendDue() (busy bool, wait time.Duration) {
 	return b.busy(), wait
 }
 
+// untilNextBatch returns how long the next batch must wait: see spacing.wait. Only commands in lanes can be passed, so
+// large ones stay there until the last batch that has one is done. The caller holds mu.
+func (b *batcher) untilNextBatch(now time.Time) time.Duration {
+	afterLarge := len(b.inflight) > 0 && b.inflight[len(b.inflight)-1].large
+	return b.spacing.wait(now, b.queuedCommands, afterLarge)
+}
+
 // due reports whether run has something to do after a command was queued. To wake it for each command would cost more
 // than the batch. The caller holds mu.
 func (b *batcher) due(now time.Time) bool {
-	switch wait := b.delay.peek(now, b.queuedCommands); {
+	switch wait := b.untilNextBatch(now); {
 	case b.idle || !b.registered:
 		return true
 	case wait < 0 || len(b.inflight) >= fsm.BatchWindow:
@@ -176,13 +183,8 @@ func (b *batcher) nextBatch() *sentBatch {
 		b.take(out, &b.large, min(out.bytes+maxLargeBytes, maxBatchBytes))
 	}
 	b.largeFirst = !b.largeFirst && len(b.large) > 0 && len(out.commands) == small
-	out.deadline, out.firstSent = out.commands[0].deadline, time.Now()
-	for _, p := range out.commands {
-		if p.returns {
-			out.returning++
-		}
-	}
-	b.delay.sent(out.returning)
+	out.deadline, out.firstSent, out.count = out.commands[0].deadline, time.Now(), len(out.commands)
+	b.spacing.sent(out.count)
 	b.inflight = append(b.inflight, out)
 	return out
 }
@@ -197,6 +199,7 @@ func (b *batcher) take(out *sentBatch, lanes *[]*Lane, bytes int) {
 			return
 		}
 		out.bytes += p.size
+		out.large = out.large || p.size > smallCommand
 		out.commands = append(out.commands, group...)
 		b.queuedBytes -= p.size
 		b.queuedCommands -= len(group)
@@ -391,17 +394,14 @@ func (b *batcher) deliver(seq uint64, results []fsm.Result, p *fsm.Published) {
 	b.failures = 0
 	now := time.Now()
 	b.retryAfter = now.Add(b.timeout)
-	for _, p := range out.commands {
-		p.lane.answered = now
-	}
 	if len(out.commands) > 0 {
 		b.gate.Finish(now, len(out.commands))
 		b.reportOpen()
 	}
-	b.delay.done(now, out.returning, b.queuedCommands, now.Sub(out.firstSent))
+	b.spacing.done(out.count, now.Sub(out.firstSent))
 	more := b.queuedCommands > 0 || !b.resend.IsZero()
 	if !more {
-		b.timed = false // the delay is another one now
+		b.timed = false // the next batch has another wait
 	}
 	b.mu.Unlock()
 	if more {
@@ -424,7 +424,7 @@ func (b *batcher) observeRestored(p *fsm.Published) {
 	known = known && info.Incarnation == b.incarnation && info.Process == b.process
 	waiting := append([]*sentBatch(nil), b.inflight...)
 	if !known && b.registered { // a backup was restored: the numbers start again
-		b.registered, b.nextSeq, b.inflight, b.delay = false, 1, nil, b.leader.newDelay(false)
+		b.registered, b.nextSeq, b.inflight, b.spacing = false, 1, nil, b.leader.newSpacing(false)
 		b.reportOpen()
 	} else {
 		b.registered = b.registered || known

@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"conclave/fsm"
-	"conclave/internal/tier"
+	"conclave/internal/memnet"
 )
 
 // queued gives a lane commands of these sizes.
@@ -14,7 +16,7 @@ func queued(b *batcher, l *Lane, sizes ...int) {
 	for _, size := range sizes {
 		b.queuedBytes += size
 		b.queuedCommands++
-		if l.queue = append(l.queue, &pendingCommand{lane: l, size: size}); len(l.queue) == 1 {
+		if l.queue = append(l.queue, &pendingCommand{size: size}); len(l.queue) == 1 {
 			b.enqueue(l)
 		}
 	}
@@ -74,32 +76,48 @@ func TestBatcher_everyCommandHasItsTurn(t *testing.T) {
 	}
 }
 
-// After 950 clients had sent a command each, and nothing more, the next writes of others waited for them for 20 ms.
-func TestG12_Regression_NobodyWaitsForClientsThatDoNotReturn(t *testing.T) {
-	tier.LongWithRace(t)
-	b := idleBatcher()
-	submit := func(l *Lane) *pendingCommand {
-		l.Submit(&fsm.Command{Kind: fsm.CommandLeave, Room: "r", Target: "p1"}, func(*fsm.Result, error) {})
-		return l.queue[len(l.queue)-1]
-	}
-	quick, slow, fresh := &Lane{b: b}, &Lane{b: b}, &Lane{b: b}
-	quick.answered, slow.answered = time.Now(), time.Now().Add(-maxDelay)
-	for name, c := range map[string]struct {
-		lane    *Lane
-		returns bool
-	}{"quick": {quick, true}, "slow": {slow, false}, "new": {fresh, true}} {
-		if p := submit(c.lane); p.returns != c.returns {
-			t.Errorf("%s: %v, want %v", name, p.returns, c.returns)
+// A batch that was sent cannot be passed. If large commands filled the window, a small one would wait for all of them.
+func TestG12_NoBatchFollowsOneWithALargeCommand(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		g.ready()
+		node := g.leader()
+		l := node.leader.leads()
+		small, large := `"v"`, `"`+strings.Repeat("x", 50_000)+`"`
+		values := []string{small, small, large, large, large, large, large, small}
+		synctest.Wait()
+		before := len(loggedOf(t, node, node.env.self.Node))
+		resume := holdEntries(l)
+		for _, value := range values {
+			node.NewLane().Submit(put("room", "key", value), func(res *fsm.Result, err error) {
+				if err != nil || res.Refusal != nil {
+					t.Errorf("a put has failed: %v, %+v", err, res)
+				}
+			})
+			synctest.Wait()
 		}
-	}
-	out := b.nextBatch()
-	if out.returning != 2 || b.delay.inFlightCommands != 2 {
-		t.Errorf("%d of %d clients are expected again, want 2 of 3", out.returning, len(out.commands))
-	}
-	b.deliver(out.seq, make([]fsm.Result, 3), &fsm.Published{})
-	if time.Since(slow.answered) > time.Minute/2 || b.delay.expected != 2 {
-		t.Errorf("%v since the answer, %d expected", time.Since(slow.answered), b.delay.expected)
-	}
+		if got := len(waitingOf(l, node.env.self.Node)); got != 3 {
+			t.Errorf("%d batches were sent, want one for each command up to the first large one", got)
+		}
+		resume()
+		var got [][]int // the sizes of the values in each batch
+		eventually(t, "all commands are in the log", func() bool {
+			got = nil
+			for _, b := range loggedOf(t, node, node.env.self.Node)[before:] {
+				var sizes []int
+				for _, c := range b.Commands {
+					sizes = append(sizes, len(c.Txn.Then[0].Value))
+				}
+				got = append(got, sizes)
+			}
+			return len(slices.Concat(got...)) == len(values)
+		})
+		s, big := len(small), len(large)
+		want := [][]int{{s}, {s}, {big}, {s, big, big}, {big, big}}
+		if !slices.EqualFunc(got, want, slices.Equal) {
+			t.Errorf("the batches are %v, want %v", got, want)
+		}
+	})
 }
 
 // A new leader refuses the whole window until its barrier is applied.
@@ -124,6 +142,6 @@ func idleBatcher() *batcher {
 	leader := &leaderWatch{env: e}
 	return &batcher{
 		env: e, machine: fsm.NewMachine(nil), progress: &progress{}, tracer: &tracer{env: e},
-		link: &leaderLink{env: e, leader: leader}, nextSeq: 1, epoch: 1, delay: leader.newDelay(false),
+		link: &leaderLink{env: e, leader: leader}, nextSeq: 1, epoch: 1, spacing: leader.newSpacing(false),
 	}
 }

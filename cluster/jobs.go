@@ -78,7 +78,7 @@ func (n *Node) makeRequestJobs() {
 	n.batcher = &batcher{
 		env: n.env, machine: n.machine, channel: n.channel, progress: n.progress, leader: n.leader, link: n.link,
 		tracer: n.tracer, settings: n.settings,
-		wake: wakeBatcher, nextSeq: 1, epoch: 1, delay: n.leader.newDelay(false),
+		wake: wakeBatcher, nextSeq: 1, epoch: 1, spacing: n.leader.newSpacing(false),
 	}
 	n.reader = &reader{
 		env: n.env, machine: n.machine, raft: n.raft, progress: n.progress, leader: n.leader, link: n.link,

@@ -10,20 +10,17 @@ import (
 // leaders. Lanes take turns, so that no client fills the node's batches alone. Only one goroutine at a time may use a
 // lane.
 type Lane struct {
-	b        *batcher
-	queue    []*pendingCommand // guarded by b.mu
-	answered time.Time         // when its last command had an outcome; guarded by b.mu
+	b     *batcher
+	queue []*pendingCommand // guarded by b.mu
 }
 
 // pendingCommand is a command that waits for its outcome.
 type pendingCommand struct {
-	lane     *Lane
 	command  *fsm.Command
 	encoded  []byte
 	span     string // of the client's request, "" if it is not traced
 	size     int    // the first command of a group has that of all, and the others 0
 	more     int    // so many commands after it must be in the same batch
-	returns  bool   // its client may send the next one soon after the outcome: see batchDelay
 	deadline time.Time
 	reply    func(*fsm.Result, error)
 }
@@ -68,7 +65,7 @@ func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 	now := time.Now()
 	caughtUp := b.progress.caughtUp.Load() // before the view is taken
 	for _, p := range group {
-		p.lane, p.deadline = l, now.Add(b.deadline)
+		p.deadline = now.Add(b.deadline)
 		first.size += p.command.Size()
 		if no := checkCommand(b.machine.View(), p.command, first.size); no != nil {
 			if no.Details.Feature != "" && !caughtUp {
@@ -93,10 +90,9 @@ func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 		b.mu.Unlock()
 		return nil, &UnavailableError{reason}
 	}
-	first.more, first.returns = len(group)-1, l.answered.IsZero() || now.Sub(l.answered) < maxDelay
+	first.more = len(group) - 1
 	b.queuedBytes += first.size
 	b.queuedCommands += len(group)
-	b.delay.arrived(now)
 	if l.queue = append(l.queue, group...); len(l.queue) == len(group) {
 		b.enqueue(l)
 	}

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +14,7 @@ type entryQueue struct {
 	underWay     map[batchID]*queuedBatch // the batches in queue, and those in entries that raft has not answered
 	controls     []fsm.Control            // commands of the leader itself that are in no entry yet
 	wake         signal
-	delay        batchDelay
+	spacing      spacing
 	lastProposed time.Time // when the last entry was made
 	entryDue     bool      // the next entry must be made, even if it is empty
 	rules        int       // of the next entries
@@ -61,7 +60,6 @@ func (l *leadership) enqueue(b *fsm.Batch, reply func(proposed bool)) {
 		l.underWay[id] = p
 		l.queue = append(l.queue, p)
 		p.set(l.withoutApplied(b))
-		l.delay.arrived(time.Now())
 		l.wake.send()
 	} else if !p.inEntry && b.Len() < p.batch.Len() {
 		p.set(b) // the sender has given up the commands
@@ -158,7 +156,7 @@ func (l *leadership) waitForCommands() bool {
 	}
 }
 
-// entryDelay returns how long the next log entry should wait (see batchDelay.wait). An entry that is full, or that has
+// entryDelay returns how long the next log entry should wait (see spacing.wait). An entry that is full, or that has
 // commands of the leader itself, waits only for room among the entries in flight. due is false if nothing waits.
 func (q *entryQueue) entryDelay() (wait time.Duration, due bool) {
 	q.mu.Lock()
@@ -167,12 +165,12 @@ func (q *entryQueue) entryDelay() (wait time.Duration, due bool) {
 	switch urgent := len(q.controls) > 0 || q.entryDue || size >= fsm.MaxLogEntryBytes; {
 	case len(q.queue) == 0 && !urgent:
 		return 0, false
-	case q.delay.isFull():
+	case q.spacing.isFull():
 		return -1, true
 	case urgent:
 		return 0, true
 	}
-	return q.delay.wait(time.Now(), commands), true
+	return q.spacing.wait(time.Now(), commands, true), true
 }
 
 // sizeOf counts the commands and bytes in batches. The caller holds mu.
@@ -182,16 +180,4 @@ func sizeOf(batches []*queuedBatch) (commands, size int) {
 		size += p.size
 	}
 	return commands, size
-}
-
-// ofOtherNodes counts the queued commands of the nodes that have no batch in an entry. A follower often applies the
-// entry before the leader does, so its queued commands may come from the same clients. If these counted twice, the next
-// entry would wait for clients that do not exist. The caller holds mu.
-func ofOtherNodes(queue, entry []*queuedBatch) (commands int) {
-	for _, p := range queue {
-		if !slices.ContainsFunc(entry, func(e *queuedBatch) bool { return e.batch.Node == p.batch.Node }) {
-			commands += p.batch.Len()
-		}
-	}
-	return commands
 }

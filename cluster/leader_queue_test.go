@@ -3,7 +3,6 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -185,17 +184,4 @@ func loggedOf(t *testing.T, n *groupNode, node string) (list []fsm.Batch) {
 		}
 	}
 	return list
-}
-
-func TestLeadership_clientsThatHaveReturnedAreNotExpectedTwice(t *testing.T) {
-	batch := func(node string, commands int) *queuedBatch {
-		return &queuedBatch{batch: &fsm.Batch{Node: node, Commands: make([]fsm.Command, commands)}}
-	}
-	entry, queue := []*queuedBatch{batch("n1", 80), batch("n2", 80)}, []*queuedBatch{batch("n2", 80), batch("n3", 50)}
-	delay, now := batchDelay{ofLeader: true}, time.Now()
-	delay.sent(160)
-	delay.done(now, 160, ofOtherNodes(queue, entry), 5*time.Millisecond)
-	if some, all := delay.peek(now, 160), delay.peek(now, 210); some <= 0 || all != 0 {
-		t.Errorf("an entry waits %v with 160 of 210 clients, and %v with all", some, all)
-	}
 }
