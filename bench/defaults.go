@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,6 +23,8 @@ const (
 	listedKeys    = 900
 	storedKeys    = 100_000
 	heldLocks     = 5_000
+	arrivals      = 2_000 // independent puts a second
+	arrivalLanes  = 256   // enough that none of them waits for another
 	heldFor       = leaseSeconds * time.Second
 	leaseSeconds  = 15 // the default of Conclave's client
 )
@@ -82,6 +86,7 @@ func defaultWorkloads() (list []workload) {
 	for _, w := range []appWorkload{
 		{"put", "put", byRate, 1, appRun.puts, both},
 		{"put-rooms", "put", byRate, 1, appRun.puts, spread},
+		{"put-independent", "2,000 independent puts a second", byP50, 1, appRun.independentPuts, spread},
 		{"round", round, byP50, 1, appRun.rounds, []appClient{joined, overHTTP.inManyRooms()}},
 		{"put-tls", "put with TLS", byRate, 1, appRun.puts, []appClient{overHTTP}},
 		{"put-two", "put, two backends at two addresses", byRate, 2, appRun.puts, both},
@@ -104,6 +109,7 @@ func (w appWorkload) with(c appClient) workload {
 	return workload{
 		name: "defaults-" + w.name + "-" + c.name, detail: c.detail + ": " + w.detail, better: w.better,
 		defaults: true, secure: w.name == "put-tls", oneRound: w.better == bySeconds || w.better == byCores,
+		withP99:   w.better == byRate || w.name == "put-independent",
 		skipsNATS: !strings.HasPrefix(w.name, "put"),
 		run: func(ctx context.Context, r *running, p timing) (figures, error) {
 			a := appRun{running: r, timing: p}
@@ -149,8 +155,31 @@ func (a appRun) putKeys(ctx context.Context, n int) (figures, error) {
 
 func (a appRun) store(ctx context.Context) (figures, error) { return a.putKeys(ctx, storedKeys) }
 
+// puts sends each put to the next room. A worker that stayed in one room would also stay on one connection and node.
 func (a appRun) puts(ctx context.Context) (figures, error) {
-	return a.repeat(ctx, func(backend app, lane int) error { return backend.put(ctx, lane) })
+	var next atomic.Int64
+	return a.repeat(ctx, func(backend app, _ int) error { return backend.put(ctx, int(next.Add(1)%manyRooms)) })
+}
+
+// independentPuts starts puts with random gaps, however long each one takes, as people and request handlers do.
+func (a appRun) independentPuts(ctx context.Context) (figures, error) {
+	if _, err := a.putKeys(ctx, manyRooms); err != nil { // makes the rooms and the connections
+		return figures{}, err
+	}
+	loop := openLoop{begin: time.Now(), every: time.Second / arrivals, random: true}
+	begin := loop.begin.Add(a.warmUp)
+	loop.end = begin.Add(a.measure)
+	var putting errgroup.Group
+	putting.Go(func() error {
+		return loop.run(ctx, arrivalLanes, func(_, n int) error { return a.apps[0].put(ctx, n%manyRooms) })
+	})
+	spent, own, err := a.spent(ctx, begin, loop.end)
+	if err = errors.Join(putting.Wait(), err); err != nil {
+		return figures{}, err
+	}
+	_, f := tellApart(slices.DeleteFunc(loop.puts(), func(p timed) bool { return p.due.Before(begin) }), nil)
+	f.Client = f.costing(own, f.Count).CPU
+	return f.costing(spent, f.Count), nil
 }
 
 // rounds starts roundSize puts together, and the next round when all have finished. Its figures are those of whole rounds.

@@ -13,12 +13,6 @@ import (
 	"conclave/cmd/conclave/load"
 )
 
-// timed is one put of an open loop: its time counts from when it was due.
-type timed struct {
-	due  time.Time
-	took time.Duration
-}
-
 // pacedRun has the results of puts at a fixed rate.
 type pacedRun struct {
 	Puts   figures `json:"puts"`
@@ -122,37 +116,6 @@ func pause(ctx context.Context, d time.Duration) error {
 	case <-time.After(d):
 		return nil
 	}
-}
-
-// openLoop repeats an operation at a fixed rate, however long each one takes.
-type openLoop struct {
-	begin time.Time
-	every time.Duration
-	next  atomic.Int64
-	mu    sync.Mutex
-	all   []timed // guarded by mu
-}
-
-// run runs the operations that are due, in several goroutines (lanes), until ctx ends.
-func (o *openLoop) run(ctx context.Context, lanes int, do func(lane, n int) error) error {
-	p := load.Pacer{Start: o.begin, Rate: float64(time.Second) / float64(o.every)}
-	never := o.begin.AddDate(1, 0, 0)
-	return p.Run(ctx, lanes, never, func(lane int, due time.Time) error {
-		if err := do(lane, int(o.next.Add(1))-1); err != nil {
-			return err
-		}
-		took := time.Since(due)
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		o.all = append(o.all, timed{due, took})
-		return nil
-	})
-}
-
-func (o *openLoop) puts() []timed {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.all
 }
 
 // span is the time from the beginning to the end of a snapshot.

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -122,6 +123,24 @@ func TestOpenLoop(t *testing.T) {
 	if err := idle.run(ctx, 3, func(int, int) error { return failed }); err != nil || len(idle.puts()) != 0 {
 		t.Errorf("a loop that is over before it begins did %d, %v", len(idle.puts()), err)
 	}
+}
+
+func TestOpenLoop_RandomGapsKeepTheRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := openLoop{begin: time.Now(), end: time.Now().Add(10 * time.Second), every: time.Millisecond, random: true}
+		if err := o.run(t.Context(), 1, func(int, int) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		puts, long := o.puts(), 0
+		for i := 1; i < len(puts); i++ {
+			if puts[i].due.Sub(puts[i-1].due) > 2*o.every {
+				long++
+			}
+		}
+		if len(puts) < 9000 || len(puts) > 11_000 || long < 1000 || long > 1700 {
+			t.Errorf("%d operations with %d long gaps, want about 10,000 and 1,350", len(puts), long)
+		}
+	})
 }
 
 func TestWritePage(t *testing.T) {

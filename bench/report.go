@@ -177,11 +177,11 @@ func (r *results) table() string {
 	return b.String()
 }
 
-// rows returns the workloads, and after each rate with default flags the p99 of the same runs.
+// rows returns the workloads, and after some of them the p99 of the same runs.
 func rows() (list []workload) {
 	for _, w := range allWorkloads() {
 		list = append(list, w)
-		if w.defaults && w.better == byRate {
+		if w.withP99 {
 			w.detail, w.better = "the same runs", byP99
 			list = append(list, w)
 		}
