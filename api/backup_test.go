@@ -2,7 +2,10 @@ package api
 
 import (
 	"bytes"
+	"log/slog"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"conclave/api/internal/admin"
@@ -25,6 +28,37 @@ func testBackup_isWholeOrBreaksOff(t *testing.T) {
 	if got.header.Get("Conclave-Rev") == "" {
 		t.Error("no revision")
 	}
+}
+
+// logReader is a response that notes what the log has when its first byte is written.
+type logReader struct {
+	*httptest.ResponseRecorder
+	log         *lockedBuffer
+	atFirstByte string
+}
+
+func (r *logReader) Write(b []byte) (int, error) {
+	if r.Body.Len() == 0 {
+		r.atFirstByte = r.log.String()
+	}
+	return r.ResponseRecorder.Write(b)
+}
+
+// A download that breaks off has also revealed data.
+func TestBackup_IsAuditedBeforeItsFirstByte(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		log := &lockedBuffer{}
+		s := newTestServer(t, Config{Logger: slog.New(slog.NewTextHandler(log, nil))})
+		s.open("r")
+		request := httptest.NewRequestWithContext(t.Context(), "GET", "http://127.0.0.1/v1/cluster/snapshot", nil)
+		request.Header.Set("X-Request-ID", "nightly")
+		response := &logReader{ResponseRecorder: httptest.NewRecorder(), log: log}
+		s.Handler().ServeHTTP(response, request)
+		want := "msg=audit action=download_backup request=nightly rev=" + response.Header().Get("Conclave-Rev")
+		if response.Code != http.StatusOK || !strings.Contains(response.atFirstByte, want) {
+			t.Errorf("got %d, and the log had %q; want %q", response.Code, response.atFirstByte, want)
+		}
+	})
 }
 
 // TestBackup_severalAtATime: each keeps a copy of the state, so there are few.

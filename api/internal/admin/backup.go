@@ -43,6 +43,7 @@ func (s *Handlers) GetBackup(c *gin.Context) {
 		s.front.Fail(c, err)
 		return
 	}
+	s.front.AuditHTTP(in, "download_backup", new(s.front.OperatorOf(c, in)), v.Rev())
 	c.Header(web.HeaderRev, strconv.FormatUint(v.Rev(), 10))
 	c.Header("Content-Type", "application/octet-stream")
 	c.Header("Cache-Control", "no-store")

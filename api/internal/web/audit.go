@@ -9,9 +9,9 @@ import (
 	"conclave/fsm"
 )
 
-// The audit log has one line for each change of policy or membership, and for what somebody does to others: a role that
-// is given, a removed peer, a broken lock, an ended session. It says who has asked for it, and never has a secret.
-// Requests that are refused, or change nothing, are not in it.
+// The audit log has one line for each change of policy or membership, each download of a backup, and for what somebody
+// does to others: a role that is given, a removed peer, a broken lock, an ended session. It says who has asked for it,
+// and never has a secret. Other reads, and requests that are refused or change nothing, are not in it.
 
 // HeaderAudit asks for a line about any change in a room. Its value is a note for that line, such as a ticket. Without
 // tokens a node cannot tell an operator's write from an app's, and it cannot log all writes.
