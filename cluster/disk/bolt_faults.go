@@ -45,7 +45,8 @@ func (s *checksummedStore) limited(call func() error) error {
 		case <-time.After(s.limit / steps):
 		}
 	}
-	return s.abandon(fmt.Errorf("reading or writing %s has not returned for %v", s.path, s.limit.Round(time.Second)))
+	return s.abandon(fmt.Errorf("reading or writing %s has not returned for %v; if the disk is only slow, raise --disk-limit",
+		s.path, s.limit.Round(time.Second)))
 }
 
 // timeLimit leaves a node's own watchdog the time to stop it first, and lets a slow disk read a file at 1 MB/s.
@@ -53,7 +54,8 @@ func timeLimit(diskLimit time.Duration, fileSize int64) time.Duration {
 	if diskLimit == 0 {
 		return 0
 	}
-	return 2*diskLimit + time.Duration(fileSize)*time.Microsecond
+	const century = 100 * 365 * 24 * time.Hour // twice as much still fits into a Duration
+	return 2*min(diskLimit, century) + time.Duration(fileSize)*time.Microsecond
 }
 
 func (s *checksummedStore) abandon(why error) error {

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -26,7 +27,8 @@ func TestG1_AWriteOfBoltThatNeverReturnsFails(t *testing.T) {
 		began := time.Now()
 		for range 2 {
 			err := s.SetUint64(keyStart, 1)
-			if err == nil || !strings.Contains(err.Error(), "raft.db has not returned for 25s") {
+			if err == nil || !strings.Contains(err.Error(), "raft.db has not returned for 25s") ||
+				!strings.Contains(err.Error(), "--disk-limit") {
 				t.Errorf("got %v", err)
 			}
 		}
@@ -34,4 +36,12 @@ func TestG1_AWriteOfBoltThatNeverReturnsFails(t *testing.T) {
 			t.Errorf("it took %v, want 25 s for the first call and none for the second", took)
 		}
 	})
+}
+
+func TestTimeLimit_AHugeLimitDoesNotOverflow(t *testing.T) {
+	for _, limit := range []time.Duration{2_000_000 * time.Hour, math.MaxInt64} {
+		if got := timeLimit(limit, 1<<40); got < 1_000_000*time.Hour {
+			t.Errorf("a --disk-limit of %v gives %v", limit, got)
+		}
+	}
 }
