@@ -28,15 +28,25 @@ export GOFLAGS := $(OWN_FLAGS) $(SHARED_FLAGS)
 build archives: export GOFLAGS := $(OWN_FLAGS)
 test dev: export GOFLAGS := $(GIVEN_FLAGS)
 
+##@ Build and run
+
 build: ## bin/conclave, a static binary
 	CGO_ENABLED=0 go build -trimpath -tags nomsgpack -ldflags '-X main.version=$(VERSION)' -o bin/conclave ./cmd/conclave
+
+dev: ## three nodes on loopback
+	go run ./cmd/conclave dev
+
+clean: ## what the targets above have built
+	rm -rf bin dist
 
 include sdk/clients.mk
 .PHONY: $(shell sed -n 's/^\([a-z][a-z0-9/ -]*\):.*/\1/p' $(MAKEFILE_LIST))
 
 help: ## this list
 	@sed 's/^$$(CLIENTS)/test-LANGUAGE/' $(MAKEFILE_LIST) | \
-	  awk -F ':.* ## ' '/^[a-z].* ## / { printf "%-21s %s\n", $$1, $$2 }'
+	  awk -F ':.* ## ' 'sub(/^##@ /, "") { print "\n" $$0; next } /^[a-z].* ## / { printf "  %-21s %s\n", $$1, $$2 }'
+
+##@ Test
 
 # Go starts packages in the order given.
 SLOWEST = ./api ./cluster/sim ./sdk/scenarios ./cmd/conclave/e2e ./fsm ./internal/stack ./client/integration
@@ -124,11 +134,10 @@ test-containers: bin/conclave ## the image and the Compose files in Podman; need
 test-systemd: ## both units in a virtual machine, before a release; needs root and .ci/toolchains systemd
 	deploy/systemdtest/run $(FROM)
 
-manifest: ## generates deploy/kubernetes/conclave.yaml from the Helm chart
-	go test -count=1 -v -run TestManifest ./deploy/charttest -update
-
 bin/conclave:
 	go build -o $@ ./cmd/conclave
+
+##@ Inject faults
 
 sim: ## the simulated cluster, and then the whole server, with many seeds: make sim SEEDS=10000
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Distant_NoRace|_Limping_NoRace|_Firewalls_NoRace|_Folders_Both|_Operators)?$$' $(TESTFLAGS) ./cluster/sim
@@ -141,6 +150,11 @@ faults: ## faults of real processes, disks and networks (some need root): make f
 
 upgrade: ## from a release or a commit to this tree, under load: make upgrade FROM=0.1.0
 	cmd/conclave/e2e/testdata/releases/run.sh upgrade $(FROM)
+
+fuzz: ## every fuzz target for FUZZTIME each
+	@.ci/fuzz $(FUZZTIME)
+
+##@ Benchmark
 
 bench: ## every benchmark of the packages
 	go test -run '^$$' -bench . -benchmem $(TESTFLAGS) ./...
@@ -177,8 +191,7 @@ bench-network: ## the same with 2, 10 and 40 ms between the nodes; needs root
 bench-build: ## compiles the module bench with its tests
 	cd bench && go vet ./...
 
-fuzz: ## every fuzz target for FUZZTIME each
-	@.ci/fuzz $(FUZZTIME)
+##@ Lint
 
 # Vet compiles all dependencies again for each platform. Nothing runs that code, so it is not optimised.
 CROSS_VET = go vet -gcflags='all=-N -l -dwarf=false' ./...
@@ -200,23 +213,22 @@ lint-new: ## golangci-lint on what is new since 0.3.0; .ci/toolchains installs i
 	PATH="$$PATH:$(HOME)/.cache/conclave/golangci-lint/bin" GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint-cache" \
 		golangci-lint run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
 
+apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=0.2.0
+	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"
+
+##@ Release
+
 version: ## writes the number in the file VERSION into every package's manifest
 	go test -count=1 -run TestVersion ./internal/repotest -update
 
+manifest: ## generates deploy/kubernetes/conclave.yaml from the Helm chart
+	go test -count=1 -v -run TestManifest ./deploy/charttest -update
+
 rename: ## gives the Go module its public path: make rename MODULE=host/owner/conclave
 	go run ./internal/rename . "$$MODULE"
-
-apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=0.2.0
-	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"
 
 release: test-all ## the archives, once everything has passed
 	@$(MAKE) archives
 
 archives: ## programs, Debian packages, the Helm chart, a list of modules and checksums, in dist/
 	deploy/release.sh $(VERSION)
-
-dev: ## three nodes on loopback
-	go run ./cmd/conclave dev
-
-clean: ## what the targets above have built
-	rm -rf bin dist

@@ -8,6 +8,8 @@ SOAK   ?= 120
 LIVEKIT_VERSION = v1.13.5
 LIVEKIT         = $(HOME)/.cache/conclave/livekit-$(LIVEKIT_VERSION)
 
+##@ Clients and the console
+
 $(CLIENTS): test-%: bin/conclave $(NPM_CI) ## one client: linters, tests, installation
 	CONCLAVE=$(CURDIR)/bin/conclave sdk/$*/check $(CHECKS_$*)
 
