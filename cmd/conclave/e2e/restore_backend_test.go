@@ -35,6 +35,34 @@ func TestRestore_ReplacesARoomThatHasOutgrownItsProfile(t *testing.T) {
 	c.wantBackendRoom(keys)
 }
 
+func TestRestore_WarnsOnceIfFencesStartOver(t *testing.T) {
+	t.Parallel()
+	old, fresh := startCluster(t, 1), startCluster(t, 1)
+	h := old.http(0)
+	for i := range 40 {
+		_, err := h.Put(t.Context(), fmt.Sprint("room-", i%2), "k", i, client.OpenLasting())
+		noError(t, err)
+	}
+	backup := old.savedBackup()
+	for _, test := range []struct {
+		name     string
+		into     *testCluster
+		args     []string
+		warnings int
+	}{
+		{"its own cluster, unchanged", old, []string{"--all"}, 0},
+		{"its own cluster", old, []string{"--all", "--replace"}, 0},
+		{"a new cluster", fresh, []string{"--all"}, 1},
+		{"a room that the new cluster has", fresh, []string{"room-1"}, 1},
+		{"replacing that room", fresh, []string{"room-1", "--replace"}, 1},
+	} {
+		out, err := test.into.runWith(binary, append([]string{"snapshot", "restore", backup}, test.args...)...)
+		if err != nil || strings.Count(out, "conclave serve --restore") != test.warnings {
+			t.Errorf("%s: want %d warnings, got %v: %s", test.name, test.warnings, err, out)
+		}
+	}
+}
+
 // keepsBackendRoom checks that the command line of a release loses no room that has outgrown its profile. It must either
 // restore all of it, or refuse the newer backup before it ends the room.
 func (c *testCluster) keepsBackendRoom(release string) {

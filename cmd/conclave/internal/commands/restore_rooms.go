@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -38,8 +39,8 @@ peers and the entries bound to them; locks; bans, so banned users can join again
 roles assigned to users in the room. The response counts what was left out.
 
 A restored room stays open for at least an hour, even if nobody uses it. To bootstrap a
-whole cluster from a backup, which keeps versions, peers and users, see conclave serve
---restore.`,
+whole cluster from a backup, which keeps versions, peers and users, and keeps fencing
+tokens increasing, see conclave serve --restore.`,
 		Example: `  conclave snapshot restore rooms.backup demo --replace
   conclave snapshot restore rooms.backup --all`,
 		Args: cobra.MinimumNArgs(1),
@@ -48,7 +49,7 @@ whole cluster from a backup, which keeps versions, peers and users, see conclave
 			if all == (len(rooms) > 0) {
 				return cli.Usagef("name the rooms, or say --all")
 			}
-			view, err := readBackup(cmd.Context(), args[0], cmd.ErrOrStderr())
+			view, rev, err := readBackup(cmd.Context(), args[0], cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -75,10 +76,15 @@ whole cluster from a backup, which keeps versions, peers and users, see conclave
 					"were not tried", last.Explain(err), len(result.Restored), last.Room, untried)
 			}
 			err = runInterruptibly(cmd, explain, func(ctx context.Context) (err error) {
-				for _, s := range sessions {
+				for i, s := range sessions {
 					last, err = roomfile.Fill(ctx, h, restoreRequest(view, s, replace))
 					if err != nil {
 						return err
+					}
+					if i == 0 && rev > last.Session.Rev { // any caller can read the cluster's revision from a room
+						cli.PrintLine(cmd.ErrOrStderr(), "warning: the backup's revision %d is ahead of the cluster's %d, so "+
+							"a system that checks fencing tokens may refuse new lock holders. To keep the tokens increasing, "+
+							"bootstrap a new cluster with conclave serve --restore", rev, last.Session.Rev)
 					}
 					if warning := last.Warning(); warning != "" {
 						cli.PrintLine(cmd.ErrOrStderr(), "warning: %s", warning)
@@ -112,12 +118,12 @@ whole cluster from a backup, which keeps versions, peers and users, see conclave
 	return cmd
 }
 
-// readBackup reads a backup into memory.
-func readBackup(ctx context.Context, path string, stderr io.Writer) (view *fsm.View, err error) {
+// readBackup reads a backup into memory. It also returns the backup's revision, because the view has a later one.
+func readBackup(ctx context.Context, path string, stderr io.Writer) (view *fsm.View, rev uint64, err error) {
 	if !backupfile.IsSingle(path) {
 		found, err := backupfile.Find(ctx, path, backupfile.WarnOn(stderr))
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		path = found.Location
 		cli.PrintLine(stderr, "using %s", path)
@@ -125,10 +131,13 @@ func readBackup(ctx context.Context, path string, stderr io.Writer) (view *fsm.V
 	secret := make([]byte, 16)
 	rand.Read(secret) // never returns an error
 	err = backupfile.Read(ctx, path, func(from io.Reader) (err error) {
-		view, err = fsm.ReadBackup(from, fsm.Continuation{Wall: time.Now().UnixMilli(), Secret: secret})
+		var head bytes.Buffer                                // a pipe cannot be opened twice
+		info, _ := fsm.BackupHead(io.TeeReader(from, &head)) // ReadBackup reports the error
+		rev = info.Rev
+		view, err = fsm.ReadBackup(io.MultiReader(&head, from), fsm.Continuation{Wall: time.Now().UnixMilli(), Secret: secret})
 		return err
 	})
-	return view, err
+	return view, rev, err
 }
 
 // restored are the rooms that were opened again, and those that were left alone.
