@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"conclave/client"
+	"conclave/cmd/conclave/cli"
 	"conclave/internal/tier"
 )
 
@@ -114,6 +115,40 @@ func TestServe_no_guest_is_faster_than_the_policy_of_the_first_start(t *testing.
 			t.Fatalf("the default policy has applied: %v", err)
 		}
 	}
+}
+
+func TestServe_warnings_about_files_name_a_command_that_applies_them(t *testing.T) {
+	t.Parallel()
+	g := prepareGuarded(t)
+	operator := g.sign("ops", "operator")
+	hook := readFile(t, g.in("webhooks/results.yaml"))
+	follow := func(warning string, args ...string) {
+		t.Helper()
+		g.says(operator, warning+".* run "+regexp.QuoteMeta("conclave "+cli.ShellWords(args...)), "cluster", "status")
+		if args[0] == "apply" {
+			args = append(args, "--yes")
+		}
+		g.says(operator, "", args...)
+		eventually(t, "the warning ends", func() bool {
+			out, _, code := g.c.conclave(g.c.urls(0), "cluster", "status", "--token", operator)
+			return code == 0 && !strings.Contains(out, warning)
+		})
+	}
+
+	saveFile(t, g.in("webhooks/results.yaml"), strings.Replace(hook, "key: hook", "key: missing", 1))
+	g.restart("--policy", g.in("policy.yaml"), "--webhooks", g.in("webhooks"))
+	g.says(operator, "was refused.* run conclave apply "+regexp.QuoteMeta(cli.ShellWords(g.dir)), "cluster", "status")
+	saveFile(t, g.in("webhooks/results.yaml"), hook)
+	saveFile(t, g.in("policy.yaml"), "roles: {guest: {join: true}}")
+	follow("the policy in the cluster differs", "apply", g.dir)
+	g.says(operator, "", "webhook", "delete", "results")
+	follow("the webhook results was deleted", "apply", g.dir)
+
+	saveFile(t, g.in("my rules.yaml"), "roles: {guest: {read: true}}")
+	saveFile(t, g.in("hooks/results.yaml"), hook+"\nevents: [session.started]")
+	g.restart("--policy", g.in("my rules.yaml"), "--webhooks", g.in("hooks"))
+	follow("the policy in the cluster differs", "policy", "set", g.in("my rules.yaml"))
+	follow("the webhook results in the cluster differs", "webhook", "set", g.in("hooks/results.yaml"))
 }
 
 func TestServe_a_deleted_webhook_does_not_come_back_from_its_file(t *testing.T) {

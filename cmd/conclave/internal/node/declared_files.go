@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"reflect"
 	"sync/atomic"
 	"time"
@@ -155,12 +156,12 @@ func (o *fileOptions) reconcile(
 	for _, c := range changes {
 		if c.New && c.Webhook != "" && node.View().WebhookDeleted(c.Webhook) {
 			found = append(found, fmt.Sprintf("%s was deleted, so this node ignores its %s: remove the file, or run "+
-				"conclave apply on this node to create the webhook again", c.What, c.Path))
+				"%s on this node to create the webhook again", c.What, c.Path, applyCommand(c)))
 			continue
 		}
 		if !c.New || c.Webhook != "" && !o.starting.Load() {
 			found = append(found, fmt.Sprintf("%s in the cluster differs from this node's %s, and stays in force: "+
-				"update the file, or run conclave apply on this node to see the difference and apply it", c.What, c.Path))
+				"update the file, or run %s on this node to apply it", c.What, c.Path, applyCommand(c)))
 			continue
 		}
 		switch err := c.Apply(ctx); {
@@ -169,8 +170,20 @@ func (o *fileOptions) reconcile(
 		case errors.Is(err, client.ErrConflict), exitcode.Of(err) != cli.ExitRefused:
 			return nil, nil, err // another node was faster, or there is no leader
 		default:
-			refused = append(refused, fmt.Sprintf("%s was refused (%v): fix it, and run conclave apply", c.Path, err))
+			refused = append(refused, fmt.Sprintf("%s was refused (%v): fix it, and run %s", c.Path, err, applyCommand(c)))
 		}
 	}
 	return found, refused, nil
+}
+
+// applyCommand returns the command that applies a change's file. conclave apply finds only files with the usual names.
+func applyCommand(c declared.Change) string {
+	noun, path, usual := "policy", c.Path, declared.PolicyFile
+	if c.Webhook != "" {
+		noun, path, usual = "webhook", filepath.Dir(c.Path), declared.WebhooksDir
+	}
+	if filepath.Base(path) != usual {
+		return cli.ShellWords("conclave", noun, "set", c.Path)
+	}
+	return cli.ShellWords("conclave", "apply", filepath.Dir(path))
 }
