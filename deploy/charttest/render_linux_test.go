@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goccy/go-yaml"
+
 	"conclave/internal/tier"
 )
 
@@ -57,6 +59,45 @@ func TestChart_refuses_values_that_cannot_work(t *testing.T) {
 		if out, err := try(t, template+"--set "+values); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: want an error with %q, got: %s", values, want, out)
 		}
+	}
+}
+
+// The stand-in for the kubelet runs neither of these probes.
+func TestChart_notices_a_started_node_and_ends_a_hung_one_soon(t *testing.T) {
+	tier.Long(t)
+	need(t, "helm")
+	type probe struct {
+		Period   int `yaml:"periodSeconds"`
+		Failures int `yaml:"failureThreshold"`
+		Grace    int `yaml:"terminationGracePeriodSeconds"`
+	}
+	rendered := run(t, template+"-s templates/statefulset.yaml")
+	for name, want := range map[string]probe{"startupProbe": {1, 900, 30}, "livenessProbe": {10, 6, 30}} {
+		var got probe
+		path, err := yaml.PathString("$.spec.template.spec.containers[0]." + name)
+		if err == nil {
+			err = path.Read(strings.NewReader(rendered), &got)
+		}
+		if err != nil || got != want {
+			t.Errorf("%s: got %+v, %v, want %+v", name, got, err, want)
+		}
+	}
+}
+
+func TestChart_notes_give_backends_the_names_of_the_pods(t *testing.T) {
+	tier.Long(t)
+	need(t, "helm")
+	const notes = "helm install rooms ../helm -n live --dry-run=client --set fullnameOverride=r,service.port=443,"
+	out := run(t, notes+"replicas=2,bootstrapExpect=2")
+	for _, want := range []string{
+		"https://r.live.svc:443", "https://r-0.r-peers.live.svc:7400,https://r-1.r-peers.live.svc:7400",
+	} {
+		if !strings.Contains(out, " "+want+"\n") {
+			t.Errorf("want a line with %s, got: %s", want, out)
+		}
+	}
+	if out := run(t, notes+"replicas=0"); strings.Contains(out, "Give HTTP backends") {
+		t.Errorf("want no list without pods, got: %s", out)
 	}
 }
 

@@ -161,6 +161,7 @@ resources:
   limits: {memory: 2Gi}
 
 # No two pods run in the same domain of this node label, because they would fail together. "" allows it.
+# Pods also prefer different zones, in addition to any topologySpreadConstraints.
 antiAffinityTopologyKey: kubernetes.io/hostname
 topologySpreadConstraints: []
 nodeSelector: {}

@@ -49,6 +49,7 @@ spec:
 ---
 # Source: conclave/templates/services.yaml
 # Nodes find each other through this service. It lists pods before they are ready, because they become ready together.
+# HTTP backends connect to the names that it gives the pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -67,7 +68,7 @@ spec:
     - {name: admin, port: 7600}
 ---
 # Source: conclave/templates/services.yaml
-# Clients connect here, and reach only nodes that are ready.
+# WebSocket clients connect here, and reach only nodes that are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -118,6 +119,14 @@ spec:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
+          # Only a preference, so that pods also run in clusters with fewer zones, or without this label.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: conclave
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: "kubernetes.io/hostname"
               labelSelector:
@@ -168,13 +177,15 @@ spec:
           # The probes use the admin port, which never expects the PROXY protocol.
           startupProbe: # a node reads and verifies all its data before it responds
             httpGet: {path: /livez, port: admin, scheme: HTTPS}
-            periodSeconds: 5
-            failureThreshold: 180
+            periodSeconds: 1
+            failureThreshold: 900
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: {path: /livez, port: admin, scheme: HTTPS}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30 # a hung node cannot use the pod's long grace period
           readinessProbe:
             httpGet: {path: /readyz, port: admin, scheme: HTTPS}
             periodSeconds: 3

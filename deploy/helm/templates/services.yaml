@@ -1,4 +1,5 @@
 # Nodes find each other through this service. It lists pods before they are ready, because they become ready together.
+# HTTP backends connect to the names that it gives the pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,7 +17,7 @@ spec:
     - {name: https, port: 7400}
     - {name: admin, port: 7600}
 ---
-# Clients connect here, and reach only nodes that are ready.
+# WebSocket clients connect here, and reach only nodes that are ready.
 apiVersion: v1
 kind: Service
 metadata:

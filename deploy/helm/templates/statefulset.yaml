@@ -39,15 +39,23 @@ spec:
       {{- end }}
       securityContext:
         {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- with .Values.antiAffinityTopologyKey }}
       affinity:
         podAntiAffinity:
+          # Only a preference, so that pods also run in clusters with fewer zones, or without this label.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    {{ include "conclave.selector" . }}
+          {{- with .Values.antiAffinityTopologyKey }}
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: {{ quote . }}
               labelSelector:
                 matchLabels:
                   {{ include "conclave.selector" $ }}
-      {{- end }}
+          {{- end }}
       {{- range $key := list "topologySpreadConstraints" "nodeSelector" "tolerations" "priorityClassName" }}
       {{- with get $.Values $key }}
       {{- dict $key . | toYaml | nindent 6 }}
@@ -90,13 +98,15 @@ spec:
           # The probes use the admin port, which never expects the PROXY protocol.
           startupProbe: # a node reads and verifies all its data before it responds
             httpGet: {path: /livez, port: admin, scheme: HTTPS}
-            periodSeconds: 5
-            failureThreshold: 180
+            periodSeconds: 1
+            failureThreshold: 900
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: {path: /livez, port: admin, scheme: HTTPS}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30 # a hung node cannot use the pod's long grace period
           readinessProbe:
             httpGet: {path: /readyz, port: admin, scheme: HTTPS}
             periodSeconds: 3
