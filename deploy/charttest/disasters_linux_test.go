@@ -11,6 +11,17 @@ func stepsOf(t *testing.T, page, heading string) string {
 	return regexp.MustCompile("(?s)## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(read(t, "repo/"+page))[1]
 }
 
+// inlineOf returns the first code span that begins with a text, after a heading of a page.
+func inlineOf(t *testing.T, page, heading, begins string) string {
+	t.Helper()
+	span := regexp.MustCompile("(?s)## " + heading + "\n.*?`(" + regexp.QuoteMeta(begins) + "[^`]*)`")
+	found := span.FindStringSubmatch(read(t, "repo/"+page))
+	if found == nil {
+		t.Fatalf("%s has no %q under %q", page, begins, heading)
+	}
+	return found[1]
+}
+
 // surviveDisasters runs the manual's steps on a release whose room "kept" has the answer 4242.
 func surviveDisasters(t *testing.T) {
 	need(t, "weed", "curl")
@@ -48,6 +59,15 @@ func surviveDisasters(t *testing.T) {
 	serves("4242")
 	run(t, "test -s volumes/conclave-0/data/node/raft.db")
 	eventually(t, "a return to the old data is refused", prints(t, "! "+upgrade+"dataDirectory=node", "keep that"))
+
+	t.Log("== restore a file that was saved outside the cluster")
+	write("5555")
+	run(t, standIns+stepsOf(t, readme, "Save a backup outside the cluster"))
+	write("6666")
+	run(t, "curl -fsS --noproxy '*' -T rooms.backup 10.244.0.1:9006/buckets/my-bucket/rooms.backup")
+	run(t, strings.Replace(restore, "backups.restore=s3://my-bucket/rooms",
+		inlineOf(t, "docs/backups.md", "With Helm", "backups.restore=s3:"), 1))
+	serves("5555")
 
 	t.Log("== lose two volumes")
 	write("3333")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,14 @@ func startKubelet(t *testing.T) *kubelet {
 		ip link add pods address 02:00:00:00:00:01 type bridge
 		ip address add 10.244.0.1/24 dev pods
 		ip link set pods up`)
+	t.Cleanup(func() { // for the next test's kubelet
+		const script = `umount /etc/hosts; umount -l /run
+			for link in $(ip -o link show master pods | cut -d' ' -f2 | cut -d@ -f1); do ip link delete $link || true; done
+			ip link delete pods`
+		if out, err := exec.CommandContext(context.Background(), "sh", "-ec", script).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", script, err, out)
+		}
+	})
 	k := &kubelet{t: t, logs: map[string]*os.File{}, running: map[string]bool{}}
 	for i := range 5 {
 		name := fmt.Sprint("conclave-", i)
@@ -94,6 +103,19 @@ func publishNames(ctx context.Context) error {
 		return err
 	}
 	return os.WriteFile("hosts", []byte(text), 0o644)
+}
+
+// syncSecrets writes changed secrets into the running pods, which a real kubelet does about once a minute.
+func (k *kubelet) syncSecrets() {
+	var pods struct{ Items []pod }
+	if err := call(k.t.Context(), "GET", inNamespace+"/pods", nil, &pods); err != nil {
+		k.t.Fatal(err)
+	}
+	for _, p := range pods.Items {
+		if _, err := p.prepare(k.t.Context()); err != nil {
+			k.t.Fatal(err)
+		}
+	}
 }
 
 func (k *kubelet) setRunning(name string, running bool) {
