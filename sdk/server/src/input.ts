@@ -78,3 +78,19 @@ export function refuseWhile(options: unknown): void {
     throw badRequest('there is no option "while"; read the keys of the condition in transact')
   }
 }
+
+const warned = new Set<string>()
+
+export function warnOnce(message: string): void {
+  if (warned.has(message)) return
+  warned.add(message)
+  console.warn(`conclave: ${message}`)
+}
+
+/** Warns of the options that a method ignores. Refusing them would break programs that work today. */
+export function warnOfIgnored(method: string, options: unknown, known?: string): void {
+  if (tagOf(options) !== 'Object') return // `keys.map` passes an index
+  for (const name of Object.keys(options as object)) {
+    if (name !== known) warnOnce(`${method} ignores the option "${name}"; it has ${known ? `only ${known}` : 'none'}`)
+  }
+}

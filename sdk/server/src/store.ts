@@ -15,7 +15,7 @@ import {
   type UpdateFor,
 } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, checkOptions, hasCode, refuseGenerator, refuseWhile } from './input.js'
+import { badRequest, checkOptions, hasCode, refuseGenerator, refuseWhile, warnOfIgnored } from './input.js'
 import { type Holding, hold, type LockHolder, type LockOptions, lockPath, withLock } from './lock.js'
 import { hasRoundedInteger, WatchedValue } from './numbers.js'
 import {
@@ -91,6 +91,7 @@ export class ServerStore<S extends object = Record<string, any>> {
   delete(key: KeyOf<S>): Promise<void>
   async delete(key: KeyOf<S>, options?: unknown): Promise<void> {
     refuseWhile(options)
+    warnOfIgnored('delete', options, 'ifRev')
     await this.#api.commit([{ do: 'delete', store: this.#name, key, if: revCondition(options) }])
   }
 
@@ -149,7 +150,8 @@ export class ServerStore<S extends object = Record<string, any>> {
     options?: unknown,
   ): Promise<S[K] | undefined> {
     refuseWhile(options)
-    if (revCondition(options)) throw badRequest('ifRev: change sets its own condition')
+    if (Object(options).ifRev !== undefined) throw badRequest('ifRev: change sets its own condition')
+    warnOfIgnored('change', options)
     return transact(this.#api, this.#name, async tx => {
       const entry = await tx.stored(key)
       if (entry && hasRoundedInteger(entry)) {
@@ -180,6 +182,7 @@ export class ServerStore<S extends object = Record<string, any>> {
   async transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>, options?: unknown): Promise<T> {
     refuseWhile(options)
     refuseGenerator(work)
+    warnOfIgnored('transact', options)
     return transact(this.#api, this.#name, tx => work(tx as ServerTx<any> as ServerTx<S> & TxOperations<S>))
   }
 
@@ -254,8 +257,8 @@ export class ServerStore<S extends object = Record<string, any>> {
   }
 
   #compute(verb: Parameters<typeof atomicOperation>[0], key: string, operand: unknown, options: RevOption = {}) {
-    const { ifRev, ...rest } = options
-    return this.#api.apply([{ ...atomicOperation(verb, this.#name, key, operand, rest), if: revCondition({ ifRev }) }])
+    const { ifRev: _, ...rest } = options
+    return this.#api.apply([{ ...atomicOperation(verb, this.#name, key, operand, rest), if: revCondition(options) }])
   }
 
   #handle({ api, fence, signal }: Holding): HeldLock<S> {

@@ -8,13 +8,16 @@ import {
   type TxOperations,
 } from '@conclave/client'
 import type { Clause, List, RoomApi } from './api.js'
-import { badRequest, checkOptions, copy, hasCode } from './input.js'
+import { badRequest, checkOptions, copy, hasCode, warnOfIgnored, warnOnce } from './input.js'
 import { exactCopy } from './numbers.js'
 import { backoff, sleep } from './time.js'
 
 /** The condition of a write to one key. */
 export interface RevOption {
-  /** Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise reject with `conflict`. */
+  /**
+   * Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise reject with `conflict`.
+   * Pass `entry?.rev ?? 0`, because `undefined` sets no condition.
+   */
   ifRev?: number
 }
 
@@ -48,8 +51,15 @@ export interface ServerTx<S> {
 
 /** Returns the condition for the option `ifRev`, if there is one. */
 export function revCondition(options: unknown): Clause | undefined {
-  const { ifRev } = Object(options)
-  if (ifRev === undefined) return undefined
+  const { ifRev, absent } = Object(options)
+  if (ifRev === undefined) {
+    if (absent || !('ifRev' in Object(options))) return undefined
+    warnOnce(
+      'ifRev is undefined, so this write has no condition. For an absent key, pass 0, as in `entry?.rev ?? 0`. ' +
+        'To write without a condition and without this warning, leave out the option.',
+    )
+    return undefined
+  }
   if (!Number.isSafeInteger(ifRev) || ifRev < 0) {
     throw badRequest(`ifRev: must be the rev of an entry, or 0 for an absent key, not the ${typeof ifRev} ${ifRev}`)
   }
@@ -133,11 +143,13 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
     this.push(putOperation(this.store, key, value, options))
   }
 
-  delete(key: string) {
+  delete(key: string, options?: unknown) {
+    warnOfIgnored('tx.delete', options)
     this.push({ do: 'delete', store: this.store, key })
   }
 
-  deletePrefix(prefix: string) {
+  deletePrefix(prefix: string, options?: unknown) {
+    warnOfIgnored('tx.deletePrefix', options)
     this.push({ do: 'delete', store: this.store, prefix })
   }
 
@@ -157,7 +169,8 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
     this.push(atomicOperation('update', this.store, key, fields, options))
   }
 
-  send(topic: string, data: unknown) {
+  send(topic: string, data: unknown, options?: unknown) {
+    warnOfIgnored('tx.send', options)
     this.push({ do: 'send', topic, data: copy(data) })
   }
 
