@@ -27,8 +27,8 @@ var twoMeanings = []string{
 	"apply --yes",
 }
 
-// guards are flags that protect nothing if they are empty, as they are when a script's variable is not set.
-var guards = []string{"session", "bind", "idempotency-key"}
+// guards are flags that have no effect if they are empty, as they are when a script's variable is not set.
+var guards = []string{"session", "bind", "idempotency-key", "store"}
 
 func settingName(cmd *cobra.Command, f *pflag.Flag) string {
 	return strings.TrimPrefix(cmd.CommandPath(), "conclave ") + " --" + f.Name
