@@ -26,6 +26,7 @@ type call struct {
 	repeat       bool          // an unknown outcome may be repeated
 	ownKey       bool          // do chooses the Idempotency-Key
 	changesLocks bool          // a transaction acquires or releases a lock, so it does not queue
+	onlyReads    bool          // a transaction writes nothing, so it queues with the reads
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take
 	err          error         // the body cannot be encoded

@@ -3,6 +3,7 @@ package client
 import (
 	"container/list"
 	"context"
+	"net/http"
 	"strings"
 	"sync"
 	"time"
@@ -14,25 +15,26 @@ const (
 	// maxInFlight bounds the reads and writes of keys that are in flight, and so their connections. It is the largest
 	// backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
 	maxInFlight = 256
-	// maxStarted bounds the calls to one room that are in flight or between two attempts. Without it, an outage would
-	// let all queued writes start, and the room would have to store a floor for each.
+	// maxStarted bounds the calls of one roomQueue that are in flight or between two attempts. Without it, an outage
+	// would let all queued writes start, and the room would have to store a floor for each.
 	maxStarted = 2 * maxInFlight
 	// timeToRespond is how long before its deadline a call leaves the queue, or half of its time if that is less. Sent
 	// any later, it would risk an unknown outcome.
 	timeToRespond = 2 * time.Second
 )
 
-// callQueue hands out the slots for requests. Retries get them first. Then the rooms take turns, each with its oldest
-// call. The zero value is ready for use.
+// callQueue hands out the slots for requests. Retries get them first. Then the rooms' queues take turns, each with
+// its oldest call. The zero value is ready for use.
 type callQueue struct {
 	mu       sync.Mutex // guards all fields, and those of its rooms and tickets
 	inFlight int
 	retries  list.List             // of *ticket
-	turns    []*roomQueue          // the rooms that may start a call, next one first
-	rooms    map[string]*roomQueue // only the rooms with calls
+	turns    []*roomQueue          // those that may start a call, next one first
+	rooms    map[string]*roomQueue // only those with calls
 }
 
-// roomQueue has the calls to one room.
+// roomQueue has one kind of calls to one room: its reads, its writes under a lock, or its other writes. So an import
+// delays only the last kind.
 type roomQueue struct {
 	name    string
 	waiting list.List // of *ticket: the calls that have not had a slot yet
@@ -43,7 +45,7 @@ type roomQueue struct {
 // ticket is one call's claim to slots. A nil ticket belongs to a call that does not queue, and never waits.
 type ticket struct {
 	queue   *callQueue
-	name    string        // of the room
+	name    string        // of its roomQueue
 	room    *roomQueue    // nil until the call asks for a slot
 	started bool          // it counts in room.started
 	granted chan struct{} // closed when it gets the slot that it has last asked for
@@ -56,6 +58,12 @@ func (q *callQueue) ticketFor(c *call) *ticket {
 	room, route, _ := strings.Cut(path, "/")
 	if !inRoom || c.changesLocks || route != "txn" && !strings.HasPrefix(route, "stores/") {
 		return nil
+	}
+	switch {
+	case c.method == http.MethodGet || c.onlyReads:
+		room += "/reads"
+	case c.query.Has("owner"):
+		room += "/locked"
 	}
 	return &ticket{queue: q, name: room}
 }
@@ -92,7 +100,8 @@ func (t *ticket) takeSlot(ctx context.Context, giveUp time.Time) error {
 }
 
 func tooManyCalls() error {
-	return wire.Errorf(wire.Unavailable, "too many calls were started at once, and this one timed out in the client's queue")
+	return wire.Errorf(wire.Unavailable,
+		"too many calls were started at once, and this one timed out in the client's queue; the nodes may be slow or down")
 }
 
 // ask puts the call in line. withdraw takes it out again, or frees the slot that it has got meanwhile.

@@ -138,6 +138,38 @@ func TestHTTP_queue_serves_retries_and_then_the_rooms_in_turn(t *testing.T) {
 	})
 }
 
+func TestHTTP_queue_lets_reads_and_writes_under_a_lock_pass_other_writes(t *testing.T) {
+	respond := says(`{"rev":1,"fence":7,"expires_in_ms":9000,"applied":true,"results":[{}]}`)
+	crowdedBubble(t, respond, func(t *testing.T, c *crowded) {
+		ctx := t.Context()
+		l, err := c.Lock(ctx, "r", "locked")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.start(t, maxInFlight, "r", "held")
+		c.start(t, 3, "r", "import")
+		for _, call := range []func(){
+			func() { _, _ = c.Get(ctx, "r", "read") },
+			func() { _, _ = c.Txn(ctx, "r", Txn{Then: []Op{{Do: "get", Key: "read"}}}) },
+			func() { _, _ = l.Put(ctx, 1) },
+			func() { _, _ = c.Fenced(l).Put(ctx, "other", 1) },
+		} {
+			c.calls.Go(call)
+			synctest.Wait()
+		}
+		sent := len(c.requests())
+		c.proceed <- struct{}{}
+		var got []string
+		for _, path := range c.requests()[sent:] {
+			got = append(got, path[strings.LastIndex(path, "/")+1:])
+		}
+		equal(t, got, []string{"import", "read", "locked", "import", "txn", "txn", "import"})
+		if err := l.Unlock(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestHTTP_queue_fails_a_call_unsent(t *testing.T) {
 	crowdedBubble(t, written, func(t *testing.T, c *crowded) {
 		c.start(t, maxInFlight, "r", "held")
@@ -146,7 +178,8 @@ func TestHTTP_queue_fails_a_call_unsent(t *testing.T) {
 			begun := time.Now()
 			_, err := c.Put(ctx, "r", "k", 1)
 			if !errors.Is(err, want) || MayHaveApplied(err) || time.Since(begun) != after ||
-				!strings.Contains(err.Error(), "too many calls were started at once") {
+				!strings.Contains(err.Error(), "too many calls were started at once") ||
+				!strings.Contains(err.Error(), "the nodes may be slow or down") {
 				t.Errorf("got %v after %v, want %v after %v", err, time.Since(begun), want, after)
 			}
 		}

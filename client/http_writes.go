@@ -82,7 +82,8 @@ func (h *HTTP) Txn(ctx context.Context, room string, t Txn, opts ...RequestOptio
 func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*TxnResult, error) {
 	h.shortTimes.check(h.log, o.open, t.Then...)
 	h.shortTimes.check(h.log, 0, t.Else...)
-	for _, op := range slices.Concat(t.Then, t.Else) {
+	ops := slices.Concat(t.Then, t.Else)
+	for _, op := range ops {
 		if op.Do != "release" || op.Fence == nil {
 			continue
 		}
@@ -95,8 +96,8 @@ func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*
 		}
 	}
 	c := newCall(http.MethodPost, roomPath(room, "txn"), withThen(t))
-	onLock := func(op Op) bool { return op.Do == "acquire" || op.Do == "release" }
-	c.changesLocks = slices.ContainsFunc(t.Then, onLock) || slices.ContainsFunc(t.Else, onLock)
+	c.changesLocks = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "acquire" || op.Do == "release" })
+	c.onlyReads = !slices.ContainsFunc(ops, func(op Op) bool { return op.Do != "get" })
 	h.opening(room, o).set(c)
 	return answer[TxnResult](ctx, h, c)
 }

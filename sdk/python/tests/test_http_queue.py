@@ -13,7 +13,7 @@ import conclave
 from conclave import _http_async, _http_queue
 
 BOUND = 4
-SUCCESS = {"applied": True, "rev": 1, "results": [{"version": 1}], "value": 1, "fence": 7, "expires_in_ms": 15_000}
+SUCCESS = {"applied": True, "rev": 1, "results": [{"version": 1}], "entries": [], "fence": 7, "expires_in_ms": 15_000}
 
 
 class Crowded:
@@ -25,7 +25,7 @@ class Crowded:
 
     async def handle(self, request):
         body = await request.json() if request.can_read_body else {}
-        key = body["then"][0]["key"] if "then" in body else request.method
+        key = body["then"][0]["key"] if body.get("then") else request.method
         self.requests.append(key)
         self.sequences.add(request.headers.get("Idempotency-Key", "").partition(".")[0])
         self.connections.add(request.transport)
@@ -107,9 +107,26 @@ async def test_retries_go_first_and_then_the_rooms_take_turns(crowded):
     assert crowded.requests[1 + BOUND :] == ["retry", "a1", "b1", "c1", "a2", "b2", "a3"]
 
 
+async def test_reads_and_writes_under_a_lock_take_turns_with_the_other_writes(crowded: Crowded) -> None:
+    room = crowded.client.room("r")
+    async with room.fenced("k") as held:
+        await crowded.start(BOUND, "r", "held")
+        await until(lambda: crowded.requests.count("held") == BOUND)
+        await crowded.start(3, "r", "import")
+        confirmation = room._remote._commit([], [], PATIENCE)  # the last request of a transaction that only reads
+        calls = asyncio.gather(room.to_dict(), confirmation, held.set("k", 1), held.set("other", 1))
+        await until(lambda: sum(len(queue.waiting) for queue in crowded.queue.rooms.values()) == 7)
+        crowded.proceed.release()
+        await until(lambda: crowded.requests.count("import") == 3)
+        order = [key for key in crowded.requests if key not in ("held", "PUT")][1:]
+        await crowded.finish()
+        await calls
+    assert order == ["import", "GET", "k", "import", "POST", "other", "import"]
+
+
 async def test_a_call_with_too_little_time_left_fails_unsent(crowded):
     await crowded.start(BOUND, "r", "held")
-    with pytest.raises(conclave.ConclaveError, match="too many calls were started at once") as failed:
+    with pytest.raises(conclave.ConclaveError, match=r"too many calls were started at once.*slow or down") as failed:
         await crowded.client.room("r").set("late", 1, timeout=0.1)
     with pytest.raises(asyncio.TimeoutError):
         await asyncio.wait_for(crowded.client.room("r").set("cancelled", 1), 0.01)

@@ -6,8 +6,8 @@ import { ConclaveError } from '@conclave/client'
  */
 export const maxInFlight = 256
 /**
- * Bounds the calls to one room that are in flight or between two attempts. Without it, an outage would let all queued
- * writes start, and the room would have to store a floor for each.
+ * Bounds the calls of one `RoomQueue` that are in flight or between two attempts. Without it, an outage would let all
+ * queued writes start, and the room would have to store a floor for each.
  */
 export const maxStarted = 2 * maxInFlight
 /** A call leaves the queue this long before its timeout. Sent any later, it would risk an unknown outcome. */
@@ -16,7 +16,7 @@ const timeToRespond = 2_000
 export const tooManyCalls = () =>
   new ConclaveError(
     'unavailable',
-    "too many calls were started at once, and this one timed out in the client's queue",
+    "too many calls were started at once, and this one timed out in the client's queue; the nodes may be slow or down",
     'safe',
   )
 
@@ -42,7 +42,7 @@ class Fifo<T> {
 /** Offers a slot to a waiting call. It returns false if the call no longer wants one. */
 type Offer = () => boolean
 
-/** The calls to one room. */
+/** One kind of calls to one room: its reads, its writes under a lock, or its other writes, such as an import. */
 interface RoomQueue {
   /** The calls that have not had a slot yet. */
   waiting: Fifo<Offer>
@@ -52,22 +52,18 @@ interface RoomQueue {
   inTurns: boolean
 }
 
-/** Hands out the slots for requests. Retries get them first. Then the rooms take turns, each with its oldest call. */
+/** Hands out the slots for requests. Retries go first. Then the rooms' queues take turns, each with its oldest call. */
 export class CallQueue {
   inFlight = 0
   readonly retries = new Fifo<Offer>()
-  /** Only the rooms with calls. */
+  /** Only those with calls. */
   readonly rooms = new Map<string, RoomQueue>()
   private readonly turns = new Fifo<RoomQueue>()
-
-  get isFull(): boolean {
-    return this.inFlight >= maxInFlight
-  }
 
   /** Hands out the free slots, after a change to this room's calls. */
   grant(changed: RoomQueue): void {
     this.offerTurn(changed)
-    while (!this.isFull) {
+    while (this.inFlight < maxInFlight) {
       const room = this.retries.isEmpty ? this.turns.shift() : undefined
       const line = room?.waiting ?? this.retries
       if (line.isEmpty) return

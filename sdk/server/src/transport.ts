@@ -87,8 +87,6 @@ const longestRequest = waitRound + 2_000
 const longestTurn = 1_000
 /** A token function that takes longer than this may hang, or may itself be waiting in the queue. */
 const slowToken = 1_000
-/** An app's tests may replace the timers later. */
-const nextTurn: (callback: () => void) => void = Object(globalThis).setImmediate ?? queueMicrotask
 
 /**
  * Reports whether a call reads or writes keys. Locks must never wait behind those: a renewal would come too late, and a
@@ -147,17 +145,17 @@ export class Transport {
 
   /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
   private async start<T>(room: string, roomPath: string, call: Call, open: OpenAttempts): Promise<T> {
-    const ticket = this.queue && isOfKeys(call) ? new Ticket(this.queue, room) : undefined
+    const isRepeatable = call.method === 'GET' || call.repeatable
+    const kind = isRepeatable ? 'reads' : call.query?.owner ? 'locked' : 'writes'
+    const ticket = this.queue && isOfKeys(call) ? new Ticket(this.queue, `${room}/${kind}`) : undefined
     const running = { open, ticket, age: stopwatch() }
     const repeat = (keys?: Sequence) => this.repeat<T>(room, roomPath, call, running, keys)
     try {
       const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout) ?? true
       if (slot !== true && !(await slot)) throw tooManyCalls()
-      return await (call.method === 'GET' || call.repeatable ? repeat() : withSequence(room, repeat))
+      return await (isRepeatable ? repeat() : withSequence(room, repeat))
     } finally {
-      // Node's `fetch` frees a connection only in the next turn of the event loop. Until then, it would open another.
-      if (ticket && this.queue?.isFull && !(direct in this.options.fetch)) nextTurn(() => ticket.end())
-      else ticket?.end()
+      ticket?.end()
     }
   }
 

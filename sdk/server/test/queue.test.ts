@@ -88,6 +88,37 @@ test('retries go first, and then the rooms take turns', async () => {
   await finish()
 })
 
+test('reads and writes under a lock take turns with the other writes of their room', async () => {
+  const { requests, held, backend, start, finish } = crowded()
+  const room = backend().room('r')
+  const lock = await room.acquire('k')
+  await start(maxInFlight, 'r', 'held')
+  await start(3, 'r', 'import')
+  const calls = [room.get('read'), lock.store.set('k', 1), lock.store.set('other', 1)]
+  await pass()
+  const readOnly = lock.store.transact(() => 1) // it only has the fence confirmed
+  await pass()
+  held.pop()!()
+  await pass()
+  const order = requests.slice(1 + maxInFlight).map(({ key }) => key.split('/').at(-1))
+  expect(order).toEqual(['import', 'read', 'k', 'import', 'txn', 'other', 'import'])
+  await finish()
+  await Promise.all([...calls, readOnly, lock.release()])
+})
+
+test('queued calls need no timer, even if the timers were fake before the import', async () => {
+  vi.useRealTimers()
+  vi.useFakeTimers({ toFake: ['setImmediate'] })
+  vi.resetModules()
+  const { createBackend } = await import('../src/index.js')
+  const room = createBackend({ servers: 'http://mocked.test', fetch: async () => reply(200, success) }).room('r')
+  let done = 0
+  for (let i = 0; i < 300; i++) void room.set('k', i).then(() => done++)
+  vi.useRealTimers()
+  await new Promise(setImmediate)
+  expect(done).toBe(300)
+})
+
 test('a call with too little time left fails unsent, and its backend stays with its node', async () => {
   const { requests, backend, start, finish } = crowded()
   const room = backend({ timeout: 5_000 }).room('r')
@@ -101,7 +132,7 @@ test('a call with too little time left fails unsent, and its backend stays with 
   expect(failed.mock.lastCall?.[0]).toMatchObject({
     code: 'unavailable',
     retry: 'safe',
-    message: expect.stringContaining('too many calls were started at once'),
+    message: expect.stringMatching(/too many calls were started at once.*the nodes may be slow or down/),
   })
   await finish()
   await room.set('last', 1)

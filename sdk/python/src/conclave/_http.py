@@ -111,7 +111,7 @@ class Transport(abc.ABC):
         """Return the token that the application's function has returned or promised."""
         return token
 
-    def _ticket_for(self, path: str) -> Ticket | None:
+    def _ticket_for(self, path: str, kind: str) -> Ticket | None:
         """Return None if the call does not queue. Blocking calls never do, because their threads bound them."""
         return None
 
@@ -139,10 +139,12 @@ class Transport(abc.ABC):
         if target.lasting and method == "POST":
             query = {**(query or {}), "lasting": "true"}
         whole_path = f"{path}?{urlencode(query)}" if query else path
-        call = _Call(method, whole_path, body, timeout, wait, target, returns, rounds, self._ticket_for(path), now())
+        idempotent = idempotent or method == "GET"
+        ticket = self._ticket_for(path, "reads" if idempotent else "locked" if "owner" in (query or {}) else "writes")
+        call = _Call(method, whole_path, body, timeout, wait, target, returns, rounds, ticket, now())
         try:
             await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
-            with contextlib.nullcontext() if method == "GET" or idempotent else borrowed_keys(path) as keys:
+            with contextlib.nullcontext() if idempotent else borrowed_keys(path) as keys:
                 return await self._repeat(call, keys)
         finally:
             if call.ticket:

@@ -108,8 +108,8 @@ class AsyncTransport(Transport):
                 stack.callback(asyncio.get_running_loop().call_later(_SLOW_TOKEN, ticket.end).cancel)
             return await token
 
-    def _ticket_for(self, path: str) -> Ticket | None:
-        return self._pool().queue.ticket_for(path)
+    def _ticket_for(self, path: str, kind: str) -> Ticket | None:
+        return self._pool().queue.ticket_for(path, kind)
 
     async def _exchange(
         self,

@@ -11,7 +11,7 @@ from ._errors import ConclaveError
 
 # The largest backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
 MAX_IN_FLIGHT = 256
-# Bounds the calls to one room that are in flight or between two attempts. Without it, an outage would let all queued
+# Bounds the calls of one `_Room` that are in flight or between two attempts. Without it, an outage would let all queued
 # writes start, and the room would have to store a floor for each.
 MAX_STARTED = 2 * MAX_IN_FLIGHT
 # A call leaves the queue this long before its timeout. If it were sent later, its outcome would probably be unknown.
@@ -23,12 +23,12 @@ _ROUTES_OF_KEYS = re.compile(r"/v1/rooms/([^/]+)/(?:txn$|stores/)")
 
 def too_many_calls() -> ConclaveError:
     message = "too many calls were started at once, and this one timed out in the client's queue"
-    return ConclaveError("unavailable", message, "safe")
+    return ConclaveError("unavailable", f"{message}; the nodes may be slow or down", "safe")
 
 
 @dataclass
 class _Room:
-    """The calls to one room."""
+    """One kind of calls to one room: its reads, its writes under a lock, or its other writes, such as an import."""
 
     waiting: deque[Ticket] = field(default_factory=deque)  # they have not had a slot yet
     calls: int = 0  # that have not ended
@@ -37,7 +37,7 @@ class _Room:
 
 
 class CallQueue:
-    """Hands out the slots for requests. Retries go first. Then the rooms take turns, each with its oldest call."""
+    """Hands out the slots for requests. Retries go first. Then each `_Room` in turn starts its oldest call."""
 
     def __init__(self) -> None:
         self.in_flight = 0
@@ -45,10 +45,10 @@ class CallQueue:
         self.rooms: dict[str, _Room] = {}  # only those with calls
         self._turns: deque[_Room] = deque()
 
-    def ticket_for(self, path: str) -> Ticket | None:
+    def ticket_for(self, path: str, kind: str) -> Ticket | None:
         """Return None unless the path is one of keys."""
         route = _ROUTES_OF_KEYS.match(path)
-        return Ticket(self, route[1]) if route else None
+        return Ticket(self, f"{route[1]}/{kind}") if route else None
 
     def grant(self, changed: _Room) -> None:
         """Hand out the free slots, after a change to this room's calls."""

@@ -142,7 +142,10 @@ class Remote:
         required = [*fence_conditions({lock.place: lock.fence for lock in guards}), *conditions]
         head = f'"if":{dumps(required)},' if required else ""
         body = check_size(f'{{{head}"then":[{",".join(op.text for op in operations)}]}}')
-        ok = await self._request("POST", f"{self.room_path}/txn", body, present(owner=owner), timeout, "applied")
+        send, path, query = self.transport.request, f"{self.room_path}/txn", present(owner=owner)
+        ok = await send(
+            "POST", path, body, query, timeout=timeout, idempotent=not operations, target=self.target, returns="applied"
+        )
         if ok["applied"]:
             return ok
         if conditions or len(guards) > 1:
