@@ -683,6 +683,7 @@ declare class Store<S extends object> {
     /**
      * Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. With the
      * `fence` of a holder from `lockOf`, it ends only that grant, so a late call does not hit the next holder.
+     * Check first that there is a holder, because a `fence` of `undefined` ends any grant.
      */
     breakLock(key: LockOf<S>, options?: {
         fence?: number;

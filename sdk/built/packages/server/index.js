@@ -78,6 +78,18 @@ function refuseWhile(options) {
     throw badRequest('there is no option "while"; read the keys of the condition in transact');
   }
 }
+var warned = /* @__PURE__ */ new Set();
+function warnOnce(message) {
+  if (warned.has(message)) return;
+  warned.add(message);
+  console.warn(`conclave: ${message}`);
+}
+function warnOfIgnored(method, options, known) {
+  if (tagOf(options) !== "Object") return;
+  for (const name of Object.keys(options)) {
+    if (name !== known) warnOnce(`${method} ignores the option "${name}"; it has ${known ? `only ${known}` : "none"}`);
+  }
+}
 
 // src/api.ts
 var RoomApi = class _RoomApi {
@@ -382,7 +394,7 @@ var maxStarted = 2 * maxInFlight;
 var timeToRespond = 2e3;
 var tooManyCalls = () => new ConclaveError4(
   "unavailable",
-  "too many calls were started at once, and this one timed out in the client's queue",
+  "too many calls were started at once, and this one timed out in the client's queue; the nodes may be slow or down",
   "safe"
 );
 var Fifo = class {
@@ -405,17 +417,14 @@ var CallQueue = class {
   constructor() {
     __publicField(this, "inFlight", 0);
     __publicField(this, "retries", new Fifo());
-    /** Only the rooms with calls. */
+    /** Only those with calls. */
     __publicField(this, "rooms", /* @__PURE__ */ new Map());
     __publicField(this, "turns", new Fifo());
-  }
-  get isFull() {
-    return this.inFlight >= maxInFlight;
   }
   /** Hands out the free slots, after a change to this room's calls. */
   grant(changed) {
     this.offerTurn(changed);
-    while (!this.isFull) {
+    while (this.inFlight < maxInFlight) {
       const room = this.retries.isEmpty ? this.turns.shift() : void 0;
       const line = room?.waiting ?? this.retries;
       if (line.isEmpty) return;
@@ -541,7 +550,6 @@ var waitRound = 13e3;
 var longestRequest = waitRound + 2e3;
 var longestTurn = 1e3;
 var slowToken = 1e3;
-var nextTurn = Object(globalThis).setImmediate ?? queueMicrotask;
 var isOfKeys = ({ path }) => path === "/txn" || !!path?.startsWith("/stores/");
 var isSilence = (error) => error instanceof ConclaveError5 && error.details.reason === "silent";
 var blamesNode = ({ code, details }) => code !== "rate_limited" && details.reason !== "slow_connection" && details.reason !== "no_files";
@@ -583,16 +591,17 @@ var Transport = class {
   }
   /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
   async start(room, roomPath, call, open) {
-    const ticket = this.queue && isOfKeys(call) ? new Ticket(this.queue, room) : void 0;
+    const isRepeatable = call.method === "GET" || call.repeatable;
+    const kind = isRepeatable ? "reads" : call.query?.owner ? "locked" : "writes";
+    const ticket = this.queue && isOfKeys(call) ? new Ticket(this.queue, `${room}/${kind}`) : void 0;
     const running = { open, ticket, age: stopwatch() };
     const repeat = (keys) => this.repeat(room, roomPath, call, running, keys);
     try {
       const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout) ?? true;
       if (slot !== true && !await slot) throw tooManyCalls();
-      return await (call.method === "GET" || call.repeatable ? repeat() : withSequence(room, repeat));
+      return await (isRepeatable ? repeat() : withSequence(room, repeat));
     } finally {
-      if (ticket && this.queue?.isFull && !(direct in this.options.fetch)) nextTurn(() => ticket.end());
-      else ticket?.end();
+      ticket?.end();
     }
   }
   /** Only a write has `keys`. */
@@ -931,8 +940,14 @@ import {
   ConclaveError as ConclaveError7
 } from "../client/index.js";
 function revCondition(options) {
-  const { ifRev } = Object(options);
-  if (ifRev === void 0) return void 0;
+  const { ifRev, absent } = Object(options);
+  if (ifRev === void 0) {
+    if (absent || !("ifRev" in Object(options))) return void 0;
+    warnOnce(
+      "ifRev is undefined, so this write has no condition. For an absent key, pass 0, as in `entry?.rev ?? 0`. To write without a condition and without this warning, leave out the option."
+    );
+    return void 0;
+  }
   if (!Number.isSafeInteger(ifRev) || ifRev < 0) {
     throw badRequest(`ifRev: must be the rev of an entry, or 0 for an absent key, not the ${typeof ifRev} ${ifRev}`);
   }
@@ -996,10 +1011,12 @@ var Attempt = class {
     checkOptions(options, ["ttl"]);
     this.push(putOperation(this.store, key, value, options));
   }
-  delete(key) {
+  delete(key, options) {
+    warnOfIgnored("tx.delete", options);
     this.push({ do: "delete", store: this.store, key });
   }
-  deletePrefix(prefix) {
+  deletePrefix(prefix, options) {
+    warnOfIgnored("tx.deletePrefix", options);
     this.push({ do: "delete", store: this.store, prefix });
   }
   add(key, by, options) {
@@ -1014,7 +1031,8 @@ var Attempt = class {
   update(key, fields, options) {
     this.push(atomicOperation("update", this.store, key, fields, options));
   }
-  send(topic, data) {
+  send(topic, data, options) {
+    warnOfIgnored("tx.send", options);
     this.push({ do: "send", topic, data: copy(data) });
   }
   /** Adds an operation in the format of the protocol. */
@@ -1104,6 +1122,7 @@ var _ServerStore = class _ServerStore {
   }
   async delete(key, options) {
     refuseWhile(options);
+    warnOfIgnored("delete", options, "ifRev");
     await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key, if: revCondition(options) }]);
   }
   /**
@@ -1129,7 +1148,8 @@ var _ServerStore = class _ServerStore {
   }
   async change(key, change, options) {
     refuseWhile(options);
-    if (revCondition(options)) throw badRequest("ifRev: change sets its own condition");
+    if (Object(options).ifRev !== void 0) throw badRequest("ifRev: change sets its own condition");
+    warnOfIgnored("change", options);
     return transact(__privateGet(this, _api), __privateGet(this, _name), async (tx) => {
       const entry = await tx.stored(key);
       if (entry && hasRoundedInteger(entry)) {
@@ -1152,6 +1172,7 @@ var _ServerStore = class _ServerStore {
   async transact(work, options) {
     refuseWhile(options);
     refuseGenerator(work);
+    warnOfIgnored("transact", options);
     return transact(__privateGet(this, _api), __privateGet(this, _name), (tx) => work(tx));
   }
   /**
@@ -1216,8 +1237,8 @@ hold_fn = async function(key, guardsAll, work, options) {
   return withLock(__privateGet(this, _api), { store: __privateGet(this, _name), key, guardsAll }, (holding) => work(__privateMethod(this, _ServerStore_instances, handle_fn).call(this, holding)), options);
 };
 compute_fn = function(verb, key, operand, options = {}) {
-  const { ifRev, ...rest } = options;
-  return __privateGet(this, _api).apply([{ ...atomicOperation(verb, __privateGet(this, _name), key, operand, rest), if: revCondition({ ifRev }) }]);
+  const { ifRev: _, ...rest } = options;
+  return __privateGet(this, _api).apply([{ ...atomicOperation(verb, __privateGet(this, _name), key, operand, rest), if: revCondition(options) }]);
 };
 handle_fn = function({ api, fence, signal }) {
   return { fence, signal, store: new _ServerStore(api, __privateGet(this, _name)) };

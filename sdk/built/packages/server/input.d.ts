@@ -13,3 +13,6 @@ export declare function checkOptions(options: object, known: string[]): void;
 export declare function refuseGenerator(work: unknown): void;
 /** Rejects the client's option `while` in a call without options, which would otherwise write regardless. */
 export declare function refuseWhile(options: unknown): void;
+export declare function warnOnce(message: string): void;
+/** Warns of the options that a method ignores. Refusing them would break programs that work today. */
+export declare function warnOfIgnored(method: string, options: unknown, known?: string): void;

@@ -5,8 +5,8 @@ import { ConclaveError } from '../client/index.js';
  */
 export declare const maxInFlight = 256;
 /**
- * Bounds the calls to one room that are in flight or between two attempts. Without it, an outage would let all queued
- * writes start, and the room would have to store a floor for each.
+ * Bounds the calls of one `RoomQueue` that are in flight or between two attempts. Without it, an outage would let all
+ * queued writes start, and the room would have to store a floor for each.
  */
 export declare const maxStarted: number;
 export declare const tooManyCalls: () => ConclaveError;
@@ -20,7 +20,7 @@ declare class Fifo<T> {
 }
 /** Offers a slot to a waiting call. It returns false if the call no longer wants one. */
 type Offer = () => boolean;
-/** The calls to one room. */
+/** One kind of calls to one room: its reads, its writes under a lock, or its other writes, such as an import. */
 interface RoomQueue {
     /** The calls that have not had a slot yet. */
     waiting: Fifo<Offer>;
@@ -29,14 +29,13 @@ interface RoomQueue {
     started: number;
     inTurns: boolean;
 }
-/** Hands out the slots for requests. Retries get them first. Then the rooms take turns, each with its oldest call. */
+/** Hands out the slots for requests. Retries go first. Then the rooms' queues take turns, each with its oldest call. */
 export declare class CallQueue {
     inFlight: number;
     readonly retries: Fifo<Offer>;
-    /** Only the rooms with calls. */
+    /** Only those with calls. */
     readonly rooms: Map<string, RoomQueue>;
     private readonly turns;
-    get isFull(): boolean;
     /** Hands out the free slots, after a change to this room's calls. */
     grant(changed: RoomQueue): void;
     private offerTurn;

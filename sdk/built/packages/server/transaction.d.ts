@@ -2,7 +2,10 @@ import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type TopicOf, ty
 import type { Clause, RoomApi } from './api.js';
 /** The condition of a write to one key. */
 export interface RevOption {
-    /** Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise reject with `conflict`. */
+    /**
+     * Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise reject with `conflict`.
+     * Pass `entry?.rev ?? 0`, because `undefined` sets no condition.
+     */
     ifRev?: number;
 }
 /** How an entry is written. */
@@ -56,13 +59,13 @@ export declare class Attempt implements ServerTx<Record<string, any>>, TxOperati
     get(key: string): Promise<any>;
     entries(prefix: string): Promise<any[]>;
     set(key: string, value: unknown, options?: SetOptions): void;
-    delete(key: string): void;
-    deletePrefix(prefix: string): void;
+    delete(key: string, options?: unknown): void;
+    deletePrefix(prefix: string, options?: unknown): void;
     add(key: string, by: unknown, options?: object): void;
     append(key: string, items: unknown, options?: object): void;
     remove(key: string, items: unknown, options?: object): void;
     update(key: string, fields: unknown, options?: object): void;
-    send(topic: string, data: unknown): void;
+    send(topic: string, data: unknown, options?: unknown): void;
     /** Adds an operation in the format of the protocol. */
     push(operation: Clause): void;
     /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
