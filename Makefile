@@ -36,7 +36,7 @@ build: ## bin/conclave, a static binary
 dev: ## three nodes on loopback
 	go run ./cmd/conclave dev
 
-clean: ## what the targets above have built
+clean: ## removes bin and dist
 	rm -rf bin dist
 
 include sdk/clients.mk
