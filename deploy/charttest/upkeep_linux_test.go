@@ -64,7 +64,12 @@ func TestChart_on_one_machine_gets_new_certificates_keys_and_policies(t *testing
 	t.Log("== renew the certificates")
 	const serial = "openssl x509 -noout -serial"
 	old := run(t, serial+" < certs/conclave-0.pem")
-	run(t, standIns+stepsOf(t, readme, "Renew the certificates"))
+	renew := standIns + stepsOf(t, readme, "Renew the certificates")
+	run(t, "./conclave cert new --out other --nodes n1; mv ca.key own.key; cp other/ca.key .")
+	if out, err := try(t, renew); err == nil || run(t, serial+" < certs/conclave-0.pem") != old {
+		t.Fatalf("the key of another cluster was used: %s", out)
+	}
+	run(t, "mv own.key ca.key; rm -r certs\n"+renew)
 	if run(t, serial+" < certs/conclave-0.pem") == old {
 		t.Error("the certificate is the old one")
 	}

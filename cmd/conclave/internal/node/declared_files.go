@@ -161,7 +161,7 @@ func (o *fileOptions) reconcile(
 		}
 		if !c.New || c.Webhook != "" && !o.starting.Load() {
 			found = append(found, fmt.Sprintf("%s in the cluster differs from this node's %s, and stays in force: "+
-				"update the file, or run %s on this node to apply it", c.What, c.Path, applyCommand(c)))
+				"update the file, or run %s on this node to overwrite it with the file", c.What, c.Path, applyCommand(c)))
 			continue
 		}
 		switch err := c.Apply(ctx); {
