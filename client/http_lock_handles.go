@@ -110,6 +110,7 @@ func (s *lockHandles) beginRelease(
 	for _, l := range ended {
 		if explicit && !l.named {
 			l.end(ErrReleased)
+			l.keeper.forget(l) // only a lost lock does that itself
 		} else {
 			l.endAs(string(LostReleased))
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"conclave/client/wire"
@@ -25,6 +26,24 @@ func TestHTTP_Lock_does_not_reuse_a_grant_whose_release_may_still_arrive(t *test
 			}
 			if lock.Fence() != 9 {
 				t.Errorf("got the fence %d, want a new grant", lock.Fence())
+			}
+		})
+	}
+}
+
+func TestHTTP_Release_forgets_the_handle_that_it_ends(t *testing.T) {
+	for _, opts := range [][]LockOption{nil, {LockOwner("web1")}} {
+		httpBubble(t, []http.HandlerFunc{says(`{"fence":7}`), says(`{"rev":8}`)}, func(t *testing.T, h *HTTP, _ *[]heard) {
+			lock, err := h.Lock(t.Context(), "r", "k", opts...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := h.Release(t.Context(), "r", "k", lock.Fence(), lock.Owner()); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if len(h.handles.uses) != 0 {
+				t.Errorf("got the handles %v, want none", h.handles.uses)
 			}
 		})
 	}

@@ -57,7 +57,7 @@ type keeper interface {
 	confirm(ctx context.Context, l *Lock) error
 	// release releases the lock. Unlock calls it once, unless the lock was lost.
 	release(ctx context.Context, l *Lock) error
-	// forget is called once if the lock was lost.
+	// forget is called if the lock has ended without Unlock.
 	forget(l *Lock)
 	// put writes the locked key with the fence.
 	put(ctx context.Context, l *Lock, value any, opts []WriteOption) (*Written, error)
