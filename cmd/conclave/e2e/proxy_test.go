@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -48,15 +49,64 @@ func startNginx(t *testing.T, program, block, addr string) {
 	})
 }
 
-func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
+// findNginx returns the path of nginx, or skips the test.
+func findNginx(t *testing.T) string {
 	program, err := exec.LookPath("nginx")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/nginx"); err != nil {
 			t.Skip("this test needs nginx")
 		}
 	}
+	return program
+}
+
+func TestProxy_nginx_has_a_short_timeout_only_for_reads_and_writes(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	program := findNginx(t)
+	echo := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		fmt.Fprintf(w, "%s %s %s", r.Method, r.RequestURI, body)
+	}))
+	defer echo.Close()
+	// Each location reports its timeout in a header, so that the test need not wait for it.
+	block := regexp.MustCompile(`proxy_read_timeout (\w+);`).
+		ReplaceAllString(proxyBlocks(t, "nginx")[0], "$0 add_header Read-Timeout $1;")
+	block = regexp.MustCompile(`(?m)^ *(ssl_|proxy_ssl_(verify|trusted)).*`).ReplaceAllString(block, "")
+	block = regexp.MustCompile(`n\d\.internal:7400`).ReplaceAllString(block, echo.Listener.Addr().String())
+	addr := freeAddr(t)
+	startNginx(t, program, strings.Replace(block, "listen 443 ssl", "listen "+addr, 1), addr)
+
+	for _, room := range []string{"jobs", "acme%2Fjobs", "acme%2Fstores%2F42", "acme%2Ftxn", "stores"} {
+		for route, want := range map[string]string{
+			"/stores/default/keys/poll%2F1?raw": "5s",
+			"/stores/default":                   "5s",
+			"/txn":                              "5s",
+			"/txn?lasting=true":                 "5s",
+			"/locks/stores/txn":                 "1h",
+			"/events?prefix=/stores/":           "1h",
+			"/socket":                           "1h",
+		} {
+			path := "/v1/rooms/" + room + route
+			url := "http://" + addr + "/conclave" + path
+			request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader("{}"))
+			response, err := echo.Client().Do(request)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body, _ := io.ReadAll(response.Body)
+			response.Body.Close()
+			if got := response.Header.Get("Read-Timeout"); got != want || string(body) != "POST "+path+" {}" {
+				t.Errorf("%s: got %q with the timeout %q, want the same request with %s", path, body, got, want)
+			}
+		}
+	}
+}
+
+func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	program := findNginx(t)
 	certs := newCertificates(t, "n1")
 	own := filepath.Join(certs, "n1.pem")
 	_, n := one(t, "--cert", own, "--cors-origin", "HTTPS://Rooms.example.com:443/")
