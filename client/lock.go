@@ -211,9 +211,10 @@ func (l *Lock) renew() {
 			_ = l.Err() // ends a lock that has expired during sleep
 		}
 	})
+	limit := l.lease / 3 // a shorter first attempt loses more locks on an overloaded node
 	for {
 		sent := time.Now()
-		attempt, done := context.WithTimeout(ctx, l.lease/3)
+		attempt, done := context.WithTimeout(ctx, limit)
 		err := l.keeper.confirm(attempt, l)
 		done()
 		switch {
@@ -239,6 +240,11 @@ func (l *Lock) renew() {
 		l.mu.Unlock()
 		if first {
 			l.callOnStatus()
+		}
+		if l.overHTTP && ctx.Err() == nil && time.Since(sent) >= limit {
+			// A load balancer may send the next attempt to a dead node too, so two more must fit into the lease.
+			limit = l.lease / 6
+			continue
 		}
 		if sleep(ctx, min(l.lease/12, time.Second)) != nil {
 			if l.held.Err() == nil {
