@@ -171,7 +171,7 @@ class Grant {
     const age = stopwatch()
     const call: Call = { method: 'PUT', path, body: { fence, owner }, returns: 'expires_in_ms', repeatable: true }
     await api.call({ ...call, timeout: ttl, moveOnAfter: ttl / 5 })
-    this.age = age
+    if (age() < this.age()) this.age = age // a later renewal may have overtaken this one
   }
 
   /** Returns the error of a release that fails. The lock then expires by itself. */
