@@ -5,6 +5,7 @@ import kotlinx.serialization.json.JsonElement
 import okhttp3.HttpUrl
 import okhttp3.HttpUrl.Companion.toHttpUrlOrNull
 import okhttp3.WebSocket
+import okio.utf8Size
 import kotlin.time.Duration
 import kotlin.time.Duration.Companion.seconds
 
@@ -93,7 +94,9 @@ public class RoomOptions internal constructor() {
     }
 
     internal fun socketUrls(room: String): List<HttpUrl> {
-        if (room in setOf("", ".", "..")) throw badRequest("\"$room\" cannot be the name of a room")
+        if (room in setOf("", ".", "..") || '*' in room || room.any(Char::isISOControl) || room.utf8Size() > 256) {
+            throw badRequest("\"$room\" cannot be the name of a room: use 1 to 256 bytes, no * or control characters")
+        }
         if (addresses.isEmpty()) throw badRequest("servers: give the URL of at least one node")
         return addresses.map { address ->
             val url = address.replace(Regex("^ws"), "http").toHttpUrlOrNull()

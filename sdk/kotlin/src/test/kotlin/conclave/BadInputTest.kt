@@ -38,7 +38,9 @@ class BadInputTest {
     fun `bad addresses name the cause`() = roomTest {
         assertRefused("bad_request", "not a URL") { join { servers("n1.example.com") } }
         assertRefused("bad_request", "at least one") { join { servers(emptyList()) } }
-        assertRefused("bad_request", "name of a room") { joinRoom("..") { servers(server) } }
+        for (name in listOf("..", "a*", "a\n", "a\u0085", "é".repeat(129))) {
+            assertRefused("bad_request", "name of a room") { joinRoom(name) { servers(server) } }
+        }
         assertRefused("not_found", "HTTP 404") { join { servers("$server/v1/wrong") } }
         ServerSocket(0, 1, InetAddress.getByName("127.0.0.1")).use { silent ->
             assertRefused("unavailable", "could not join within 1s") {
