@@ -25,6 +25,10 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
   ) async throws -> ConclaveRoom {
     try options.validate()
     guard !room.isEmpty else { throw ConclaveError(.badRequest, "the room's name is empty") }
+    let hasBadCharacter = room.unicodeScalars.contains { $0 == "*" || $0.properties.generalCategory == .control }
+    if hasBadCharacter || room.utf8.count > 256 || room == "." || room == ".." {
+      throw ConclaveError(.badRequest, "\"\(room)\" is not a room name: use 1 to 256 bytes, no * or control characters")
+    }
     guard !servers.isEmpty else { throw ConclaveError(.badRequest, "servers is empty") }
     let core = Core(urls: try servers.map { try socketURL(server: $0, room: room) }, options: options, token: token)
     try await core.perform(isolation: nil) { core.join($0) }

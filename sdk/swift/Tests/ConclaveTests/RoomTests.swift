@@ -13,6 +13,9 @@ final class RoomTests: XCTestCase {
     }
     await assertThrows(.badRequest, "servers is empty") { _ = try await ConclaveRoom.join("r", servers: []) }
     await assertThrows(.badRequest, "name is empty") { _ = try await join("") }
+    for name in ["..", "a*", "a\n", "a\u{85}", String(repeating: "é", count: 129)] {
+      await assertThrows(.badRequest, "not a room name") { _ = try await join(name) }
+    }
     let wrongPath = try setting("CONCLAVE_SERVER") + "/wrong"
     await assertThrows(.unavailable, "/wrong") {
       _ = try await ConclaveRoom.join("r", servers: [wrongPath], options: .init(joinTimeout: 1))
