@@ -881,7 +881,7 @@ var Grant = class {
       const age = stopwatch();
       const call = { method: "PUT", path, body: { fence, owner }, returns: "expires_in_ms", repeatable: true };
       await api.call({ ...call, timeout: ttl, moveOnAfter: ttl / 5 });
-      this.age = age;
+      if (age() < this.age()) this.age = age;
     });
   }
   /** Returns the error of a release that fails. The lock then expires by itself. */
