@@ -145,11 +145,14 @@ func (b *batcher) sendDue() (busy bool, wait time.Duration) {
 	return b.busy(), wait
 }
 
-// untilNextBatch returns how long the next batch must wait: see spacing.wait. Only commands in lanes can be passed, so
-// large ones stay there until the last batch that has one is done. The caller holds mu.
+// untilNextBatch returns how long the next batch must wait: see spacing.wait. Other clients can pass a command only
+// while it is in its lane, so no batch follows a large command, or as many bytes of small ones. The caller holds mu.
 func (b *batcher) untilNextBatch(now time.Time) time.Duration {
-	afterLarge := len(b.inflight) > 0 && b.inflight[len(b.inflight)-1].large
-	return b.spacing.wait(now, b.queuedCommands, afterLarge)
+	large, bytes := false, 0
+	for _, sent := range b.inflight {
+		large, bytes = sent.large, bytes+sent.bytes
+	}
+	return b.spacing.wait(now, b.queuedCommands, large || bytes >= maxLargeBytes)
 }
 
 // due reports whether run has something to do after a command was queued. To wake it for each command would cost more

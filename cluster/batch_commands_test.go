@@ -120,6 +120,18 @@ func TestG12_NoBatchFollowsOneWithALargeCommand(t *testing.T) {
 	})
 }
 
+// An import of values just below smallCommand would fill the window in the same way.
+func TestG12_NoBatchFollowsManyBytesOfSmallCommands(t *testing.T) {
+	b := idleBatcher()
+	for b.untilNextBatch(time.Now()) == 0 && len(b.inflight) < fsm.BatchWindow {
+		queued(b, &Lane{b: b}, slices.Repeat([]int{smallCommand}, 8)...)
+		b.nextBatch()
+	}
+	if got, want := len(b.inflight), maxLargeBytes/(8*smallCommand); got != want {
+		t.Errorf("%d batches are in flight, want %d", got, want)
+	}
+}
+
 // A new leader refuses the whole window until its barrier is applied.
 func TestBatcher_ARefusedWindowDoublesThePauseOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
