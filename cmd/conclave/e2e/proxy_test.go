@@ -44,7 +44,7 @@ func startNginx(t *testing.T, program, block, addr string) {
 	}
 	t.Cleanup(func() { t.Logf("nginx: %v\n%.4000s", nginx.Wait(), log.String()) })
 	eventually(t, "nginx listens", func() bool {
-		conn, err := net.Dial("tcp", addr)
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
 		return err == nil && conn.Close() == nil
 	})
 }
