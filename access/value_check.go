@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 const (

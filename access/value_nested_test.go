@@ -8,7 +8,7 @@ import (
 
 	"conclave/access"
 	"conclave/access/policytext"
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 var author = access.Who{User: "ada", Peer: "p1", Role: "guest"}

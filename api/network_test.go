@@ -15,7 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"conclave/api/webhook"
+	"conclave/api/internal/webhook"
 	"conclave/internal/memnet"
 )
 

@@ -17,7 +17,7 @@ import (
 	"conclave/api/internal/socket"
 	"conclave/api/internal/watch"
 	"conclave/api/internal/web"
-	"conclave/api/webhook"
+	"conclave/api/internal/webhook"
 )
 
 // Server serves one node's clients. Its methods may be called from any goroutine.

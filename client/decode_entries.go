@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // decodeRead decodes the response to a Get or List over HTTP in one pass, which also validates it. It returns false, and

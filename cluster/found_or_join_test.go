@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"conclave/cluster/consensus"
+	"conclave/cluster/internal/consensus"
 	"conclave/internal/memnet"
 )
 

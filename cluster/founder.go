@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"conclave/cluster/consensus"
+	"conclave/cluster/internal/consensus"
 )
 
 // promiseKey holds the promise in the stable store.

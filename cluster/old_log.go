@@ -3,7 +3,7 @@ package cluster
 import (
 	"github.com/hashicorp/raft"
 
-	"conclave/cluster/consensus"
+	"conclave/cluster/internal/consensus"
 	"conclave/fsm"
 )
 

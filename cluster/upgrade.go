@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"conclave/cluster/consensus"
+	"conclave/cluster/internal/consensus"
 	"conclave/fsm"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"conclave/cluster/consensus"
+	"conclave/cluster/internal/consensus"
 	"conclave/cluster/internal/health"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"strings"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // Bounds of OpAdd. Within them sums are exact; beyond them they are refused, never rounded. A

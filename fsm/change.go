@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"conclave/access"
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // change is the command or control that is being applied: the session that it works on, and what it has changed so far.

@@ -3,7 +3,7 @@ package fsm
 import (
 	"weak"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // An operation that computes gets the stored value, nil if there is none, and returns the value to

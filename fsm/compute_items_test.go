@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // The operations of a transaction share what they have read of an array. They give the same values as operations that

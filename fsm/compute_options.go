@@ -3,7 +3,7 @@ package fsm
 import (
 	"cmp"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // MaxPath is the most field names in ComputeOptions.Path.

@@ -3,7 +3,7 @@ package fsm
 import (
 	"slices"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // testFields reports whether the Tests of all conditions pass. It refuses malformed ones whatever the state. The caller

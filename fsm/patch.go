@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // JSON patches are implemented here, because evanphx/json-patch compares numbers as text, deviates from the RFC in

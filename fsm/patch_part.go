@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // part is a value within a document. It is text until split divides it into parts.

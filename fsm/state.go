@@ -3,7 +3,7 @@ package fsm
 import (
 	"weak"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // State is the replicated state. Apply reads no clock, uses no random numbers, does no I/O and starts no goroutine. So

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // What users of in-call stores ask for and none of these has, where it is up to

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // What users of other vendors' stores are used to, where it is up to the state.

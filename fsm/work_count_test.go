@@ -18,7 +18,7 @@ import (
 
 // Work is counted, because times depend on the machine. What the state machine counts itself would miss just the work
 // that it has forgotten. So a test builds itself again, with a counter in every function and loop of these packages.
-var countedPackages = []string{"fsm", "fsm/jsontext", "access", "lock"}
+var countedPackages = []string{"fsm", "internal/jsontext", "access", "lock"}
 
 // stepCounters has one counter for each package in such a build, and none otherwise.
 var stepCounters []*int

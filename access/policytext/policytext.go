@@ -15,7 +15,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 
 	"conclave/access"
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // Remark is about one line of a text. As an error it is a mistake in that line.

@@ -14,7 +14,7 @@ import (
 	"github.com/MicahParks/keyfunc/v3"
 	"golang.org/x/time/rate"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 const (

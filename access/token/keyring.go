@@ -24,7 +24,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"conclave/access"
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // The formats of other vendors' tokens.

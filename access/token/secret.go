@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 const minSecret = 32 // bytes

@@ -14,7 +14,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"conclave/access"
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // Claims are what a token of ours says. docs/guides/access.md describes them.

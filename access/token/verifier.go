@@ -13,7 +13,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"conclave/access"
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 const (

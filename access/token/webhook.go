@@ -11,7 +11,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"conclave/access"
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // WebhookPrefix begins the secrets that sign webhooks (https://www.standardwebhooks.com). The receiver has such a

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"conclave/api"
+	"conclave/api/stack"
 	"conclave/client"
 	"conclave/cluster"
 	"conclave/cluster/sim"
-	"conclave/internal/stack"
 )
 
 // servers is a cluster of three nodes in this process, which clients reach in memory.

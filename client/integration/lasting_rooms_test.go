@@ -10,10 +10,10 @@ import (
 
 	"conclave/access/token"
 	"conclave/api"
+	"conclave/api/stack"
 	"conclave/client"
 	"conclave/cluster/sim"
 	"conclave/internal/memnet"
-	"conclave/internal/stack"
 )
 
 func httpWith(t *testing.T, cfg client.Config) *client.HTTP {

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // warnDays is how many days before the end of a certificate the log begins to warn, once a day.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"conclave/cluster"
-	"conclave/cluster/consensus"
 	"conclave/cluster/disk"
+	"conclave/cluster/internal/consensus"
 	"conclave/fsm"
 )
 

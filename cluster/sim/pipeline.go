@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"conclave/cluster/consensus"
+	"conclave/cluster/internal/consensus"
 )
 
 // pipe is a connection for pipelined requests. As over TCP, they arrive in order, and the other node handles one at a

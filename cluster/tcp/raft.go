@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"conclave/cluster"
-	"conclave/cluster/consensus"
+	"conclave/cluster/internal/consensus"
 )
 
 // raftIdleConns is how many idle connections raft keeps to each server: for entries, heartbeats, commit notices and

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"conclave/cluster/consensus"
+	"conclave/cluster/internal/consensus"
 )
 
 // A follower's idle connections date from its last election. The other side may have restarted or been unreachable

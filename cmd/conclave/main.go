@@ -12,7 +12,7 @@ import (
 	"runtime"
 	"slices"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/commands"
 	"conclave/cmd/conclave/internal/node"
 )

@@ -1,7 +1,7 @@
 //go:build !broken
 
 // Package defect has the faults of package api that a build with the tag "broken" can switch on, to show that the
-// checkers of internal/stack notice them. In all other builds they are constants, and the compiler removes their code.
+// checkers of api/stack notice them. In all other builds they are constants, and the compiler removes their code.
 package defect
 
 // Each of these undoes the fix of a real bug.

@@ -34,36 +34,36 @@ type pkg struct {
 var allowed = map[string][]string{
 	"conclave":        {},
 	"conclave/lock":   {},
-	"conclave/access": {"conclave/fsm/jsontext"},
+	"conclave/access": {"conclave/internal/jsontext"},
 	// Tokens need a clock, files and other people's keys, which replicated state must not.
-	"conclave/access/token":      {"conclave/access", "conclave/access/usertext"},
-	"conclave/access/usertext":   {},
-	"conclave/access/policytext": {"conclave/access", "conclave/access/usertext"},
-	"conclave/fsm/jsontext":      {},
+	"conclave/access/token":      {"conclave/access", "conclave/internal/usertext"},
+	"conclave/internal/usertext": {},
+	"conclave/access/policytext": {"conclave/access", "conclave/internal/usertext"},
+	"conclave/internal/jsontext": {},
 	"conclave/internal/defect":   {},
 	"conclave/internal/ledger":   {},
 	"conclave/internal/errno":    {},
 	"conclave/internal/dialer":   {},
 	"conclave/internal/rename":   {},
-	"conclave/fsm":               {"conclave/fsm/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
+	"conclave/fsm":               {"conclave/internal/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
 	// It decides by what it is told, without a clock.
 	"conclave/internal/admission": {},
 	// It judges what it is told, without raft or I/O.
 	"conclave/cluster/internal/health": {},
 	// It only chooses when raft holds an election.
-	"conclave/cluster/internal/failover": {"conclave/cluster/consensus", "conclave/cluster/internal/health"},
+	"conclave/cluster/internal/failover": {"conclave/cluster/internal/consensus", "conclave/cluster/internal/health"},
 	// The core opens no sockets and no stores, so that a whole cluster runs in virtual time.
 	"conclave/cluster": {
-		"conclave/fsm", "conclave/lock", "conclave/cluster/consensus", "conclave/cluster/internal/health",
+		"conclave/fsm", "conclave/lock", "conclave/cluster/internal/consensus", "conclave/cluster/internal/health",
 		"conclave/cluster/internal/failover", "conclave/internal/errno", "conclave/internal/admission",
 	},
-	"conclave/cluster/consensus": {"conclave/fsm", "conclave/internal/errno"},
-	"conclave/cluster/disk":      {"conclave/internal/errno"},
-	"conclave/cluster/cert":      {"conclave/access/usertext"},
-	"conclave/cluster/tcp":       {"conclave/cluster", "conclave/cluster/cert", "conclave/cluster/consensus", "conclave/internal/errno", "conclave/internal/dialer"},
-	"conclave/client/wire":       {},
-	"conclave/client":            {"conclave/client/wire", "conclave/fsm/jsontext", "conclave/internal/errno", "conclave/internal/dialer"},
-	"conclave/api/webhook":       {"conclave/fsm"},
+	"conclave/cluster/internal/consensus": {"conclave/fsm", "conclave/internal/errno"},
+	"conclave/cluster/disk":               {"conclave/internal/errno"},
+	"conclave/cluster/cert":               {"conclave/internal/usertext"},
+	"conclave/cluster/tcp":                {"conclave/cluster", "conclave/cluster/cert", "conclave/cluster/internal/consensus", "conclave/internal/errno", "conclave/internal/dialer"},
+	"conclave/client/wire":                {},
+	"conclave/client":                     {"conclave/client/wire", "conclave/internal/jsontext", "conclave/internal/errno", "conclave/internal/dialer"},
+	"conclave/api/internal/webhook":       {"conclave/fsm"},
 	// The parts of api. Only service may verify a token, so that no handler can trust one that was refused.
 	"conclave/api":                   partsOfAPI("rooms", "admin", "socket", "web", "watch", "handover", "service", "limit", "metrics", "protocol"),
 	"conclave/api/internal/handover": {},
@@ -72,8 +72,8 @@ var allowed = map[string][]string{
 	"conclave/api/internal/series":   partsOfAPI("service", "limit", "metrics", "protocol"),
 	"conclave/api/internal/inflight": partsOfAPI("limit", "protocol"),
 	"conclave/api/internal/web":      partsOfAPI("service", "limit", "metrics", "protocol"),
-	"conclave/api/internal/delta":    {"conclave/fsm/jsontext"},
-	"conclave/api/internal/tally":    {"conclave/access", "conclave/fsm", "conclave/fsm/jsontext"},
+	"conclave/api/internal/delta":    {"conclave/internal/jsontext"},
+	"conclave/api/internal/tally":    {"conclave/access", "conclave/fsm", "conclave/internal/jsontext"},
 	"conclave/api/internal/watch":    append(partsOfAPI("delta", "tally", "presence", "service", "limit", "metrics", "protocol"), "conclave/internal/ledger"),
 	"conclave/api/internal/service":  append(partsOfAPI("recent", "pacing", "limit", "metrics", "protocol"), "conclave/access/token", "conclave/internal/admission"),
 	"conclave/api/internal/pacing":   {"conclave/fsm"},
@@ -85,13 +85,13 @@ var allowed = map[string][]string{
 	"conclave/api/internal/admin": append(partsOfAPI("web", "watch", "service", "limit", "metrics", "protocol"),
 		"conclave/console", "conclave/access/policytext"),
 	"conclave/cmd/conclave": {
-		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/commands", "conclave/cmd/conclave/internal/node",
+		"conclave/cmd/conclave/internal/cli", "conclave/cmd/conclave/internal/commands", "conclave/cmd/conclave/internal/node",
 	},
 	"conclave/cmd/conclave/internal/commands": {
 		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/fsm", "conclave/client",
 		"conclave/client/wire", "conclave/access", "conclave/access/token", "conclave/sdk/templates",
-		"conclave/access/usertext", "conclave/internal/errno", "conclave/internal/dialer", "conclave/fsm/jsontext",
-		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
+		"conclave/internal/usertext", "conclave/internal/errno", "conclave/internal/dialer", "conclave/internal/jsontext",
+		"conclave/cmd/conclave/internal/cli", "conclave/cmd/conclave/internal/dev", "conclave/cmd/conclave/load",
 		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
 		"conclave/cmd/conclave/internal/roomfile",
@@ -100,49 +100,49 @@ var allowed = map[string][]string{
 	// Only this package runs a node.
 	"conclave/cmd/conclave/internal/node": {
 		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/cluster/tcp",
-		"conclave/fsm", "conclave/client", "conclave/client/wire", "conclave/access/token", "conclave/access/usertext",
-		"conclave/access", "conclave/internal/errno", "conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/backupfile",
+		"conclave/fsm", "conclave/client", "conclave/client/wire", "conclave/access/token", "conclave/internal/usertext",
+		"conclave/access", "conclave/internal/errno", "conclave/cmd/conclave/internal/cli", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
 		"conclave/cmd/conclave/internal/logqueue",
 		"conclave/cmd/conclave/internal/backups", "conclave/internal/dialer",
 		"conclave/cmd/conclave/internal/balancer", "conclave/cmd/conclave/internal/autotls", "conclave", "conclave/docs/site",
 	},
 	"conclave/cmd/conclave/internal/backups": {"conclave/fsm", "conclave/cmd/conclave/internal/backupfile"},
-	"conclave/cmd/conclave/internal/autotls": {"conclave/cmd/conclave/cli"},
+	"conclave/cmd/conclave/internal/autotls": {"conclave/cmd/conclave/internal/cli"},
 	"conclave/cmd/conclave/internal/setup": {
-		"conclave/api", "conclave/access/token", "conclave/access/usertext", "conclave/client/wire", "conclave/cluster/cert",
-		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/autotls", "conclave/cmd/conclave/internal/declared",
+		"conclave/api", "conclave/access/token", "conclave/internal/usertext", "conclave/client/wire", "conclave/cluster/cert",
+		"conclave/cmd/conclave/internal/cli", "conclave/cmd/conclave/internal/autotls", "conclave/cmd/conclave/internal/declared",
 		"conclave/client", "conclave/cmd/conclave/internal/backupfile",
 	},
 	"conclave/cmd/conclave/internal/roomfile": {
-		"conclave/access/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/cli", "conclave/fsm",
-		"conclave/fsm/jsontext",
+		"conclave/internal/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/internal/cli", "conclave/fsm",
+		"conclave/internal/jsontext",
 	},
 	"conclave/cmd/conclave/internal/balancer": {},
 	"conclave/cmd/conclave/internal/logqueue": {},
-	"conclave/cmd/conclave/internal/job":      {"conclave/cmd/conclave/cli"},
+	"conclave/cmd/conclave/internal/job":      {"conclave/cmd/conclave/internal/cli"},
 	"conclave/cmd/conclave/internal/declared": {
-		"conclave/access", "conclave/access/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/cli",
+		"conclave/access", "conclave/internal/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/internal/cli",
 	},
 	"conclave/cmd/conclave/internal/backupfile": {
-		"conclave/fsm", "conclave/cluster/disk", "conclave/access/usertext", "conclave/cmd/conclave/cli",
+		"conclave/fsm", "conclave/cluster/disk", "conclave/internal/usertext", "conclave/cmd/conclave/internal/cli",
 		"conclave/cmd/conclave/internal/exitcode",
 	},
 	"conclave/cmd/conclave/internal/exitcode": {
-		"conclave/client/wire", "conclave/cluster", "conclave/cluster/disk", "conclave/cmd/conclave/cli",
+		"conclave/client/wire", "conclave/cluster", "conclave/cluster/disk", "conclave/cmd/conclave/internal/cli",
 		"conclave/internal/errno",
 	},
-	"conclave/cmd/conclave/cli": {
-		"conclave", "conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/usertext",
+	"conclave/cmd/conclave/internal/cli": {
+		"conclave", "conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/internal/usertext",
 		"conclave/access/policytext", "conclave/access/token", "conclave/internal/errno", "conclave/internal/dialer",
 	},
 	// These two reach nodes only as clients do.
-	"conclave/cmd/conclave/dev": {
-		"conclave/cmd/conclave/cli", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/token",
-		"conclave/access/usertext", "conclave/sdk/demo",
+	"conclave/cmd/conclave/internal/dev": {
+		"conclave/cmd/conclave/internal/cli", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/token",
+		"conclave/internal/usertext", "conclave/sdk/demo",
 	},
 	"conclave/cmd/conclave/load": {
-		"conclave/cmd/conclave/cli", "conclave/client", "conclave/client/wire", "conclave/access/token",
+		"conclave/cmd/conclave/internal/cli", "conclave/client", "conclave/client/wire", "conclave/access/token",
 	},
 	"conclave/console":       {},
 	"conclave/docs/site":     {},
@@ -154,17 +154,17 @@ var allowed = map[string][]string{
 	"conclave/docs/guides/result":   {"conclave/client/wire"},
 	"conclave/docs/guides/backends": {"conclave/client"},
 	// Support for tests, never part of a binary (see testSupport).
-	"conclave/cluster/sim":          {"conclave/cluster", "conclave/cluster/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
+	"conclave/cluster/sim":          {"conclave/cluster", "conclave/cluster/internal/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
 	"conclave/conclavetest":         {"conclave", "conclave/api", "conclave/client", "conclave/cluster/sim"},
 	"conclave/internal/memnet":      {},
 	"conclave/internal/tier":        {},
 	"conclave/internal/tier/report": {},
-	"conclave/internal/stack": {
+	"conclave/api/stack": {
 		"conclave/internal/memnet", "conclave/cluster/sim", "conclave/cluster", "conclave/api", "conclave/client",
 		"conclave/client/wire", "conclave/access/token", "conclave/fsm",
 	},
 	// The conformance suite reaches nodes and clients only as their users do.
-	"conclave/sdk/scenarios":                {"conclave/fsm/jsontext"},
+	"conclave/sdk/scenarios":                {"conclave/internal/jsontext"},
 	"conclave/sdk/scenarios/drivers/go":     {"conclave/client"},
 	"conclave/sdk/scenarios/drivers/gohttp": {"conclave/client"},
 
@@ -174,8 +174,8 @@ var allowed = map[string][]string{
 // partsOfAPI returns some packages in api/internal, and what all of them may import.
 func partsOfAPI(names ...string) []string {
 	paths := []string{
-		"conclave/api/webhook", "conclave/cluster", "conclave/fsm", "conclave/fsm/jsontext", "conclave/lock",
-		"conclave/client/wire", "conclave/access", "conclave/access/usertext", "conclave/internal/defect",
+		"conclave/api/internal/webhook", "conclave/cluster", "conclave/fsm", "conclave/internal/jsontext", "conclave/lock",
+		"conclave/client/wire", "conclave/access", "conclave/internal/usertext", "conclave/internal/defect",
 	}
 	for _, name := range names {
 		paths = append(paths, "conclave/api/internal/"+name)
@@ -192,16 +192,16 @@ var ginUsers = []string{
 // testSupport are packages that exist for tests of other packages, and so may
 // import testing: the simulated cluster fails the test that it serves.
 var testSupport = []string{
-	"conclave/cluster/sim", "conclave/internal/memnet", "conclave/internal/stack", "conclave/internal/tier",
+	"conclave/cluster/sim", "conclave/internal/memnet", "conclave/api/stack", "conclave/internal/tier",
 	"conclave/conclavetest",
 }
 
 // stdOnly may import nothing but the standard library and each other: lock and
 // access are replicated state and must stay leaves, wire is shared with every client.
-var stdOnly = []string{"conclave/lock", "conclave/access", "conclave/client/wire", "conclave/fsm/jsontext"}
+var stdOnly = []string{"conclave/lock", "conclave/access", "conclave/client/wire", "conclave/internal/jsontext"}
 
 // pure are the packages whose answers are part of the replicated state.
-var pure = []string{"conclave/lock", "conclave/access", "conclave/fsm", "conclave/fsm/jsontext"}
+var pure = []string{"conclave/lock", "conclave/access", "conclave/fsm", "conclave/internal/jsontext"}
 
 // clientDeps is what the Go client may import besides: it is embedded in other
 // people's servers, which should not inherit our dependencies.
@@ -209,7 +209,7 @@ var clientDeps = []string{"github.com/gorilla/websocket"}
 
 // raftUsers are the packages that may know raft: fsm for its adapter (Machine).
 var raftUsers = []string{
-	"conclave/cluster/consensus", "conclave/cluster/internal/failover",
+	"conclave/cluster/internal/consensus", "conclave/cluster/internal/failover",
 	"conclave/cluster", "conclave/cluster/disk", "conclave/cluster/tcp", "conclave/cluster/sim", "conclave/fsm",
 }
 

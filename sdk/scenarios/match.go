@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // object is a JSON object whose fields stay undecoded, so that large numbers and lone surrogates survive.

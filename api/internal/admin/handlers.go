@@ -16,7 +16,7 @@ import (
 	"conclave/api/internal/service"
 	"conclave/api/internal/watch"
 	"conclave/api/internal/web"
-	"conclave/api/webhook"
+	"conclave/api/internal/webhook"
 )
 
 // Config has the settings of Handlers. api.Config documents them; here LogLevel must not be nil.

@@ -13,10 +13,10 @@ import (
 
 	"conclave/access"
 	"conclave/access/policytext"
-	"conclave/access/usertext"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/web"
 	"conclave/client/wire"
+	"conclave/internal/usertext"
 )
 
 // maxPolicyText bounds the YAML of a policy. It may have comments, so it is larger than a policy may be.

@@ -13,7 +13,7 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/web"
-	"conclave/api/webhook"
+	"conclave/api/internal/webhook"
 	"conclave/client/wire"
 	"conclave/fsm"
 )

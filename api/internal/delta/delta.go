@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strconv"
 
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // maxDepth is how many levels a delta descends. Each level reads its part of the text again.

@@ -7,7 +7,7 @@ import (
 
 	"conclave/client/wire"
 	"conclave/fsm"
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // MaxNumber is above all revisions, versions, fences and durations: JavaScript represents integers exactly

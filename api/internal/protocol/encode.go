@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"conclave/fsm"
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 	"conclave/lock"
 )
 

@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"conclave/fsm"
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // A decoded request takes much more memory than its text if it has long lists of short items. That memory is computed

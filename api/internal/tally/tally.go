@@ -15,7 +15,7 @@ import (
 
 	"conclave/access"
 	"conclave/fsm"
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 // A Result lists the MaxValues most frequent values, if their text, without quotes and escapes, has at most

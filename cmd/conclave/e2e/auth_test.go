@@ -12,7 +12,7 @@ import (
 
 	"conclave/access/token"
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

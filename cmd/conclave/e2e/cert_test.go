@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // certNew runs `conclave cert new` for a folder.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 
 	"github.com/gorilla/websocket"
 

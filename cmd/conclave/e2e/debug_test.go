@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

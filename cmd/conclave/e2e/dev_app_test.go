@@ -13,8 +13,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"conclave/cmd/conclave/cli"
-	"conclave/cmd/conclave/dev"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/cmd/conclave/internal/dev"
 	"conclave/internal/tier"
 )
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"conclave/access/token"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"conclave/client"
-	"conclave/cmd/conclave/dev"
+	"conclave/cmd/conclave/internal/dev"
 	"conclave/internal/tier"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"conclave/access/token"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/load"
 	"conclave/internal/tier"
 )

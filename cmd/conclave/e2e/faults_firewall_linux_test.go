@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

@@ -26,7 +26,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // binary is the program under test, built once for all tests.

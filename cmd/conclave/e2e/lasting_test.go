@@ -9,7 +9,7 @@ import (
 
 	"conclave/api"
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

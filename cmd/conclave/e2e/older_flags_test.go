@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestConnection_sends_the_token_of_the_older_flag(t *testing.T) {

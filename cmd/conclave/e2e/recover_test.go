@@ -17,7 +17,7 @@ import (
 	"conclave/client"
 	"conclave/cluster"
 	"conclave/cluster/disk"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
 	"conclave/internal/tier"
 )

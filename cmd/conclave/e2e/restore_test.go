@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

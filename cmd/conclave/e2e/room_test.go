@@ -11,7 +11,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 
 	"github.com/google/go-cmp/cmp"
 

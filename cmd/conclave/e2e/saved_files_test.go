@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 
 	"conclave/access/token"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // savedWays returns a text as editors and shells save it.

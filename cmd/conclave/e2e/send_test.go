@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 
 	"github.com/google/go-cmp/cmp"
 

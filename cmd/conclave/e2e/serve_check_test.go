@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/node"
 )
 

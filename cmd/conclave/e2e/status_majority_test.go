@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"conclave/client"
 	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

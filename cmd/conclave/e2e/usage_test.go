@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/conclavetest"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"conclave/access/token"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

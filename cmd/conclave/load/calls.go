@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // calls is the workload of `bench calls`: a product with many small calls, and one backend for all of them.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // bench has the flags of a benchmark. Every connection is a peer with its own socket. They are spread over the servers.

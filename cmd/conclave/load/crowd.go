@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // Crowd is the workload of `bench crowd`: a Poll in one room of Conclave.

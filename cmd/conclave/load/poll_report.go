@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // PollReport is what `conclave bench crowd` prints. Bytes are those that one person has received, including the

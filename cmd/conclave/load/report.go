@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // Report is what `conclave bench` prints.

@@ -11,10 +11,10 @@ import (
 
 	"conclave/access/token"
 	"conclave/api"
+	"conclave/api/stack"
 	"conclave/client"
 	"conclave/cluster/sim"
 	"conclave/internal/memnet"
-	"conclave/internal/stack"
 )
 
 // withNode runs a test in virtual time against a node that checks tokens.

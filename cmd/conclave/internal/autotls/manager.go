@@ -26,7 +26,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // Config configures a Manager.

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // renew orders a certificate with a new key, and serves it.

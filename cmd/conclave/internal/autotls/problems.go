@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // LetsEncrypt is the ACME directory of the default CA.

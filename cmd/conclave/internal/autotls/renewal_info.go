@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // A CA suggests when to renew each certificate (RFC 9773), for example early before it revokes one.

@@ -13,10 +13,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"conclave/access/usertext"
 	"conclave/cluster/disk"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
+	"conclave/internal/usertext"
 )
 
 // Unfinished ends the name of a backup until it is whole.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // bucket is a prefix in S3 or a compatible store. Each cluster has a prefix of its own below it, so two clusters never

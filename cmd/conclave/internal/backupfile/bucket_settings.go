@@ -15,8 +15,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"conclave/access/usertext"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // silenceLimit is how long a connection to a store may make no progress.

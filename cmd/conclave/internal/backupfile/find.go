@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"conclave/cluster/disk"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // newAdd makes `conclave add`.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestAppKey_SignsOnlyWithoutAnotherCredential(t *testing.T) {

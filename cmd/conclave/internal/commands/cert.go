@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/setup"
+	"conclave/internal/usertext"
 )
 
 // authorityFile has the key that signs the nodes' certificates, trustedFile what clients need to know the nodes.

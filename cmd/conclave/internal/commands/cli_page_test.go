@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // docs/cli.md names no flag that does not exist.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 

@@ -20,11 +20,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cluster"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // newDebug makes `conclave debug`.

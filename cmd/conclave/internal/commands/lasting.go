@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func lastingFlag(cmd *cobra.Command, lasting *bool) {

@@ -11,7 +11,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
 	"conclave/cmd/conclave/internal/job"
 	"conclave/cmd/conclave/internal/node"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/job"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/errno"
 )
 

@@ -10,11 +10,11 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/internal/usertext"
 )
 
 // newPolicy makes `conclave policy`.

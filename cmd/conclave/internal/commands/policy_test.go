@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestReadPolicy_takes_what_get_prints(t *testing.T) {

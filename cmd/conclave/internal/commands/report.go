@@ -7,11 +7,11 @@ import (
 	"io"
 	"strings"
 
-	"conclave/access/usertext"
 	"conclave/client/wire"
 	"conclave/cluster/disk"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/internal/usertext"
 )
 
 // connectionRefused is how the client's error ends if nothing listens at a server's address.

@@ -13,8 +13,8 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/roomfile"
 	"conclave/fsm"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/roomfile"
 )
 

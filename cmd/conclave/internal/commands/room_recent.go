@@ -13,7 +13,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 const forgottenAtRestart = "Nodes keep this in memory for a day, and forget it when they restart."

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/cmd/conclave/cli"
-	"conclave/cmd/conclave/dev"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/cmd/conclave/internal/dev"
 	"conclave/cmd/conclave/internal/exitcode"
 	"conclave/cmd/conclave/internal/node"
 	"conclave/cmd/conclave/internal/setup"

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/node"
 	"conclave/fsm"
 )

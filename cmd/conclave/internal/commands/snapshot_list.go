@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // listedBackup is a backup as `snapshot list --json` prints it. The fields are those of backupLine.

@@ -11,7 +11,7 @@ import (
 
 	"conclave/client/wire"
 	"conclave/cluster"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
 )
 

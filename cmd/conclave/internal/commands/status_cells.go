@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // cellsLimit is how long a server that hangs can delay `cluster status` for the comparison of cluster ids.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestStatus_notices_a_list_that_mixes_cells(t *testing.T) {

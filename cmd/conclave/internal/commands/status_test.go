@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // A node that has just started knows no leader and no other members. The next server of the list does.

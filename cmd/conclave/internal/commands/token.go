@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/access/token"
-	"conclave/access/usertext"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // newToken makes `conclave token`.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"conclave/access/token"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestTokenNew_prints_a_token_that_the_keys_file_takes(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"io"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 
 	"github.com/spf13/cobra"
 )

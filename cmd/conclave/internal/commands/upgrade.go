@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // newFinishUpgrade makes `cluster finish-upgrade`.

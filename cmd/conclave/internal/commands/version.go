@@ -6,7 +6,7 @@ import (
 	"runtime"
 
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 
 	"github.com/spf13/cobra"
 )

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // waitNotice is the log of a watch's client, which has a line for each attempt that fails. It tells once in each outage

@@ -13,9 +13,9 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/rogpeppe/go-internal/diff"
 
-	"conclave/access/usertext"
 	"conclave/client"
 	"conclave/client/wire"
+	"conclave/internal/usertext"
 )
 
 // Change is a file that differs from the cluster.

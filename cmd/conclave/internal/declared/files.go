@@ -16,7 +16,7 @@ import (
 
 	"conclave/access"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // The layout of a directory for `conclave apply`.

@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"conclave/api"
+	"conclave/api/stack"
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/cluster/sim"
 	"conclave/fsm"
 	"conclave/internal/memnet"
-	"conclave/internal/stack"
 )
 
 // startNode returns a client of a node that knows these rules, and every signing key.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestExitCode_of_every_code_on_the_wire(t *testing.T) {

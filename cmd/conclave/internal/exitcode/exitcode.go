@@ -9,7 +9,7 @@ import (
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/cluster/disk"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/errno"
 )
 

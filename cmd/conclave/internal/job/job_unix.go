@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // job is a command with all processes that it starts.

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // The processes that outlive a command get the grace period, within these bounds, to finish or to leave its session. A

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // leaseClock also runs while a Mac sleeps.

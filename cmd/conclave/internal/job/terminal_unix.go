@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // jobTerminal shares this process's terminal with a job, as a shell does. Only one process group can read a terminal.

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // watchdogArg makes this binary a watchdog. It is checked in init, so that a test's binary can be one too.

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/crypto/acme"
 
-	"conclave/access/usertext"
 	"conclave/api"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/autotls"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // acmeOptions are the flags of serve about a certificate that the node obtains itself.

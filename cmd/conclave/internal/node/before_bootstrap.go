@@ -12,9 +12,9 @@ import (
 	"conclave/cluster"
 	"conclave/cluster/disk"
 	"conclave/cluster/tcp"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
 	"conclave/cmd/conclave/internal/backups"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
 )
 

@@ -13,7 +13,7 @@ import (
 	"conclave/access/token"
 	"conclave/api"
 	"conclave/cluster"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/dialer"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // recentLog keeps the latest lines of the log, at least half a megabyte of them and at most one. Each Write is a line.

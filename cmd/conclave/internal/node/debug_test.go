@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // Debug reports have the values of all flags of serve. If a new one has a secret as its value, describeSettings must

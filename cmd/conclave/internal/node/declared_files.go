@@ -16,7 +16,7 @@ import (
 	"conclave/api"
 	"conclave/client"
 	"conclave/cluster"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/declared"
 	"conclave/cmd/conclave/internal/exitcode"
 	"conclave/internal/errno"

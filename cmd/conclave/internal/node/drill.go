@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // DrillCommand makes `conclave drill`.

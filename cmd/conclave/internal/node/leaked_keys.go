@@ -11,8 +11,8 @@ import (
 	"strings"
 	"unicode"
 
-	"conclave/access/usertext"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // leakedKeys returns the ids in the file beside the keys file. A backup from before the leak lacks their revocation.

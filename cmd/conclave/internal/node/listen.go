@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/dialer"
 	"conclave/internal/errno"
 )

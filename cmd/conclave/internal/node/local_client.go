@@ -8,7 +8,7 @@ import (
 
 	"conclave/api"
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // localClient returns a client that calls the node's operator routes within this process, so that what the node sets

@@ -3,7 +3,7 @@ package node
 import (
 	"conclave/cluster"
 	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // checkID refuses a name that a new node cannot have. A folder that exists may have such a name: cluster.Open compares

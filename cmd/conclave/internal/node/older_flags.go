@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // olderFlags are flags of serve in version 3b41128. They work, but the help does not offer them.

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestServe_insecure_gives_up_only_what_is_not_configured(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 	"conclave/cluster"
 	"conclave/cluster/disk"
 	"conclave/cluster/tcp"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/docs/site"
 	"conclave/fsm"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/balancer"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // proxyOptions are the flags of serve about reverse proxies and load balancers.

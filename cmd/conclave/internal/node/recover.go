@@ -18,7 +18,7 @@ import (
 
 	"conclave/cluster"
 	"conclave/cluster/disk"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
 	"conclave/internal/dialer"
 )

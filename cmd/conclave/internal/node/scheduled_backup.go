@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/cluster"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
 	"conclave/cmd/conclave/internal/backups"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/access/token"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
 	"conclave/cmd/conclave/internal/logqueue"
 )

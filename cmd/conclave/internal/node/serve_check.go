@@ -15,11 +15,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"conclave/access/usertext"
 	"conclave/api"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/errno"
+	"conclave/internal/usertext"
 )
 
 // checkEffects looks for settings that would not do what they say. A node of a new cluster refuses them. A node that

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // The examples under deploy set nothing that serve does not know.

@@ -6,7 +6,7 @@ import (
 
 	"conclave/access/token"
 	"conclave/cluster"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
 )
 

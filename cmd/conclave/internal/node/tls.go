@@ -12,7 +12,7 @@ import (
 	"conclave/api"
 	"conclave/cluster/cert"
 	"conclave/cluster/tcp"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // How a port uses TLS.

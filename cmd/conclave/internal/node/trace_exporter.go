@@ -17,8 +17,8 @@ import (
 	"go.opentelemetry.io/otel/codes"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
-	"conclave/access/usertext"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // traceExporter sends spans with OTLP over HTTP, as JSON. OpenTelemetry's own exporter would make the program 11 MB

@@ -16,10 +16,10 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"golang.org/x/time/rate"
 
-	"conclave/access/usertext"
 	"conclave/api"
 	"conclave/cluster"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // tracer makes OpenTelemetry spans of writes and their steps. The SDK reads the standard variables that say which

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
 )
 

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"conclave/api/stack"
 	"conclave/client"
 	"conclave/cluster"
 	"conclave/cluster/sim"
 	"conclave/fsm"
 	"conclave/internal/memnet"
-	"conclave/internal/stack"
 )
 
 func fileWith(keys int, lasting bool) *File {

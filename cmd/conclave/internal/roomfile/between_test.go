@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/stack"
 	"conclave/client"
 	"conclave/cluster/sim"
 	"conclave/internal/memnet"
-	"conclave/internal/stack"
 )
 
 // race is a call of Fill during which a rival has written the key k0 once.

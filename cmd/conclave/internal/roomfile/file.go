@@ -14,10 +14,10 @@ import (
 	"slices"
 	"strings"
 
-	"conclave/access/usertext"
 	"conclave/client/wire"
 	"conclave/fsm"
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
+	"conclave/internal/usertext"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // importFile writes what differs from the file. It refuses a file that the room cannot hold before it changes an entry.

@@ -7,7 +7,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // Outcome is what Fill has done, also if it has failed.

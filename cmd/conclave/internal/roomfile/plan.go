@@ -11,7 +11,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/fsm"
-	"conclave/fsm/jsontext"
+	"conclave/internal/jsontext"
 )
 
 const (

@@ -15,12 +15,12 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/stack"
 	"conclave/client"
 	"conclave/cluster"
 	"conclave/cluster/sim"
 	"conclave/fsm"
 	"conclave/internal/memnet"
-	"conclave/internal/stack"
 )
 
 // trial is one import or restore beside an app, which acts before each of the command's requests. It reads the room

@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/stack"
 	"conclave/client"
 	"conclave/cluster"
 	"conclave/cluster/sim"
 	"conclave/fsm"
 	"conclave/internal/memnet"
-	"conclave/internal/stack"
 )
 
 // fillBeside calls Fill, and lets a rival act before each request. It returns the number of requests.

@@ -20,11 +20,11 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"conclave/access/token"
-	"conclave/access/usertext"
 	"conclave/client/wire"
 	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/declared"
+	"conclave/internal/usertext"
 )
 
 // planCluster plans a new cluster, which may have a single node.

@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/api"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/autotls"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 type options struct {

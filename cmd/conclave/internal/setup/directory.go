@@ -15,9 +15,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"conclave/access/usertext"
 	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 // replacedDir keeps the previous version of each file that a command has changed or removed.

@@ -11,7 +11,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 const localServer = "https://localhost"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestUpdate_gives_clients_the_HTTP_addresses(t *testing.T) {

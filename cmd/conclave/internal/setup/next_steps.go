@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // printNextSteps says what init has written, and how to start it.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // The files of a machine's directory, with slashes. Only the owner can enter the directory. The service sees only

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // CAKeyUsage is the help of the flag --ca-key.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
-	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/declared"
+	"conclave/internal/usertext"
 )
 
 // addCredentials saves the variables with which the nodes reach a store. The service manager reads that file, so only

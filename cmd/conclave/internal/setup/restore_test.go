@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 func TestCredentials_are_the_same_here_and_on_the_new_machines(t *testing.T) {

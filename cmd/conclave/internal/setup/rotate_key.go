@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 const (

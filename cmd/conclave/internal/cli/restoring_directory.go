@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // restoringNode returns the address of this machine's node, if the servers are those of a directory of init whose node

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // sourceNote is the annotation of a flag that names the variable or the config file from which it has its value.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"conclave/access/token"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // devAuth signs tokens with the key that the nodes of `dev --auth` know.

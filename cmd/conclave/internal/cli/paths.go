@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"conclave/access/usertext"
 	"conclave/internal/errno"
+	"conclave/internal/usertext"
 )
 
 // pathKind returns "file" or "directory" for a flag whose help calls its value so, and "" for others.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/client"
+	"conclave/internal/usertext"
 )
 
 // The variables with the app's key, as `conclave init` writes them to app.env.

@@ -14,7 +14,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // devWatcher prints what happens in dev's cluster: that it is up, which node leads, and that a dead node is back. Only

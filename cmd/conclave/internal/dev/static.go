@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // staticRoutes serves the folder of `dev --static`. It passes the API and the client on to a node, so that a page names

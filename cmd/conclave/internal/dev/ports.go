@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // peersFile is the file in the data directory that lists the addresses at which the nodes last knew each other.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // Nodes is the size of dev's cluster, the smallest that survives the loss of a node.

@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"conclave/access/token"
-	"conclave/access/usertext"
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/usertext"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"conclave/access"
 	"conclave/client"
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // devPolicy keeps the policy of all rooms equal to the file of `dev --policy`. Only the watcher's goroutine uses it.

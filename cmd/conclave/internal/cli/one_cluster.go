@@ -15,9 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/client"
 	"conclave/internal/dialer"
+	"conclave/internal/usertext"
 )
 
 const (

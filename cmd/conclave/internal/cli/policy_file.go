@@ -7,7 +7,7 @@ import (
 
 	"conclave/access"
 	"conclave/access/policytext"
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // ReadPolicy reads a policy in YAML, and returns it as JSON. Its errors name the file. It warns of lines that are

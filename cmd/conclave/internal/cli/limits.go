@@ -11,8 +11,8 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/api"
+	"conclave/internal/usertext"
 )
 
 // LimitOptions are the flags of serve and dev with the limits of sessions and callers.

@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave"
-	"conclave/access/usertext"
 	"conclave/client"
+	"conclave/internal/usertext"
 )
 
 // Version is that of the program, which nodes report and requests name as their agent. Package main sets it

@@ -10,7 +10,7 @@ import (
 
 	"rsc.io/qr"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // emulatorHost is the address under which Android's emulator reaches the loopback of its machine.

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/cli"
 )
 
 // devNode is one node process of dev.

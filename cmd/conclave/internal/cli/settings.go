@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // ApplySettings sets the flags that are not on the command line from the environment, or from the config file.

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // ForgiveFlags lets the flags of all commands take their values as people write them, wherever they are set.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/access/usertext"
 	"conclave/client"
+	"conclave/internal/usertext"
 )
 
 const MonitorSecretFlag = "monitor-secret-file"

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"conclave/access/usertext"
 	"conclave/client/wire"
+	"conclave/internal/usertext"
 )
 
 // ReadWebhook reads the settings of a webhook from a YAML file, or with "-" from stdin. Errors repeat no value: the URL

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"conclave/access/usertext"
+	"conclave/internal/usertext"
 )
 
 // Ports used where an address names none.
