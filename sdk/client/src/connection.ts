@@ -58,7 +58,7 @@ export interface Handler {
 }
 
 /** Names this client in `hello`. Servers treat the agent `js` of earlier releases differently. */
-const agent = 'js/0.15.0'
+const agent = 'js/0.16.0'
 /** A timer that is later than this has stood still. */
 const sleepGap = 3_000
 const pingTimeout = 2_000

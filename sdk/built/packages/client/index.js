@@ -1162,7 +1162,7 @@ var Connection = class {
     const fixed = {
       do: "hello",
       v: 1,
-      agent: "js/0.15.0",
+      agent: "js/0.16.0",
       client,
       floors: !0
     };
