@@ -41,7 +41,6 @@ type Client struct {
 // with another version of the protocol, is an error here. It tries for up to 5 s after the
 // lookup of the servers' names, or until ctx ends. Close the Client to leave all rooms.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
-	cfg = cfg.flat()
 	first := cfg
 	first.Patience = dialLimit
 	h, err := NewHTTP(first)
@@ -117,7 +116,7 @@ type JoinOptions struct {
 	NextSession bool
 	// HeartbeatTimeout is the silence after which a node counts the connection as broken, and the peer's grace period
 	// begins. With 6 s and the default grace period, a dead machine's locks are usually free in 25 s. The node raises it
-	// to at least 6 s. 0 means the node's own limit, 60 s by default, which nodes before 0.11.0 always use.
+	// to at least 6 s. 0 means the node's own limit, 60 s by default.
 	HeartbeatTimeout time.Duration
 	// OnStatus is called when the connection's state changes, one call after another. It may use the
 	// Room, but must not close or leave it: that would wait for OnStatus itself.
@@ -138,8 +137,8 @@ func (c *Client) Join(ctx context.Context, room string, opts JoinOptions) (*Room
 // JoinOptions.OnStatus.
 //
 // While an observer has a Watch or a Mirror, its writes belong to the session that these show. If that session ends
-// before a write is applied, the write fails with ErrSessionEnded. Without either, or on a node before 0.11.0, a write
-// is applied in the session that is live when it arrives; the condition SessionIs prevents that.
+// before a write is applied, the write fails with ErrSessionEnded. Without either, a write is applied in the session
+// that is live when it arrives; the condition SessionIs prevents that.
 func (c *Client) Observe(ctx context.Context, room string, onStatus func(Status)) (*Room, error) {
 	return c.open(ctx, room, JoinOptions{OnStatus: onStatus}, true)
 }

@@ -27,7 +27,7 @@ func TestRoom_writes_that_compute_as_the_protocol_says(t *testing.T) {
 			want string
 		}{
 			{func() (*Computed, error) { return r.Update(ctx, "a", object{"x": 1}) }, "update", `{"do":"update","key":"a","value":{"x":1}}`},
-			{func() (*Computed, error) { return r.Update(ctx, "a", nil) }, "update", `{"do":"update","key":"a","value":null}`},
+			{func() (*Computed, error) { return r.Update(ctx, "a", json.RawMessage("null")) }, "update", `{"do":"update","key":"a","value":null}`},
 			{func() (*Computed, error) {
 				return r.Update(ctx, "a", 1, InStore("s"), IfVersion(3), Fence(7), TTL(time.Second), Bound())
 			}, "update", `{"do":"update","store":"s","key":"a","value":1,"if":{"version":3},"fence":7,"ttl_ms":1000,"bind":true}`},
@@ -39,7 +39,7 @@ func TestRoom_writes_that_compute_as_the_protocol_says(t *testing.T) {
 			{func() (*Computed, error) { return r.Add(ctx, "a", -2) }, "add", `{"do":"add","key":"a","by":-2}`},
 			{func() (*Computed, error) { return r.Add(ctx, "a", json.Number("0.10")) }, "add", `{"do":"add","key":"a","by":0.10}`},
 			{func() (*Computed, error) { return r.MergePatch(ctx, "a", object{"x": nil}) }, "patch", `{"do":"patch","key":"a","merge":{"x":null}}`},
-			{func() (*Computed, error) { return r.MergePatch(ctx, "a", nil) }, "patch", `{"do":"patch","key":"a","merge":null}`},
+			{func() (*Computed, error) { return r.MergePatch(ctx, "a", object(nil)) }, "patch", `{"do":"patch","key":"a","merge":{}}`},
 			{func() (*Computed, error) {
 				return r.JSONPatch(ctx, "a", []object{{"op": "remove", "path": "/x"}}, IfRev(5))
 			}, "patch", `{"do":"patch","key":"a","if":{"rev":5},"ops":[{"op":"remove","path":"/x"}]}`},
@@ -212,7 +212,7 @@ func TestHTTP_writes_that_compute_as_the_protocol_says(t *testing.T) {
 		want heard
 	}{
 		{
-			computed(func(h *HTTP) (*Computed, error) { return h.Update(ctx, "room", "a", nil, p) }),
+			computed(func(h *HTTP) (*Computed, error) { return h.Update(ctx, "room", "a", json.RawMessage("null"), p) }),
 			"application/json",
 			heard{Method: "PATCH", URI: key, Body: `{"update":null}`},
 		},
@@ -242,7 +242,7 @@ func TestHTTP_writes_that_compute_as_the_protocol_says(t *testing.T) {
 			heard{Method: "PATCH", URI: key, Body: `{"x":null}`},
 		},
 		{
-			computed(func(h *HTTP) (*Computed, error) { return h.MergePatch(ctx, "room", "a", nil, p) }),
+			computed(func(h *HTTP) (*Computed, error) { return h.MergePatch(ctx, "room", "a", json.RawMessage("null"), p) }),
 			"application/merge-patch+json",
 			heard{Method: "PATCH", URI: key, Body: `null`},
 		},

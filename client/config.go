@@ -54,10 +54,6 @@ type Config struct {
 	// Logger gets messages about connections that are lost and opened again, and one warning each about
 	// a TTL below a second and a rate limit that slows the client down; nil discards them.
 	Logger *slog.Logger
-
-	// Config takes another Config, which has what this one leaves out. It is there for programs
-	// that write HTTPConfig{Config: cfg}.
-	Config interface{ flat() Config }
 }
 
 // servers parses Config.Servers.

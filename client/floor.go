@@ -1,9 +1,6 @@
 package client
 
-import (
-	"slices"
-	"strconv"
-)
+import "strconv"
 
 // floorBytes is enough for the id and both floors of a request.
 const floorBytes = 96
@@ -19,7 +16,7 @@ type floors struct {
 
 // addFloors adds the floors to a pending write that is about to be sent for the first time. The caller holds mu.
 func (r *Room) addFloors(req *request) {
-	if req.read || req.once || len(req.frame) > maxRequest-floorBytes || !slices.Contains(r.features, "socket_floors") {
+	if req.read || req.once || len(req.frame) > maxRequest-floorBytes {
 		return
 	}
 	f, sent := &r.floors, r.floors

@@ -3,7 +3,7 @@ package client
 import "testing"
 
 func TestFloors_of_a_busy_room_are_sent_when_they_rise(t *testing.T) {
-	r := &Room{features: []string{"socket_floors"}, pending: map[uint64]*request{}}
+	r := &Room{pending: map[uint64]*request{}}
 	write := func(want string) {
 		t.Helper()
 		r.lastID++

@@ -10,6 +10,10 @@ import (
 	"conclave/client/wire"
 )
 
+// newestFeature is the last feature that servers of 0.15.0 have gained. Only a Room's first hello asks for it: a cluster
+// that lacks it later is opening older data, and refuses writes as unavailable until it has.
+const newestFeature = "socket_floors"
+
 // sayHello says hello until the servers take the caller's token. A peer that comes back needs none, so
 // that the TokenSource is not asked by all clients of a node that has failed.
 func (r *Room) sayHello(c *conn, limit time.Duration) (w *wire.Welcome, err error) {
@@ -57,10 +61,9 @@ func (r *Room) tryHello(c *conn, token string, limit time.Duration) (*wire.Welco
 		if w.PingMs <= 0 || w.Window <= 0 {
 			return nil, fmt.Errorf("response to hello: ping_ms %d, window %d", w.PingMs, w.Window)
 		}
-		for _, field := range [...]string{"lasting", "keep"} {
-			if slices.Contains(w.Ignored, field) {
-				return nil, r.helloRefused(wire.Errorf(wire.BadRequest, "%s: node %s is too old for this", field, w.Node))
-			}
+		if r.Node() == "" && !slices.Contains(w.Features, newestFeature) {
+			return nil, r.helloRefused(wire.Errorf(wire.BadRequest,
+				"the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"))
 		}
 		return w, nil
 	}

@@ -64,7 +64,6 @@ const maxAnswer = 64 << 20
 // NewHTTP makes an HTTP client. It does not connect to a server yet. It returns an error if
 // Config.Servers is empty or has something that is not the URL of a server.
 func NewHTTP(cfg Config) (*HTTP, error) {
-	cfg = cfg.flat()
 	bases, err := cfg.servers()
 	if err == nil && cfg.Patience > 0 {
 		err = tooShort("Patience", cfg.Patience)

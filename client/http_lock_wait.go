@@ -192,7 +192,7 @@ func (w *lockWait) isAbandoned(g *Grant) bool {
 func (w *lockWait) confirm(ctx context.Context, g *Grant) error {
 	for done := 0; w.confirms && needsConfirmation(w.leaseFrom, w.o.ttl, done); done++ {
 		w.leaseFrom = time.Now()
-		if _, err := w.h.Renew(ctx, w.room, w.key, g.Fence, w.o.request.owner, InStore(w.o.store)); err != nil {
+		if _, err := w.h.Renew(ctx, w.room, w.key, g.Fence, w.o.request.owner, InStore(storeName(w.o.store))); err != nil {
 			return fmt.Errorf("confirm lock %q: %w", w.key, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -154,7 +155,7 @@ func (h *HTTP) Renew(
 		Fence uint64 `json:"fence"`
 		Owner string `json:"owner"`
 	}{fence, owner}
-	c := newCall(http.MethodPut, lockPath(room, key, in), body)
+	c := lockCall(http.MethodPut, room, key, in, body)
 	c.repeat = true // renewing twice is renewing
 	c.settledBy = settleRenewals
 	g, err := answer[Grant](ctx, h, c)
@@ -167,7 +168,11 @@ func (h *HTTP) Renew(
 // Release releases a lock. If the lock is not held with this fence by this owner, the error is
 // ErrNotHolder. This client's handles of the grant end first.
 func (h *HTTP) Release(ctx context.Context, room, key string, fence uint64, owner string, in ...StoreOption) error {
-	return h.release(ctx, lockPath(room, key, in), fence, owner, true)
+	path, err := lockPath(room, key, in)
+	if err != nil {
+		return err
+	}
+	return h.release(ctx, path, fence, owner, true)
 }
 
 // release is explicit if the program has named the grant, and not a handle.
@@ -210,7 +215,7 @@ func (h *HTTP) BreakFence(ctx context.Context, room, key string, fence uint64, i
 
 // breakLock ends all grants if fence is 0.
 func (h *HTTP) breakLock(ctx context.Context, room, key string, fence uint64, in []StoreOption) error {
-	c := newCall(http.MethodDelete, lockPath(room, key, in), nil)
+	c := lockCall(http.MethodDelete, room, key, in, nil)
 	c.query.Set("break", "true")
 	setNumber(c.query, "fence", fence)
 	return h.unopenedAs(wire.NotHolder, room, h.do(ctx, c.write(""), nil))
@@ -218,13 +223,13 @@ func (h *HTTP) breakLock(ctx context.Context, room, key string, fence uint64, in
 
 // LockInfo shows who holds a lock and who waits for it. If nobody does, the error is ErrNotFound.
 func (h *HTTP) LockInfo(ctx context.Context, room, key string, in ...StoreOption) (*LockInfo, error) {
-	info, err := get[LockInfo](ctx, h, lockPath(room, key, in))
+	info, err := answer[LockInfo](ctx, h, lockCall(http.MethodGet, room, key, in, nil))
 	return info, h.unopenedAs(wire.NotFound, room, err)
 }
 
 // Validate reports whether a lock is held with this fence now.
 func (h *HTTP) Validate(ctx context.Context, room, key string, fence uint64, in ...StoreOption) (bool, error) {
-	c := newCall(http.MethodGet, lockPath(room, key, in), nil)
+	c := lockCall(http.MethodGet, room, key, in, nil)
 	c.query.Set("fence", strconv.FormatUint(fence, 10))
 	a, err := answer[wire.Valid](ctx, h, c)
 	if h.isUnopened(room, err) {
@@ -236,8 +241,16 @@ func (h *HTTP) Validate(ctx context.Context, room, key string, fence uint64, in 
 	return a.Valid, nil
 }
 
-func lockPath(room, key string, in []StoreOption) string {
-	return roomPath(room, "locks", storeOf(in), key)
+func lockPath(room, key string, in []StoreOption) (string, error) {
+	store, err := storeOf(in)
+	return roomPath(room, "locks", store, key), err
+}
+
+func lockCall(method, room, key string, in []StoreOption, body any) *call {
+	path, err := lockPath(room, key, in)
+	c := newCall(method, path, body)
+	c.err = cmp.Or(err, c.err)
+	return c
 }
 
 // lateRelease bounds the release of a lock after the context of its caller has ended.
@@ -295,6 +308,9 @@ func (k httpKeeper) release(ctx context.Context, l *Lock) error {
 func (k httpKeeper) forget(*Lock) { k.h.handles.remove(k.use) }
 
 func (k httpKeeper) put(ctx context.Context, l *Lock, value any, opts []WriteOption) (*Written, error) {
-	opts = append(opts[:len(opts):len(opts)], InSession(k.session), InStore(l.store), Under(l))
+	opts = append(opts[:len(opts):len(opts)], InStore(l.store), Under(l))
+	if k.session != "" {
+		opts = append(opts, InSession(k.session))
+	}
 	return k.h.Put(ctx, k.room, l.key, value, opts...)
 }

@@ -86,7 +86,9 @@ func Profile(name string) OpenOption { return openFunc(func(o *opening) { o.Prof
 func RaiseLimits() OpenOption { return openFunc(func(o *opening) { o.Raise = true }) }
 
 // OnlySession makes OpenRoom change this live session, and never open one. If it has ended, the error is ErrSessionEnded.
-func OnlySession(id string) OpenOption { return openFunc(func(o *opening) { o.session = id }) }
+func OnlySession(id string) OpenOption {
+	return openFunc(func(o *opening) { o.session, o.err = id, cmp.Or(o.err, checkSession(id)) })
+}
 
 // Grace is how long a peer whose connection is lost may take to come back, at most 10 minutes. With
 // 0 it leaves at once.
@@ -144,7 +146,7 @@ func (h *HTTP) EnsureRoom(ctx context.Context, room string, opts ...OpenOption) 
 	}
 	h.shortTimes.check(h.log, time.Duration(body.IdleTimeout)*time.Millisecond)
 	c := newCall(http.MethodPut, roomPath(room), body)
-	newRequestOptions([]RequestOption{InSession(body.session)}).set(c)
+	requestOptions{session: body.session}.set(c)
 	info, err := answer[RoomInfo](ctx, h, c)
 	return info, err == nil && c.status == http.StatusCreated, err
 }

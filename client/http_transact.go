@@ -15,6 +15,9 @@ func (h *HTTP) Transact(
 	ctx context.Context, room string, f func(tx *Tx) error, opts ...RequestOption,
 ) (rev uint64, err error) {
 	r := &httpRoom{h: h, name: room, request: h.opening(room, newRequestOptions(opts))}
+	if r.request.err != nil {
+		return 0, r.request.err
+	}
 	if r.request.idempotencyKey != "" {
 		return 0, wire.Errorf(wire.BadRequest, "Transact takes no IdempotencyKey; let it write a key that marks it as done")
 	}

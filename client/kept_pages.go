@@ -8,8 +8,7 @@ import (
 )
 
 // LastMessages is KeptMessages, but a snapshot has only the last n messages of each topic, from 1 to 10,000. It may have
-// more if another watch of the Room asks for more, or if the servers are older than 0.5.0. Mirror.LoadOlder and
-// Room.Messages read the rest.
+// more if another watch of the Room asks for more. Mirror.LoadOlder and Room.Messages read the rest.
 func LastMessages(n int, topics ...string) Filter {
 	f := KeptMessages(topics...)
 	f.KeptLast = n

@@ -194,7 +194,8 @@ func (m *Mirror) Session() string { m.mu.RLock(); defer m.mu.RUnlock(); return m
 func (m *Mirror) Get(key string, in ...StoreOption) (entry Entry, ok bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	entry, ok = m.stores[storeOf(in)][key]
+	store, _ := storeOf(in) // an empty name has no entries
+	entry, ok = m.stores[store][key]
 	return entry, ok
 }
 
@@ -203,7 +204,8 @@ func (m *Mirror) Entries(prefix string, in ...StoreOption) []Entry {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	var found []Entry
-	for key, e := range m.stores[storeOf(in)] {
+	store, _ := storeOf(in) // an empty name has no entries
+	for key, e := range m.stores[store] {
 		if strings.HasPrefix(key, prefix) {
 			found = append(found, e)
 		}

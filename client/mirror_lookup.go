@@ -11,7 +11,11 @@ var ErrNotMirrored = errors.New("the filters of this mirror do not select the ke
 // Lookup is Get for a Mirror with filters. It tells a key that does not exist (ErrNotFound) from one that the Mirror
 // knows nothing about (ErrNotMirrored), which Room.Get can read.
 func (m *Mirror) Lookup(key string, in ...StoreOption) (Entry, error) {
-	if !passes(m.filters, &Event{Type: EventPut, Store: storeOf(in), Key: key}) {
+	store, err := storeOf(in)
+	if err != nil {
+		return Entry{}, err
+	}
+	if !passes(m.filters, &Event{Type: EventPut, Store: store, Key: key}) {
 		return Entry{}, fmt.Errorf("key %q: %w", key, ErrNotMirrored)
 	}
 	entry, ok := m.Get(key, in...)

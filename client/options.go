@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -15,14 +16,13 @@ import (
 
 // ReadOption modifies the read of a key: InStore, Stale, MinRev, InSession.
 type ReadOption interface {
-	list(*query)
+	ListOption
 	key()
 }
 
 // ListOption modifies the reading of a list: Prefix, After, Limit, and for entries all that modify
-// the read of a key. Lists of locks and rooms also take their prefix as a plain first argument,
-// which is why the compiler accepts any value. The call refuses other values with ErrBadRequest.
-type ListOption any
+// the read of a key.
+type ListOption interface{ list(*query) }
 
 // WriteOption modifies a write: InStore; the conditions IfRev, IfVersion, IfAbsent, IfExists and
 // IfValue; Under, Fence and Fences for locked keys; TTL, Bound and BoundTo for the end of the
@@ -61,12 +61,8 @@ type query struct {
 
 func newQuery(do string, opts []ListOption) *query {
 	q := &query{Do: do}
-	for i, o := range opts {
-		if option, ok := o.(interface{ list(*query) }); ok {
-			option.list(q)
-		} else if !q.takePlain(i, o) {
-			q.err = wire.Errorf(wire.BadRequest, "a %T is no option of this list; use Prefix, After or Limit", o)
-		}
+	for _, o := range opts {
+		o.list(q)
 	}
 	return q
 }
@@ -99,11 +95,19 @@ func (f readFunc) list(q *query)                { f(q) }
 func (f readFunc) key()                         {}
 func (f writeFunc) write(c *change) error       { return f(c) }
 func (f lockFunc) lock(o *lockOptions) error    { return f(o) }
-func (s storeOption) list(q *query)             { q.Store = string(s) }
+func (s storeOption) list(q *query)             { q.Store, q.err = string(s), cmp.Or(q.err, s.check()) }
 func (s storeOption) key()                      {}
-func (s storeOption) write(c *change) error     { c.Store = string(s); return nil }
-func (s storeOption) lock(o *lockOptions) error { o.store = string(s); return nil }
+func (s storeOption) write(c *change) error     { c.Store = string(s); return s.check() }
+func (s storeOption) lock(o *lockOptions) error { o.store = string(s); return s.check() }
 func (s storeOption) name() string              { return string(s) }
+
+// check refuses an empty name, which usually comes from a variable that was not set.
+func (s storeOption) check() error {
+	if s == "" {
+		return wire.Errorf(wire.BadRequest, `InStore(""): name a store, or leave out the option for the store "default"`)
+	}
+	return nil
+}
 
 func (t ttlOption) write(c *change) error {
 	ms := time.Duration(t).Milliseconds()
@@ -126,13 +130,13 @@ func tooShort(option string, d time.Duration) error {
 	return nil
 }
 
-// storeOf is the store that the options name, "default" without one.
-func storeOf(in []StoreOption) string {
-	store := ""
+// storeOf is the store that the options name, "default" without one. With an error, the name is that of no store.
+func storeOf(in []StoreOption) (string, error) {
+	store := storeName("")
 	for _, o := range in {
 		store = o.name()
 	}
-	return storeName(store)
+	return store, storeOption(store).check()
 }
 
 // storeName is the store that an empty name means.
@@ -144,7 +148,7 @@ func storeName(store string) string {
 }
 
 // InStore names the store. Without it, a call is about the store "default". A name has 1 to 64
-// letters, digits and any of . _ ~ -
+// letters, digits and any of . _ ~ - and an empty one is refused with ErrBadRequest.
 func InStore(store string) StoreOption { return storeOption(store) }
 
 // Stale reads the copy of the node that answers, without asking the leader whether it is current.

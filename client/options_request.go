@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"time"
 
 	"conclave/client/wire"
@@ -23,18 +24,22 @@ type requestOptions struct {
 	open                           time.Duration
 	lasting                        bool
 	audit                          string
+	err                            error // of an option
 }
 
 type requestFunc func(*requestOptions)
 
 func (f requestFunc) request(r *requestOptions) { f(r) }
-func (f requestFunc) write(c *change) error     { f(&c.request); return nil }
-func (f requestFunc) send(c *change) error      { f(&c.request); return nil }
-func (f requestFunc) lock(o *lockOptions) error { f(&o.request); return nil }
+func (f requestFunc) write(c *change) error     { f(&c.request); return c.request.err }
+func (f requestFunc) send(c *change) error      { f(&c.request); return c.request.err }
+func (f requestFunc) lock(o *lockOptions) error { f(&o.request); return o.request.err }
 func (f requestFunc) key()                      {}
 
 func (f requestFunc) list(q *query) {
-	if f(&q.request); q.request != (requestOptions{session: q.request.session}) {
+	f(&q.request)
+	if q.request.err != nil {
+		q.err = q.request.err
+	} else if q.request != (requestOptions{session: q.request.session}) {
 		q.err = wire.Errorf(wire.BadRequest, "InSession is the only RequestOption that a read takes")
 	}
 }
@@ -58,6 +63,7 @@ func (r requestOptions) refuseInRoom() error {
 
 // set adds the options to a call, which is a write from now on.
 func (r requestOptions) set(c *call) {
+	c.err = cmp.Or(c.err, r.err)
 	if r.session != "" {
 		c.header.Set("Conclave-Session", r.session)
 	}
@@ -74,9 +80,17 @@ func (r requestOptions) set(c *call) {
 }
 
 // InSession makes the change or the read only in that session of the room. If it is over, the error is
-// ErrSessionEnded. "" means the live session, whichever it is.
+// ErrSessionEnded. An empty id is refused with ErrBadRequest.
 func InSession(session string) RequestOption {
-	return requestFunc(func(r *requestOptions) { r.session = session })
+	return requestFunc(func(r *requestOptions) { r.session, r.err = session, cmp.Or(r.err, checkSession(session)) })
+}
+
+// checkSession refuses an empty id, which would select whichever session is live.
+func checkSession(id string) error {
+	if id == "" {
+		return wire.Errorf(wire.BadRequest, "the session's id is empty: leave out the option to use the live session")
+	}
+	return nil
 }
 
 // IdempotencyKey identifies the change, so that a program can safely repeat it, even after a

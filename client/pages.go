@@ -9,13 +9,12 @@ import (
 // The servers answer lists in pages. The methods whose names begin with All read all of them, one
 // page in memory at a time, and yield the items. If a page cannot be read, the last thing that they
 // yield is the error. The pages may be of different revisions: an item that comes or goes meanwhile
-// may be missing; one that stays is yielded once.
+// may be missing; one that stays is yielded once. Only AllEntries reads a single revision.
 
 // The items of a page, and where the next one starts.
 func peersOf(p *PeersPage) ([]Peer, string)        { return p.Peers, p.Next }
 func locksOf(p *LocksPage) ([]LockInfo, string)    { return p.Locks, p.Next }
 func roomsOf(p *RoomsPage) ([]RoomSummary, string) { return p.Rooms, p.Next }
-func entriesOf(p *Entries) ([]Entry, string)       { return p.Entries, p.Next }
 
 // allPages yields the items of all pages of a list that page reads with the given options.
 func allPages[P, T any](
@@ -55,11 +54,6 @@ func collect[T any](all iter.Seq2[T, error]) ([]T, error) {
 	return items, nil
 }
 
-// AllEntries yields all entries of a store, sorted by key. Limit is the size of a page.
-func (r *Room) AllEntries(ctx context.Context, opts ...ListOption) iter.Seq2[Entry, error] {
-	return allPages(opts, func(opts ...ListOption) (*Entries, error) { return r.List(ctx, opts...) }, entriesOf)
-}
-
 // Peers returns all peers of the room, sorted by id.
 func (r *Room) Peers(ctx context.Context) ([]Peer, error) { return collect(r.AllPeers(ctx)) }
 
@@ -92,11 +86,6 @@ func (r *Room) LocksPage(ctx context.Context, opts ...ListOption) (*LocksPage, e
 		return nil, err
 	}
 	return page, nil
-}
-
-// AllEntries yields all entries of a store, as Room.AllEntries does.
-func (h *HTTP) AllEntries(ctx context.Context, room string, opts ...ListOption) iter.Seq2[Entry, error] {
-	return allPages(opts, func(opts ...ListOption) (*Entries, error) { return h.List(ctx, room, opts...) }, entriesOf)
 }
 
 // Peers returns all peers of a room, sorted by id.

@@ -143,7 +143,7 @@ func (r *Room) submit(req *request) error {
 func (r *Room) withSession(req *request) []byte {
 	session := r.watchedSession()
 	isKnown := session != "" && r.stream.isFollowing()
-	if !isKnown || req.read || req.once || !slices.Contains(r.features, "write_session") {
+	if !isKnown || req.read || req.once {
 		return req.body
 	}
 	quoted, _ := json.Marshal(session) // a string always has an encoding
@@ -351,7 +351,7 @@ func (r *Room) resend(peerResumed bool) {
 			r.finish(req, nil, wire.Errorf(wire.NotHolder, "the peer that asked for the lock has left"))
 		default:
 			if !req.sent {
-				req.frame = r.withSession(req) // this node may have other features than the last one
+				req.frame = r.withSession(req)
 				r.addFloors(req)
 			}
 			req.unsure = req.sent

@@ -134,7 +134,7 @@ func (r *Room) serve(to *route, failures int) (lasted time.Duration, err error) 
 		}
 	}()
 	r.attach(c, w)
-	bases, deltas := deltaBases{}, r.StreamOptions().Deltas
+	bases, deltas := deltaBases{}, r.opts.Stream.Deltas
 	for {
 		f, err := c.read()
 		if err == nil && deltas {
@@ -204,7 +204,7 @@ func (r *Room) adopt(w *wire.Welcome) Status {
 	if w.GraceMs != nil {
 		r.grace = time.Duration(*w.GraceMs) * time.Millisecond
 	}
-	r.stream.options = r.opts.Stream.inForce(w)
+	r.stream.hasInterval = r.opts.Stream.Interval > 0
 	r.stream.attached(r.hello, r.session, w)
 	return s
 }

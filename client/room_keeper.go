@@ -21,7 +21,7 @@ type roomKeeper struct {
 // remember it.
 func (k *roomKeeper) confirm(ctx context.Context, l *Lock) error {
 	if k.bound {
-		// Earlier versions validate only for those who may read the key. A renewal also shows that the lock is held.
+		// A peer that has lost its rights to the key may not validate. A renewal also shows that the lock is held.
 		if err := k.ask(ctx, "validate", l); !errors.Is(err, ErrForbidden) {
 			return err
 		}

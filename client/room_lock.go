@@ -352,7 +352,11 @@ func (r *Room) loseLocks(why error) {
 
 // Validate reports whether a lock is held with this fence now.
 func (r *Room) Validate(ctx context.Context, key string, fence uint64, in ...StoreOption) (bool, error) {
+	store, err := storeOf(in)
+	if err != nil {
+		return false, err
+	}
 	var ok wire.Valid
-	err := r.query(ctx, "validate", fenced{"validate", storeOf(in), key, fence}, &ok)
+	err = r.query(ctx, "validate", fenced{"validate", store, key, fence}, &ok)
 	return ok.Valid, err
 }

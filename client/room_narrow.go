@@ -4,14 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	"conclave/client/wire"
 )
 
 // StreamOptions reduce what the servers send to the watches and mirrors of a Room. They are meant for large rooms and
-// large values. A node of an earlier release ignores them and sends everything; Room.StreamOptions tells.
+// large values.
 type StreamOptions struct {
 	// Deltas lets the servers send only the changed parts of large objects and arrays. Events still have whole values.
 	// The Room keeps the latest value of each watched object and array for this.
@@ -25,25 +24,9 @@ type StreamOptions struct {
 	OwnLocks bool
 }
 
-// inForce returns those of the options that a welcome confirms.
-func (o StreamOptions) inForce(w *wire.Welcome) StreamOptions {
-	has := func(name string) bool { return slices.Contains(w.Options, name) }
-	if !has("interval_ms") {
-		o.Interval = 0
-	}
-	return StreamOptions{has("deltas"), o.Interval, has("peer_count"), has("own_locks")}
-}
-
 // ObserveWith is Observe with StreamOptions.
 func (c *Client) ObserveWith(ctx context.Context, room string, o StreamOptions, onStatus func(Status)) (*Room, error) {
 	return c.open(ctx, room, JoinOptions{Stream: o, OnStatus: onStatus}, true)
-}
-
-// StreamOptions returns those of JoinOptions.Stream that the current node honours.
-func (r *Room) StreamOptions() StreamOptions {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.stream.options
 }
 
 // PeerCount returns the number of peers as the servers have last reported it, which they do up to ten times per
@@ -56,8 +39,6 @@ func (r *Room) NextPeerCount(ctx context.Context, known int) (n int, err error) 
 		switch s := &r.stream; {
 		case !r.opts.Stream.PeerCount:
 			err = wire.Errorf(wire.BadRequest, "join the room with StreamOptions.PeerCount")
-		case !s.options.PeerCount:
-			err = wire.Errorf(wire.BadRequest, "node %s is too old for this", r.node)
 		case s.peerCount == nil:
 			return false
 		case string(s.peerCount) == "null":
@@ -108,7 +89,7 @@ func (s *roomStream) wakeCounts() {
 
 // updates returns the events of a frame as updates. With an interval only the whole frame is a consistent state.
 func (s *roomStream) updates(f *wire.Frame) []Update {
-	if s.options.Interval > 0 && f.Rev != nil {
+	if s.hasInterval && f.Rev != nil {
 		return []Update{{Rev: *f.Rev, Events: f.Events}}
 	}
 	return byRevision(f.Events)

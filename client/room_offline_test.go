@@ -90,7 +90,7 @@ func TestTryLock_IsNotLockedBecauseAnotherCallWaitsForAConnection(t *testing.T) 
 }
 
 func TestObserver_AWaitingWriteBelongsToTheSessionThatItsWatchShows(t *testing.T) {
-	const welcome = `{"session":%q,"rev":10,"node":"n1","ping_ms":20000,"window":1}`
+	const welcome = `{"session":%q,"rev":10,"node":"n1","features":["socket_floors"],"ping_ms":20000,"window":1}`
 	for name, test := range map[string]struct {
 		seen, resumes string
 		applied       bool
@@ -148,38 +148,47 @@ func TestObserver_AWaitingWriteBelongsToTheSessionThatItsWatchShows(t *testing.T
 }
 
 func TestObserver_ASentWriteNamesTheSessionThatItsWatchShows(t *testing.T) {
-	const welcome = `{"session":"s1","rev":10,"node":"n1","ping_ms":20000,"window":8,"features":%s}`
-	for features, want := range map[string]string{`["write_session"]`: "s2", `[]`: ""} {
-		inBubble(t, func(t *testing.T, s *scripted, c *Client) {
-			observing := async(func() (*Room, error) { return c.Observe(t.Context(), "party", nil) })
-			k := s.connection()
-			k.ok(k.next("hello"), fmt.Sprintf(welcome, features))
-			r, _ := observing.wait()
-			putNames := func(want string) {
-				t.Helper()
-				write := async(func() (*Written, error) { return r.Put(t.Context(), "a", 1) })
-				put := k.next("put")
-				var got struct{ Session string }
-				if err := json.Unmarshal([]byte(put.body), &got); err != nil || got.Session != want {
-					t.Errorf("features %s: sent %s, want the session %q", features, put.body, want)
-				}
-				k.ok(put, `{"rev":12}`)
-				if _, err := write.wait(); err != nil {
-					t.Error(err)
-				}
+	const welcome = `{"session":"s1","rev":10,"node":"n1","features":["socket_floors"],"ping_ms":20000,"window":8}`
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		observing := async(func() (*Room, error) { return c.Observe(t.Context(), "party", nil) })
+		k := s.connection()
+		k.ok(k.next("hello"), welcome)
+		r, _ := observing.wait()
+		putNames := func(want string) {
+			t.Helper()
+			write := async(func() (*Written, error) { return r.Put(t.Context(), "a", 1) })
+			put := k.next("put")
+			var got struct{ Session string }
+			if err := json.Unmarshal([]byte(put.body), &got); err != nil || got.Session != want {
+				t.Errorf("sent %s, want the session %q", put.body, want)
 			}
-			putNames("") // without a watch, the observer cannot know whether s1 is still live
-			watching := async(func() (*Watch, error) { return r.Watch(t.Context()) })
-			watch := k.next("watch")
-			k.ok(watch, `{"rev":12}`)
-			putNames("")
-			k.send(`{"snapshot":{"session":"s2"},"for":%d,"rev":12,"more":false}`, watch.ID)
-			if _, err := watching.wait(); err != nil {
-				t.Fatal(err)
+			k.ok(put, `{"rev":12}`)
+			if _, err := write.wait(); err != nil {
+				t.Error(err)
 			}
-			synctest.Wait()
-			putNames(want)
-			k.leave(r)
-		})
-	}
+		}
+		putNames("") // without a watch, the observer cannot know whether s1 is still live
+		watching := async(func() (*Watch, error) { return r.Watch(t.Context()) })
+		watch := k.next("watch")
+		k.ok(watch, `{"rev":12}`)
+		putNames("")
+		k.send(`{"snapshot":{"session":"s2"},"for":%d,"rev":12,"more":false}`, watch.ID)
+		if _, err := watching.wait(); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		putNames("s2")
+		k.leave(r)
+	})
+}
+
+func TestJoin_refuses_servers_that_are_too_old(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		joining := async(func() (*Room, error) { return c.Join(t.Context(), "party", JoinOptions{}) })
+		k := s.connection()
+		k.ok(k.next("hello"), `{"features":["presence"],"session":"s1","peer":"p1","node":"n1","ping_ms":20000,"window":4}`)
+		if _, err := joining.wait(); !errors.Is(err, ErrBadRequest) || !strings.Contains(err.Error(), "0.15.0") {
+			t.Errorf("got %v, want a refusal that names the oldest version", err)
+		}
+	})
 }

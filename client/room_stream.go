@@ -24,7 +24,7 @@ type roomStream struct {
 
 	unreadable unreadableFrames
 
-	options       StreamOptions // that the node honours
+	hasInterval   bool // see StreamOptions.Interval
 	tallies       []*Tally
 	peerCount     json.RawMessage // nil until a node has sent one
 	countsChanged chan struct{}   // see Room.awaitCounts; nil while nobody waits

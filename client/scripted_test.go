@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -208,7 +209,7 @@ type message struct {
 	Ref     string          `json:"ref"`
 	Data    json.RawMessage `json:"data"`
 
-	body string // all that was sent but the id
+	body string // all that was sent but the id and the floors
 }
 
 // next takes the client's next request, which must be of that verb.
@@ -255,8 +256,11 @@ func (k *script) nextOfAny(do string) *message {
 		k.t.Fatalf("waiting for %s: %v in %s", do, err, data)
 	}
 	m.body = "{" + strings.TrimPrefix(string(data), fmt.Sprintf(`{"id":%d,`, m.ID))
+	m.body = floorFields.ReplaceAllString(m.body, "}")
 	return m
 }
+
+var floorFields = regexp.MustCompile(`,"floor":\d+(,"wait_floor":\d+)?}$`)
 
 // silent fails the test if the client sends anything, or ends, within d.
 func (k *script) silent(d time.Duration) {
@@ -295,7 +299,7 @@ func (k *script) refuse(m *message, e *wire.Error) {
 func (k *script) welcome(peer string, resumed bool) *message {
 	k.t.Helper()
 	m := k.next("hello")
-	k.ok(m, fmt.Sprintf(`{"v":1,"features":[],"session":"s1","peer":%q,"resume_key":"key-%s","rev":10,"node":"n1",
+	k.ok(m, fmt.Sprintf(`{"v":1,"features":["socket_floors"],"session":"s1","peer":%q,"resume_key":"key-%s","rev":10,"node":"n1",
 		"peer_resumed":%t,"stream_resumed":%t,"grace_ms":15000,"ping_ms":20000,"window":4}`, peer, peer, resumed, resumed))
 	return m
 }

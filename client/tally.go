@@ -47,16 +47,21 @@ type Tally struct {
 // Tally starts a live tally of the keys that begin with prefix, which has no "*". The caller needs the right to read
 // all of these keys, or the right tally for exactly this prefix. Otherwise the error is ErrForbidden.
 func (r *Room) Tally(ctx context.Context, prefix string, in ...StoreOption) (*Tally, error) {
-	return r.startTally(ctx, &Tally{r: r, store: storeOf(in), prefix: prefix})
+	return r.startTally(ctx, &Tally{r: r, prefix: prefix}, in)
 }
 
 // TallyItems is Tally, but counts keys by what follows the prefix and one segment: under "up/", the key "up/ada/q7"
 // counts for "q7". Counts has the most frequent items that fit into 16 KiB. A right tally must have "by: item".
 func (r *Room) TallyItems(ctx context.Context, prefix string, in ...StoreOption) (*Tally, error) {
-	return r.startTally(ctx, &Tally{r: r, store: storeOf(in), prefix: prefix, by: "item"})
+	return r.startTally(ctx, &Tally{r: r, prefix: prefix, by: "item"}, in)
 }
 
-func (r *Room) startTally(ctx context.Context, t *Tally) (*Tally, error) {
+func (r *Room) startTally(ctx context.Context, t *Tally, in []StoreOption) (*Tally, error) {
+	store, err := storeOf(in)
+	if err != nil {
+		return nil, err
+	}
+	t.store = store
 	r.mu.Lock()
 	r.stream.tallies = append(r.stream.tallies, t)
 	r.mu.Unlock()

@@ -177,6 +177,9 @@ func (tx *Tx) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[lock
 // what was written, an entry with nothing but Key and Value. Entries reads a list.
 func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, error) {
 	q := newRead("get", key, opts)
+	if q.err != nil {
+		return nil, q.err
+	}
 	k := lockName{storeName(q.Store), key}
 	e, done := tx.written[k]
 	if done = done || tx.hasCleared(k); !done {

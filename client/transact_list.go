@@ -34,10 +34,13 @@ func PrefixIs(prefix string, count int, maxRev uint64) Cond {
 // The transaction is applied only if no such key was added, changed or deleted meanwhile. However many entries there
 // are, they count as one read. The caller needs the right to read all keys with the prefix.
 func (tx *Tx) Entries(ctx context.Context, prefix string, in ...StoreOption) ([]Entry, error) {
-	at := lockName{storeOf(in), prefix}
+	store, err := storeOf(in)
+	if err != nil {
+		return nil, err
+	}
+	at := lockName{store, prefix}
 	l := tx.listingOf(at)
 	if l == nil {
-		var err error
 		if l, err = tx.list(ctx, at); err != nil {
 			return nil, err
 		}

@@ -2,6 +2,8 @@ package client
 
 import (
 	"encoding/json"
+	"errors"
+	"reflect"
 	"time"
 	"unicode/utf8"
 
@@ -86,7 +88,8 @@ func ReleaseOp(key string, fence uint64) Op { return Op{Do: "release", Key: key,
 
 func must(op operation) Op {
 	// An invalid key may come from a user, so it does not panic. The operation has it in Key, and Txn refuses it.
-	if op.err != nil && utf8.ValidString(op.Key) {
+	// Neither does an operand that encodeChange has refused. The operation lacks it, so the servers refuse the Txn.
+	if op.err != nil && utf8.ValidString(op.Key) && !errors.Is(op.err, ErrBadRequest) {
 		panic("client: " + op.err.Error())
 	}
 	return op.Op
@@ -104,8 +107,34 @@ func putOp(key string, value any) operation {
 }
 
 func updateOp(key string, value any) operation {
-	data, err := encode("value of", key, value)
+	data, err := encodeChange("value of", key, value)
 	return operation{Op{Do: "update", Key: key, Value: data}, err}
+}
+
+// encodeChange encodes the operand of an update or a merge patch, where null or a string would replace the whole value.
+// A nil map, slice or pointer to a struct becomes an empty one. Only a json.RawMessage can say null.
+func encodeChange(what, key string, v any) (json.RawMessage, error) {
+	if _, isBytes := v.([]byte); isBytes {
+		return nil, wire.Errorf(wire.BadRequest,
+			"%s %q: a []byte would replace the value with a base64 string; pass JSON as a json.RawMessage", what, key)
+	}
+	data, err := encode(what, key, v)
+	raw, isRaw := v.(json.RawMessage)
+	if string(data) != "null" || len(raw) > 0 {
+		return data, err
+	}
+	if t := reflect.TypeOf(v); t != nil && !isRaw {
+		if t.Kind() == reflect.Pointer {
+			t = t.Elem()
+		}
+		switch t.Kind() {
+		case reflect.Map, reflect.Struct:
+			return json.RawMessage("{}"), nil
+		case reflect.Slice:
+			return json.RawMessage("[]"), nil
+		}
+	}
+	return nil, wire.Errorf(wire.BadRequest, "%s %q: nil would replace the value with null; use Put for that", what, key)
 }
 
 // itemsOp appends or removes items. A nil slice is an empty array.
@@ -123,7 +152,10 @@ func addOp(key string, by any) operation {
 }
 
 func mergePatchOp(key string, patch any) operation {
-	data, err := encode("patch of", key, patch)
+	data, err := encodeChange("patch of", key, patch)
+	if v := reflect.ValueOf(patch); err == nil && v.Kind() == reflect.Slice && v.IsNil() {
+		return jsonPatchOp(key, data) // as a merge patch, the empty array would replace the value
+	}
 	return operation{Op{Do: "patch", Key: key, Merge: data}, err}
 }
 

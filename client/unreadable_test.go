@@ -27,7 +27,7 @@ func TestRoom_ends_at_an_unreadable_snapshot_although_the_revision_grows(t *test
 			if (m.Resume.Rev != nil) != resumes {
 				t.Fatalf("after %d unreadable frames: %s", i+1, m.body)
 			}
-			k.ok(m, fmt.Sprintf(`{"session":"s1","peer":"p1","rev":%d,"peer_resumed":true,"stream_resumed":%t,`+
+			k.ok(m, fmt.Sprintf(`{"session":"s1","peer":"p1","node":"n1","rev":%d,"peer_resumed":true,"stream_resumed":%t,`+
 				`"ping_ms":20000,"window":4}`, 20+i, resumes))
 		}
 		k.garble()

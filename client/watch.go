@@ -162,16 +162,12 @@ func (w *Watch) Close() error {
 
 // ask asks the server for the watch.
 func (w *Watch) ask(ctx context.Context) error {
-	last := keptLast(w.filters)
-	if last > 0 && !slices.Contains(w.r.Features(), "message_pages") {
-		last = 0 // an older node would refuse it
-	}
 	req, err := newRequest("watch", struct {
 		Do    string        `json:"do"`
 		Watch []wire.Filter `json:"watch"`
 		Kept  bool          `json:"kept,omitempty"`
 		Last  int           `json:"kept_last,omitempty"`
-	}{"watch", w.filters, asksForKept(w.filters), last})
+	}{"watch", w.filters, asksForKept(w.filters), keptLast(w.filters)})
 	if err != nil {
 		return err
 	}
@@ -209,9 +205,8 @@ func (w *Watch) unwatch() {
 	}
 }
 
-// unwatchHelloFilters removes those filters of the connection's hello that no watch needs any more. A node before
-// 0.10.0 refuses to remove single ones, so on such a node the filters stay until the last of their watches is closed.
-// The caller holds mu.
+// unwatchHelloFilters removes those filters of the connection's hello that no watch needs any more. The caller holds
+// mu.
 func (r *Room) unwatchHelloFilters() {
 	if r.conn == nil {
 		return // attach does it, if a hello is under way

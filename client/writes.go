@@ -96,6 +96,8 @@ func (r *Room) Delete(ctx context.Context, key string, opts ...WriteOption) (*De
 // Update adds value to the current one: the items of an array are appended to an array, the members
 // of an object are set in an object (not in objects inside it). Any other value replaces the
 // current one. If the key does not exist, it is created.
+//
+// A nil map or slice counts as an empty one. A plain nil and a []byte are refused with ErrBadRequest.
 func (r *Room) Update(ctx context.Context, key string, value any, opts ...WriteOption) (*Computed, error) {
 	return asComputed(r.write(ctx, updateOp(key, value), opts))
 }
@@ -119,7 +121,8 @@ func (r *Room) Add(ctx context.Context, key string, by any, opts ...WriteOption)
 }
 
 // MergePatch applies a JSON merge patch (RFC 7396): it sets members of objects at any depth, and
-// removes those that are null in the patch.
+// removes those that are null in the patch. A nil map or slice changes nothing. Pass JSON text as a
+// json.RawMessage: a []byte is refused with ErrBadRequest.
 func (r *Room) MergePatch(ctx context.Context, key string, patch any, opts ...WriteOption) (*Computed, error) {
 	return asComputed(r.write(ctx, mergePatchOp(key, patch), opts))
 }

@@ -27,9 +27,7 @@ func testRoom_follows_a_poll_with_stream_options_across_broken_connections(t *te
 	c := s.Dial(0)
 	options := client.StreamOptions{Deltas: true, Interval: 10 * time.Millisecond, PeerCount: true, OwnLocks: true}
 	ada, err := c.Join(ctx, "r", client.JoinOptions{Stream: options})
-	if check(nil, err); ada.StreamOptions() != options {
-		t.Fatalf("got the options %+v, want %+v", ada.StreamOptions(), options)
-	}
+	check(nil, err)
 	mirror, err1 := ada.Mirror(ctx, client.Keys("poll", "absent"))
 	tally, err2 := ada.Tally(ctx, "vote/")
 	check(nil, errors.Join(err1, err2))

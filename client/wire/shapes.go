@@ -323,7 +323,7 @@ type Totals struct {
 type ClusterLimits struct {
 	Totals
 	Used    Totals         `json:"used"`
-	Lasting *LastingLimits `json:"lasting,omitempty"` // nil from nodes before 0.10.0
+	Lasting *LastingLimits `json:"lasting,omitempty"`
 }
 
 // LastingLimits are the limits on all persistent rooms together (0: there is no limit), and their usage.

@@ -117,6 +117,9 @@ func CompleteRooms(ctx context.Context, h *client.HTTP, line CommandLine) (names
 // CompleteKeys returns the keys of the store that --store names.
 func CompleteKeys(ctx context.Context, h *client.HTTP, line CommandLine) (names []string, err error) {
 	store, _ := line.cmd.Flags().GetString("store")
+	if store == "" {
+		store = "default"
+	}
 	page, err := h.List(ctx, line.Args[0],
 		client.InStore(store), client.Stale(), client.Prefix(line.prefix), client.Limit(completionNames))
 	if err != nil {

@@ -41,8 +41,8 @@ keys is locked.`,
 			var done *client.Deleted
 			var err error
 			if many {
-				done, err = h.DeletePrefix(cmd.Context(), args[0], prefix, openOption(p.lasting, 0),
-					client.InStore(p.store), client.InSession(p.session), client.IdempotencyKey(p.idempotencyKey))
+				done, err = h.DeletePrefix(cmd.Context(), args[0], prefix, withSession[client.WriteOption](p.session,
+					openOption(p.lasting, 0), client.InStore(p.store), client.IdempotencyKey(p.idempotencyKey))...)
 			} else {
 				done, err = h.Delete(cmd.Context(), args[0], args[1], p.options(cmd, args[0], args[1])...)
 			}

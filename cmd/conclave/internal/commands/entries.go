@@ -204,10 +204,8 @@ func (p *writeFlags) flags(cmd *cobra.Command) {
 // counts whether that flag was given.
 func (p *writeFlags) options(cmd *cobra.Command, room, key string) []client.WriteOption {
 	fence, owner := p.holder(cmd, room, key)
-	opts := []client.WriteOption{
-		client.InStore(p.store), client.InSession(p.session), client.IdempotencyKey(p.idempotencyKey),
-		client.LockOwner(owner), openOption(p.lasting, p.open),
-	}
+	opts := withSession[client.WriteOption](p.session, client.InStore(p.store), client.IdempotencyKey(p.idempotencyKey),
+		client.LockOwner(owner), openOption(p.lasting, p.open))
 	for _, o := range []struct {
 		given  bool
 		option client.WriteOption

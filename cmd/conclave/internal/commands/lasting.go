@@ -27,6 +27,14 @@ func openOption(lasting bool, idle time.Duration) client.RequestOption {
 	return client.OpenSession(idle)
 }
 
+// withSession adds the option for --session, if that flag was given. O is any kind of option that it can be.
+func withSession[O any](session string, opts ...O) []O {
+	if option, ok := client.InSession(session).(O); ok && session != "" {
+		return append(opts, option)
+	}
+	return opts
+}
+
 // lookUp returns a room for a warning or a hint, or nil if that fails or takes long.
 func lookUp(cmd *cobra.Command, h *client.HTTP, name string) *client.RoomInfo {
 	ctx, cancel := context.WithTimeout(cmd.Context(), 2*time.Second)

@@ -33,7 +33,7 @@ late command cannot end the next holder's lock.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			key, err := optionalKey(args)
-			fenced := cmd.Flags().Changed("fence")
+			fenced, in := cmd.Flags().Changed("fence"), client.InStore(cmp.Or(store, "default"))
 			switch {
 			case err != nil:
 				return err
@@ -44,10 +44,10 @@ late command cannot end the next holder's lock.`,
 			case fenced && fence == 0:
 				return cli.Usagef("--fence needs a holder's number from the column FENCE, not 0")
 			case fenced:
-				err := h.BreakFence(cmd.Context(), args[0], key, fence, client.InStore(store))
+				err := h.BreakFence(cmd.Context(), args[0], key, fence, in)
 				return conn.PrintDone(cmd, "broken", key, err)
 			case end:
-				return conn.PrintDone(cmd, "broken", key, h.Break(cmd.Context(), args[0], key, client.InStore(store)))
+				return conn.PrintDone(cmd, "broken", key, h.Break(cmd.Context(), args[0], key, in))
 			}
 			prefix := ""
 			if store+key != "" {

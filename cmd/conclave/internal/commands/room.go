@@ -275,7 +275,7 @@ func newRoomEnd(conn *cli.Connection) *cobra.Command {
 		Example: `  conclave room end demo`,
 		Args:    cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
-			if err := h.EndRoom(cmd.Context(), args[0], client.InSession(session)); err != nil {
+			if err := h.EndRoom(cmd.Context(), args[0], withSession[client.RequestOption](session)...); err != nil {
 				return err
 			}
 			answer := struct {

@@ -37,9 +37,7 @@ plain string instead of JSON.`,
 			}
 			// An empty flag may come from an empty variable in a script. It must not send the message to all
 			// peers: the client refuses it.
-			opts := []client.SendOption{
-				client.InSession(session), client.IdempotencyKey(idempotencyKey), openOption(lasting, 0),
-			}
+			opts := withSession[client.SendOption](session, client.IdempotencyKey(idempotencyKey), openOption(lasting, 0))
 			for flag, option := range map[string]client.SendOption{
 				"to-peer": client.ToPeers(peers...), "to-ref": client.ToRefs(refs...),
 				"to-role": client.ToRoles(roles...), "to-user": client.ToUsers(users...),

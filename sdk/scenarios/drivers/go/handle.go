@@ -212,9 +212,9 @@ func (h *handle) subscribe(ctx context.Context, room *membership, c call) error 
 	var last any = "nothing was reported yet"
 	room.mirror.OnChange(func(client.Update) {
 		f := fields{"key": c.Key}
-		if room.read(f, "value", "", c.Key); f["value"] != last {
+		if room.read(f, "value", "default", c.Key); f["value"] != last {
 			last = f["value"]
-			room.read(f, "other", "", c.Other)
+			room.read(f, "other", "default", c.Other)
 			h.notify("value", f)
 		}
 	})

@@ -57,7 +57,7 @@ func main() {
 	handles := map[string]*handle{}
 	input := json.NewDecoder(bufio.NewReader(os.Stdin))
 	for input.More() {
-		var c call
+		c := call{Store: "default"}
 		if err := input.Decode(&c); err != nil {
 			log.Fatal(err)
 		}
