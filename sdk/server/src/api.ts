@@ -20,6 +20,8 @@ export interface List<T> {
   /** The revision of the first page. */
   rev: number
   pages: number
+  /** The pages had different revisions. */
+  isMixed: boolean
 }
 
 /** Which session of a room a handle uses. */
@@ -83,14 +85,16 @@ export class RoomApi {
     let pages = 0
     let rev: number | undefined
     let after: string | undefined
+    let isMixed = false
     do {
       const page = await this.read<Record<string, any>>(path, field, { ...query, limit: 1000, after })
       items.push(...(page?.[field] ?? []))
       pages++
       rev ??= page?.rev
+      isMixed ||= page?.rev !== rev
       after = page?.next
     } while (after)
-    return { items, rev: rev ?? 0, pages }
+    return { items, rev: rev ?? 0, pages, isMixed }
   }
 
   async entry(store: string, key: string): Promise<Entry | undefined> {
@@ -98,15 +102,26 @@ export class RoomApi {
     return entry && Object.assign(entry, { store })
   }
 
-  /** Lists entries in the order of their creation, as the client does. */
-  async entries(store: string, prefix: string) {
+  /** Lists entries at one revision, in the order of their creation, as the client does. */
+  async entries(store: string, prefix: string): Promise<List<Entry>> {
     if (prefix?.includes('*')) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: leave out the *`)
-    const list = await this.list<Entry>(`/stores/${segment('store', store)}`, 'entries', {
+    const paged = await this.list<Entry>(`/stores/${segment('store', store)}`, 'entries', {
       prefix: prefix || undefined,
     })
+    // Beside steady writes, another pass over the pages would do no better.
+    const list = paged.isMixed ? await this.snapshot(store, prefix) : paged
     for (const entry of list.items) entry.store = store
     list.items.sort((a, b) => a.created_rev - b.created_rev)
     return list
+  }
+
+  private async snapshot(store: string, prefix = ''): Promise<List<Entry>> {
+    type Frame = { snapshot: { stores: Record<string, Entry[]> }; rev: number }
+    const query = { store, key: `${prefix}*`, type: 'put' }
+    const call: Call = { method: 'GET', path: '/events', query, returns: 'frames', isLarge: true }
+    const { frames } = await this.call<{ frames: Frame[] }>(call)
+    const items = frames.flatMap(frame => Object.values(frame.snapshot.stores).flat())
+    return { items, rev: frames[0]!.rev, pages: 1, isMixed: false }
   }
 
   /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */

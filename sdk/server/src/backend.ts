@@ -1,7 +1,8 @@
 import { RoomApi, type RoomOptions } from './api.js'
 import type { Fetch } from './fetch.js'
-import { badRequest, checkOptions, segment } from './input.js'
+import { badRequest, segment } from './input.js'
 import { type ListedRoom, listRooms } from './list-rooms.js'
+import { checkOptions } from './options.js'
 import { ServerRoom } from './room.js'
 import { backendTokens, type Claims, type SigningKey, secretOf, signToken } from './token.js'
 import { Transport } from './transport.js'
@@ -22,10 +23,11 @@ export interface BackendOptions {
 
 /** Your backend's access to a cluster. */
 export interface Backend {
-  /** Returns a handle for one session of a room, or for a persistent room that opens on first use. */
-  room<S extends object = Record<string, any>>(name: string, options: RoomOptions | undefined): ServerRoom<S>
-  /** Returns a handle for a room, without sending a request. */
-  room<S extends object = Record<string, any>>(name: string): ServerRoom<S>
+  /**
+   * Returns a handle for a room, without sending a request. The options limit it to one session, or make it a
+   * persistent room that opens on first use.
+   */
+  room<S extends object = Record<string, any>>(name: string, options?: RoomOptions): ServerRoom<S>
   /** Lists the rooms that have a live session, sorted by name. A `token` function gets the prefix followed by `*`. */
   rooms(prefix?: string): Promise<ListedRoom[]>
   /** Signs a user's token with the backend's `key`. */
@@ -36,7 +38,7 @@ export interface Backend {
 
 /** Creates a backend. It opens no connection and starts no timer, so there is nothing to close. */
 export function createBackend(options: BackendOptions): Backend {
-  checkOptions(options, ['servers', 'key', 'token', 'timeout', 'fetch'])
+  checkOptions('createBackend', options, ['servers', 'key', 'token', 'timeout', 'fetch'])
   const { servers, key, token, timeout = 15_000 } = options
   if (key) secretOf(key)
   const ownToken = key && backendTokens(key)
@@ -50,11 +52,10 @@ export function createBackend(options: BackendOptions): Backend {
     },
   })
   return {
-    room<S extends object>(name: string, given?: RoomOptions) {
-      const options = { ...given } // `names.map(backend.room)` passes an index
-      checkOptions(options, ['session', 'lasting'])
+    room<S extends object>(name: string, options: RoomOptions = {}) {
+      checkOptions('room', options, ['session', 'lasting'])
       if (options.session !== undefined) segment('session', options.session)
-      return new ServerRoom<S>(new RoomApi(transport, name, options))
+      return new ServerRoom<S>(new RoomApi(transport, name, { ...options }))
     },
 
     rooms: (prefix = '') => listRooms(transport, prefix),

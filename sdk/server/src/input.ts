@@ -39,7 +39,7 @@ function isPlain(value: unknown, depth: number): boolean {
   return true
 }
 
-const tagOf = (value: unknown) => Object.prototype.toString.call(value).slice(8, -1)
+export const tagOf = (value: unknown) => Object.prototype.toString.call(value).slice(8, -1)
 
 /** Reports whether a value is of a built-in type whose content JSON does not see, such as an `Error` or `Headers`. */
 function isOpaqueBuiltIn(value: unknown): boolean {
@@ -61,36 +61,10 @@ export function copy<T>(value: T): T {
   return typeof value === 'string' ? value : JSON.parse(toJSON(value))
 }
 
-/** Rejects a misspelt option, which would otherwise be ignored. */
-export function checkOptions(options: object, known: string[]) {
-  const unknown = Object.keys(options).find(name => !known.includes(name))
-  if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(', ')}`)
-}
+/** Reports whether a value is a generator, whose body runs only when somebody iterates over it. */
+export const isGenerator = (value: unknown): boolean => /^(Async)?Generator$/.test(tagOf(value))
 
-/** Rejects a generator, whose body would run only after the lock or the transaction has ended. */
+/** Rejects a generator function, whose body would run only after the lock or the transaction has ended. */
 export function refuseGenerator(work: unknown): void {
   if (tagOf(work).endsWith('GeneratorFunction')) throw badRequest('the function must not be a generator')
-}
-
-/** Rejects the client's option `while` in a call without options, which would otherwise write regardless. */
-export function refuseWhile(options: unknown): void {
-  if (Object(options).while !== undefined) {
-    throw badRequest('there is no option "while"; read the keys of the condition in transact')
-  }
-}
-
-const warned = new Set<string>()
-
-export function warnOnce(message: string): void {
-  if (warned.has(message)) return
-  warned.add(message)
-  console.warn(`conclave: ${message}`)
-}
-
-/** Warns of the options that a method ignores. Refusing them would break programs that work today. */
-export function warnOfIgnored(method: string, options: unknown, known?: string): void {
-  if (tagOf(options) !== 'Object') return // `keys.map` passes an index
-  for (const name of Object.keys(options as object)) {
-    if (name !== known) warnOnce(`${method} ignores the option "${name}"; it has ${known ? `only ${known}` : 'none'}`)
-  }
 }

@@ -1,6 +1,7 @@
 import { ConclaveError } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, checkOptions, copy, hasCode, segment } from './input.js'
+import { badRequest, copy, hasCode, isGenerator, segment } from './input.js'
+import { checkOptions } from './options.js'
 import { isFinalRefusal, settleLocks } from './outcome.js'
 import { atMost, stopwatch, unlessAborted } from './time.js'
 import { type Call, isSilence } from './transport.js'
@@ -68,12 +69,13 @@ export async function withLock<T>(
     await holding.release()
   }
   holding.signal.throwIfAborted()
+  if (isGenerator(result)) throw badRequest('the function has returned a generator, which would run without the lock')
   return result
 }
 
 /** Acquires a lock, and begins to renew it. */
 export async function hold(api: RoomApi, { store, key, guardsAll }: Target, options: LockOptions): Promise<Holding> {
-  checkOptions(options, ['ttl', 'wait', 'shared', 'permits', 'data', 'delay', 'signal'])
+  checkOptions('a lock', options, ['ttl', 'wait', 'shared', 'permits', 'data', 'delay', 'signal'])
   const { ttl = 15_000, wait = 30_000, shared, permits, data, delay, signal } = options
   const { owner = crypto.randomUUID(), fences = {}, guards = [] } = api.held ?? {}
   if (Object.hasOwn(fences[store] ?? {}, key))
@@ -119,7 +121,7 @@ async function acquire(
 ) {
   const until = performance.now() + wait
   // Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant.
-  let instance = api.held && crypto.randomUUID()
+  const instance = api.held && crypto.randomUUID()
   const ask = async (left: number, limits: Pick<Call, 'signal' | 'timeout'>) => {
     const age = stopwatch()
     const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) }
@@ -143,10 +145,8 @@ async function acquire(
         throw signal.reason
       }
       await grant?.release()
-      const isOlderCluster = !!instance && hasCode(error, 'bad_request') && error.details.field === 'instance'
-      if (isOlderCluster) instance = undefined
       const waitsLonger = hasCode(error, 'lock_timeout') && performance.now() + 1 < until
-      const again = isOlderCluster || waitsLonger || hasCode(error, 'not_holder') || (left > 0 && isSilence(error))
+      const again = waitsLonger || hasCode(error, 'not_holder') || (left > 0 && isSilence(error))
       // With a TTL below the round trip, every renewal fails, so the wait limits those attempts.
       if (!again || (grant && performance.now() >= until)) throw error
     }

@@ -9,6 +9,7 @@ import { isIP, type Socket } from 'node:net'
 import { type Attempt, direct, type Outgoing, type Send } from './attempt.js'
 import type { FetchResponse } from './fetch.js'
 import { Pool } from './node-pool.js'
+import { isEventStream } from './snapshot.js'
 
 let plainPool: Pool | undefined
 let tlsPool: Pool | undefined
@@ -79,6 +80,10 @@ class NodeAttempt implements Attempt {
       request.on('response', response => {
         const chunks: Buffer[] = []
         response.on('error', reject)
+        if (isEventStream(response.headers['content-type'])) {
+          resolve({ ...received(response, ''), body: response })
+          return
+        }
         response.on('data', chunk => chunks.push(chunk))
         response.on('end', () => {
           resolve(received(response, (chunks.length === 1 ? chunks[0] : Buffer.concat(chunks))?.toString() ?? ''))

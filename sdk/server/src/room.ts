@@ -1,6 +1,7 @@
 import type { By, MessageOf, PeerOf, RoleOf, SendOptions, TopicOf } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { checkOptions, copy, hasCode, segment } from './input.js'
+import { copy, hasCode, segment } from './input.js'
+import { type Checked, checkOptions } from './options.js'
 import { ServerStore } from './store.js'
 
 /** The settings of a new session. Durations are in milliseconds. */
@@ -49,12 +50,13 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
 
   /** Returns another store of the room. */
   store<T extends object = Record<string, any>>(name: string): ServerStore<T> {
+    segment('store', name)
     return new ServerStore<T>(this.#api, name)
   }
 
   /** Starts a session unless the room has one, and returns its id. Writes to a room without one fail (`no_session`). */
   async open(options: OpenOptions<S> = {}): Promise<{ session: string }> {
-    checkOptions(options, ['state', 'lasting', 'silence', 'linger', 'grace', 'idleTimeout', 'profile', 'keep'])
+    checkOptions('open', options, ['state', 'lasting', 'silence', 'linger', 'grace', 'idleTimeout', 'profile', 'keep'])
     const { state, silence, linger, grace, idleTimeout, ...rest } = options
     const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout }
     const body = { ...rest, ...times, stores: state && { default: state } }
@@ -71,10 +73,10 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
    * Ends the session, which disconnects its peers and deletes its data. Reports whether there was one. With `session`,
    * it ends only that session and never a later one.
    */
-  async end(options: { session?: string } = {}): Promise<boolean> {
-    checkOptions(options, ['session'])
+  async end<O = unknown>(options?: Checked<{ session?: string }, O>): Promise<boolean> {
+    checkOptions('end', options, ['session'])
     try {
-      await this.#api.call({ method: 'DELETE', session: options.session })
+      await this.#api.call({ method: 'DELETE', session: options?.session })
       for (const grant of this.#api.transport.grants) grant.endedHere ||= grant.room === this.name
       return true
     } catch (error) {
@@ -85,7 +87,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
 
   /** Sends a message to everybody in the room, or with `to` to some of them. */
   async send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options: Pick<SendOptions, 'to'> = {}) {
-    checkOptions(options, ['to'])
+    checkOptions('send', options, ['to'])
     await this.#api.commit([{ do: 'send', topic, data: copy(data), to: options.to }])
   }
 
@@ -115,7 +117,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
 
   /** Removes a peer, and bans its user unless `bar` is false. */
   async removePeer(peer: string, options: { bar?: boolean } = {}): Promise<void> {
-    checkOptions(options, ['bar'])
+    checkOptions('removePeer', options, ['bar'])
     await this.#api.call({ method: 'DELETE', path: `/peers/${segment('peer', peer)}`, query: options })
   }
 }

@@ -15,9 +15,10 @@ import {
   type UpdateFor,
 } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, checkOptions, hasCode, refuseGenerator, refuseWhile, warnOfIgnored } from './input.js'
+import { badRequest, hasCode, refuseGenerator } from './input.js'
 import { type Holding, hold, type LockHolder, type LockOptions, lockPath, withLock } from './lock.js'
 import { hasRoundedInteger, WatchedValue } from './numbers.js'
+import { type Checked, checkOptions } from './options.js'
 import {
   atomicOperation,
   putOperation,
@@ -75,23 +76,20 @@ export class ServerStore<S extends object = Record<string, any>> {
     return this.#api.entry(this.#name, key) as Promise<Entry<S[K]> | undefined>
   }
 
-  /** Lists the entries with a prefix, oldest first. A long list may span revisions; `transact` reads a single one. */
+  /** Lists the entries with a prefix, oldest first. They are all of one revision. */
   async entries<P extends PrefixOf<S>>(prefix: P): Promise<Entry<S[Under<S, P>]>[]> {
     return (await this.#api.entries(this.#name, prefix)).items as Entry<S[Under<S, P>]>[]
   }
 
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
-  async set<K extends KeyOf<S>>(key: K, value: S[K], options: SetOptions = {}): Promise<void> {
+  async set<K extends KeyOf<S>, O = unknown>(key: K, value: S[K], options?: Checked<SetOptions, O>): Promise<void> {
+    checkOptions('set', options, ['ttl', 'absent', 'ifRev'])
     await this.#api.commit([putOperation(this.#name, key, value, options)])
   }
 
   /** Deletes a key, if it exists. With `ifRev`, it must have that revision. */
-  delete(key: KeyOf<S>, options: RevOption | undefined): Promise<void>
-  /** Deletes a key, if it exists. */
-  delete(key: KeyOf<S>): Promise<void>
-  async delete(key: KeyOf<S>, options?: unknown): Promise<void> {
-    refuseWhile(options)
-    warnOfIgnored('delete', options, 'ifRev')
+  async delete<O = unknown>(key: KeyOf<S>, options?: Checked<RevOption, O>): Promise<void> {
+    checkOptions('delete', options, ['ifRev'])
     await this.#api.commit([{ do: 'delete', store: this.#name, key, if: revCondition(options) }])
   }
 
@@ -99,10 +97,10 @@ export class ServerStore<S extends object = Record<string, any>> {
    * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
    * or for an integer that JavaScript would round. With `ttl`, each call restarts the entry's TTL.
    */
-  async add<K extends KeyOf<S>, P extends Path = []>(
+  async add<K extends KeyOf<S>, P extends Path = [], O = unknown>(
     key: K,
     by: AmountFor<FieldAt<S[K], P>>,
-    options?: AddOptions<P> & { initial?: S[K] } & Pick<SetOptions, 'ttl' | 'ifRev'>,
+    options?: Checked<AddOptions<P> & { initial?: S[K] } & Pick<SetOptions, 'ttl' | 'ifRev'>, O>,
   ): Promise<number> {
     const results = await this.#compute('add', key, by, options)
     const result = results?.[0] ?? {}
@@ -110,48 +108,43 @@ export class ServerStore<S extends object = Record<string, any>> {
   }
 
   /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
-  async append<K extends KeyOf<S>, P extends Path = []>(
+  async append<K extends KeyOf<S>, P extends Path = [], O = unknown>(
     key: K,
     items: ItemsFor<FieldAt<S[K], P>>,
-    options?: AppendOptions<P> & { initial?: S[K] } & RevOption,
+    options?: Checked<AppendOptions<P> & { initial?: S[K] } & RevOption, O>,
   ): Promise<void> {
     await this.#compute('append', key, items, options)
   }
 
   /** Removes all items from a list that equal one of these. */
-  async remove<K extends KeyOf<S>, P extends Path = []>(
+  async remove<K extends KeyOf<S>, P extends Path = [], O = unknown>(
     key: K,
     items: ItemsFor<FieldAt<S[K], P>>,
-    options?: PathOption<P> & { initial?: S[K] } & RevOption,
+    options?: Checked<PathOption<P> & { initial?: S[K] } & RevOption, O>,
   ): Promise<void> {
     await this.#compute('remove', key, items, options)
   }
 
   /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
-  async update<K extends KeyOf<S>>(
+  async update<K extends KeyOf<S>, O = unknown>(
     key: K,
     fields: UpdateFor<S[K]>,
-    options?: { initial?: S[K] } & RevOption,
+    options?: Checked<{ initial?: S[K] } & RevOption, O>,
   ): Promise<void> {
     await this.#compute('update', key, fields, options)
   }
 
   /**
    * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
-   * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
+   * faster. It returns `DELETE` to delete the key. An existing entry keeps its binding, and its TTL unless `ttl`
+   * sets a new one.
    */
-  change<K extends KeyOf<S>>(
-    key: K,
-    change: (value: S[K] | undefined) => S[K] | typeof DELETE,
-  ): Promise<S[K] | undefined>
   async change<K extends KeyOf<S>>(
     key: K,
     change: (value: S[K] | undefined) => S[K] | typeof DELETE,
-    options?: unknown,
+    options?: Pick<SetOptions, 'ttl'>,
   ): Promise<S[K] | undefined> {
-    refuseWhile(options)
-    if (Object(options).ifRev !== undefined) throw badRequest('ifRev: change sets its own condition')
-    warnOfIgnored('change', options)
+    checkOptions('change', options, ['ttl'])
     return transact(this.#api, this.#name, async tx => {
       const entry = await tx.stored(key)
       if (entry && hasRoundedInteger(entry)) {
@@ -163,10 +156,10 @@ export class ServerStore<S extends object = Record<string, any>> {
       const value = change(watched.holder.value as S[K] | undefined)
       if (value === undefined) throw badRequest('the function of change must return the new value, or DELETE')
       if (value === DELETE) return void tx.delete(key)
-      if (!entry) tx.set(key, value)
+      if (!entry) tx.set(key, value, options)
       else {
         const ops = [{ op: 'replace', path: '', value: watched.encode(value) }]
-        tx.push({ do: 'patch', store: this.#name, key, ops })
+        tx.push({ do: 'patch', store: this.#name, key, ops, ttl_ms: options?.ttl })
       }
       return value
     })
@@ -180,9 +173,8 @@ export class ServerStore<S extends object = Record<string, any>> {
    */
   transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>): Promise<T>
   async transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>, options?: unknown): Promise<T> {
-    refuseWhile(options)
+    checkOptions('transact', options, [])
     refuseGenerator(work)
-    warnOfIgnored('transact', options)
     return transact(this.#api, this.#name, tx => work(tx as ServerTx<any> as ServerTx<S> & TxOperations<S>))
   }
 
@@ -223,21 +215,13 @@ export class ServerStore<S extends object = Record<string, any>> {
   }
 
   /**
-   * With the `fence` of a holder from `lockHolders`, ends only that grant, so a late call does not hit the next holder.
-   * Reports whether it was still held. A `fence` of 0 or `undefined` rejects with `bad_request`.
+   * Takes a lock away from its holders, so that the next waiter gets it, and reports whether anybody held it. With the
+   * `fence` of a holder from `lockHolders`, it ends only that grant, so a late call does not hit the next holder.
    */
-  breakLock(key: LockOf<S>, options: { fence?: number } | undefined): Promise<boolean>
-  /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
-  breakLock(key: LockOf<S>): Promise<boolean>
-  async breakLock(key: LockOf<S>, given?: { fence?: number }, ...more: unknown[]): Promise<boolean> {
-    const isIndex = more.length > 0 // `keys.map` passes an index and the array
-    if (!isIndex && (typeof given === 'number' || typeof given === 'string')) {
-      throw badRequest('breakLock takes the fence as an option: { fence }')
-    }
-    const options = { ...given }
-    checkOptions(options, ['fence'])
-    const { fence } = options
-    if ('fence' in options && !(Number.isSafeInteger(fence) && fence! > 0)) {
+  async breakLock<O = unknown>(key: LockOf<S>, options?: Checked<{ fence?: number }, O>): Promise<boolean> {
+    checkOptions('breakLock', options, ['fence'])
+    const fence: number | undefined = options?.fence
+    if (fence !== undefined && !(Number.isSafeInteger(fence) && fence > 0)) {
       throw badRequest(`fence: ${JSON.stringify(fence)} is not the fencing token of a holder`)
     }
     if (this.#api.held) throw badRequest('the handle of a lock cannot break locks; use the room')
@@ -256,9 +240,8 @@ export class ServerStore<S extends object = Record<string, any>> {
     return withLock(this.#api, { store: this.#name, key, guardsAll }, holding => work(this.#handle(holding)), options)
   }
 
-  #compute(verb: Parameters<typeof atomicOperation>[0], key: string, operand: unknown, options: RevOption = {}) {
-    const { ifRev: _, ...rest } = options
-    return this.#api.apply([{ ...atomicOperation(verb, this.#name, key, operand, rest), if: revCondition(options) }])
+  #compute(verb: Parameters<typeof atomicOperation>[0], key: string, operand: unknown, options?: RevOption) {
+    return this.#api.apply([atomicOperation(verb, this.#name, key, operand, options, ['ifRev'])])
   }
 
   #handle({ api, fence, signal }: Holding): HeldLock<S> {

@@ -1,4 +1,5 @@
-import { badRequest, checkOptions } from './input.js'
+import { badRequest } from './input.js'
+import { checkOptions } from './options.js'
 
 /** A key from the nodes' keys file: its `id`, and its secret of at least 32 bytes. */
 export interface SigningKey {
@@ -54,7 +55,7 @@ export function secretOf(key: SigningKey): string {
 /** Signs a token (a JWT with HS256) that lets a user join a room. A peer stays in the room after its token expires. */
 export async function signToken(key: SigningKey, claims: Claims): Promise<string> {
   const secret = secretOf(key)
-  checkOptions(claims, ['user', 'room', 'role', 'name', 'ref', 'vars', 'profile', 'audience', 'ttl'])
+  checkOptions('signToken', claims, ['user', 'room', 'role', 'name', 'ref', 'vars', 'profile', 'audience', 'ttl'])
   const { user, audience, ttl = 600_000, ...rest } = claims
   // A token without a room or a role would get those of its key, which may be far more than was meant.
   const rooms = [claims.room].flat()

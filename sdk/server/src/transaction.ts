@@ -4,19 +4,21 @@ import {
   type KeyOf,
   type MessageOf,
   type PrefixOf,
+  type SendOptions,
   type TopicOf,
   type TxOperations,
 } from '@conclave/client'
 import type { Clause, List, RoomApi } from './api.js'
-import { badRequest, checkOptions, copy, hasCode, warnOfIgnored, warnOnce } from './input.js'
+import { badRequest, copy, hasCode } from './input.js'
 import { exactCopy } from './numbers.js'
+import { checkOptions } from './options.js'
 import { backoff, sleep } from './time.js'
 
 /** The condition of a write to one key. */
 export interface RevOption {
   /**
    * Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise reject with `conflict`.
-   * Pass `entry?.rev ?? 0`, because `undefined` sets no condition.
+   * Pass `entry?.rev ?? 0`, because `undefined` is refused.
    */
   ifRev?: number
 }
@@ -45,29 +47,20 @@ export interface ServerTx<S> {
   delete(key: KeyOf<S>): void
   /** Deletes all keys that have the prefix when the transaction commits. */
   deletePrefix(prefix: PrefixOf<S>): void
-  /** Sends a message to everybody if the transaction commits. */
-  send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>): void
+  /** Sends a message if the transaction commits: to everybody, or with `to` to some of them. */
+  send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to'>): void
 }
 
 /** Returns the condition for the option `ifRev`, if there is one. */
-export function revCondition(options: unknown): Clause | undefined {
-  const { ifRev, absent } = Object(options)
-  if (ifRev === undefined) {
-    if (absent || !('ifRev' in Object(options))) return undefined
-    warnOnce(
-      'ifRev is undefined, so this write has no condition. For an absent key, pass 0, as in `entry?.rev ?? 0`. ' +
-        'To write without a condition and without this warning, leave out the option.',
-    )
-    return undefined
-  }
+export function revCondition({ ifRev }: RevOption = {}): Clause | undefined {
+  if (ifRev === undefined) return undefined
   if (!Number.isSafeInteger(ifRev) || ifRev < 0) {
     throw badRequest(`ifRev: must be the rev of an entry, or 0 for an absent key, not the ${typeof ifRev} ${ifRev}`)
   }
   return ifRev ? { rev: ifRev } : { absent: true }
 }
 
-export function putOperation(store: string, key: string, value: unknown, options: SetOptions): Clause {
-  checkOptions(options, ['ttl', 'absent', 'ifRev'])
+export function putOperation(store: string, key: string, value: unknown, options: SetOptions = {}): Clause {
   const condition = options.absent ? { ...revCondition(options), absent: true } : revCondition(options)
   return { do: 'put', store, key, value: copy(value), ttl_ms: options.ttl, if: condition }
 }
@@ -84,12 +77,14 @@ export function atomicOperation(
   store: string,
   key: string,
   operand: unknown,
-  options: object = {},
+  options: RevOption = {},
+  moreOptions: string[] = [],
 ): Clause {
   const [field, ...known] = atomics[verb]
-  checkOptions(options, [...known, 'initial'])
-  const { maxLength, ttl, ...rest } = copy(options) as Clause
-  const operation = { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ttl_ms: ttl, ...rest }
+  checkOptions(verb, options, [...known, 'initial', ...moreOptions])
+  const { maxLength, ttl, ifRev: _, ...rest } = copy(options) as Clause
+  const fields = { max_length: maxLength, ttl_ms: ttl, if: revCondition(options), ...rest }
+  const operation = { do: verb, store, key, [field]: copy(operand), ...fields }
   // The servers compare all digits, so an item from the room must go back with those that it came with.
   return verb === 'remove' ? { ...operation, values: exactCopy(operand) } : operation
 }
@@ -139,17 +134,17 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
   }
 
   set(key: string, value: unknown, options: SetOptions = {}) {
-    checkOptions(options, ['ttl'])
+    checkOptions('tx.set', options, ['ttl'])
     this.push(putOperation(this.store, key, value, options))
   }
 
   delete(key: string, options?: unknown) {
-    warnOfIgnored('tx.delete', options)
+    checkOptions('tx.delete', options, [])
     this.push({ do: 'delete', store: this.store, key })
   }
 
   deletePrefix(prefix: string, options?: unknown) {
-    warnOfIgnored('tx.deletePrefix', options)
+    checkOptions('tx.deletePrefix', options, [])
     this.push({ do: 'delete', store: this.store, prefix })
   }
 
@@ -169,9 +164,9 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
     this.push(atomicOperation('update', this.store, key, fields, options))
   }
 
-  send(topic: string, data: unknown, options?: unknown) {
-    warnOfIgnored('tx.send', options)
-    this.push({ do: 'send', topic, data: copy(data) })
+  send(topic: string, data: unknown, options: Pick<SendOptions, 'to'> = {}) {
+    checkOptions('tx.send', options, ['to'])
+    this.push({ do: 'send', topic, data: copy(data), to: structuredClone(options.to) })
   }
 
   /** Adds an operation in the format of the protocol. */

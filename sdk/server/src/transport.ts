@@ -17,6 +17,7 @@ import { Liveness } from './liveness.js'
 import { interpret, isFinalRefusal, unknownOutcome, verdict } from './outcome.js'
 import { type CallQueue, queueFor, Ticket, tooManyCalls } from './queue.js'
 import { type Sequence, withSequence } from './sequences.js'
+import { isEventStream, readSnapshot } from './snapshot.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
 
 /** One request to the HTTP API. */
@@ -34,6 +35,8 @@ export interface Call {
   repeatable?: boolean
   /** How long an acquire waits. The transport sets the `wait_ms` of each request. */
   wait?: number
+  /** The response may be so large that one attempt needs the whole timeout. */
+  isLarge?: boolean
   /** Replaces the backend's timeout. */
   timeout?: number
   /** If this many milliseconds pass without a response, later requests go to the next node. This one keeps waiting. */
@@ -201,7 +204,7 @@ export class Transport {
       }
       if (!result) {
         const most = Math.max(1, timeout + wait - age())
-        const patience = { usual: Math.min(most, responseTimeout + asked), most }
+        const patience = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most }
         const attempt = this.exchange(node, { method, path, headers, body, mayWait: wait > 0 }, patience, call, open)
         result = await this.follow(attempt, node, call, left > asked).catch(error => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error
@@ -311,7 +314,8 @@ export class Transport {
       const session = call.sawSession && response.headers?.get('Conclave-Session')
       if (session) call.sawSession?.(session)
       if (response.ok) this.servedAt[node] = performance.now()
-      return interpret(server, response, await response.text(), call.returns ?? 'rev')
+      const text = await (isEventStream(response.headers?.get('Content-Type')) ? readSnapshot(response) : response.text())
+      return interpret(server, response, text, call.returns ?? 'rev')
     } catch (error) {
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? 'safe' : 'unknown'
       if (gaveUp === 'silent') {

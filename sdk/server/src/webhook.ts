@@ -1,5 +1,6 @@
 import { ConclaveError, type Entry, type KeyOf, parseJSON } from '@conclave/client'
 import { badRequest } from './input.js'
+import { checkOptions } from './options.js'
 import { hmacKey, utf8 } from './token.js'
 
 /** A user who has taken part in a session. */
@@ -75,8 +76,10 @@ export interface VerifyOptions {
  */
 export async function verifyWebhook<S = Record<string, any>>(
   delivery: Delivery,
-  { secret, tolerance = 300_000 }: VerifyOptions,
+  options: VerifyOptions,
 ): Promise<WebhookEvent<S>> {
+  checkOptions('verifyWebhook', options, ['secret', 'tolerance'])
+  const { secret, tolerance = 300_000 } = options
   const keys = await Promise.all([secret].flat().map(webhookKey))
   const body = await rawBody(delivery)
   const id = header(delivery, 'webhook-id')

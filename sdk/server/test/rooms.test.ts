@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import WebSocket from 'ws'
 import { binary, deadServer } from '../../test/cluster.js'
 import { type Backend, createBackend, DELETE, type ServerTx, signToken } from '../src/index.js'
+import { nodeFetch } from '../src/node.js'
 import { type Fault, startProxy } from './lossy-proxy.js'
 
 let conclave: TestConclave
@@ -563,7 +564,7 @@ test('a fenced call that writes nothing sends its fence', async () => {
   expect(outcome).toBe('stale_fence')
 })
 
-test('a generator, which would run without the lock, is refused, but a function may return an iterator', async () => {
+test('a generator, which would run without the lock, is refused', async () => {
   const room = await open()
   const refused = { code: 'bad_request', message: expect.stringContaining('generator') }
   for (const work of [function* () {}, async function* () {}] as (() => unknown)[]) {
@@ -574,7 +575,8 @@ test('a generator, which would run without the lock, is refused, but a function 
   function* items() {
     yield 1
   }
-  expect([...(await room.fenced('order', () => items()))]).toEqual([1])
+  await expect(room.fenced('order', () => items())).rejects.toThrow('would run without the lock')
+  expect(await room.fenced('order', () => [...items()])).toEqual([1])
 })
 
 test('a built-in object that would be stored as {} is refused, and other instances are stored', async () => {
@@ -593,4 +595,21 @@ test('a built-in object that would be stored as {} is refused, and other instanc
   const others = [new Empty(), Object.assign(new Error('x'), { code: 7 }), new Date(0), new Uint8Array(), Object(1)]
   await room.set('k', others)
   expect(await room.get('k')).toEqual([{}, { code: 7 }, '1970-01-01T00:00:00.000Z', {}, 1])
+})
+
+test.each([
+  ['fetch', fetch],
+  ['nodeFetch', nodeFetch],
+])('a list of several pages has one revision beside transactions, with %s', async (_, send) => {
+  const room = await open({ other: 1 })
+  let written = 0
+  const padding = 'é'.repeat(20_000) // so that the snapshot has several pages and chunks
+  const write = () => room.transact(tx => [...'abcdefgh'].map(key => tx.set(`k/${key}`, [written, padding])))
+  const fetchSmallPages = async (url: string, init: RequestInit) => {
+    if (url.includes('/stores/')) await Promise.resolve(written++).then(write)
+    return send(url.replace('limit=1000', 'limit=4'), init)
+  }
+  const lister = createBackend({ servers: conclave.servers, key: conclave.key, fetch: fetchSmallPages })
+  const entries = await lister.room(room.name).entries('k/')
+  expect(entries.map(entry => entry.value)).toEqual(Array(8).fill([2, padding]))
 })

@@ -1,4 +1,4 @@
-import type { Backend, RoomType } from '../src/index.js'
+import type { Backend, RoomType, SetOptions } from '../src/index.js'
 
 /** This only has to compile. */
 export async function types(backend: Backend) {
@@ -9,6 +9,17 @@ export async function types(backend: Backend) {
   await room.set('open', votes)
   // @ts-expect-error no key has this prefix
   await room.transact(tx => tx.deletePrefix('vtoe/'))
+  const entry = await room.entry('open')
+  await room.set('open', true, { ifRev: entry?.rev ?? 0, ttl: undefined })
+  await room.set('open', true, {} as SetOptions)
+  // @ts-expect-error the condition may be absent
+  await room.set('open', true, { ifRev: entry?.rev })
+  // @ts-expect-error the condition may be absent
+  await room.add('vote/ada', 1, { min: 0, ifRev: entry?.rev })
+  // @ts-expect-error there is no such option
+  await room.delete('open', { rev: 1 })
+  // @ts-expect-error the session may be absent
+  await room.end({ session: (await room.info())?.session })
   // @ts-expect-error there is no such topic
   await room.send('caht', 'hello')
 }
