@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import functools
 import inspect
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,6 +9,7 @@ import pytest
 
 import conclave
 from conclave import ConclaveError
+from conclave._http import Transport
 
 
 @pytest.fixture(params=["room", "backend", "http"])
@@ -27,20 +27,53 @@ def call(request, room, backend, http):
     return run
 
 
-async def test_a_function_that_edits_its_argument_stores_the_edit(call, backend):
-    default = {"a": [1]}
-    for _ in range(2):  # the second edit has no effect
-        assert await call("change", "k", lambda d: d.update(b=2), default) == {"a": [1], "b": 2}
-    for _ in range(2):
-        assert await call("change", "k", lambda d: d["a"].clear()) == {"a": [], "b": 2}
-    assert (backend.get("k"), default) == ({"a": [], "b": 2}, {"a": [1]})
+@pytest.mark.parametrize(
+    ("value", "function"), [(10, lambda _: None), ({"a": 1}, lambda d: d.get("b")), ([1], lambda q: q.append(2))]
+)
+async def test_a_function_that_returns_none_is_refused(call, backend, value, function):
+    await call("set", "k", value)
+    with pytest.raises(ConclaveError, match=r"bad_request: .*KEEP.*DELETE.*set to store None"):
+        await call("change", "k", function)
+    with pytest.raises(ConclaveError, match="use set for that"):
+        await call("update", "k", None)
+    assert (backend.get("k"), backend.entry("k").version) == (value, 1)
 
 
-async def test_none_without_an_edit_stores_null(call, backend, caplog):
-    await call("set", "k", {"a": 1})
-    assert await call("change", "k", lambda d: d.get("b")) is None
-    assert backend.to_dict() == {"k": None}
-    assert "conclave.KEEP" in caplog.text
+@pytest.mark.parametrize("guard", ["if_rev", "under"])
+async def test_a_guard_that_is_none_is_refused(call, backend, guard):
+    await call("set", "k", [1], ttl=None, timeout=None)
+    for method, *arguments in [("set", 2), ("delete",), ("append", [2]), ("change", lambda _: conclave.KEEP)]:
+        with pytest.raises(ConclaveError, match=f"bad_request: {guard}: "):
+            await call(method, "k", *arguments, **{guard: None})
+    assert backend.entry("k").version == 1
+
+
+@pytest.mark.parametrize("absent", [None, ""])
+async def test_an_absent_session_or_store_is_refused(node, backend, room, http, absent):
+    with pytest.raises(ConclaveError, match="leave out the argument"):
+        node.client.room(backend.name, session=absent)
+    for client in (backend, room, http):
+        with pytest.raises(ConclaveError, match="bad_request: store: "):
+            client.store(absent)
+
+
+@pytest.mark.parametrize("call", ["backend", "http"], indirect=True)
+async def test_a_list_of_several_pages_has_one_revision(call, backend, monkeypatch):
+    def write(n):
+        backend.transact(lambda tx: [tx.set(f"k/{key}", n) for key in ("a", "b", "c")])
+
+    async def small_pages(self, method, path, body=None, query=None, **options):
+        if options["returns"] == "entries":  # a transaction follows each page
+            writes.append(None)
+            write(len(writes))
+            query = {**query, "limit": 1}
+        return await request(self, method, path, body, query, **options)
+
+    backend.set("other", 1)
+    request, writes = Transport.request, []
+    monkeypatch.setattr(Transport, "request", small_pages)
+    assert await call("to_dict", "k/") == {"k/a": 3, "k/b": 3, "k/c": 3}
+    assert await call("get", "other") == 1
 
 
 async def test_change_can_decline_and_delete(call, backend):
@@ -156,33 +189,10 @@ def enter(queue, me="ada"):
         queue.append(me)
 
 
-class Entering:
-    def __call__(self, queue):
-        for name in queue:
-            if name == "ada":
-                return
-        queue.append("ada")
-
-
 async def test_a_double_click_leaves_the_list(call, backend):
-    for function in (enter, enter, functools.partial(enter, me="ada"), Entering(), Entering().__call__):
-        assert await call("change", "k", function, []) == ["ada"]
-    assert await call("mutate", "k", lambda q: None if "ada" in q else q.append("ada")) == ["ada"]
+    for _ in range(2):
+        assert await call("mutate", "k", enter, []) == ["ada"]
     assert backend.entry("k").version == 1
-
-
-async def test_a_function_that_can_return_a_value_still_stores_null(room):
-    def rest(queue):
-        return queue[1:] or None
-
-    def longer(queue):
-        if len(queue) > 1:
-            return "None"
-        return None
-
-    for function in (rest, longer, lambda _: None):
-        await room.set("k", [1])
-        assert (await room.change("k", function), room["k"]) == (None, None)
 
 
 async def test_mutate_ignores_the_result_and_refuses_what_it_cannot_edit(call, backend):

@@ -65,14 +65,14 @@ def generator(*_: object) -> Iterator[None]:
     yield
 
 
-@pytest.mark.parametrize("wrap", [plain, functools.partial, *WRAPPERS])
+@pytest.mark.parametrize("wrap", [plain, functools.partial])
 def test_a_decorated_generator_runs_under_the_lock(backend: BlockingRoom, wrap: Any) -> None:
     def echo() -> Generator[object, object, str]:
         yield (yield len(backend.lock_holders("job")))
         return "done"
 
     decorated = backend.fenced("job")(wrap(echo))
-    assert inspect.isgeneratorfunction(decorated) == (wrap not in WRAPPERS)
+    assert inspect.isgeneratorfunction(decorated)
     steps = decorated()
     assert backend.lock_holders("job") == []
     assert [next(steps), steps.send("hi"), len(backend.lock_holders("job"))] == [1, "hi", 1]
@@ -84,9 +84,8 @@ def test_a_decorated_generator_runs_under_the_lock(backend: BlockingRoom, wrap: 
     assert backend.lock_holders("job") == []
 
 
-@pytest.mark.parametrize("wrap", [plain, nameless])
-def test_a_decorated_context_manager_holds_the_lock_for_its_block(backend: BlockingRoom, wrap: Any) -> None:
-    with backend.fenced("job")(wrap(contextlib.contextmanager(generator)))():
+def test_a_decorated_context_manager_holds_the_lock_for_its_block(backend: BlockingRoom) -> None:
+    with backend.fenced("job")(contextlib.contextmanager(generator))():
         assert len(backend.lock_holders("job")) == 1
     assert backend.lock_holders("job") == []
 
@@ -128,25 +127,24 @@ def test_a_wrapper_may_run_its_async_function(backend: BlockingRoom) -> None:
 
 
 async def test_a_decorated_function_may_return_a_task_or_an_iterator(backend: BlockingRoom) -> None:
-    for result in (asyncio.create_task(asyncio.sleep(0)), (n for n in range(2)), async_generator()):
+    for result in (asyncio.create_task(asyncio.sleep(0)), (n for n in range(2))):
         assert backend.fenced("job")(plain)(result) is result
     await asyncio.sleep(0)
 
 
-async def test_returning_the_generator_of_another_function_warns_once(
-    backend: BlockingRoom, http: AsyncRoom, caplog: pytest.LogCaptureFixture
-) -> None:
-    async def returns() -> AsyncIterator[None]:
-        return async_generator()
-
-    assert list(backend.fenced("job")(lambda: (n for n in range(2)))()) == [0, 1]
-    assert caplog.text == ""
-    blocking, awaited = backend.fenced("job")(lambda: generator()), http.fenced("job")(returns)
-    for _ in range(2):
-        assert [backend.lock_holders("job") for _ in blocking()] == [[]]
-        assert [item async for item in await awaited()] == [None]
-    assert caplog.text.count("'generator' runs without the lock") == 1
-    assert caplog.text.count("'async_generator' runs without the lock") == 1
+@pytest.mark.parametrize(
+    "function",
+    [
+        *(wrap(generator) for wrap in WRAPPERS),
+        nameless(contextlib.contextmanager(generator)),
+        lambda: (str(n) for n in generator()),
+        lambda: SimpleNamespace(body_iterator=generator()),
+    ],
+)
+def test_a_function_that_returns_a_generator_is_refused(backend: BlockingRoom, function: Any) -> None:
+    with pytest.raises(ConclaveError, match="'generator' would run without the lock"):
+        backend.fenced("job")(function)()
+    assert backend.lock_holders("job") == []
 
 
 async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(http: AsyncRoom) -> None:
@@ -179,7 +177,7 @@ async def test_the_async_decorator_holds_the_lock_for_functions_and_generators(h
         generator,
         async_generator,
         hidden(generator),
-        nameless(generator),
+        nameless(generator_of),
         contextlib.contextmanager(generator),
         lambda given: generator_of(given),
     ],
@@ -310,20 +308,8 @@ def test_a_decorated_context_manager_can_decorate_a_function(backend: BlockingRo
     assert [holders(), holders(), backend.lock_holders("job")] == [1, 1, []]
 
 
-def test_a_function_may_return_the_generator_of_a_local_helper(backend: BlockingRoom) -> None:
-    def rows(items: list[int]) -> Iterator[int]:
-        yield from items
-
-    save = backend.fenced("job")(plain)
-    assert [save(row) for row in backend.fenced("job")(lambda: rows([1, 2]))()] == [1, 2]
-    assert list(backend.transact(lambda _: rows([1, 2]))) == [1, 2]
-
-
-def test_an_expression_over_a_hidden_generator_runs_under_the_lock(backend: BlockingRoom) -> None:
-    def holders() -> Iterator[int]:
-        yield len(backend.lock_holders("job"))
-
-    assert list(backend.fenced("job")(lambda *args: (str(n) for n in holders(*args)))()) == ["1"]
+def test_a_transaction_may_return_the_generator_of_a_helper(backend: BlockingRoom) -> None:
+    assert list(backend.transact(lambda _: generator_of(1))) == [1]
 
 
 def primed(steps: Iterator[None]) -> Iterator[None]:
@@ -334,25 +320,23 @@ def primed(steps: Iterator[None]) -> Iterator[None]:
 @pytest.mark.parametrize("change", [primed, enumerate, lambda steps: itertools.islice(steps, 1)])
 def test_a_wrapper_that_may_have_started_its_generator_is_refused(backend: BlockingRoom, change: Any) -> None:
     wrapper = functools.wraps(generator)(lambda: change(generator()))
-    with pytest.raises(ConclaveError, match="put fenced below it"):
+    with pytest.raises(ConclaveError, match="would run without the lock"):
         backend.fenced("job")(wrapper)()
     assert backend.lock_holders("job") == []
 
 
-async def test_other_code_that_runs_after_the_lock_causes_a_warning(
-    backend: BlockingRoom, http: AsyncRoom, caplog: pytest.LogCaptureFixture
-) -> None:
+async def test_async_code_that_would_run_after_the_lock_is_refused(backend: BlockingRoom, http: AsyncRoom) -> None:
     async def work() -> None:
         pass
 
-    async def forgets_await() -> Any:
-        return work()
+    async def returns(result: object) -> object:
+        return result
 
-    backend.fenced("job")(lambda: SimpleNamespace(body_iterator=generator()))()
-    backend.fenced("job")(functools.wraps(generator)(lambda: SimpleNamespace(response=generator())))()
-    await backend.fenced("job")(functools.wraps(work)(lambda: asyncio.ensure_future(work())))()
-    await (await http.fenced("job")(forgets_await)())
-    assert [caplog.text.count(f"{name!r} runs without") for name in ("generator", "work")] == [2, 2]
+    with pytest.raises(ConclaveError, match="'work' would run without the lock"):
+        backend.fenced("job")(functools.wraps(work)(lambda: asyncio.ensure_future(work())))()
+    for later in (work(), async_generator()):
+        with pytest.raises(ConclaveError, match="would run without the lock"):
+            await http.fenced("job")(returns)(later)
 
 
 async def test_an_open_generator_is_named_when_its_consumer_asks_for_the_lock(
@@ -400,12 +384,12 @@ def test_a_waiter_outlasts_the_slow_consumer_of_a_generator(backend: BlockingRoo
         assert waiter.result() == 1
 
 
-def test_decorating_a_registered_task_causes_a_warning(backend: BlockingRoom, caplog: pytest.LogCaptureFixture) -> None:
+async def test_a_registered_task_is_refused(backend: BlockingRoom, http: AsyncRoom) -> None:
     class Task(Counted):  # like Celery's, whose workers call the function that it has registered
         def apply_async(self) -> None:
             pass
 
-    backend.fenced("job")(Counted(plain))
-    assert caplog.text == ""
-    assert backend.fenced("job")(Task(plain))(1) == 1
-    assert caplog.text.count("workers run it without the lock") == 1
+    assert backend.fenced("job")(Counted(plain))(1) == 1
+    for room in (backend, http):
+        with pytest.raises(ConclaveError, match="put fenced below it"):
+            room.fenced("job")(Task(plain))

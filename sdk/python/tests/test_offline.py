@@ -13,7 +13,6 @@ async def test_heartbeat_timeout_is_sent_only_if_set(node: Cluster, name: str) -
     async with node.join(name) as default, node.join(name, heartbeat_timeout=6) as short:
         assert "heartbeat_timeout_ms" not in default._core.connection._hello
         assert short._core.connection._hello["heartbeat_timeout_ms"] == 6000
-        assert "heartbeat_timeout_ms" not in short._core.ignored
 
 
 async def until_shown(room: ConclaveRoom, key: str) -> None:

@@ -8,7 +8,6 @@ import pytest
 from nodes import token
 
 from conclave import ConclaveError, LockLost
-from conclave._socket import AiohttpSocket
 
 
 async def test_reads_return_copies(room):
@@ -178,18 +177,3 @@ async def test_another_event_loop_can_write_at_once_but_not_lock(room):
         return await room.add("n", timeout=3600)
 
     assert await asyncio.to_thread(asyncio.run, elsewhere()) == 1
-
-
-async def test_lasting_is_not_dropped_on_an_old_node(node, name):
-    async def connect(url):
-        socket = await AiohttpSocket.connect(url, None)
-        send, receive = socket.send, socket.receive
-
-        async def renamed():
-            return (await receive()).replace('"unknown_field"', '"lasting"')
-
-        socket.send, socket.receive = lambda text: send(text.replace('"lasting"', '"unknown_field"')), renamed
-        return socket
-
-    with pytest.raises(ConclaveError, match="too old for persistent rooms"):
-        await node.join(name, lasting=True, connect=connect)

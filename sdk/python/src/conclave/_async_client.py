@@ -51,7 +51,7 @@ class AsyncStore:
         return to_entry(entry) if entry else None
 
     async def to_dict(self, prefix: str = "") -> dict[str, Any]:
-        """Return the values of all keys that start with `prefix`. A large store is read in pages, not atomically."""
+        """Return the values of all keys that start with `prefix`. They are all of one revision."""
         entries, _ = await self._remote.entries(prefix)
         return {entry["key"]: entry["value"] for entry in entries}
 
@@ -286,7 +286,9 @@ class AsyncRoom(AsyncStore):
         name: The name of the room.
     """
 
-    def __init__(self, transport: AsyncTransport, name: str, session: str | None = None, lasting: bool = False) -> None:
+    def __init__(
+        self, transport: AsyncTransport, name: str, session: str | EllipsisType = ..., lasting: bool = False
+    ) -> None:
         super().__init__(Remote.room(transport, name, session, lasting))
         self.name = name
 
@@ -350,7 +352,7 @@ class AsyncClient:
     ) -> None:
         self._transport = AsyncTransport(server_list(servers), token, seconds("timeout", timeout), ssl)
 
-    def room(self, name: str, *, session: str | None = None, lasting: bool = False) -> AsyncRoom:
+    def room(self, name: str, *, session: str | EllipsisType = ..., lasting: bool = False) -> AsyncRoom:
         """Return a room. This makes no request. The arguments are those of `Client.room`."""
         return AsyncRoom(self._transport, name, session, lasting)
 

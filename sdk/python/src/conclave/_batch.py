@@ -108,16 +108,15 @@ class Batch:
     def request(self) -> str | None:
         """Return the request, or None if there is nothing to send."""
         request = self._request()
-        if request and self._unbound and "write_session" in self.core.features:
+        if request and self._unbound:
             return f'{{"session":{dumps(self._unbound)},{request[1:]}'
         return request
 
     def _request(self) -> str | None:
         if len(self._bodies) < 2:
             return next(iter(self._bodies), None)
-        stop = "stop_unless_bound" if "stop_unless_bound" in self.core.features else "stop_on_conflict"
         items = (
-            f'{{"{stop}":true,{body[1:]}' if write.rebuilds else body
+            f'{{"stop_unless_bound":true,{body[1:]}' if write.rebuilds else body
             for write, body in zip(self.writes, self._bodies, strict=True)
         )
         return f'{{"do":"writes","writes":[{",".join(items)}]}}'

@@ -49,7 +49,7 @@ class BlockingStore:
         return to_entry(entry) if entry else None
 
     def to_dict(self, prefix: str = "") -> dict[str, Any]:
-        """Return the values of all keys that start with `prefix`. A large store is read in pages, not atomically."""
+        """Return the values of all keys that start with `prefix`. They are all of one revision."""
         entries, _ = finish(self._remote.entries(prefix))
         return {entry["key"]: entry["value"] for entry in entries}
 
@@ -306,7 +306,9 @@ class BlockingRoom(BlockingStore):
         name: The name of the room.
     """
 
-    def __init__(self, transport: Transport, name: str, session: str | None = None, lasting: bool = False) -> None:
+    def __init__(
+        self, transport: Transport, name: str, session: str | EllipsisType = ..., lasting: bool = False
+    ) -> None:
         super().__init__(Remote.room(transport, name, session, lasting))
         self.name = name
 
@@ -374,7 +376,7 @@ class Client:
     ) -> None:
         self._transport = BlockingTransport(server_list(servers), token, seconds("timeout", timeout), ssl)
 
-    def room(self, name: str, *, session: str | None = None, lasting: bool = False) -> BlockingRoom:
+    def room(self, name: str, *, session: str | EllipsisType = ..., lasting: bool = False) -> BlockingRoom:
         """Return a room. This makes no request.
 
         Args:

@@ -31,6 +31,8 @@ _RESPONSE_TIMEOUT = 3
 _PING_TIMEOUT = 2
 _LEAVE, _GIVE_UP, _DRAINING = 1000, 4000, 4002
 # After the crash of a node, the holders of locks and claims reconnect first (C14).
+_NEWEST_FEATURE = "socket_floors"  # the last one that servers of 0.15.0 have gained
+_TOO_OLD = "the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"
 _BYSTANDER_DELAY = 0.3
 _HOLDER_BACKOFF = 0.26  # the jitter keeps it below 400 ms
 _FINAL_CODES = {
@@ -232,6 +234,9 @@ class Connection:
             self._welcomed(frame["ok"])
 
     def _welcomed(self, ok: Object) -> None:
+        # Only the first hello checks this. A cluster that lacks the feature later is opening older data.
+        if self.status == "connecting" and _NEWEST_FEATURE not in ok.get("features", ()):
+            raise ConclaveError("bad_request", _TOO_OLD)
         if not ok["peer_resumed"]:
             message = "this peer was away for longer than the grace period"
             gone = ConclaveError("lock_timeout", message, details={"reason": "new_peer"})
@@ -243,7 +248,6 @@ class Connection:
         self._credentials.accepted()
         self.status, self.error, self._unanswered, self._failures = "connected", None, None, 0
         self._delay = min(_BYSTANDER_DELAY, (ok.get("grace_ms") or 0) / 1000 / 50)
-        self.requests.sends_floors = "socket_floors" in ok.get("features", ())
         self.requests.connected(self._send)
         self._handler.on_welcome(ok)
         self.clock.samples = 0

@@ -28,9 +28,7 @@ class Core:
     def __init__(self, connect: Callable[[Handler], Connection], timeout: float, selection: Selection) -> None:
         self.home = Home()
         self.selection = selection
-        self.ignored: Collection[str] = ()  # the fields of hello that the node does not know
         self.holdings = Signal()  # a lock or a claim may have ended
-        self.features: Collection[str] = ()
         self.max_writes = 1  # of one request
         self.peer_count: int | None = None  # if the node sends it instead of the list
         self.timeout = timeout
@@ -80,11 +78,7 @@ class Core:
     def on_welcome(self, welcome: Object) -> None:
         new_peer = self.peer is not None and not welcome["peer_resumed"]
         self.peer = welcome.get("peer")
-        self.features = welcome.get("features", ())
-        self.max_writes = welcome.get("max_writes", 1)
-        self.ignored = welcome.get("ignored", ())
-        if "peer_count" not in welcome.get("options", ()):
-            self.peer_count = None
+        self.max_writes = welcome["max_writes"]
         if new_peer:
             self._lose_holdings()
         if not welcome["stream_resumed"]:
@@ -159,7 +153,7 @@ class Core:
 
     def _replace(self, snapshot: Replica) -> None:
         old, new = self.replica.entries, snapshot.entries
-        snapshot.note_cuts(None if "kept_last" in self.ignored else self.selection.kept_last)
+        snapshot.note_cuts(self.selection.kept_last)
         self.replica, self.complete, self._snapshot = snapshot, True, None
         changed = [at for at in old | new if at not in old or at not in new or old[at]["rev"] != new[at]["rev"]]
         self.changes.publish(changed)
@@ -202,8 +196,6 @@ class Core:
                 self.locks.review(place_of(event), f"it was {event['state']}")
             elif event["type"] in ("peer", "session"):
                 self._peers_changed()
-                if "presence" not in self.features and event["state"] in ("joined", "attached"):
-                    self.presence.resend()
 
     def _peers_changed(self) -> None:
         self.presence.prune()

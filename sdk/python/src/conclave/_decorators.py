@@ -8,13 +8,13 @@ import contextlib
 import functools
 import inspect
 import sys
-from collections.abc import AsyncGenerator, Callable, Generator, Iterator
+from collections.abc import AsyncGenerator, Callable, Generator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from ._errors import bad_request, log
-from ._functions import hides_generator, innermost, pending_body
+from ._errors import bad_request
+from ._functions import innermost, pending_body, wraps_generator
 from ._paused import paused
 
 if TYPE_CHECKING:
@@ -24,9 +24,13 @@ if TYPE_CHECKING:
 Function = Callable[..., Any]
 
 _NEEDS_ASYNC_CLIENT = "the fenced of Client cannot hold a lock for an async function; use AsyncClient"
-_NEEDS_GENERATOR = "fenced cannot hold a lock for what this decorator makes of a generator; put fenced below it"
+_RUNS_LATER = (
+    "{!r} would run without the lock, because the function under fenced has returned first; "
+    "put fenced directly on it, below other decorators, or finish its work before you return"
+)
 
-# All functions that `asynccontextmanager` returns share this code.
+# All functions that `contextmanager` returns share their code, and so do those of `asynccontextmanager`.
+_MANAGER = contextlib.contextmanager(iter).__code__
 _ASYNC_MANAGER = contextlib.asynccontextmanager(aiter).__code__
 
 
@@ -34,11 +38,11 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
     """Return a function whose body runs in a new block each time."""
     if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
         raise bad_request(_NEEDS_ASYNC_CLIENT)
-    if hasattr(function, "apply_async"):  # a Celery task; it is not refused, because a direct call does hold the lock
-        log.warning("fenced is above the decorator of a task, so workers run it without the lock; put fenced below it")
-    unlocked = _warn_once_of_later_code(function)
+    _refuse_task(function)
+    if inspect.isfunction(function) and function.__code__ is _MANAGER:
+        return contextlib.contextmanager(locked(block, vars(function)["__wrapped__"]))
 
-    def generate(function: Function, /, *args: object, **options: object) -> Generator[object, object, object]:
+    def generator(*args: object, **options: object) -> Generator[object, object, object]:
         with block() as held, contextlib.closing(function(*args, **options)) as inner:
             step, given = inner.send, None
             while True:  # `yield from` could not check the lock, and the generator has no handle to do so itself
@@ -57,14 +61,6 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
                 else:
                     held.check()
 
-    @contextlib.contextmanager
-    def manage(unused: list[AbstractContextManager[object]], again: Function) -> Iterator[object]:
-        with block(), unused.pop() if unused else again() as value:  # as a decorator, it is entered for each call
-            yield value
-
-    def generator(*args: object, **options: object) -> Generator[object, object, object]:
-        return (yield from generate(function, *args, **options))
-
     def call(*args: object, **options: object) -> object:
         with block():
             result = function(*args, **options)
@@ -72,17 +68,9 @@ def locked(block: Callable[[], AbstractContextManager[BlockingFenced]], function
         if inspect.iscoroutine(result):
             result.close()
             raise bad_request(_NEEDS_ASYNC_CLIENT)
-        if not hides_generator(function, result):
-            return unlocked(result)
-        if _is_under_way(result):
-            raise bad_request(_NEEDS_GENERATOR)
-        if inspect.isgenerator(result):
-            return generate(lambda: result)
-        if isinstance(result, contextlib.ContextDecorator) and isinstance(result, AbstractContextManager):
-            return manage([result], functools.partial(function, *args, **options))
         if inspect.isasyncgen(result) or isinstance(result, contextlib.AsyncContextDecorator):
             raise bad_request(_NEEDS_ASYNC_CLIENT)
-        return unlocked(result)
+        return _finished(function, result)
 
     return functools.wraps(function)(generator if inspect.isgeneratorfunction(function) else call)
 
@@ -93,7 +81,7 @@ def async_locked(block: Callable[[], AbstractAsyncContextManager[AsyncFenced]], 
         raise bad_request("the fenced of AsyncClient cannot hold a lock for a plain generator; use Client")
     if inspect.isfunction(function) and function.__code__ is _ASYNC_MANAGER:
         return contextlib.asynccontextmanager(async_locked(block, vars(function)["__wrapped__"]))
-    unlocked = _warn_once_of_later_code(function)
+    _refuse_task(function)
 
     async def generator(*args: object, **options: object) -> AsyncGenerator[object, object]:
         # For a context manager, as from `asynccontextmanager`, a loss must also stop the code between the two steps.
@@ -118,30 +106,24 @@ def async_locked(block: Callable[[], AbstractAsyncContextManager[AsyncFenced]], 
 
     async def call(*args: object, **options: object) -> object:
         async with block():
-            return unlocked(await function(*args, **options))
+            return _finished(function, await function(*args, **options))
 
     return functools.wraps(function)(generator if inspect.isasyncgenfunction(function) else call)
 
 
-def _is_under_way(result: object) -> bool:
-    """Report whether a wrapper may have started the generator that it hides, without finishing it."""
-    if inspect.isgenerator(result):
-        return inspect.getgeneratorstate(result) == inspect.GEN_SUSPENDED
-    return type(result) in (map, filter, zip, enumerate) or type(result).__module__ == "itertools"
+def _refuse_task(function: Function) -> None:
+    """Refuse a Celery task, whose workers call the function that it has registered."""
+    if hasattr(function, "apply_async"):
+        raise bad_request("fenced is above the decorator of a task, whose workers would not lock; put fenced below it")
 
 
-def _warn_once_of_later_code(function: Function) -> Callable[[object], object]:
-    """A function may return an iterator or a task. Its author should know that their code runs without the lock."""
-    warned = False
-
-    def unlocked(result: object) -> object:
-        nonlocal warned
-        if not warned and (name := _later_code(function, result)):
-            warned = True
-            log.warning("%r runs without the lock, because the function under fenced has returned first", name)
-        return result
-
-    return unlocked
+def _finished(function: Function, result: object) -> object:
+    """Return the result of a function whose lock has ended, unless it shows that some of its code has yet to run."""
+    if name := _later_code(function, result):
+        if inspect.iscoroutine(result):
+            result.close()
+        raise bad_request(_RUNS_LATER.format(name))
+    return result
 
 
 def _later_code(function: Function, result: object) -> str | None:
@@ -151,6 +133,9 @@ def _later_code(function: Function, result: object) -> str | None:
     inner = innermost(function)
     is_future = isinstance(result, asyncio.Future | concurrent.futures.Future)
     if is_future and inspect.iscoroutinefunction(inner) and not inspect.iscoroutinefunction(function):
+        return inner.__name__
+    is_lazy = type(result) in (map, filter, zip, enumerate) or type(result).__module__ == "itertools"
+    if is_lazy and wraps_generator(function):
         return inner.__name__
     parts = [result]
     with contextlib.suppress(AttributeError):  # a streaming response has its generator in an attribute

@@ -40,45 +40,10 @@ def pending_body(result: object) -> CodeType | None:
     return result.gi_code
 
 
-def hides_generator(function: Callable[..., object], result: object) -> bool:
-    """Report whether the function is, or wraps, the generator function whose result it has returned.
-
-    Without `functools.wraps`, a wrapper is known by taking any arguments, and by holding that function.
-    """
+def wraps_generator(function: Callable[..., object]) -> bool:
+    """Report whether the function is a generator function, or says with `functools.wraps` that it wraps one."""
     inner = innermost(function)
-    if inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner):
-        return True
-    code, own = pending_body(result), getattr(inner, "__code__", None)
-    forwards = own is not None and bool(own.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS))
-    return code is not None and forwards and _holds(function, code)
-
-
-def _holds(wrapper: object, code: CodeType) -> bool:
-    """Search a wrapper's closure, defaults and attributes for the function that has this code."""
-    left, seen = [wrapper], {id(wrapper): wrapper}
-    while left:
-        holder = left.pop()
-        if inspect.isfunction(holder) and holder.__code__ is code:
-            return True
-        for part in _parts(holder):
-            if callable(part) and not inspect.isclass(part) and id(part) not in seen:
-                seen[id(part)] = part
-                left.append(part)
-    return False
-
-
-def _parts(holder: object) -> list[object]:
-    if isinstance(holder, functools.partial):
-        return [holder.func, *holder.args, *holder.keywords.values()]
-    if inspect.ismethod(holder):
-        return [holder.__func__, holder.__self__]
-    parts = list(getattr(holder, "__dict__", {}).values())
-    if inspect.isfunction(holder):
-        parts += [*(holder.__defaults__ or ()), *(holder.__kwdefaults__ or {}).values()]
-        for cell in holder.__closure__ or ():
-            with contextlib.suppress(ValueError):  # the variable has no value yet
-                parts.append(cell.cell_contents)
-    return parts
+    return inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner)
 
 
 def not_generator(call: str, function: Callable[..., object], argument: object, result: T) -> T:
@@ -88,6 +53,6 @@ def not_generator(call: str, function: Callable[..., object], argument: object, 
     if frame is None:
         return result
     has_argument = pending_body(result) is not None and any(value is argument for value in frame.f_locals.values())
-    if has_argument or hides_generator(function, result):
+    if has_argument or wraps_generator(function):
         raise bad_request(f"the function of {call} must not be a generator")
     return result

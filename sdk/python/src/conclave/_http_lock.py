@@ -211,9 +211,7 @@ class HttpLock:
                     raise ConclaveError("lock_timeout", _STARVED.format(self.place[1]), error.retry) from error
                 if wait and is_silence(error) and not self.fence:
                     continue  # under the old key, the silent node's late copy would take over the place and cancel it
-                if self._instance and error.details.get("field") == "instance":  # the cluster is older
-                    self._drop_instance()
-                elif now() < until and self._is_outage(error, rounds.queued):
+                if now() < until and self._is_outage(error, rounds.queued):
                     log.warning("still waiting for the lock %r: %s", self.place[1], error)
                     await self._transport.sleep(0.5)
                 elif error.code == "not_holder" and not self.fence:

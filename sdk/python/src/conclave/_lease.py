@@ -110,7 +110,7 @@ class Lease:
                 on_response(response.result())
             except ConclaveError as error:
                 if error.code == "forbidden" and body["do"] == "validate":
-                    self._probe(body | {"do": "renew"}, on_response)  # earlier servers validate only for readers
+                    self._probe(body | {"do": "renew"}, on_response)  # this peer has lost its rights to the key
                 elif error.code in ("forbidden", "not_holder"):
                     on_response({"valid": False})
             else:

@@ -48,7 +48,6 @@ class Lock:
         self._lends = lends  # all writes of the key through this room carry the fence
         self._wait = math.inf if wait is None else seconds("wait", wait)
         self._turn: asyncio.Future[None] | None = None
-        self._visible = True  # earlier servers neither show nor validate the lock of a key that one may not read
         self._loss: LockLost | None = None
         self._block: Interrupter | None = None  # set while the block runs
 
@@ -111,7 +110,7 @@ class Lock:
             # Without a connection, the release follows later, and nobody waits for it.
             released.add_done_callback(lambda _: core.connection.changed.notify())
             await core.connection.changed.until(lambda: released.done() or core.connection.status != "connected")
-            if not self._lends and released.done() and self._shows_loss(released.exception()):
+            if released.done() and self._shows_loss(released.exception()):
                 self._loss = lock_lost(self.place[1], _GONE)
         if self._loss and (error is None or interrupted):
             raise self._loss
@@ -176,15 +175,9 @@ class Lock:
         unsure = old_wait or self.fence not in core.replica.holders.get(self.place, ())
         while unsure or not core.lease.covers(sent_at):
             sent_at, unsure = now(), False
-            do = "validate" if self._visible else "renew"
-            request = core.connection.request(dumps(self._body(do, fence=self.fence)), "peer")
-            try:
-                if not (await _result(request.response, deadline)).get("valid", True):
-                    return False
-            except ConclaveError as error:
-                if error.code != "forbidden" or not self._visible:
-                    raise
-                self._visible, unsure = False, True
+            request = core.connection.request(dumps(self._body("validate", fence=self.fence)), "peer")
+            if not (await _result(request.response, deadline))["valid"]:
+                return False
         core.lease.confirm(sent_at)
         return not self._has_ended()
 
@@ -192,7 +185,7 @@ class Lock:
         # A fence is the revision of its grant, so an older copy cannot show the lock.
         replica = self._core.replica
         recent = self._core.complete and replica.rev >= self.fence
-        return self._visible and recent and self.fence not in replica.holders.get(self.place, ())
+        return recent and self.fence not in replica.holders.get(self.place, ())
 
     def _validated(self, ok: Object) -> None:
         if not ok.get("valid", True):

@@ -33,21 +33,42 @@ class WriteOptions(TypedDict, total=False):
         timeout: How many seconds the write may take, in place of the default of the room or client.
     """
 
-    if_rev: int | None
+    if_rev: int
     ttl: float | None
-    under: Grant | None
+    under: Grant
     timeout: float | None
+
+
+def lock_of(options: WriteOptions) -> Grant | None:
+    """Check the options of a write, and return its lock. A guard that is None is refused, because it guards nothing."""
+    for unknown in options.keys() - WriteOptions.__annotations__.keys():
+        raise TypeError(f"unexpected keyword argument {unknown!r}")
+    rev: object = options.get("if_rev", 0)
+    if isinstance(rev, bool) or not isinstance(rev, int) or rev < 0:
+        raise bad_request(
+            f"if_rev: {rev!r} is not the rev of an entry; pass 0 for an absent key, "
+            "or leave out the argument to write without a condition"
+        )
+    under: object = options.get("under")
+    if "under" in options and not isinstance(under, Grant):
+        raise bad_request(f"under: must be a lock, not {type(under).__name__}; leave it out to write without one")
+    return options.get("under")
+
+
+def check_change(options: WriteOptions) -> None:
+    """Check the options of `change` before its function runs."""
+    if "if_rev" in options:
+        raise bad_request("if_rev: change sets its own condition")
+    lock_of(options)
 
 
 def operation(do: str, place: Place, options: WriteOptions, fence: int | None, fields: Object) -> Object:
     """Build a write. `fence` is that of the key's own lock, if the caller holds it."""
-    for unknown in options.keys() - WriteOptions.__annotations__.keys():
-        raise TypeError(f"unexpected keyword argument {unknown!r}")
     if not isinstance(place[1], str):
         raise bad_request(f"key: must be a string, not {type(place[1]).__name__}")
-    under = options.get("under")
-    if under and not isinstance(under, Grant):
-        raise bad_request(f"under: must be a lock, not {type(under).__name__}")
+    if do == "update" and fields["value"] is None:
+        raise bad_request(f"update would replace the value of {place[1]!r} with None; use set for that")
+    under = lock_of(options)
     if under and under.place == place:
         fence = under.fence
     optional = present(fence=fence, ttl_ms=millis("ttl", options.get("ttl")))

@@ -18,7 +18,18 @@ from ._http_blocking import finish
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, LockHolder, Peer, Place, Tally, to_holder, to_kept, to_peer
-from ._operations import WriteOptions, computed, fence_to_break, may_end, message, operation, replacing, was_held
+from ._operations import (
+    WriteOptions,
+    check_change,
+    computed,
+    fence_to_break,
+    lock_of,
+    may_end,
+    message,
+    operation,
+    replacing,
+    was_held,
+)
 from ._signals import is_from_signal
 from ._time import OVERTIME, backoff, now
 
@@ -34,8 +45,10 @@ class Remote:
     target: Target = field(default_factory=Target)
 
     @classmethod
-    def room(cls, transport: Transport, name: str, session: str | None, lasting: bool) -> Remote:
-        target = Target(None if session is None else segment("session", session), lasting)
+    def room(cls, transport: Transport, name: str, session: str | EllipsisType, lasting: bool) -> Remote:
+        if not session:
+            raise bad_request(f"session: it is {session!r}; leave out the argument to use whichever session is live")
+        target = Target(None if session is ... else segment("session", session), lasting)
         return cls(transport, f"/v1/rooms/{segment('room', name)}", target=target)
 
     async def _request(
@@ -64,7 +77,7 @@ class Remote:
         return replace(self, store=name)
 
     def under(self, lock: object) -> Remote:
-        if not lock:
+        if lock is None:
             return self
         if not (isinstance(lock, HttpLock) and lock._belongs_to(self.transport, self.room_path) and lock.fence):
             raise bad_request("under: must be a lock that was acquired in this room")
@@ -91,16 +104,21 @@ class Remote:
             raise
 
     async def entries(self, prefix: str, timeout: float | None = None) -> tuple[list[Object], int]:
-        """Return the entries under a prefix, and the revision of their first page."""
-        return _joined(await self.entry_pages(prefix, timeout), "entries")
-
-    async def entry_pages(self, prefix: str, timeout: float | None) -> list[Object]:
+        """Return the entries under a prefix, all of one revision, and that revision."""
         try:
-            return await self._pages(self._path, "entries", present(prefix=prefix or None), timeout)
+            pages = await self._pages(self._path, "entries", present(prefix=prefix or None), timeout)
+            if all(page["rev"] == pages[0]["rev"] for page in pages):
+                return _joined(pages, "entries")
+            # Beside steady writes, another pass over the pages would do no better.
+            query = {"store": self.store, "key": f"{prefix or ''}*", "type": "put"}
+            frames = (await self._request("GET", f"{self.room_path}/events", None, query, timeout, "frames"))["frames"]
         except ConclaveError as error:
             if self._is_absent(error):
-                return [{"entries": []}]
+                return [], 0
             raise
+        return [entry for frame in frames for entry in frame["snapshot"]["stores"].get(self.store, ())], frames[0][
+            "rev"
+        ]
 
     async def _pages(self, path: str, field: str, query: Object, timeout: float | None) -> list[Object]:
         pages = [await self._request("GET", path, query=query, timeout=timeout, returns=field)]
@@ -119,7 +137,7 @@ class Remote:
 
     async def write(self, do: str, key: str, options: WriteOptions, **fields: object) -> Object:
         segment("key", key)
-        place, remote = (self.store, key), self.under(options.get("under"))
+        place, remote = (self.store, key), self.under(lock_of(options))
         write = Operation.of(operation(do, place, options, remote.fences().get(place), fields))
         return await remote._write_one(write, self._timeout(options.get("timeout")))
 
@@ -155,8 +173,7 @@ class Remote:
         raise ConclaveError("conflict", "what the function has read has changed")
 
     async def change(self, key: str, function: Callable[[Any], object], default: Any, options: WriteOptions) -> Any:
-        if options.get("if_rev") is not None:
-            raise bad_request("if_rev: change sets its own condition")
+        check_change(options)
         remote = self._in_one_session()
 
         async def attempt(left: Callable[[], float]) -> Any:
@@ -300,9 +317,9 @@ class Reads:
         (store, name), remote = place, self._remote.in_store(place[0])
         # The first result stays, also among concurrent reads: the conditions must be those of what the function saw.
         if is_prefix and place not in self._lists:
-            pages = await remote.entry_pages(name, self._left())
-            self.requests += len(pages)
-            entries, _ = self._lists.setdefault(place, _joined(pages, "entries"))
+            listed = await remote.entries(name, self._left())
+            self.requests += 1
+            entries, _ = self._lists.setdefault(place, listed)
             for entry in entries:
                 self._keys.setdefault((store, entry["key"]), entry)
         elif not is_prefix and place not in self._keys:

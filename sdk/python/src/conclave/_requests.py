@@ -56,7 +56,6 @@ class Requests:
     def __init__(self) -> None:
         self.ids = itertools.count(1)
         self.uplink = Uplink()
-        self.sends_floors = False
         self._open: dict[Request, None] = {}  # in the order of the calls
         self._by_id: dict[int, Request] = {}
         self._send: Callable[[str], None] | None = None
@@ -95,7 +94,7 @@ class Requests:
 
     def _floors(self, request: Request, new_id: int) -> str:
         """Return the fields with which a new request acknowledges the responses so far (W14)."""
-        if not self.sends_floors or request.kind == "once" or len(request.body) > _MAX_LENGTH_WITH_FLOORS:
+        if request.kind == "once" or len(request.body) > _MAX_LENGTH_WITH_FLOORS:
             return ""
         oldest = next((i for i, r in self._by_id.items() if r.kind != "once"), new_id)
         floor = next((i for i, r in self._by_id.items() if r.kind != "once" and r.late_from < math.inf), new_id)

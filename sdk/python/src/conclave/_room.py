@@ -16,7 +16,7 @@ from ._batch import Write
 from ._connection import Connection, room_left
 from ._core import Core
 from ._credentials import Credentials, Token
-from ._errors import ConclaveError, bad_request
+from ._errors import ConclaveError
 from ._json import Object, clone, dumps, loads, same
 from ._model import KeptMessage, Message, Peer, Status, StatusChange, to_author, to_kept, to_peer
 from ._operations import message
@@ -162,8 +162,6 @@ class ConclaveRoom(Store):
 
     def _kept(self, topic: str) -> list[Object]:
         self._core.selection.check_topic(topic)
-        if "kept_messages" not in self._core.features:
-            raise bad_request("the servers are too old for kept messages")
         return list(self._core.replica.kept.get(topic, {}).values())
 
     def has_older(self, topic: str) -> bool:
@@ -262,9 +260,6 @@ class Joining:
                 raise ConclaveError(cause.code, text, "never" if cause.retry == "never" else "safe", cause.details)
             if core.closed:
                 raise core.connection.error or room_left()
-            if "lasting" in core.ignored:  # going on without it would lose the room's data
-                await room.leave()
-                raise bad_request("lasting: the servers are too old for persistent rooms")
         except BaseException:
             core.connection.close(None)
             await stop(joined)

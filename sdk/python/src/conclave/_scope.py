@@ -19,7 +19,7 @@ class Scope:
     guards: tuple[Lock, ...] = ()
 
     def under(self, lock: object) -> Scope:
-        if not lock:
+        if lock is None:
             return self
         if not (isinstance(lock, Lock) and lock._core is self.core and lock.fence):
             raise bad_request("under: must be a lock that was acquired in this room")

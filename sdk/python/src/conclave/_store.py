@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from types import EllipsisType, TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._arguments import present
+from ._arguments import present, segment
 from ._batch import Write
 from ._change import DELETE, KEEP, changed, in_place, returned
 from ._claim import Claim
@@ -18,10 +18,12 @@ from ._model import Change, Entry, Place, Tally, to_entry
 from ._operations import (
     WriteOptions,
     at_field,
+    check_change,
     computed,
     conditional,
     fence_to_break,
     item_list,
+    lock_of,
     message,
     operation,
     replacing,
@@ -53,6 +55,7 @@ class Store:
     """
 
     def __init__(self, scope: Scope, name: str) -> None:
+        segment("store", name)
         self._scope = scope
         self._core = scope.core
         self._store = name
@@ -177,8 +180,6 @@ class Store:
 
         `path` names a field in nested dicts. A sum beyond `min` or `max` raises `conflict` with the reason `bound`, and
         so does a list that `append` would make longer than `max_length`.
-
-        If a response is lost and servers before 0.5.0 have not kept the sum, this raises `unknown_result`.
         """
         fields = {"by": amount, **present(min=min, max=max)}
         return await self._compute("add", key, options, **fields, **at_field(path, initial))
@@ -190,13 +191,13 @@ class Store:
 
         The function gets a copy of the value, or of `default` if the key is absent. It returns the new value, `DELETE`
         or `KEEP`. It may run several times, so it must have no side effects. If it raises an exception, nothing is
-        written and `change` raises it. To edit a list or dict in place, use `mutate`.
+        written and `change` raises it. To edit a list or dict in place, use `mutate`. None is refused, because
+        it is what a forgotten `return` gives: store it with `set`.
 
         The entry keeps its binding, and its deadline unless `ttl` sets a new one.
         """
-        if options.get("if_rev") is not None:
-            raise bad_request("if_rev: change sets its own condition")
-        place, scope = self._watched(key), self._scope.under(options.get("under"))
+        check_change(options)
+        place, scope = self._watched(key), self._scope.under(lock_of(options))
         fence = scope.fences().get(place)
         put, delete = operation("put", place, options, fence, {}), operation("delete", place, {}, fence, {})
         value = None
@@ -281,7 +282,7 @@ class Store:
         return computed(do, key, fields, await self._write(do, key, options, **fields))
 
     async def _write(self, do: str, key: str, options: WriteOptions, **fields: object) -> Object:
-        place, scope = (self._store, key), self._scope.under(options.get("under"))
+        place, scope = (self._store, key), self._scope.under(lock_of(options))
         fence = scope.fences().get(place) if isinstance(key, str) else None
         return await scope.submit(single(operation(do, place, options, fence, fields)), options.get("timeout"))
 

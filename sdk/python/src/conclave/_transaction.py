@@ -28,6 +28,7 @@ class _Writes:
 
     def store(self, name: str) -> Self:
         """Return the same transaction for another store."""
+        segment("store", name)
         other = copy.copy(self)
         other._store = name
         return other

@@ -1,0 +1,30 @@
+"""The snapshot with which a stream of events begins. Unlike the pages of a list, it is of one revision."""
+
+from __future__ import annotations
+
+EVENT_STREAM = "text/event-stream"
+
+
+class SnapshotReader:
+    def __init__(self) -> None:
+        self._frames: list[bytes] = []
+        self._line = bytearray()
+        self._is_last = False
+
+    def feed(self, chunk: bytes) -> bytes | None:
+        """Take the next bytes. Once the snapshot is complete, return its frames as `{"frames":[…]}`."""
+        if not chunk:
+            raise ConnectionError("the stream has ended before its snapshot")
+        *ends, rest = chunk.split(b"\n")
+        for end in ends:
+            line, self._line = bytes(self._line + end), bytearray()
+            if line.startswith(b"id:"):  # of the pages of a snapshot, only the last one has an id
+                self._is_last = True
+            elif line.startswith(b'data: {"reset"'):
+                self._frames.clear()
+            elif line.startswith(b'data: {"snapshot"'):
+                self._frames.append(line.removeprefix(b"data: "))
+                if self._is_last:
+                    return b'{"frames":[%b]}' % b",".join(self._frames)
+        self._line += rest
+        return None
