@@ -99,7 +99,8 @@ func New(certificates map[string]func() time.Time) *Set {
 				"Ends of rooms that a webhook had no space for: outbox.", "kind"),
 		batches: counter("conclave_batches_total",
 			"Batches of commands in the log: applied, or why they were not.", "status"),
-		commands: counter("conclave_commands_total", "Commands applied, from all nodes.").WithLabelValues(),
+		commands: counter("conclave_commands_total",
+			"Commands applied, from all nodes, without the log that is replayed at a start.").WithLabelValues(),
 		ClientSeconds: counter("conclave_client_work_seconds_total",
 			"Time that this node has charged to callers for requests, responses and events, without waits.").WithLabelValues(),
 		costs: counter("conclave_command_work_bytes_total",
@@ -127,9 +128,29 @@ func (m *Set) Answered(verb string, since time.Time) {
 	m.verbs.WithLabelValues(verb).Observe(time.Since(since).Seconds())
 }
 
-// Observe counts applied batches and commands. It runs on the goroutine that applies the log.
-func (m *Set) Observe(p *fsm.Published) {
-	for _, b := range p.Batches {
+// Observer returns the observer of a node that counts applied batches and commands. It runs on the goroutine that
+// applies the log.
+func (m *Set) Observer(node string, incarnation uint64) func(*fsm.Published) {
+	return func(p *fsm.Published) { m.count(sinceStart(p, node, incarnation)) }
+}
+
+// sinceStart leaves out the batches that a node replays or catches up on after its start, because they are not
+// written now. Those are the ones before its own registration.
+func sinceStart(p *fsm.Published, node string, incarnation uint64) []fsm.BatchOutcome {
+	if self, _ := p.View.Node(node); self.Incarnation != incarnation {
+		return nil
+	}
+	for i := range p.Batches {
+		b := &p.Batches[i]
+		if b.Process != 0 && b.Node == node && b.Incarnation == incarnation && b.Status == fsm.BatchApplied {
+			return p.Batches[i:]
+		}
+	}
+	return p.Batches
+}
+
+func (m *Set) count(batches []fsm.BatchOutcome) {
+	for _, b := range batches {
 		status := "stale"
 		switch b.Status {
 		case fsm.BatchApplied:
