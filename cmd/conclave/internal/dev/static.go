@@ -1,14 +1,17 @@
 package dev
 
 import (
+	"context"
 	"io/fs"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/http/httputil"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"conclave/cmd/conclave/internal/cli"
 )
@@ -27,14 +30,23 @@ func (d *devDemo) staticRoutes(mux *http.ServeMux) {
 	}
 }
 
-// runningNode returns the address of any node whose process runs, or of the first if all are dead.
+// runningNode returns the address of any node that accepts connections, or of the first if none does. A process that
+// has just been killed or started does not, and a browser would not ask for a script again.
 func (d *devDemo) runningNode() string {
 	for _, i := range rand.Perm(len(d.nodes)) {
-		if n := d.nodes[i]; n.pid.Load() != 0 {
+		if n := d.nodes[i]; n.pid.Load() != 0 && listens(n.http) {
 			return n.http
 		}
 	}
 	return d.nodes[0].http
+}
+
+func listens(addr string) bool {
+	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(context.Background(), "tcp", addr)
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err == nil
 }
 
 // forwardTo passes requests and sockets on to an address. It keeps Host and Origin, so the receiver checks both. If

@@ -53,3 +53,18 @@ func TestStatic_ServesAndListsNothingHidden(t *testing.T) {
 		t.Error("a data directory that is served through a link is accepted")
 	}
 }
+
+func TestStatic_SkipsANodeThatDoesNotListenYet(t *testing.T) {
+	serving, starting := httptest.NewServer(nil), httptest.NewServer(nil)
+	defer serving.Close()
+	starting.Close()
+	d := &devDemo{nodes: []*devNode{{http: starting.Listener.Addr().String()}, {http: serving.Listener.Addr().String()}}}
+	for _, n := range d.nodes {
+		n.pid.Store(1)
+	}
+	for range 30 {
+		if got, want := d.runningNode(), d.nodes[1].http; got != want {
+			t.Fatalf("got %s, want %s", got, want)
+		}
+	}
+}
