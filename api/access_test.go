@@ -97,6 +97,7 @@ var routeRules = map[string]struct {
 	"DELETE /v1/rooms/:room/barred/:user":   {who: hosts},
 
 	"POST /v1/rooms/:room/messages":              {body: `{"topic":"t","data":1}`, who: participants},
+	"GET /v1/rooms/:room/barred":                 {who: backends},
 	"GET /v1/rooms/:room/refusals":               {who: backends},
 	"GET /v1/sessions":                           {who: backends},
 	"GET /v1/rooms/:room/messages/:topic":        {path: "/v1/rooms/r/messages/t", who: participants},
@@ -115,6 +116,7 @@ var routeRules = map[string]struct {
 	"POST /v1/policy/unrevoke":             {body: `{"user":"nobody"}`, who: operators},
 	"POST /v1/policy/revoke":               {body: `{"user":"nobody"}`, who: operators},
 	"GET /v1/cluster":                      {who: operators},
+	"GET /v1/policy/revocations":           {who: operators},
 	"GET /v1/policy/default":               {who: operators},
 	"POST /v1/policy/check":                {body: `{"text":""}`, who: operators},
 	"GET /v1/cluster/charts":               {who: operators},

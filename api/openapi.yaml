@@ -1017,6 +1017,35 @@ paths:
       responses:
         <<: *read
         "200": {$ref: "#/components/responses/LeftResponse"}
+  /v1/rooms/{room}/barred:
+    parameters: *inRoom
+    get:
+      operationId: listBans
+      tags: [peers]
+      summary: List the users who are banned from a room
+      description: For servers and operators.
+      parameters:
+        - {$ref: "#/components/parameters/consistency"}
+        - {$ref: "#/components/parameters/min_rev"}
+      responses:
+        <<: *read
+        "200":
+          description: Sorted by user.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  barred:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        user: {type: string}
+                        until: {type: string, format: date-time, description: Only in a persistent room. Other bans end with the session.}
+                      required: [user]
+                required: [barred]
   /v1/rooms/{room}/barred/{user}:
     parameters:
       - {$ref: "#/components/parameters/roomParameter"}
@@ -1335,6 +1364,36 @@ paths:
         "413": {$ref: "#/components/responses/LimitExceeded"}
         "504": {$ref: "#/components/responses/UnknownOutcome"}
         "200": {$ref: "#/components/responses/DoneResponse"}
+
+  /v1/policy/revocations:
+    get:
+      operationId: listRevocations
+      tags: [policy]
+      summary: List the revocations that are in force
+      parameters:
+        - $ref: "#/components/parameters/consistency"
+        - $ref: "#/components/parameters/min_rev"
+      responses:
+        <<: *operators
+        "200":
+          description: Those of keys and then those of users, each sorted by name.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  revocations:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        user: {type: string}
+                        key: {type: string, description: The id of the key.}
+                        at: {type: string, format: date-time, description: Tokens that were issued later are accepted.}
+                        until: {type: string, format: date-time}
+                        leaked: {type: boolean, description: "All tokens of the key are refused for good, so there is neither `at` nor `until`."}
+                required: [revocations]
 
   /v1/policy/unrevoke:
     post:
@@ -2937,6 +2996,7 @@ components:
             state: {type: string, enum: [joined, updated, detached, attached, left]}
             peer: {$ref: "#/components/schemas/Peer"}
             reason: {type: string, enum: [left, removed, grace, expired], description: Why the peer has left.}
+            denied: {type: string, enum: [revoked, barred, policy], description: Only in the history with `all`. Why a peer that is detached or has left was no longer allowed in the room.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
@@ -3860,6 +3920,7 @@ components:
         rev: {$ref: "#/components/schemas/Rev"}
         paused: {type: boolean}
         waiting: {type: integer, format: int64}
+        failing: {type: integer, format: int64, description: How many pending deliveries have failed at their last attempt. Absent if the leader knows of none or does not respond.}
         waiting_since: {type: string, format: date-time}
         bytes: {type: integer, format: int64}
         limit_bytes: {type: integer, format: int64}
@@ -3886,6 +3947,8 @@ components:
               room: {type: string}
               session: {type: string}
               at: {type: string, format: date-time}
+              attempts: {type: integer, format: int64, description: The failed attempts of the current leader.}
+              last: {$ref: "#/components/schemas/WebhookAnswer"}
             required: [id, type, room, session, at]
       required: [name, url, key, rooms, events, rev, paused, waiting, bytes, limit_bytes, delivered, dropped]
     WebhookAnswer:

@@ -112,6 +112,7 @@ func (s *Server) clientRoutes(g *gin.Engine) {
 	room.PATCH("/peers/:peer", s.front.Handle(s.rooms.PatchPeer))
 	room.DELETE("/peers/:peer", s.front.Handle(s.rooms.DeletePeer))
 	room.PUT("/peers/:peer/alive", s.front.Handle(s.rooms.KeepPeer))
+	s.front.Read(room, "/barred", s.rooms.ListBans)
 	room.DELETE("/barred/:user", s.front.Handle(s.rooms.Unbar))
 
 	room.POST("/messages", s.front.Handle(s.rooms.PostMessage))
@@ -135,6 +136,7 @@ func (s *Server) operatorRoutes(e *gin.Engine) {
 	s.front.Read(g, "/v1/policy/default", s.admin.GetDefaultPolicy)
 	g.POST("/v1/policy/check", s.front.Handle(s.admin.CheckPolicy))
 	g.POST("/v1/policy/test", s.front.Handle(s.admin.TestPolicy))
+	s.front.Read(g, "/v1/policy/revocations", s.admin.ListRevocations)
 	g.POST("/v1/policy/revoke", s.front.Handle(s.admin.Revoke))
 	g.POST("/v1/policy/unrevoke", s.front.Handle(s.admin.Unrevoke))
 	s.webhookRoutes(g)

@@ -149,6 +149,7 @@ var answerShapes = map[string]func() any{
 	"listLocks": into[wire.Locks], "getLock": into[wire.Lock], "acquireLock": into[wire.Grant], "renewLock": into[wire.Renewed], "releaseLock": into[wire.Done],
 	"listPeers": into[wire.Peers], "join": into[wire.Joined], "getPeer": into[wire.Peer], "setPeer": into[wire.Done], "removePeer": into[wire.Done],
 	"keepPeer": into[wire.Renewed], "admitUser": into[wire.Done],
+	"listBans": into[wire.Bans], "listRevocations": into[wire.Revocations],
 	"unrevokeTokens": into[wire.Unrevoked],
 	"getPolicy":      into[policies], "putPolicy": into[wire.Policy], "deletePolicy": into[wire.Done],
 	"testPolicy": into[wire.PolicyTest], "revokeTokens": into[wire.Done],

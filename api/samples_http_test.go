@@ -207,6 +207,10 @@ func testHTTP_SpeaksTheSamplesOfPolicies(t *testing.T) {
 	x.s.bar(sampleRoom, "bob")
 	x.ask("DELETE", "/v1/rooms/"+sampleRoom+"/barred/bob", "").want(200)
 	x.ask("POST", "/v1/policy/unrevoke", `{"user":"ada"}`).want(200)
+	x.ask("POST", "/v1/policy/revoke", `{"user":"cy","for_ms":60000}`).want(200)
+	x.ask("GET", "/v1/policy/revocations", "").want(200)
+	x.s.bar(sampleRoom, "di")
+	x.ask("GET", "/v1/rooms/"+sampleRoom+"/barred", "").want(200)
 	compareSamples(t, "http_policy.json", x.list)
 }
 

@@ -184,6 +184,6 @@ func (s *Server) ConnState(conn net.Conn, state http.ConnState) { limit.NoteStat
 func (s *Server) DeliverWebhooks(ctx context.Context, node webhook.Node, pause time.Duration) {
 	webhook.Deliver(ctx, webhook.Config{
 		Node: node, Sender: s.admin.Sender, Message: s.admin.WebhookMessage,
-		Pause: pause, Log: s.cfg.Logger,
+		Pause: pause, Log: s.cfg.Logger, Failures: &s.admin.Failures,
 	})
 }

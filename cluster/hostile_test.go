@@ -129,6 +129,7 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		methodSettings:   {Settings{}, false, "they count for their sender, and this node compares none"},
 		methodLoad:       {struct{}{}, true, "it reads"},
 		methodRefusals:   {"room", true, "it reads"},
+		methodDeliveries: {struct{}{}, true, "it reads"},
 		methodIntent:     {struct{}{}, true, "it reads"},
 		methodServes:     {struct{}{}, true, "it reads"},
 		methodCall:       {probeAnswer{Cluster: "other", Certain: true}, true, "a node that has other voters ignores it"},

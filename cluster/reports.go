@@ -10,6 +10,7 @@ import (
 type reports struct {
 	loadReport atomic.Pointer[func() []byte]
 	refusals   atomic.Pointer[func(room string) []byte]
+	deliveries atomic.Pointer[func() []byte]
 	reporter   atomic.Pointer[DebugReporter]
 }
 

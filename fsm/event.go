@@ -53,6 +53,8 @@ type Event struct {
 	was         *Binding // put, delete: see FormerBinding
 	previousRev uint64   // put, delete: the revision of the former entry, or 0
 
+	Denied Denial // peer; it stands here because that takes no space
+
 	once    sync.Once
 	encoded []byte
 

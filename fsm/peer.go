@@ -157,7 +157,7 @@ func (c *change) detach(old *Peer, extraGrace int64) {
 // setPeerState stores a peer and emits an event with its state.
 func (c *change) setPeerState(p *Peer, state string) {
 	c.putPeer(p)
-	c.emit(&Event{Type: EventPeer, State: state, Peer: p})
+	c.emit(&Event{Type: EventPeer, State: state, Peer: p, Denied: c.denialOf(p, state)})
 }
 
 func (c *change) putPeer(p *Peer) {
@@ -249,7 +249,7 @@ func (c *change) leave(p *Peer, reason string) {
 	}
 	left := *p // for the event
 	left.Attached, left.TTL, left.Gen = false, 0, c.rev
-	c.emit(&Event{Type: EventPeer, State: "left", Peer: &left, Reason: reason})
+	c.emit(&Event{Type: EventPeer, State: "left", Peer: &left, Reason: reason, Denied: c.denialOf(p, "left")})
 	if last {
 		c.empty()
 	}

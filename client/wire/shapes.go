@@ -124,6 +124,7 @@ type Event struct {
 	// Only the history with ?all=true has these.
 	Previous json.RawMessage `json:"previous,omitempty"` // put, delete: the value before, if the node still has it
 	User     string          `json:"user,omitempty"`     // lock: the user of the owner
+	Denied   string          `json:"denied,omitempty"`   // peer: why it had to go: revoked, barred or policy
 }
 
 // Ephemeral is a message that is not logged. It is not an event and has no revision.

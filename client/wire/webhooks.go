@@ -26,6 +26,7 @@ type Webhook struct {
 	Rev          uint64         `json:"rev"`
 	Paused       bool           `json:"paused"`
 	Waiting      int            `json:"waiting"`
+	Failing      int            `json:"failing,omitempty"` // of those that wait: their last attempt has failed
 	WaitingSince string         `json:"waiting_since,omitempty"`
 	Bytes        int            `json:"bytes"`
 	LimitBytes   int            `json:"limit_bytes"`
@@ -77,6 +78,10 @@ type Delivery struct {
 	Room    string `json:"room"`
 	Session string `json:"session"`
 	At      string `json:"at"`
+
+	// The failed attempts of the present leader, and how the last one has ended.
+	Attempts int            `json:"attempts,omitempty"`
+	Last     *WebhookAnswer `json:"last,omitempty"`
 }
 
 // WebhookProblem says what is wrong with a webhook, and what to do.

@@ -35,6 +35,7 @@ type Config struct {
 // Handlers has one method for each route. They may be called from any goroutine.
 type Handlers struct {
 	Sender    *webhook.Sender
+	Failures  webhook.Failures
 	AdminAddr atomic.Pointer[net.TCPAddr] // of the port for operators, once it listens
 
 	cfg     Config
@@ -53,7 +54,7 @@ type Handlers struct {
 }
 
 // New returns the handlers of a node. It registers the metrics that are read from the node's state, and has the node
-// answer the other members' requests for debug reports and for its load.
+// answer the other members' requests for debug reports, for its load and for its failed deliveries.
 func New(
 	cfg Config, node service.Node, front *web.Front, hub *watch.Hub, svc *service.Service, m *metrics.Set,
 ) *Handlers {
@@ -70,6 +71,9 @@ func New(
 	node.ServeDebugReports(s.debugReport)
 	if node, ok := node.(loadExchange); ok {
 		node.ServeLoad(s.LoadReport)
+	}
+	if node, ok := node.(failureExchange); ok {
+		node.ServeDeliveries(s.failureReport)
 	}
 	return s
 }

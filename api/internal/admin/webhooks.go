@@ -61,8 +61,9 @@ func (s *Handlers) ListWebhooks(c *gin.Context, in *web.Input) error {
 		return err
 	}
 	list := wire.Webhooks{Webhooks: []wire.Webhook{}}
+	failures := s.failuresOf(c.Request.Context(), v.Webhooks()...)
 	for _, w := range v.Webhooks() {
-		list.Webhooks = append(list.Webhooks, wireWebhook(v, w, 0))
+		list.Webhooks = append(list.Webhooks, wireWebhook(v, w, failures[w.Name], 0))
 	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(list))
 }
@@ -74,16 +75,17 @@ func (s *Handlers) GetWebhook(c *gin.Context, in *web.Input) error {
 	if err != nil {
 		return err
 	}
-	return answerWebhook(c, v, name)
+	return s.answerWebhook(c, v, name)
 }
 
-func answerWebhook(c *gin.Context, v *fsm.View, name string) error {
+func (s *Handlers) answerWebhook(c *gin.Context, v *fsm.View, name string) error {
 	w := v.Webhook(name)
 	if w == nil {
 		return fsm.NoWebhook()
 	}
 	c.Header("ETag", web.EntityTag(w.Rev))
-	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wireWebhook(v, w, listedDeliveries)))
+	failing := s.failuresOf(c.Request.Context(), w)[name]
+	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wireWebhook(v, w, failing, listedDeliveries)))
 }
 
 // PutWebhook answers PUT /v1/webhooks/{name}.
@@ -118,7 +120,7 @@ func (s *Handlers) changeWebhook(c *gin.Context, in *web.Input, x *fsm.WebhookCh
 	if x.Do == fsm.WebhookDelete {
 		return web.Answer(c, http.StatusOK, r.Rev, protocol.RevBody(r.Rev)(nil))
 	}
-	return answerWebhook(c, s.node.View(), x.Name)
+	return s.answerWebhook(c, s.node.View(), x.Name)
 }
 
 // TestWebhook answers POST /v1/webhooks/{name}/test: this node sends an example, once, also in a pause.
@@ -221,7 +223,7 @@ func badReceiver(text string, allowHTTP bool) string {
 }
 
 // wireWebhook describes a webhook, with so many of the deliveries that wait.
-func wireWebhook(v *fsm.View, w *fsm.Webhook, listed int) wire.Webhook {
+func wireWebhook(v *fsm.View, w *fsm.Webhook, failing webhook.Failing, listed int) wire.Webhook {
 	set, counts := &w.Settings, &w.Counts
 	out := wire.Webhook{
 		Name: w.Name, Rev: w.Rev, Paused: w.Paused, LimitBytes: v.OutboxLimit(w), Delivered: counts.Delivered,
@@ -240,20 +242,27 @@ func wireWebhook(v *fsm.View, w *fsm.Webhook, listed int) wire.Webhook {
 	if counts.DroppedAt != 0 {
 		out.Dropped.At = protocol.FormatTime(counts.DroppedAt)
 	}
-	if w.Last.At != 0 {
+	if failing.Last.At > w.Last.At { // a repeated failure is logged only once a minute
+		out.Last = new(wireAnswer(failing.Last))
+	} else if w.Last.At != 0 {
 		out.Last = new(wireAnswer(w.Last))
 	}
 	out.Warning = cmp.Or(watchWarning(v, set), lastingWarning(v, w))
 	out.Waiting, out.Bytes = w.Outbox()
+	out.Failing = min(failing.Count, out.Waiting) // the leader's state may be newer
 	w.Waiting(0, func(n *fsm.Notice) bool {
 		out.WaitingSince = cmp.Or(out.WaitingSince, protocol.FormatTime(n.At))
 		if len(out.Next) == listed {
 			return false
 		}
-		out.Next = append(out.Next, wire.Delivery{
+		d := wire.Delivery{
 			ID: deliveryID(w.Name, n), Type: string(n.Type), Room: n.Room, Session: n.Session,
 			At: protocol.FormatTime(n.At),
-		})
+		}
+		if failure, ok := failing.Oldest[n.Number]; ok {
+			d.Attempts, d.Last = failure.Attempts, new(wireAnswer(failure.Last))
+		}
+		out.Next = append(out.Next, d)
 		return true
 	})
 	return out

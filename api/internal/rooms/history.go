@@ -71,6 +71,7 @@ func appendCircumstances(b []byte, e *fsm.Event, previous []byte) []byte {
 		b = protocol.AppendBy(protocol.AppendName(b, "by"), e.By)
 		b = protocol.AppendTime(protocol.AppendName(b, "at"), e.At)
 		b = protocol.AppendText(b, "user", e.Owner.Subject)
+		b = protocol.AppendText(b, "denied", e.Denied.String())
 	}
 	return b
 }

@@ -71,6 +71,7 @@ func (c *courier) run(term context.Context) {
 	for {
 		w := c.Node.View().Webhook(c.hook.Name)
 		if w == nil || w.Rev != c.hook.Rev {
+			c.Failures.forgetDropped(c.hook.Name, w)
 			return
 		}
 		c.logDrops(w)
@@ -152,6 +153,7 @@ func (c *courier) report(ctx context.Context, r *fsm.Report) error {
 
 // note updates the schedule. It logs when a receiver begins to fail, and when it has caught up.
 func (c *courier) note(o outcome) {
+	c.Failures.note(c.hook.Name, o)
 	if o.over {
 		if c.plan.advance(o.room, true); c.failing && len(c.plan.rooms) == 0 {
 			c.failing = false
@@ -187,6 +189,7 @@ func (c *courier) sweep(ctx context.Context) {
 		return
 	}
 	c.plan.forgetDropped(w)
+	c.Failures.forgetDropped(w.Name, w)
 	report := &fsm.Report{Fate: fsm.FateExpired}
 	add := func(n *fsm.Notice, since int64, limit time.Duration) bool {
 		old := time.Since(time.UnixMilli(since)) > limit && len(report.Numbers) < fsm.MaxReportNotices

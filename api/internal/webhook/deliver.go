@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -25,10 +26,13 @@ type Config struct {
 	// Pause is the time after the first failed attempt. Each further one doubles it.
 	Pause time.Duration
 	Log   *slog.Logger
+	// Failures is where failed attempts are noted. It may be nil if nobody reads them.
+	Failures *Failures
 }
 
 // Deliver sends what waits whenever the node leads, until ctx ends.
 func Deliver(ctx context.Context, cfg Config) {
+	cfg.Failures = cmp.Or(cfg.Failures, new(Failures))
 	for ctx.Err() == nil {
 		term := cfg.Node.AwaitLeadership(ctx)
 		if term == nil {
@@ -37,6 +41,7 @@ func Deliver(ctx context.Context, cfg Config) {
 		leading, cancel := context.WithCancel(term)
 		stop := context.AfterFunc(ctx, cancel)
 		cfg.lead(leading)
+		cfg.Failures.forgetAll()
 		stop()
 		cancel()
 	}

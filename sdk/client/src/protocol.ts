@@ -1166,6 +1166,11 @@ export interface components {
              * @enum {string}
              */
             reason?: "left" | "removed" | "grace" | "expired";
+            /**
+             * @description Only in the history with `all`. Why a peer that is detached or has left was no longer allowed in the room.
+             * @enum {string}
+             */
+            denied?: "revoked" | "barred" | "policy";
             rev: components["schemas"]["Rev"];
             /** @description Only in the history with `all`, like `at`. */
             by?: components["schemas"]["By"];

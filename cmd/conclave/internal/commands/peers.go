@@ -14,7 +14,7 @@ import (
 )
 
 // peerActions has the number of arguments that `peers` takes with each action.
-var peerActions = map[string]int{"remove": 3, "unbar": 3, "message": 5}
+var peerActions = map[string]int{"remove": 3, "barred": 2, "unbar": 3, "message": 5}
 
 // newPeers makes `conclave peers`.
 func newPeers() *cobra.Command {
@@ -23,18 +23,19 @@ func newPeers() *cobra.Command {
 		text bool
 	)
 	cmd := &cobra.Command{
-		Use:   "peers ROOM [remove PEER | unbar USER | message PEER TOPIC DATA]",
+		Use:   "peers ROOM [remove PEER | barred | unbar USER | message PEER TOPIC DATA]",
 		Short: "List the peers of a room, remove a peer, or send it a message",
 		Long: `List the peers of a room, with each peer's id in your app (ref) and the data that it
 joined with. A detached peer has lost its connection and may still reconnect.
 
-remove disconnects a peer and bans its user until the session ends. unbar lifts the ban.
-Removing a backend's peer bans nobody.
+remove disconnects a peer and bans its user until the session ends, or for 24 hours in
+a persistent room. Removing a backend's peer bans nobody.
+barred lists the banned users, and unbar lifts a ban.
 message sends JSON to one peer, like conclave send.`,
 		Example: `  conclave peers demo`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 1 && len(args) != peerActions[args[1]] {
-				return errors.New("want ROOM, alone or before remove PEER, unbar USER, or message PEER TOPIC DATA, " +
+				return errors.New("want ROOM, alone or before remove PEER, barred, unbar USER, or message PEER TOPIC DATA, " +
 					"as in: conclave peers demo")
 			}
 			return nil
@@ -46,6 +47,8 @@ message sends JSON to one peer, like conclave send.`,
 				return listPeers(cmd, h, &conn, room)
 			case args[1] == "remove":
 				return conn.PrintDone(cmd, "removed", args[2], h.RemovePeer(ctx, room, args[2]))
+			case args[1] == "barred":
+				return listBans(cmd, h, &conn, room)
 			case args[1] == "unbar":
 				return conn.PrintDone(cmd, "unbarred", args[2], h.Unbar(ctx, room, args[2]))
 			}
@@ -62,9 +65,9 @@ message sends JSON to one peer, like conclave send.`,
 	}
 	conn.Flags(cmd)
 	cmd.Flags().BoolVar(&text, "string", false, "with message: treat DATA as a plain string instead of JSON")
-	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteWords("remove", "unbar", "message"),
+	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteWords("remove", "barred", "unbar", "message"),
 		func(ctx context.Context, h *client.HTTP, line cli.CommandLine) ([]string, error) {
-			if line.Args[1] == "unbar" {
+			if line.Args[1] == "barred" || line.Args[1] == "unbar" {
 				return nil, nil
 			}
 			return cli.CompletePeers(ctx, h, line)

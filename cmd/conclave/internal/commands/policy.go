@@ -26,13 +26,13 @@ func newPolicy() *cobra.Command {
 		Example: `  conclave policy set meeting.yaml`,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return cli.Usagef("want one of get, set, delete, test, revoke, unrevoke")
+			return cli.Usagef("want one of get, set, delete, test, revoke, revocations, unrevoke")
 		},
 	}
 	conn.Flags(cmd)
 	cmd.AddCommand(
 		newPolicyGet(&conn), newPolicySet(&conn), newPolicyDelete(&conn), newPolicyTest(&conn), newPolicyRevoke(&conn),
-		newPolicyUnrevoke(&conn),
+		newPolicyRevocations(&conn), newPolicyUnrevoke(&conn),
 	)
 	return cmd
 }

@@ -249,10 +249,10 @@ func printWebhook(w io.Writer, h *wire.Webhook) {
 	}
 	if len(h.Next) > 0 {
 		cli.Row(w)
-		cli.Row(w, "SINCE", "TYPE", "ROOM", "ID")
+		cli.Row(w, "SINCE", "TYPE", "ROOM", "ID", "ATTEMPTS", "LAST RESPONSE")
 	}
 	for _, d := range h.Next {
-		cli.Row(w, d.At, d.Type, d.Room, d.ID)
+		cli.Row(w, d.At, d.Type, d.Room, d.ID, d.Attempts, known(d.Last != nil, d.Last))
 	}
 }
 
@@ -260,7 +260,7 @@ func webhookState(h *wire.Webhook) string {
 	switch {
 	case h.Paused:
 		return "paused"
-	case h.Waiting > 0 && h.Last != nil && !h.Last.OK:
+	case h.Failing > 0, h.Waiting > 0 && h.Last != nil && !h.Last.OK:
 		return "failing"
 	}
 	return "active"
