@@ -148,7 +148,7 @@ faults: ## faults of real processes, disks and networks (some need root): make f
 	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) BUSY=$(BUSY) LOADS=all \
 	  go test -count=1 -timeout 0 -v -run 'mixed_load|[fF]aults_' $(TESTFLAGS) ./cmd/conclave/e2e
 
-upgrade: ## from a release or a commit to this tree, under load: make upgrade FROM=0.1.0
+upgrade: ## from a release or a commit to this tree, under load: make upgrade FROM=0.15.0
 	cmd/conclave/e2e/testdata/releases/run.sh upgrade $(FROM)
 
 fuzz: ## every fuzz target for FUZZTIME each
@@ -213,7 +213,7 @@ lint-new: ## golangci-lint on what is new since 0.3.0; .ci/toolchains installs i
 	PATH="$$PATH:$(HOME)/.cache/conclave/golangci-lint/bin" GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint-cache" \
 		golangci-lint run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
 
-apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=0.2.0
+apidiff: ## the public Go packages against those of the newest release
 	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"
 
 ##@ Release

@@ -32,10 +32,8 @@ func (s *Server) AdminListener(l net.Listener) net.Listener {
 		!addr.IP.IsLoopback())
 }
 
-// ClientWarnings returns what an operator should know about this node's clients: an address that nears its share, and
-// backup jobs with an outdated binary.
-func (s *Server) ClientWarnings() []string {
-	all := s.admin.OldBackupJobs()
+// ClientWarnings returns what an operator should know about this node's clients: an address that nears its share.
+func (s *Server) ClientWarnings() (all []string) {
 	addr, crowded := s.hub.Places.Crowded()
 	if !crowded {
 		addr, crowded = s.limits.Conns.Crowded()

@@ -101,33 +101,3 @@ func testG14_ANodeThatHasJustStartedRefusesNothingForGood(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
-
-// Pages with the TypeScript client of a release take a safe refusal of a repeat to mean that no copy was applied.
-func TestG9_AnOldPageIsNotToldThatARepeatIsSafe(t *testing.T) {
-	memnet.Bubble(t, testG9_AnOldPageIsNotToldThatARepeatIsSafe)
-}
-
-func testG9_AnOldPageIsNotToldThatARepeatIsSafe(t *testing.T) {
-	s := newSocketServer(t, unhurried())
-	for agent, withheld := range map[string]bool{"js": true, "js/0.4.0": false, "go": false} {
-		for _, repeat := range []bool{true, false} {
-			s.store.breakWith(nil)
-			c := s.dial("r")
-			c.id = 10
-			c.must(nil, "hello", `"v":1,"agent":"`+agent+`"`)
-			s.store.breakWith(&cluster.UnavailableError{Reason: "no leader"})
-			if repeat {
-				c.id = 5
-			}
-			if withheld && repeat {
-				c.send("add", `"key":"n","by":1`)
-				if f, err := c.tryRead(); err == nil || !strings.Contains(err.Error(), "4003") {
-					t.Errorf("got %+v, %v; want the close code 4003", f, err)
-				}
-			} else {
-				c.fails(wire.Unavailable, "add", `"key":"n","by":1`)
-			}
-		}
-	}
-	s.store.breakWith(nil)
-}

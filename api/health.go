@@ -19,10 +19,10 @@ func (s *Server) getServer(c *gin.Context, in *web.Input) error {
 	if err := in.Done(); err != nil {
 		return err
 	}
-	v, err := s.viewOfFeatures(c.Request.Context())
+	v, err := s.viewOfCluster(c.Request.Context())
 	if err != nil {
 		return wire.Errorf(wire.Unavailable, "this node (version %s) has not yet caught up with a leader, so it does "+
-			"not know the cluster's features", s.cfg.Version).With("node", s.node.ID())
+			"not know its cluster", s.cfg.Version).With("node", s.node.ID())
 	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wire.ServerInfo{
 		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: v.Features(), Cluster: v.Cluster(),
@@ -32,10 +32,10 @@ func (s *Server) getServer(c *gin.Context, in *web.Input) error {
 // catchUpWait is how long GET /v1 waits for a node that has just started.
 const catchUpWait = time.Second
 
-// viewOfFeatures returns a view that knows the features. Clients decide by them, so an empty view will not do.
-func (s *Server) viewOfFeatures(ctx context.Context) (*fsm.View, error) {
-	if v := s.node.View(); v.Rules() == fsm.NewestRules {
-		return v, nil // features never go away
+// viewOfCluster returns a view that knows the cluster's id. Commands compare those of their servers.
+func (s *Server) viewOfCluster(ctx context.Context) (*fsm.View, error) {
+	if v := s.node.View(); v.Cluster() != "" {
+		return v, nil
 	}
 	if v, err := s.node.Stale(); err == nil {
 		return v, nil
@@ -45,7 +45,11 @@ func (s *Server) viewOfFeatures(ctx context.Context) (*fsm.View, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
-	return s.svc.CurrentRules(ctx)
+	v, err := s.node.Read(ctx)
+	if err == nil && v.Cluster() == "" { // the first leader names the cluster just after reads become possible
+		return nil, wire.Errorf(wire.Unavailable, "the cluster is starting")
+	}
+	return v, err
 }
 
 // getLive answers /livez: the process runs.

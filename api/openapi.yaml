@@ -1357,7 +1357,7 @@ paths:
                 user: {type: string}
                 key: {type: string, description: The id of the key.}
                 for_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000, description: "Default: 86400000."}
-                leaked: {type: boolean, description: "With `key`, and in place of `for_ms`: refuse all of the key's tokens, whatever their `iat`, until `unrevoke`. Needs the feature `leaked_keys`."}
+                leaked: {type: boolean, description: "With `key`, and in place of `for_ms`: refuse all of the key's tokens, whatever their `iat`, until `unrevoke`."}
               additionalProperties: false
       responses:
         <<: *operators
@@ -1400,7 +1400,7 @@ paths:
       operationId: unrevokeTokens
       tags: [policy]
       summary: End the revocation of a user or a key
-      description: All tokens that have not expired are accepted again, including those from before the revocation. Needs the feature `unrevoke`.
+      description: All tokens that have not expired are accepted again, including those from before the revocation.
       requestBody:
         required: true
         content:
@@ -1464,7 +1464,7 @@ paths:
       summary: Create or update a webhook
       description: >-
         Pending deliveries are kept, and a paused webhook stays paused. The node that serves the request must have the
-        signing key. A condition needs the feature `webhook_conditions`.
+        signing key.
       parameters:
         - name: If-Match
           in: header
@@ -1876,8 +1876,7 @@ components:
       description: >-
         For long-lived clients, whose Idempotency-Key is a random name of at least 16 characters, a dot, and a sequence
         number of 16 digits: the lowest number that the client may still retry. The session forgets the responses below
-        it, and refuses late copies of those requests with `unknown_outcome`. Without the feature `request_floors`, it
-        is ignored.
+        it, and refuses late copies of those requests with `unknown_outcome`.
       schema: {type: string, pattern: "^[0-9]+$"}
     If-Match:
       name: If-Match
@@ -2114,7 +2113,6 @@ components:
           description: >-
             With the reason `value`, the kind of constraint that the value breaks: `type`, `one_of`, `max_length`, `min`,
             `max`, `max_bytes` or `max_items`; or that a field is `missing`, `unknown` or a `duplicate`.
-        feature: {type: string, description: The feature that the request needs and the cluster lacks.}
         reason: {type: string}
         action: {type: string}
         store: {$ref: "#/components/schemas/Store"}
@@ -2588,11 +2586,10 @@ components:
       additionalProperties: false
     AsPut:
       description: >-
-        A merge clears the TTL and the binding of each key that it sets, as a `put` does. Otherwise it keeps them. It
-        needs the feature `merge_as_put`.
+        A merge clears the TTL and the binding of each key that it sets, as a `put` does. Otherwise it keeps them.
       type: boolean
     SumsOnly:
-      description: The results of `update`, `append`, `remove` and `patch` have no `value`. It needs the feature `sums_only`.
+      description: The results of `update`, `append`, `remove` and `patch` have no `value`.
       type: boolean
     Initial:
       description: The value that an absent key counts as, for `add`, `append`, `remove` and `update`.
@@ -2796,7 +2793,7 @@ components:
           description: >-
             A random id of this process, the same in all its retries. Instances of one `owner` wait for each other. A
             request without one acquires any grant of its owner again, and a grant without one goes to the first
-            instance that asks. Not for peers. It needs the feature `lock_instances`.
+            instance that asks. Not for peers.
         ttl_ms: {$ref: "#/components/schemas/LockTTL"}
         wait_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000, description: "Default: 0."}
         mode: {$ref: "#/components/schemas/Mode"}
@@ -3258,7 +3255,7 @@ components:
       minimum: 1
       description: >-
         Acknowledges the responses to all requests with lower ids, which the client will not repeat. It is at most the
-        request's own `id`, and has an effect only in a write. It needs the feature `socket_floors` in a `Welcome`.
+        request's own `id`, and has an effect only in a write.
     WaitFloor:
       type: integer
       format: int64
@@ -3269,8 +3266,8 @@ components:
     WriteSession:
       type: string
       description: >-
-        The write fails with `session_ended` unless this session is live. It is for observers, and needs the feature
-        `write_session` in their `Welcome`. An ephemeral message cannot have it.
+        The write fails with `session_ended` unless this session is live. It is for observers.
+        An ephemeral message cannot have it.
     Resume:
       description: The peer and the stream position of an earlier connection. Observers have no `peer` and `key`.
       type: object
@@ -3317,7 +3314,7 @@ components:
         peer_count: {type: boolean, description: Send the number of peers in place of the other peers.}
         own_locks: {type: boolean, description: Send only the locks that this peer holds or waits for.}
         rights: {type: boolean, description: "Send the rules of the caller's role in the response, and again when they change."}
-        floors: {type: boolean, description: "The client's writes will have a `floor` if the response lists the feature `socket_floors`. It then reserves 2 KiB for its responses instead of 16 KiB."}
+        floors: {type: boolean, description: "The client's writes will have a `floor`. It then reserves 2 KiB for its responses instead of 16 KiB."}
         heartbeat_timeout_ms: {type: integer, format: int64, description: "The silence after which the node counts this connection as broken. The node clamps it to between 6000 and three times `ping_ms`, which is the default."}
         lasting: {type: boolean, description: Make the room persistent.}
         silence_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
@@ -3501,7 +3498,7 @@ components:
             properties:
               do: {type: string}
               stop_on_conflict: {type: boolean, description: "After a `conflict`, or a `txn` that is not `applied`, the later writes are not attempted."}
-              stop_unless_bound: {type: boolean, description: "Like `stop_on_conflict`, except after a `conflict` with the reason `bound`. It needs the feature of this name."}
+              stop_unless_bound: {type: boolean, description: "Like `stop_on_conflict`, except after a `conflict` with the reason `bound`."}
             additionalProperties: true
       required: [id, do, writes]
       additionalProperties: false
@@ -3559,7 +3556,7 @@ components:
           type: integer
           minimum: 0
           maximum: 63
-          description: Removes only the filter at this index of that request's list. Nodes before 0.10.0 refuse it.
+          description: Removes only the filter at this index of that request's list.
       required: [id, do, watch]
       additionalProperties: false
     AcquireRequest:
@@ -4023,6 +4020,7 @@ components:
           properties:
             rules: {type: integer, format: int64}
             waiting: {type: array, items: {type: string}, description: Members that last ran an earlier version.}
+            blocks_writes: {type: boolean, description: The cluster takes no writes until these rules begin.}
             begins: {type: string, format: date-time, description: When the rules take effect. It is absent while some members have not been upgraded.}
           required: [rules]
         webhooks:

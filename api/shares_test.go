@@ -100,22 +100,15 @@ func testG13_PresenceNeedsTheRightToSeePeers(t *testing.T) {
 	}
 }
 
-func TestProfile_largeLingersFromRules5(t *testing.T) {
-	memnet.Bubble(t, testProfile_largeLingersFromRules5)
+func TestProfile_largeLingers(t *testing.T) {
+	memnet.Bubble(t, testProfile_largeLingers)
 }
 
-func testProfile_largeLingersFromRules5(t *testing.T) {
+func testProfile_largeLingers(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "large"})
 	s.join("r", "").must(nil, "leave", "")
 	if session := s.session("r"); session == nil || session.Linger != (5*time.Minute).Milliseconds() {
 		t.Errorf("got %+v, want a session that lingers for five minutes", session)
-	}
-	p := protocol.Builtin["large"]
-	if got := p.LingerUnder(fsm.FourthRules); got != 0 {
-		t.Errorf("beside nodes of 0.4.0 it lingers for %v", got)
-	}
-	if p.SetLinger(0); p.LingerUnder(fsm.NewestRules) != 0 {
-		t.Error("an operator cannot turn it off")
 	}
 }
 

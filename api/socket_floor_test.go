@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"conclave/client/wire"
-	"conclave/cluster"
 	"conclave/cluster/sim"
 	"conclave/fsm"
 	"conclave/internal/memnet"
@@ -75,23 +74,14 @@ func TestSocket_RefusesImpossibleFloors(t *testing.T) {
 	})
 }
 
-// A command with a floor would be refused under the old rules, so success shows that the node has left it out.
-func TestSocket_AcceptsFloorsBeforeTheirRulesBegin(t *testing.T) {
-	for rules, reserved := range map[int]int{fsm.TenthRules: 16 << 10, fsm.NewestRules: 2 << 10} {
-		memnet.Bubble(t, func(t *testing.T) {
-			known := func(cfg *cluster.Config) { cfg.Rules = rules }
-			nodes, servers := socketServersOn(t, sim.Start(t, sim.Options{Seed: 1, Configure: known}), unhurried())
-			waitFor(t, "the rules", func() bool { return nodes.Node(0).View().Rules() == rules })
-			for _, hello := range []string{`"floors":true`, `"floors":true,"observe":true`} {
-				c := servers[0].join("r", hello)
-				c.must(nil, "put", `"key":"k","value":1,"floor":2`)
-				if slices.Contains(c.hello.Features, "socket_floors") != (rules == fsm.NewestRules) {
-					t.Errorf("rules %d have the features %v", rules, c.hello.Features)
-				}
-			}
-			if held, _ := nodes.Node(0).View().Totals(); held.Bytes/reserved != 2 {
-				t.Errorf("under rules %d, a peer and an observer count %d bytes", rules, held.Bytes)
-			}
-		})
-	}
+func TestSocket_AClientWithFloorsReserves2KiB(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		nodes, servers := socketServersOn(t, sim.Start(t, sim.Options{Seed: 1}), unhurried())
+		for _, hello := range []string{`"floors":true`, `"floors":true,"observe":true`} {
+			servers[0].join("r", hello).must(nil, "put", `"key":"k","value":1,"floor":2`)
+		}
+		if held, _ := nodes.Node(0).View().Totals(); held.Bytes/(2<<10) != 2 {
+			t.Errorf("a peer and an observer count %d bytes", held.Bytes)
+		}
+	})
 }

@@ -88,9 +88,9 @@ func (s *socketServer) repeatWrites(old *wsClient, w sentWrites) *wsClient {
 	return c
 }
 
-// onEachLane runs a test on a lane that takes one command at a time, and on a cluster under the last three rules.
+// onEachLane runs a test on a lane that takes one command at a time, and on a cluster under each of the writable rules.
 func onEachLane(t *testing.T, test func(*testing.T, *socketServer, *keyFile)) {
-	for _, rules := range []int{0, fsm.FifthRules, fsm.SixthRules, fsm.NewestRules} {
+	for _, rules := range []int{0, fsm.OldestWritableRules, fsm.NewestRules} {
 		t.Run(fmt.Sprint("rules ", rules), func(t *testing.T) {
 			memnet.Bubble(t, func(t *testing.T) {
 				if rules == 0 {
@@ -258,13 +258,6 @@ func TestWrites_ABoundNeedNotStopTheRest_AlsoInARepeat(t *testing.T) {
 			count = `"do":"add","key":"n","by":1`
 			pass  = `,"stop_unless_bound":true`
 		)
-		if !slices.Contains(c.hello.Features, "stop_unless_bound") {
-			refusal := c.outcomes(c.sendWrites(count+pass), "bad_request")[0].Error
-			if refusal.Details["feature"] != "stop_unless_bound" {
-				t.Errorf("got %v, want the name of the feature", refusal)
-			}
-			return
-		}
 		for want, items := range map[string][]string{
 			"conflict ok conflict ok": {take + pass, count, take + pass, read + pass, count},
 			"conflict ok":             {take + pass, count},
@@ -289,10 +282,6 @@ func TestWrites_SumsOnlyOmitsOtherValues_AlsoInARepeat(t *testing.T) {
 		w := sentWrites{c.id + 1, fmt.Sprintf(`{"id":%d,"do":"writes","sums_only":true,"writes":[%s]}`, c.id+1, items)}
 		c.id += 91
 		c.write(w.text)
-		if !slices.Contains(c.hello.Features, "sums_only") {
-			c.outcomes(w, strings.Repeat("bad_request ", 90)+"bad_request")
-			return
-		}
 		for range 2 {
 			got := c.outcomes(w, strings.Repeat("ok ", 90)+"ok")
 			if got[89].OK.Value != nil || got[90].OK.Value != 1.0 {

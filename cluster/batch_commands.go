@@ -52,6 +52,7 @@ type batcher struct {
 	link     *leaderLink
 	tracer   *tracer
 	settings *settingsExchange
+	upgrader *upgrader
 
 	wake signal
 
@@ -136,7 +137,7 @@ func (b *batcher) sendDue() (busy bool, wait time.Duration) {
 			b.send(sent)
 		}
 	}
-	for len(b.inflight) < fsm.BatchWindow && b.queuedCommands > 0 && b.settings.isCleared() {
+	for len(b.inflight) < fsm.BatchWindow && b.queuedCommands > 0 && b.settings.isCleared() && b.upgrader.takesWrites() {
 		if wait = b.untilNextBatch(time.Now()); wait != 0 {
 			break
 		}

@@ -19,11 +19,9 @@ type Config struct {
 	PeerAddr string
 	HTTPAddr string
 	Version  string
-	// Deprecated: Features is ignored. A node has the features of the rules that its version knows.
-	Features []string
 
-	// Rules is the highest number of rules that the node knows; 0 means fsm.NewestRules. With a lower one, tests let it
-	// play an earlier version.
+	// Rules is the highest number of rules that the node knows; 0 means fsm.NewestRules. Tests of upgrades set a lower
+	// one.
 	Rules int
 	// WayBack is how long all members must know new rules before these begin by themselves; 0 means a day.
 	WayBack time.Duration

@@ -71,7 +71,7 @@ func (k *leaderLink) publish() {
 
 // watch checks the link until the node closes.
 func (k *leaderLink) watch() {
-	for !k.playsEarlierRelease() && k.sleep(k.timeout/2) {
+	for k.sleep(k.timeout / 2) {
 		seems := k.progress.caughtUp.Load() && k.seemsCutOff()
 		k.Check(k.leader.contact(), seems)
 		k.publish()

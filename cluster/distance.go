@@ -56,6 +56,3 @@ func (o overlapper) run(ask func()) {
 	case <-time.After(trip / perRoundTrip):
 	}
 }
-
-// firstDistantRules are the rules of the first release that pipelines entries and notices silent nodes.
-const firstDistantRules = 5

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"conclave/internal/admission"
-
-	"conclave/fsm"
 )
 
 // env is what every job of a node has: the node's settings, identity and lifetime. It leads to no other job.
@@ -78,10 +76,3 @@ func (e *env) fatal(err error) {
 		e.cfg.Fatal(err)
 	})
 }
-
-// playsEarlierRelease reports whether a test has this node play a release that neither pipelined entries nor noticed
-// silent nodes: see Config.Rules.
-func (e *env) playsEarlierRelease() bool { return e.cfg.Rules < firstDistantRules }
-
-// watchesProgress is false if a test has this node play a release that only watched heartbeats: see Config.Rules.
-func (e *env) watchesProgress() bool { return e.cfg.Rules > fsm.FifthRules }

@@ -55,9 +55,6 @@ func (hb *heartbeats) run() {
 }
 
 func (hb *heartbeats) answered(a heartbeatAnswer) {
-	if !hb.watchesProgress() {
-		a.StepAside, a.ListedAt = "", ""
-	}
 	hb.link.Answer(time.Now(), a.StepAside)
 	hb.link.ShareLoad(a.SharesLoad)
 	hb.link.publish()
@@ -81,11 +78,9 @@ func (v *vitals) heartbeat() heartbeat {
 	b := heartbeat{
 		Applied: r.Applied, DiskMicros: r.Disk.Microseconds(), PeerAddr: r.Addr,
 		Late: r.Late, LateAsLeader: r.LateAsLeader, Stopping: r.Stopping,
-	}
-	if v.watchesProgress() {
-		b.Typical, b.Last, b.Pending, b.Idle = r.Typical, r.Last, r.Pending, r.Idle
-		b.Aside, b.LosesPackets, b.Yields = r.Aside, r.LosesPackets, r.Yields
-		b.ReachesOthers, b.SlowFor, b.Overloaded = r.ReachesOthers, r.SlowFor, r.Overloaded
+		Typical: r.Typical, Last: r.Last, Pending: r.Pending, Idle: r.Idle,
+		Aside: r.Aside, LosesPackets: r.LosesPackets, Yields: r.Yields,
+		ReachesOthers: r.ReachesOthers, SlowFor: r.SlowFor, Overloaded: r.Overloaded,
 	}
 	b.Dials = make(map[string]failedDials, len(r.Dials))
 	for to, failed := range r.Dials {
@@ -144,7 +139,7 @@ func (h termHealth) recordHeartbeat(s raft.Server, beat heartbeat) (a heartbeatA
 	h.Hear(time.Now(), string(s.ID), beat.report(), h.vitals.machine.View().Index())
 	v := h.of(s.ID)
 	a.SharesLoad, a.CannotDial = v.SharesLoad, v.CannotDial
-	if v.StepAside && h.vitals.watchesProgress() {
+	if v.StepAside {
 		a.StepAside = v.Reason
 	}
 	return a

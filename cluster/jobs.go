@@ -77,7 +77,7 @@ func (n *Node) makeRequestJobs() {
 	n.tracer = &tracer{env: n.env, channel: n.channel}
 	n.batcher = &batcher{
 		env: n.env, machine: n.machine, channel: n.channel, progress: n.progress, leader: n.leader, link: n.link,
-		tracer: n.tracer, settings: n.settings,
+		tracer: n.tracer, settings: n.settings, upgrader: n.upgrader,
 		wake: wakeBatcher, nextSeq: 1, epoch: 1, spacing: n.leader.newSpacing(false),
 	}
 	n.reader = &reader{
@@ -101,14 +101,13 @@ func (n *Node) startLoops(events <-chan raft.Observation, old oldLog) {
 	n.env.spawn(n.joiner.joinCluster)
 	n.env.spawn(n.reader.catchUp)
 	n.env.spawn(func() { n.failover.ReplaceDeadLeader(n.env.ctx) })
-	if !n.env.playsEarlierRelease() {
-		n.env.spawn(func() { n.failover.WatchSilence(n.env.ctx) })
-	}
+	n.env.spawn(func() { n.failover.WatchSilence(n.env.ctx) })
 	n.env.spawn(n.link.watch)
 	n.env.spawn(n.link.watchPackets)
 	n.env.spawn(n.vitals.relieveSickLeader)
 	n.env.spawn(n.divergence.run)
 	n.env.spawn(n.announcer.callSilentMembers)
 	n.env.spawn(func() { n.upgrader.watchUpgrade(old) })
+	n.env.spawn(n.leaveOldRules)
 	n.env.spawn(n.vitals.measureLateness)
 }

@@ -29,8 +29,7 @@ type pendingCommand struct {
 // this node has published the change. A command that is refused at once (malformed, or the node is overloaded) is
 // answered before earlier ones, on the caller's goroutine. So is every command while there is no leader for long. done
 // must not block. c must not be changed afterwards. The error is nil, *UnavailableError or *UnknownError; refusals are
-// in the result. A command that is too new for this node's view is refused, so make a linearizable read before such a
-// one, as Node.Do does.
+// in the result.
 func (l *Lane) Submit(c *fsm.Command, done func(*fsm.Result, error)) { l.SubmitTraced("", c, done) }
 
 // SubmitTraced is like Submit, for a client's request that has a span; see Step.
@@ -63,14 +62,13 @@ func (l *Lane) SubmitGroup(span string, commands []*fsm.Command, done func(int, 
 func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 	b, first := l.b, group[0]
 	now := time.Now()
-	caughtUp := b.progress.caughtUp.Load() // before the view is taken
+	if old := b.upgrader.blockingMembers(); len(old) > 0 {
+		return nil, &UnavailableError{whyNoWrites(old)}
+	}
 	for _, p := range group {
 		p.deadline = now.Add(b.deadline)
 		first.size += p.command.Size()
-		if no := checkCommand(b.machine.View(), p.command, first.size); no != nil {
-			if no.Details.Feature != "" && !caughtUp {
-				return nil, &UnavailableError{"this node has not yet caught up with a leader"}
-			}
+		if no := checkCommand(p.command, first.size); no != nil {
 			return &fsm.Result{Rev: b.machine.View().Rev(), Refusal: no}, nil
 		}
 		if b.link.longWithoutLeader() {
@@ -115,15 +113,12 @@ func (b *batcher) enqueue(l *Lane) {
 }
 
 // checkCommand refuses commands that must not reach the log, because some replica could not read them.
-func checkCommand(v *fsm.View, c *fsm.Command, size int) *fsm.Refusal {
+func checkCommand(c *fsm.Command, size int) *fsm.Refusal {
 	if size > fsm.MaxCommandBytes {
 		return &fsm.Refusal{
 			Code: fsm.CodeLimitExceeded, Message: "the command is too large",
 			Details: fsm.Details{Limit: "command_bytes", Max: fsm.MaxCommandBytes, Actual: int64(size)},
 		}
 	}
-	if no := c.Check(); no != nil {
-		return no
-	}
-	return v.TooNew(c)
+	return c.Check()
 }

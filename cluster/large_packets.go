@@ -23,7 +23,7 @@ const largeProbe = 12 << 10
 // watchPackets checks the link while the node is cut off or the leader's responses are overdue, and on request.
 func (k *leaderLink) watchPackets() {
 	led := false
-	for changed := k.leader.changes(); k.watchesProgress(); {
+	for changed := k.leader.changes(); ; {
 		asked := false
 		select {
 		case <-time.After(k.timeout / 2):

@@ -57,8 +57,8 @@ func (s *lostPeers) detach() {
 	}, func(c fsm.Control) {
 		found++
 		c.Term = s.l.term
-		// Releases before these rules cannot read the field.
-		if nodes[c.Node] == (nodeLife{c.Incarnation, true}) && view.Rules() >= firstDistantRules {
+		// A member may be unable to read the field under older rules.
+		if nodes[c.Node] == (nodeLife{c.Incarnation, true}) && view.Rules() >= fsm.OldestWritableRules {
 			if _, asked := silent[c.Node]; !asked {
 				silent[c.Node] = s.l.isSilent(c.Node)
 			}

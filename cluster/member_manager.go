@@ -48,7 +48,7 @@ type leaderActions interface {
 	await(ctx context.Context, holds func() bool) error
 	confirmLeading(context.Context) error
 	transfer(ctx context.Context, to raft.Server) error
-	finishUpgrade(context.Context) error
+	finishUpgrade(ctx context.Context, rules int) error
 }
 
 func newMemberManager(l *leadership) *memberManager {

@@ -148,7 +148,7 @@ func (m *memberManager) change(ctx context.Context, r memberRequest) (err error)
 	case r.changesMembers():
 		repeated, err = m.changeMember(ctx, member, r)
 	case r.Op == memberFinishUpgrade:
-		err = m.actions.finishUpgrade(ctx)
+		err = m.actions.finishUpgrade(ctx, cmp.Or(r.Rules, m.cfg.Rules))
 	case r.ID != "" && !known:
 		err = unknownMember(r.ID)
 	default:

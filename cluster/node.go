@@ -203,7 +203,6 @@ func (n *Node) raftConfig() consensus.Config {
 		Timeout: n.env.timeout, DiskLimit: cfg.DiskLimit, SnapshotInterval: cfg.SnapshotInterval,
 		SnapshotThreshold: cfg.SnapshotThreshold, TrailingLogs: cfg.TrailingLogs, SnapshotBytes: cfg.SnapshotBytes,
 		WriteFirst: cfg.WriteFirst, DiskWrote: cfg.DiskWrote, Fatal: n.env.fatal, Logger: n.env.log,
-		OneAtATime: n.env.playsEarlierRelease(),
 		Abstains: func() bool {
 			return !n.membership.unique.Load() || n.membership.removed.Load() ||
 				n.vitals.sickness.Abstains(time.Now(), n.env.timeout)
@@ -305,12 +304,6 @@ func (n *Node) NewLane() *Lane { return &Lane{b: n.batcher} }
 // Do writes one command to the log and waits for its result on this node. The error is nil, *UnavailableError or
 // *UnknownError (also if ctx ends). A refusal is in the result.
 func (n *Node) Do(ctx context.Context, c *fsm.Command) (*fsm.Result, error) {
-	// This node may not have applied the log entry that began new rules. Refuse only after a linearizable read.
-	if v := n.machine.View(); v.Rules() < n.cfg.Rules && c.Check() == nil && v.TooNew(c) != nil {
-		if _, err := n.Read(ctx); err != nil {
-			return nil, err
-		}
-	}
 	type outcome struct {
 		result *fsm.Result
 		err    error

@@ -24,10 +24,10 @@ type RestoreTurn struct {
 	expect int
 
 	mu         sync.Mutex
-	backup     string    // see Offer; only the caller of Try changes it
-	looking    bool      // likewise
-	stands     bool      // it collects votes, or restores
-	candidates *[]string // all that have asked for its vote; a pointer, because released programs may compare the type
+	backup     string   // see Offer; only the caller of Try changes it
+	looking    bool     // likewise
+	stands     bool     // it collects votes, or restores
+	candidates []string // all that have asked for its vote
 }
 
 // ErrOtherBackup means that another node would restore another backup. One of the two may have seen a newer one.
@@ -59,7 +59,7 @@ type restoreAnswer struct {
 // RestoreTurn responds to other nodes until the network is closed. backup describes what this node would restore, and
 // expect is the size of the cluster, or 0. Ordinary nodes get an error, so they bootstrap no empty cluster with this one.
 func (a Asker) RestoreTurn(node, backup string, expect int) *RestoreTurn {
-	t := &RestoreTurn{asker: a, node: node, backup: backup, expect: expect, candidates: new([]string)}
+	t := &RestoreTurn{asker: a, node: node, backup: backup, expect: expect}
 	a.channel.Handle(func(_ Identity, m Method, req []byte, reply func([]byte, error)) {
 		var probe restoreProbe
 		if m != methodProbe || decode(req, &probe) != nil || probe.From == "" {
@@ -78,11 +78,11 @@ func (t *RestoreTurn) respond(probe restoreProbe) restoreAnswer {
 	if !probe.WantsVote {
 		return answer
 	}
-	known := slices.Contains(*t.candidates, probe.From)
-	if !known && len(*t.candidates) < maxCandidates {
-		*t.candidates, known = append(*t.candidates, probe.From), true
+	known := slices.Contains(t.candidates, probe.From)
+	if !known && len(t.candidates) < maxCandidates {
+		t.candidates, known = append(t.candidates, probe.From), true
 	}
-	answer.Vote, answer.Candidates = (*t.candidates)[0], slices.Clone(*t.candidates)
+	answer.Vote, answer.Candidates = t.candidates[0], slices.Clone(t.candidates)
 	if t.stands || !known {
 		answer.Vote = t.node
 	}
@@ -102,7 +102,7 @@ func (t *RestoreTurn) stand(stands bool) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.stands = stands
-	return slices.Clone(*t.candidates)
+	return slices.Clone(t.candidates)
 }
 
 // restoreView is what one round of probes has shown.

@@ -22,9 +22,6 @@ func (v *vitals) relieveSickLeader() {
 		}
 		all := h.all()
 		own := all.Of(self)
-		if !v.watchesProgress() && (own.Condition == health.SlowDisk || own.Condition == health.Stalled) {
-			continue
-		}
 		lasted, changed := v.sickness.Observe(health.Check{
 			Now: time.Now(), Step: step, Term: h.term, Commit: v.raft.CommitIndex(),
 			Has: own.Condition, Needed: all.Needs(self),

@@ -192,6 +192,11 @@ func (n *Node) WhyNotReady() []string {
 	} else if n.awaitsPromotion() {
 		reasons = append(reasons, "the node has joined, but does not vote yet")
 	}
+	if old := n.upgrader.blockingMembers(); len(old) > 0 {
+		reasons = append(reasons, whyNoWrites(old))
+	} else if n.progress.caughtUp.Load() && !n.upgrader.takesWrites() {
+		reasons = append(reasons, "the cluster is leaving rules that are too old for writes")
+	}
 	cutOff := n.link.isCutOff()
 	if cutOff {
 		reason := "the node cannot reach the leader, which still serves: check the network between them"

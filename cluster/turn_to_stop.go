@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -124,9 +123,6 @@ func (n *Node) askIntent(ctx context.Context, node string) (intent, error) {
 	defer cancel()
 	var plan intent
 	err := n.members.ask(ctx, server.ID, methodIntent, struct{}{}, &plan)
-	if errors.Is(err, errUnknownMethod(methodIntent)) {
-		return intentStay, nil // an older version never waits, and the leader knows if it is stopping
-	}
 	return plan, err
 }
 

@@ -20,7 +20,7 @@ import (
 //  2. When all members, replicas too, know a higher number, a day begins in which they can go back.
 //  3. After that day, or when an operator says so, the leader writes entries with that number.
 //
-// A new cluster has the newest rules at once. So has one of the first release, whose nodes cannot run beside others.
+// A new cluster has the newest rules at once. One whose rules are too old for writes does not wait: see old_rules.go.
 
 // wayBack is how long the members run a new version, without a restart, before its rules begin.
 const wayBack = 24 * time.Hour
@@ -33,22 +33,16 @@ type Upgrade struct {
 	Rules   int
 	Waiting []string  // the members that last ran a version without these rules
 	Begins  time.Time // zero while members are waited for
+	// BlocksWrites says that the cluster takes no writes until these rules begin.
+	BlocksWrites bool
 }
 
 // registration returns what this node registers in the log.
 func (b *batcher) registration() *fsm.Register {
 	return &fsm.Register{
-		PeerAddr: b.cfg.PeerAddr, HTTPAddr: b.cfg.HTTPAddr, Version: b.cfg.Version, Features: b.registeredFeatures(),
-		Memory: b.cfg.Memory, Process: b.process,
+		PeerAddr: b.cfg.PeerAddr, HTTPAddr: b.cfg.HTTPAddr, Version: b.cfg.Version,
+		Features: []string{rulesPrefix + strconv.Itoa(b.cfg.Rules)}, Memory: b.cfg.Memory, Process: b.process,
 	}
-}
-
-// registeredFeatures returns the texts for this node's registration.
-func (b *batcher) registeredFeatures() []string {
-	if b.cfg.Rules <= fsm.SecondRules {
-		return nil
-	}
-	return []string{rulesPrefix + strconv.Itoa(b.cfg.Rules)}
 }
 
 // knownRules returns the highest number of rules that a node has registered.
@@ -75,8 +69,8 @@ type upgrader struct {
 	rulesBegin time.Time
 }
 
-// upgradedMembers returns the incarnations of the members that know this program's rules, and the names of the others.
-func (up *upgrader) upgradedMembers() (starts map[raft.ServerID]uint64, waiting []string) {
+// upgradedMembers returns the incarnations of the members that know some rules, and the names of the others.
+func (up *upgrader) upgradedMembers(rules int) (starts map[raft.ServerID]uint64, waiting []string) {
 	view := up.machine.View()
 	starts = map[raft.ServerID]uint64{}
 	for _, s := range up.members.configuration().Servers {
@@ -84,7 +78,7 @@ func (up *upgrader) upgradedMembers() (starts map[raft.ServerID]uint64, waiting 
 		info, _ := view.Node(name)
 		// A member that has replaced another one of its name may not have registered yet.
 		member := Identity{Node: name, Dir: strings.TrimPrefix(string(s.ID), name+".")}
-		if member.started(info.Incarnation) && knownRules(&info.Register) >= up.cfg.Rules {
+		if member.started(info.Incarnation) && knownRules(&info.Register) >= rules {
 			starts[s.ID] = info.Incarnation
 		} else {
 			waiting = append(waiting, name)
@@ -99,7 +93,10 @@ func (up *upgrader) pending() *Upgrade {
 	if rules := up.machine.View().Rules(); rules == fsm.FirstRules || rules >= up.cfg.Rules {
 		return nil
 	}
-	starts, waiting := up.upgradedMembers()
+	if old := up.blockingMembers(); len(old) > 0 {
+		return &Upgrade{Rules: up.oldestWritable(), Waiting: old, BlocksWrites: true}
+	}
+	starts, waiting := up.upgradedMembers(up.cfg.Rules)
 	u := &Upgrade{Rules: up.cfg.Rules, Waiting: waiting}
 	up.mu.Lock()
 	defer up.mu.Unlock()
@@ -145,7 +142,7 @@ func (up *upgrader) watchUpgrade(old oldLog) {
 				"save a backup before", "rules", u.Rules, "begin", formatTime(u.Begins))
 		}
 		if l := up.leader.leads(); l != nil && time.Now().After(u.Begins) {
-			l.beginRules()
+			l.beginRules(u.Rules)
 		}
 	}
 }
@@ -164,7 +161,7 @@ func (n *Node) FinishUpgrade(ctx context.Context) error {
 	if _, err := n.Read(ctx); err != nil {
 		return err
 	}
-	if err := n.upgrader.pending().refusal(); err != nil { // a leader of an earlier version could not say so
+	if err := n.upgrader.pending().refusal(); err != nil { // a leader of the last release could not say so
 		return err
 	}
 	if err := n.changeMembers(ctx, memberRequest{Op: memberFinishUpgrade}); err != nil {
@@ -183,22 +180,26 @@ func (u *Upgrade) refusal() error {
 		strings.Join(u.Waiting, ", "), u.Rules)
 }
 
-func (l *leadership) finishUpgrade(ctx context.Context) error {
-	if err := l.upgrader.pending().refusal(); err != nil {
+func (l *leadership) finishUpgrade(ctx context.Context, rules int) error {
+	begun := func() bool { return l.machine.View().Rules() >= rules }
+	if begun() {
+		return nil
+	}
+	_, waiting := l.upgrader.upgradedMembers(rules)
+	if err := (&Upgrade{Rules: rules, Waiting: waiting}).refusal(); err != nil {
 		return err
 	}
-	l.beginRules()
-	begun := func() bool { return l.machine.View().Rules() >= l.cfg.Rules }
+	l.beginRules(rules)
 	if l.await(ctx, begun) != nil || !begun() {
 		return &UnknownError{"the log entry with the new rules was not committed in time"}
 	}
 	return nil
 }
 
-// beginRules has a log entry made. It and all after it have the rules of this program.
-func (l *leadership) beginRules() {
+// beginRules has a log entry made. It and all after it have at least these rules.
+func (l *leadership) beginRules(rules int) {
 	l.mu.Lock()
-	l.rules, l.entryDue = l.cfg.Rules, true
+	l.rules, l.entryDue = max(l.rules, rules), true
 	l.mu.Unlock()
 	l.wake.send()
 }

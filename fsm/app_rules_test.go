@@ -103,17 +103,12 @@ func TestAppRules_WaitForTheUpgrade(t *testing.T) {
 		"min_users": guest(`"tally":{"key":"a/*","min_users":2}`),
 		"watch":     {Kind: CommandWebhook, Webhook: &WebhookChange{Do: WebhookSet, Name: "h", Settings: hook}},
 	} {
-		w, feature := newWorldAt(t, FourthRules), map[bool]string{false: "app_rules", true: "key_ended"}[word == "watch"]
-		if no := w.s.Publish().TooNew(&cmd); no == nil || no.Details.Feature != feature {
-			t.Errorf("%s may enter the log under rules 4: %v", word, no)
-		}
+		w := newWorldAt(t, FourthRules)
 		if r := w.one(cmd); code(r) != CodeBadRequest {
 			t.Errorf("%s is applied under rules 4: %v", word, r.Refusal)
 		}
 		w.rules = NewestRules
-		if w.must(cmd); w.s.Publish().TooNew(&cmd) != nil {
-			t.Errorf("%s is too new for the newest rules", word)
-		}
+		w.must(cmd)
 	}
 }
 

@@ -185,11 +185,3 @@ func (f *form) call(cmd *Command) {
 		f.check("identity", e.User != "")
 	}
 }
-
-// callEndingIn returns the field of a request that needs the feature "call_endings".
-func callEndingIn(cmd *Command) string {
-	if cmd.Call != nil && cmd.Call.Kind > CallFinished {
-		return "event"
-	}
-	return ""
-}

@@ -145,28 +145,13 @@ func TestG13_ALostClaimInATransaction(t *testing.T) {
 	}
 }
 
-func TestView_TooNew_keeps_claims_values_and_lasting_rooms_from_old_nodes(t *testing.T) {
+func TestPolicy_ClaimsAndValuesNeedRules3(t *testing.T) {
 	tier.RaceSample(t)
-	policy := func(line string) Command {
-		text := []byte(`{"roles":{"a":{` + line + `}}}`)
-		return Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: text}}
-	}
-	chosen := joinCommand("r")
-	chosen.Open.Chosen = true
-	old, now := newWorldAt(t, SecondRules), newWorld(t)
-	for i, cmd := range []Command{
-		policy(`"claim":true`), policy(`"write":{"value":1}`), openLasting("r", Caller{}, 0), chosen,
-	} {
-		if old.s.Publish().TooNew(&cmd) == nil || now.s.Publish().TooNew(&cmd) != nil {
-			t.Errorf("command %d must enter the log from rules 3 on", i)
-		}
-		if cmd.Policy != nil && code(old.one(cmd)) != CodeBadRequest {
+	for _, line := range []string{`"claim":true`, `"write":{"value":1}`} {
+		cmd := Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: []byte(`{"roles":{"a":{` + line + `}}}`)}}
+		if code(newWorldAt(t, SecondRules).one(cmd)) != CodeBadRequest {
 			t.Errorf("an old entry sets %s", cmd.Policy.Text)
 		}
-	}
-	for _, cmd := range []Command{policy(`"all":true,"read":"claim"`), joinCommand("r")} {
-		if no := old.s.Publish().TooNew(&cmd); no != nil {
-			t.Error(no)
-		}
+		newWorld(t).must(cmd)
 	}
 }

@@ -175,17 +175,3 @@ const reasonBound = "bound"
 func beyondBound(message string) *Refusal {
 	return &Refusal{Code: CodeConflict, Message: message, Details: Details{Reason: reasonBound}}
 }
-
-func computeOptionsIn(cmd *Command) string {
-	if cmd.Txn == nil {
-		return ""
-	}
-	for _, ops := range [...][]Operation{cmd.Txn.Then, cmd.Txn.Else} {
-		for i := range ops {
-			if ops[i].Options != nil {
-				return "initial, path, min, max, max_length"
-			}
-		}
-	}
-	return ""
-}

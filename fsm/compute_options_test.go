@@ -131,9 +131,6 @@ func TestComputeOptions_NeedTheirRulesAndTheRightToRead(t *testing.T) {
 	one := []byte("1")
 	for _, x := range []ComputeOptions{{Min: one}, {Max: one}, {MaxLength: new(uint64)}, {Path: []string{"a"}}, {Initial: one}} {
 		cmd := single("r", guest, Operation{Kind: OpAdd, Key: "k", Value: one, Options: &x})
-		if newWorldAt(t, FifthRules).s.Publish().TooNew(&cmd) == nil {
-			t.Errorf("%+v may enter the log of older nodes", x)
-		}
 		if got := code(w.one(cmd)); (got == CodeForbidden) != (x.Initial == nil) {
 			t.Errorf("%+v without read: got %q", x, got)
 		}

@@ -29,6 +29,6 @@
 //   - Events for watchers: event.go, frame.go, replaced.go, ring*.go, idle_rings.go.
 //   - Webhooks: webhook.go, notice*.go, outbox*.go, attendance.go.
 //   - Snapshots and backups: snapshot*.go, restore*.go, continuation.go. hash.go compares replicas.
-//   - Versions: rules*.go, features.go, raise.go (new rules begin), deprecated.go.
+//   - Versions: rules*.go, features.go, raise.go (new rules begin).
 //   - Planted faults, which test the checkers: defect*.go.
 package fsm

@@ -64,14 +64,6 @@ func (c *change) merges(op *Operation) []edit {
 	return edits
 }
 
-func asPutIn(cmd *Command) string {
-	asPut := func(op Operation) bool { return op.AsPut }
-	if t := cmd.Txn; t != nil && (slices.ContainsFunc(t.Then, asPut) || slices.ContainsFunc(t.Else, asPut)) {
-		return "as_put"
-	}
-	return ""
-}
-
 // replaces returns the edits of an OpReplace. To compare values counts as work. An equal value is written again if the
 // caller may not read it: otherwise the unchanged revision would confirm a guessed value.
 func (c *change) replaces(op *Operation) (edits []edit, no *Refusal) {

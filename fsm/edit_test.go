@@ -196,8 +196,5 @@ func TestMerge_AsPutClearsTTLAndBindingButKeepsTheVersion(t *testing.T) {
 		if (e.Expires == 0) != asPut || (e.Bound == "") != asPut || e.Version != 2 {
 			t.Errorf("as put %v: the entry is %+v", asPut, e)
 		}
-		if no := newWorldAt(t, NinthRules).s.Publish().TooNew(&merge); (no != nil) != asPut {
-			t.Errorf("as put %v: under rules 9, the refusal is %v", asPut, no)
-		}
 	}
 }

@@ -56,10 +56,3 @@ func (cond *Condition) testsCost(e *Entry) int {
 	}
 	return verbs[OpPatch].passes*(len(e.Value)+len(cond.Tests)) + searchCost(cond.Tests, e)
 }
-
-func fieldTestsIn(cmd *Command) string {
-	if cmd.Txn != nil && slices.ContainsFunc(cmd.Txn.If, func(cond Condition) bool { return cond.Tests != nil }) {
-		return "if.tests"
-	}
-	return ""
-}

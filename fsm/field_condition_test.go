@@ -78,7 +78,4 @@ func TestFieldTests_AreRefusedAndChargedLikeAPatch(t *testing.T) {
 	if estimate, cost := w.s.Publish().Session("r").Cost(cmd.Txn, nil), w.must(cmd).Cost; estimate < 120_000 || cost < 120_000 {
 		t.Errorf("the estimate is %d and the cost %d, want two passes over the value", estimate, cost)
 	}
-	if newWorldAt(t, FifthRules).s.Publish().TooNew(&cmd) == nil {
-		t.Error("tests may enter the log of older nodes")
-	}
 }

@@ -303,18 +303,3 @@ func (f *form) keep(cmd *Command) {
 		f.check("keep", rule.Bytes >= 0 && rule.Bytes <= access.MaxKeptBytes)
 	}
 }
-
-// keptMessagesIn returns the field of a request that needs the feature "kept_messages".
-func keptMessagesIn(cmd *Command) string {
-	deletes := func(op Operation) bool { return op.Kind == OpDeleteMessage }
-	switch t := cmd.Txn; {
-	case cmd.Open != nil && cmd.Open.Keep != nil:
-		return "keep"
-	case t != nil && (slices.ContainsFunc(t.Then, deletes) || slices.ContainsFunc(t.Else, deletes)):
-		return "delete_message"
-	case cmd.Policy != nil:
-		policy, _ := access.Parse(cmd.Policy.Text)
-		return policy.KeptMessages()
-	}
-	return ""
-}

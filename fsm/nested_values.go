@@ -41,14 +41,6 @@ func (c *change) nameHiddenField(no *Refusal, value []byte) *Refusal {
 	return no
 }
 
-func nestedValueIn(cmd *Command) string {
-	if cmd.Policy == nil {
-		return ""
-	}
-	policy, _ := access.Parse(cmd.Policy.Text)
-	return policy.NestedValue()
-}
-
 // valuesCost estimates the work of checking the objects and lists of a transaction. That can be a hundred times their
 // size, so a burst of such writes would stop the node for seconds if it were charged only afterwards. s may be nil.
 func (r *Rights) valuesCost(s *Session, t *Txn) int {

@@ -110,8 +110,8 @@ func TestNestedValues_NeedRules9(t *testing.T) {
 	w := newWorldAt(t, EighthRules)
 	for _, nested := range nestedWords {
 		cmd := Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: []byte(likePolicy(`"value":` + nested[0]))}}
-		if no := w.s.Publish().TooNew(&cmd); no == nil || !strings.Contains(no.Message, "finish-upgrade") || w.one(cmd).Refusal == nil {
-			t.Errorf("%s: got %v, want a refusal before and in the log", nested[0], no)
+		if w.one(cmd).Refusal == nil {
+			t.Errorf("%s is applied under rules 8", nested[0])
 		}
 	}
 	w.setPolicy("*", likePolicy(`"value":1`))

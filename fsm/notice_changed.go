@@ -168,11 +168,3 @@ func (o *outbox) changedVictim() *Notice {
 	}
 	return n
 }
-
-// sessionChangedIn returns the field of a request that needs the feature "session_changed".
-func sessionChangedIn(cmd *Command) string {
-	if x := cmd.Webhook; x != nil && x.Settings != nil && slices.Contains(x.Settings.Events, NoticeChanged) {
-		return "events"
-	}
-	return ""
-}

@@ -145,14 +145,6 @@ func (f *form) watch(s *WebhookSettings) {
 	}
 }
 
-// watchIn returns the field of a request that needs the feature "key_ended".
-func watchIn(cmd *Command) string {
-	if x := cmd.Webhook; x != nil && x.Settings != nil && len(x.Settings.Watch) > 0 {
-		return "watch"
-	}
-	return ""
-}
-
 // endedKey reads a key of the notice before it. Each has a record of its own, because there may be very many.
 func (r *recordReader) endedKey(data []byte) error {
 	var k EndedKey

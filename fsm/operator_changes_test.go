@@ -77,7 +77,4 @@ func TestRevoke_ALeakedKeySignsNothingEverAgain(t *testing.T) {
 	if !w.s.revoked("ada", &Token{Key: "app", Issued: issued}) || w.s.revoked("ada", &Token{Key: "app-2"}) {
 		t.Error("want only the tokens of the leaked key refused")
 	}
-	if newWorldAt(t, FourthRules).s.Publish().TooNew(&leak) == nil {
-		t.Error("the command may enter the log while nodes cannot read it")
-	}
 }

@@ -233,13 +233,6 @@ func TestOutbox_ARestoredReplicaDropsTheSame_NoRace(t *testing.T) {
 	})
 }
 
-func TestWebhook_MaxBodyNeedsTheNewRules(t *testing.T) {
-	cmd := &Command{Kind: CommandWebhook, Webhook: &WebhookChange{Settings: &WebhookSettings{MaxBody: 100_000}}}
-	if newWorldAt(t, ThirdRules).s.Publish().TooNew(cmd) == nil || newWorld(t).s.Publish().TooNew(cmd) != nil {
-		t.Error("max_body must be refused under rules 3, and only there")
-	}
-}
-
 // No single user or room of the busy tenant holds as much as one result of the quiet one.
 func TestOutbox_ATenantPushesOutNoOtherTenant(t *testing.T) {
 	for name, writer := range map[string]func(i int) Caller{

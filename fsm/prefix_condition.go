@@ -42,15 +42,3 @@ func (r *Rights) mayReadAll(store, prefix string) *Refusal {
 	no.Message = "the caller's role does not allow this: it may not read all keys with this prefix"
 	return no
 }
-
-// prefixConditionIn returns the field of a request that needs the feature "prefix_conditions".
-func prefixConditionIn(cmd *Command) string {
-	if cmd.Txn != nil {
-		for i := range cmd.Txn.If {
-			if cmd.Txn.If[i].Prefix != nil {
-				return "if.prefix"
-			}
-		}
-	}
-	return ""
-}

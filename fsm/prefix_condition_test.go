@@ -90,23 +90,3 @@ func TestPrefix_IsChargedAndBounded(t *testing.T) {
 		t.Errorf("128 long lists: got %+v", r)
 	}
 }
-
-func TestFeatures_WaitForTheirRules(t *testing.T) {
-	join := joinCommand("r")
-	join.Open.Keep = []Keep{{Topics: "chat", Messages: 1}}
-	policy := func(text string) Command {
-		return Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: []byte(text)}}
-	}
-	for i, cmd := range []Command{
-		ifPrefix("r", Caller{}, "", 0, 0), join, single("r", Caller{}, deleteMessageOp("chat", 1)),
-		policy(`{"roles":{},"keep":{"chat":1}}`), policy(`{"roles":{"a":{"delete_message":true}}}`),
-		{Kind: CommandWebhook, Webhook: &WebhookChange{Settings: &WebhookSettings{Events: []NoticeType{NoticeChanged}}}},
-	} {
-		if newWorldAt(t, ThirdRules).s.Publish().TooNew(&cmd) == nil {
-			t.Errorf("command %d may enter a log that older nodes read", i)
-		}
-		if no := newWorld(t).s.Publish().TooNew(&cmd); no != nil {
-			t.Errorf("command %d: %v", i, no)
-		}
-	}
-}

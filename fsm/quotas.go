@@ -249,11 +249,3 @@ func (c *change) resultWithinQuotas() (operation int, _ *Refusal) {
 	}
 	return c.resultWithinSteps()
 }
-
-func quotaRuleIn(cmd *Command) string {
-	if cmd.Policy == nil {
-		return ""
-	}
-	policy, _ := access.Parse(cmd.Policy.Text)
-	return policy.QuotaRule()
-}

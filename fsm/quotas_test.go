@@ -29,9 +29,6 @@ func TestQuotaRules_NeedRules7(t *testing.T) {
 	} {
 		w := newWorldAt(t, SixthRules)
 		cmd := Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: []byte(guestPolicy(line))}}
-		if no := w.s.Publish().TooNew(&cmd); no == nil || no.Details.Feature != "quota_rules" {
-			t.Errorf("%s may enter the log under rules 6: %v", line, no)
-		}
 		if r := w.one(cmd); code(r) != CodeBadRequest {
 			t.Errorf("%s is applied under rules 6: %v", line, r.Refusal)
 		}
@@ -208,7 +205,7 @@ func TestPolicy_SetsTheGraceOfNewSessions(t *testing.T) {
 		return Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: []byte(text)}}
 	}
 	w, cmd := newWorldAt(t, SeventhRules), policy(`"10m"`)
-	if w.s.Publish().TooNew(&cmd) == nil || code(w.one(cmd)) != CodeBadRequest {
+	if code(w.one(cmd)) != CodeBadRequest {
 		t.Error("rules 7 accept a grace")
 	}
 	w.rules = NewestRules

@@ -34,9 +34,6 @@ func IsFloorOf(floor uint64, key string) bool {
 	return ok && floor <= number
 }
 
-// HasFloors reports whether commands may have a Floor.
-func (v *View) HasFloors() bool { return v.s.has(requestsHaveAFloor) }
-
 // floorKey is the key of a client's floor among the remembered responses. No idempotency key ends with NUL.
 func floorKey(user, name string) string { return user + "\x00" + name + "\x00" }
 

@@ -51,7 +51,6 @@ type Details struct {
 	Index   *int   `cbor:"15,keyasint,omitempty"` // the refused operation of a transaction
 	Action  string `cbor:"16,keyasint,omitempty"` // forbidden: as in a policy
 	Topic   string `cbor:"17,keyasint,omitempty"` // forbidden
-	Feature string `cbor:"-"`                     // bad_request before the log: see View.TooNew
 
 	// The entry that a condition of the policy is about, if the caller may read it: see State.nameCondition.
 	ConditionStore string `cbor:"18,keyasint,omitempty"`

@@ -82,19 +82,3 @@ func (c *change) revoke(r *Revoke) *Refusal {
 	c.s.revokedRev, c.changed = c.rev, true
 	return nil
 }
-
-// unrevokeIn returns the field of a request that needs the feature "unrevoke".
-func unrevokeIn(cmd *Command) string {
-	if cmd.Revoke != nil && cmd.Revoke.Lift {
-		return "unrevoke"
-	}
-	return ""
-}
-
-// leakedKeyIn returns the field of a request that needs the feature "leaked_keys".
-func leakedKeyIn(cmd *Command) string {
-	if cmd.Revoke != nil && cmd.Revoke.Leaked {
-		return "leaked"
-	}
-	return ""
-}

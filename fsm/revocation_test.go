@@ -38,7 +38,4 @@ func TestRevoke_LiftEndsOnlyTheNamedRevocation(t *testing.T) {
 	if !w.mayJoin("ada") || w.mayJoin("bob") {
 		t.Errorf("ada may join: %v, bob may join: %v", w.mayJoin("ada"), w.mayJoin("bob"))
 	}
-	if newWorldAt(t, ThirdRules).s.Publish().TooNew(&lift) == nil {
-		t.Error("the command may enter the log while nodes cannot read it")
-	}
 }

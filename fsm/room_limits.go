@@ -60,10 +60,3 @@ func (c *change) mayRaiseTo(profile string) *Refusal {
 		Details: Details{Action: "profile"},
 	}
 }
-
-func raiseIn(cmd *Command) string {
-	if cmd.Open != nil && cmd.Open.Raise {
-		return "raise"
-	}
-	return ""
-}

@@ -117,10 +117,3 @@ func TestRaise_KeepsThePolicysProfile(t *testing.T) {
 	}
 	w.must(raiseTo("large", standardLimits))
 }
-
-func TestRaise_WaitsForItsRules(t *testing.T) {
-	cmd := raiseTo("large", standardLimits)
-	if no := newWorldAt(t, SixthRules).s.Publish().TooNew(&cmd); no == nil || no.Details.Feature != "raise" {
-		t.Errorf("got %+v", no)
-	}
-}

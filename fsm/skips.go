@@ -1,8 +1,5 @@
 package fsm
 
-// MaySkip reports whether a transaction may have Skips.
-func (v *View) MaySkip() bool { return v.s.has(conflictsSkip) }
-
 // StopsAt reports whether this result of the transaction is a conflict after which later writes must wait. The state
 // machine and the node that builds the response both ask here, so they agree on which writes were attempted.
 func (t *Txn) StopsAt(r *Result) bool {
@@ -27,18 +24,4 @@ func (c *change) skips(cmd *Command, r *Result) uint64 {
 // skipped is the result of a command that was not attempted. It is not remembered.
 func (c *change) skipped() Result {
 	return Result{Rev: c.s.rev, Refusal: refuse(CodeUnavailable, "an earlier write had a conflict"), Cost: commandCost}
-}
-
-func passesBoundsIn(cmd *Command) string {
-	if cmd.Txn != nil && cmd.Txn.PassesBounds {
-		return "stop_unless_bound"
-	}
-	return ""
-}
-
-func skipsIn(cmd *Command) string {
-	if cmd.Txn != nil && cmd.Txn.Skips > 0 {
-		return "stop_on_conflict"
-	}
-	return ""
 }

@@ -11,16 +11,6 @@ package fsm
 // fewAnswers is the number of responses up to which copying them for each write costs next to nothing.
 const fewAnswers = 16
 
-// HasSocketFloors reports whether the commands of socket clients may have a Floor.
-func (v *View) HasSocketFloors() bool { return v.s.has(socketsHaveAFloor) }
-
-func socketFloorIn(cmd *Command) string {
-	if cmd.Floor != 0 && cmd.isFromSocket() {
-		return "floor"
-	}
-	return ""
-}
-
 func (cmd *Command) isFromSocket() bool { return cmd.Client != "" || cmd.Kind == CommandAttach }
 
 // floors checks the floors of a command from a socket or from HTTP.

@@ -31,11 +31,3 @@ func ForbiddenTally(store, prefix string) *Refusal {
 		Details: Details{Action: access.Tally.String(), Store: store, Key: prefix},
 	}
 }
-
-func tallyIn(cmd *Command) string {
-	if cmd.Policy == nil {
-		return ""
-	}
-	policy, _ := access.Parse(cmd.Policy.Text) // what it refuses, older programs refuse, too
-	return policy.TallyLine()
-}

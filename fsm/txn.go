@@ -74,13 +74,6 @@ func (t *Txn) Returns(kind OpKind) bool {
 	return kind == OpGet || kind == OpAdd || kind.Computes() && !t.SumsOnly
 }
 
-func sumsOnlyIn(cmd *Command) string {
-	if cmd.Txn != nil && cmd.Txn.SumsOnly {
-		return "sums_only"
-	}
-	return ""
-}
-
 // at adds the index of an operation to its refusal.
 func (t *Txn) at(i int, no *Refusal) *Refusal {
 	if !t.Single {

@@ -252,18 +252,6 @@ func TestWebhook_ABackupHasNoOutboxAndItsWebhooksWait(t *testing.T) {
 	}
 }
 
-func TestWebhook_NeedsTheNewRules(t *testing.T) {
-	v := newWorldAt(t, SecondRules).s.Publish()
-	for _, cmd := range []Command{
-		{Kind: CommandWebhook, Webhook: &WebhookChange{Do: WebhookStart, Name: "h"}},
-		callCommand(CallEvent{Kind: CallFinished, At: 1}),
-	} {
-		if no := v.TooNew(&cmd); no == nil || no.Details.Feature != "webhooks" {
-			t.Errorf("kind %d: %v", cmd.Kind, no)
-		}
-	}
-}
-
 func TestWebhook_ASetCanDependOnItsRevision(t *testing.T) {
 	set := func(rooms string, ifRev uint64) Command {
 		s := &WebhookSettings{Rooms: rooms, URL: "https://app.example/hook", Key: "k", Events: []NoticeType{NoticeEnded}}
@@ -283,8 +271,5 @@ func TestWebhook_ASetCanDependOnItsRevision(t *testing.T) {
 	conflicts(set("d", first))
 	if got := w.s.Publish().Webhook("h").Settings.Rooms; got != "c" {
 		t.Errorf("the webhook is for %s", got)
-	}
-	if old, cmd := newWorldAt(t, EighthRules), set("a", 0); old.s.Publish().TooNew(&cmd) == nil {
-		t.Error("a node of 0.8.0 could get the condition")
 	}
 }

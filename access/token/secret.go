@@ -18,11 +18,12 @@ const minSecret = 32 // bytes
 func (k *key) useSecret(content []byte, shortSecrets bool) error {
 	raw := string(bytes.TrimRight(content, "\r\n"))
 	readings := []string{raw}
-	if text, ok := secretText(content); ok {
+	if decoded, err := usertext.Decode(content); err == nil { // any bytes are a valid secret, so there is no refusal
+		text := strings.ReplaceAll(string(decoded), "\r\n", "\n")
 		readings = slices.Compact([]string{usertext.Unquote(text), usertext.Trim(text), raw})
 	} else {
 		k.warning = "the secret is not UTF-8, so its bytes count as they are; " +
-			"if it is text in Windows-1252, save it as UTF-8"
+			"if it is text, save it as UTF-8"
 	}
 	clean := readings[0]
 	if strings.HasPrefix(clean, WebhookPrefix) {
@@ -52,20 +53,4 @@ func (k *key) useSecret(content []byte, shortSecrets bool) error {
 	return nil
 }
 
-var (
-	moreThanSecret = regexp.MustCompile(`^(export )?[A-Z_]*(SECRET|KEY)[A-Z_]* ?=.|(^|\s)# `)
-	wideASCII      = regexp.MustCompile(`^\x00*([\s -~]\x00+)+[\s -~]?$`)
-)
-
-// secretText returns a secret as text, if it is one. A secret cannot be refused for its encoding, because any bytes are
-// a valid secret. So ASCII is also recognised in UTF-32, and in UTF-16 without a mark.
-func secretText(content []byte) (string, bool) {
-	text, err := usertext.Decode(content)
-	if err != nil {
-		if text = bytes.ToValidUTF8(content, nil); !wideASCII.Match(text) {
-			return "", false
-		}
-		text = bytes.ReplaceAll(text, []byte{0}, nil)
-	}
-	return strings.ReplaceAll(string(text), "\r\n", "\n"), true
-}
+var moreThanSecret = regexp.MustCompile(`^(export )?[A-Z_]*(SECRET|KEY)[A-Z_]* ?=.|(^|\s)# `)

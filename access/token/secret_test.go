@@ -10,7 +10,7 @@ import (
 func TestVerifier_takes_the_clean_and_the_raw_secret(t *testing.T) {
 	wide := strings.Join(strings.Split(secret+"\r\n", ""), "\x00") + "\x00"
 	for _, saved := range []string{
-		"\ufeff" + secret, "\xff\xfe" + wide, wide, `"` + secret + `" `, "'" + secret + "'", "\n" + secret + "\t",
+		"\ufeff" + secret, "\xff\xfe" + wide, `"` + secret + `" `, "'" + secret + "'", "\n" + secret + "\t",
 	} {
 		f := newFolder(t)
 		f.write("acme.secret", saved)

@@ -129,6 +129,10 @@ func (c *Cluster) explainNoLeader() []string {
 
 // explain tells what an upgrade waits for, or when the way back ends.
 func (u *Upgrade) explain() []string {
+	if u.BlocksWrites {
+		return []string{fmt.Sprintf("The cluster takes no writes until rules %d begin, which wait for %s. Upgrade each "+
+			"such member, or run conclave cluster remove NAME.", u.Rules, strings.Join(u.Waiting, ", "))}
+	}
 	if len(u.Waiting) > 0 {
 		return []string{fmt.Sprintf("Rules %d wait for the upgrade of %s. Every node can still go back.",
 			u.Rules, strings.Join(u.Waiting, ", "))}

@@ -377,4 +377,6 @@ type Upgrade struct {
 	Rules   int      `json:"rules"`
 	Waiting []string `json:"waiting,omitempty"` // the members that last ran a version without these rules
 	Begins  string   `json:"begins,omitempty"`  // RFC 3339; "" while members are waited for
+	// BlocksWrites says that the cluster takes no writes until these rules begin.
+	BlocksWrites bool `json:"blocks_writes,omitempty"`
 }

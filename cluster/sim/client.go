@@ -137,9 +137,6 @@ func (k *Client) perform(cmd *fsm.Command) (Outcome, *fsm.Result) {
 // servedBy returns a command as the node sends it that serves the client: with its own name, if the command names one.
 func servedBy(node *cluster.Node, cmd *fsm.Command) *fsm.Command {
 	own := *cmd
-	if cmd.Client != "" && !node.View().HasSocketFloors() {
-		own.Floor = 0
-	}
 	switch {
 	case cmd.Join != nil && cmd.Join.Node != "":
 		own.Join = new(*cmd.Join)

@@ -249,18 +249,15 @@ func TestG5_PeersOfASilentNodeGetMoreGrace(t *testing.T) {
 	for name, test := range map[string]struct {
 		fail  func(c *Cluster, i int)
 		leads bool
-		rules int
 		want  time.Duration
 	}{
-		"a follower is frozen":   {(*Cluster).Pause, false, 0, grace + 40*time.Second},
-		"the leader is frozen":   {(*Cluster).Pause, true, 0, grace + 40*time.Second},
-		"a follower is killed":   {(*Cluster).Kill, false, 0, grace},
-		"the leader is killed":   {(*Cluster).Kill, true, 0, grace},
-		"frozen, before rules 5": {(*Cluster).Pause, false, fsm.FourthRules, grace},
+		"a follower is frozen": {(*Cluster).Pause, false, grace + 40*time.Second},
+		"the leader is frozen": {(*Cluster).Pause, true, grace + 40*time.Second},
+		"a follower is killed": {(*Cluster).Kill, false, grace},
+		"the leader is killed": {(*Cluster).Kill, true, grace},
 	} {
 		t.Run(name, func(t *testing.T) {
 			opts := ordinary(192)
-			opts.Configure = func(cfg *cluster.Config) { cfg.Rules = test.rules }
 			inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
 				home := c.settled()
 				if !test.leads {

@@ -169,30 +169,3 @@ func TestRegression_raft612_RefusalWithAFullWindow_NoRace(t *testing.T) {
 		})
 	}
 }
-
-// Nodes of 0.4.0 accept a pipeline and promises, and as leaders they serve followers that send their term.
-func TestDistance_MixedWithEarlierRelease_NoRace(t *testing.T) {
-	tier.NoRace(t)
-	opts := distant(5, 10*time.Millisecond)
-	opts.Configure = func(cfg *cluster.Config) {
-		if cfg.ID == "n1" {
-			cfg.Rules = 4
-		}
-	}
-	inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
-		for leader, most := range []time.Duration{25 * time.Millisecond, 13 * time.Millisecond} {
-			c.lead(leader)
-			time.Sleep(time.Second)
-			for i := range 3 {
-				op := c.NewClient(h, fmt.Sprint("ada", leader, i)).On(i).put("k")
-				if took := op.Return - op.Call; took > most {
-					t.Errorf("under n%d a write through n%d took %v, want at most %v", leader+1, i+1, took, most)
-				}
-				c.NewClient(h, fmt.Sprint("bob", leader, i)).On((i+1)%3).Read(hall, "k")
-			}
-		}
-		if rules := c.Node(1).View().Rules(); rules == fsm.NewestRules {
-			t.Errorf("rules %d have begun, so no node was old", rules)
-		}
-	})
-}

@@ -275,7 +275,7 @@ func TestG16_NoNeedlessHandover_NoRace(t *testing.T) {
 		fault   func(c *Cluster, leader int, followers []int)
 	}{
 		"only the reports are late":      {[]cluster.Method{heartbeat}, func(*Cluster, int, []int) {}},
-		"the followers run 0.12.0":       {[]cluster.Method{connections, dialBack}, block},
+		"the followers tell nothing":     {[]cluster.Method{connections, dialBack}, block},
 		"no voter is known to dial back": {[]cluster.Method{dialBack}, block},
 		"a follower is stopping": {nil, func(c *Cluster, leader int, followers []int) {
 			block(c, leader, followers)

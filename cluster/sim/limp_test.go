@@ -121,35 +121,21 @@ func TestLimp_NoFalseAlarms_NoRace(t *testing.T) {
 			c.Net.hosts[c.Server(i).Name].bandwidth = 15_000
 		}},
 	} {
-		for old := range 3 {
-			t.Run(fmt.Sprintf("%s, %d nodes of the last release", name, old), func(t *testing.T) {
-				opts, started := test.opts, 0
-				opts.Configure = func(cfg *cluster.Config) {
-					if started++; started <= 3 {
-						cfg.Rules = fsm.FifthRules
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, test.opts, func(t *testing.T, c *Cluster, _ *History) {
+				term := c.term(c.settled())
+				for i := range 3 {
+					test.all(c, i)
+				}
+				defer c.keepWriting()()
+				for i := range 300 {
+					time.Sleep(100 * time.Millisecond)
+					if node := c.Node(i % 3); len(node.WhyNotReady()) > 0 || node.OwnStatus().Term != term {
+						t.Fatalf("%s: term %d after %d, %q", node.ID(), node.OwnStatus().Term, term, node.WhyNotReady())
 					}
 				}
-				inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
-					for i := old; i < 3; i++ {
-						c.Stop(i)
-						c.Restart(i)
-						c.AwaitReady()
-					}
-					c.Await("a new node to lead", func() bool { return c.Node(2).Transfer(t.Context(), "n3") == nil })
-					term := c.term(c.settled())
-					for i := range 3 {
-						test.all(c, i)
-					}
-					defer c.keepWriting()()
-					for i := range 300 {
-						time.Sleep(100 * time.Millisecond)
-						if node := c.Node(i % 3); len(node.WhyNotReady()) > 0 || node.OwnStatus().Term != term {
-							t.Fatalf("%s: term %d after %d, %q", node.ID(), node.OwnStatus().Term, term, node.WhyNotReady())
-						}
-					}
-				})
 			})
-		}
+		})
 	}
 }
 
@@ -215,13 +201,19 @@ func TestLimp_AWriteWaitsOnlyUntilATransferHasFailed(t *testing.T) {
 	})
 }
 
+// Without the reports of the others, a node cannot know that they would do better.
 func TestLimp_TheCheckerFindsANodeThatKeepsLeading(t *testing.T) {
 	s, opts := CompactStorm(4)
 	s.Roles, s.Schedule = []string{}, Schedule{{Kind: wrongMTU, Victim: -1}}
 	configure := opts.Configure
 	opts.Configure = func(cfg *cluster.Config) {
 		configure(cfg)
-		cfg.Rules = fsm.FifthRules
+		cfg.Network = filtered{cfg.Network, func(m cluster.Method) error {
+			if m == heartbeat {
+				return errors.New("no reports")
+			}
+			return nil
+		}}
 	}
 	if _, wrong := Trial(t, s, opts); !strings.Contains(fmt.Sprint(wrong), "liveness: writes fail") {
 		t.Errorf("got %v", wrong)

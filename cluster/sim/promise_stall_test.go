@@ -107,13 +107,12 @@ func TestG5_ALeaderThatAsksItsFollowersRenewsNoReleasedLease_NoRace(t *testing.T
 	})
 }
 
-// withEachFollower runs f in clusters that node 0 leads: for each follower, and for one that plays 0.4.0, which does
-// not tell the end of its log.
+// withEachFollower runs f for each follower, in clusters that node 0 leads.
 func withEachFollower(t *testing.T, f func(t *testing.T, c *Cluster, follower int)) {
-	run := func(name string, follower int, start func(testing.TB, Options) *Cluster) {
+	run := func(name string, follower int) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := start(t, promiseOptions(3))
+				c := Start(t, promiseOptions(3))
 				if err := c.Node(c.settled()).Transfer(t.Context(), c.Server(0).Name); err != nil {
 					t.Fatal(err)
 				}
@@ -121,27 +120,8 @@ func withEachFollower(t *testing.T, f func(t *testing.T, c *Cluster, follower in
 			})
 		})
 	}
-	run("n2", 1, Start)
-	run("n3", 2, Start)
-	run("n3 plays 0.4.0", 2, startWithOldThirdNode)
-}
-
-// startWithOldThirdNode founds a cluster of 0.4.0, and upgrades its first two nodes.
-func startWithOldThirdNode(t testing.TB, opts Options) *Cluster {
-	founded := false
-	opts.Configure = func(cfg *cluster.Config) {
-		if !founded {
-			cfg.Rules = 4
-		}
-	}
-	c := Start(t, opts)
-	founded = true
-	for i := range 2 {
-		c.Stop(i)
-		c.Restart(i)
-		c.AwaitReady()
-	}
-	return c
+	run("n2", 1)
+	run("n3", 2)
 }
 
 // outrunLaggingLeader has the follower fast acknowledge a command that the leader cannot commit for 300 ms: raft's

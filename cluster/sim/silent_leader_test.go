@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"conclave/cluster"
 	"conclave/internal/tier"
 )
 
@@ -67,23 +66,6 @@ func (c *Cluster) silentElections() (sum uint64) {
 		sum += s.Node().OwnStatus().SilentElections
 	}
 	return sum
-}
-
-// A node of 0.4.0 does not confirm silence, so raft's own timeouts replace the leader.
-func TestSilentLeader_EarlierReleaseLeavesItToRaft_NoRace(t *testing.T) {
-	tier.NoRace(t)
-	opts := ordinary(180)
-	opts.Configure = func(cfg *cluster.Config) {
-		if cfg.ID == "n1" {
-			cfg.Rules = 4
-		}
-	}
-	inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
-		c.lead(1)
-		if write, _ := c.gapAfterPause(h, "ada"); write < 900*time.Millisecond || c.silentElections() > 0 {
-			t.Errorf("a write took %v, after %d elections for silence", write, c.silentElections())
-		}
-	})
 }
 
 // Elections after a death or a transfer are no strikes, and strikes are forgotten after 600 timeouts.

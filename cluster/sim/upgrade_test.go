@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -76,6 +77,57 @@ func TestUpgrade(t *testing.T) {
 					_ = c.Node(0).AddMember(t.Context(), "n5", c.Net.Addr("n5"), false, 0)
 					return strings.Contains(stopped.of("n5"), "start a newer version")
 				})
+			})
+		})
+	}
+}
+
+// Under rules that are too old, the cluster takes no writes. It leaves them without an operator, and goes no further
+// than the last release can follow.
+func TestUpgrade_OldRulesTakeNoWrites(t *testing.T) {
+	const tooOld = fsm.OldestWritableRules - 1
+	for name, mend := range map[string]func(t *testing.T, c *Cluster){
+		"the member is upgraded": func(_ *testing.T, c *Cluster) { c.Restart(2) },
+		"the member is removed": func(t *testing.T, c *Cluster) {
+			if err := c.Node(0).RemoveMember(t.Context(), "n3", false, 0); err != nil {
+				t.Fatal(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			program, opts := tooOld, ordinary(8)
+			opts.Configure = func(cfg *cluster.Config) { cfg.Rules = program }
+			synctest.Test(t, func(t *testing.T) {
+				c := Start(t, opts)
+				program = fsm.NewestRules
+				for i := range 3 {
+					c.Kill(i)
+				}
+				c.Restart(0)
+				c.Restart(1)
+				time.Sleep(15 * time.Second)
+				write := func(i int) error {
+					_, err := c.Node(i).Do(t.Context(), single(hall, fsm.Operation{Kind: fsm.OpPut, Key: "k", Value: []byte("1")}))
+					return err
+				}
+				for i := range 2 {
+					refusal, ok := errors.AsType[*cluster.UnavailableError](write(i))
+					if !ok || !strings.Contains(refusal.Reason, "because n3 last ran") {
+						t.Fatalf("a write got %v, want that n3 is named", refusal)
+					}
+					if u := c.Node(i).OwnStatus().Upgrade; !u.BlocksWrites || len(c.Node(i).WhyNotReady()) != 1 {
+						t.Errorf("the upgrade is %+v, and the node is not ready for %q", u, c.Node(i).WhyNotReady())
+					}
+				}
+				if v, err := c.Node(0).Read(t.Context()); err != nil || v.Rules() != tooOld || v.Session(hall) != nil {
+					t.Fatalf("a read got %v, or something has changed", err)
+				}
+				mend(t, c)
+				c.Await("a write", func() bool { return write(0) == nil })
+				time.Sleep(15 * time.Second)
+				if got := c.Node(1).View().Rules(); got != fsm.OldestWritableRules {
+					t.Errorf("the rules are %d", got)
+				}
 			})
 		})
 	}

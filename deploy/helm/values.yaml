@@ -6,7 +6,7 @@ enabled: true
 fullnameOverride: ""
 
 image:
-  # Build deploy/docker/Dockerfile and push it to your registry. The chart needs version 0.6.0 or later.
+  # Build deploy/docker/Dockerfile and push it to your registry.
   repository: conclave
   # The default is the chart's appVersion.
   tag: ""

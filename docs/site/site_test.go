@@ -57,9 +57,7 @@ func TestSite_EveryLinkResolvesAndEveryPageIsInTheNavigation(t *testing.T) {
 	}
 	navigation, _, _ := strings.Cut(body(prefix), "<main")
 	_ = fs.WalkDir(conclave.Manual(), ".", func(source string, _ fs.DirEntry, _ error) error {
-		if source == "docs/memory.md" { // it only keeps the links of earlier releases working
-			body(prefix + urlOf(source))
-		} else if path.Ext(source) == ".md" && !strings.Contains(navigation, `href="`+urlOf(source)+`"`) {
+		if path.Ext(source) == ".md" && !strings.Contains(navigation, `href="`+urlOf(source)+`"`) {
 			t.Errorf("%s is not listed in %s", source, contents)
 		}
 		return nil

@@ -7,7 +7,6 @@ package usertext
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,8 +14,11 @@ import (
 	"os"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	textunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // maxBytes bounds a text. The largest value of a room fits, also in UTF-16 and with indentation.
@@ -96,48 +98,17 @@ func readAll(from io.Reader) ([]byte, error) {
 	return raw, err
 }
 
-// Decode returns a text in UTF-8, without a byte-order mark. It decodes UTF-16 that has a mark, and refuses other
-// encodings by name. Its errors repeat nothing of the text.
+// Decode returns a text in UTF-8, without a byte-order mark. It takes UTF-8, and UTF-16 that has a mark. Its errors
+// repeat nothing of the text.
 func Decode(raw []byte) ([]byte, error) {
-	begins := func(with string) bool { return bytes.HasPrefix(raw, []byte(with)) }
-	zeros := bytes.Count(raw, []byte{0})
-	switch {
-	case Packing(raw) != "":
-		return nil, fmt.Errorf("this is %s, not text", Packing(raw))
-	case begins("\xff\xfe\x00\x00"), begins("\x00\x00\xfe\xff"), len(raw) >= 4 && 3*zeros > 2*len(raw):
-		return nil, errors.New("the text is in UTF-32: save it as UTF-8")
-	case begins("\xff\xfe"):
-		return decodeUTF16(raw, binary.LittleEndian)
-	case begins("\xfe\xff"):
-		return decodeUTF16(raw, binary.BigEndian)
-	case 3*zeros > len(raw):
-		return nil, errors.New("the text is in UTF-16 without a byte-order mark: save it as UTF-8")
+	if kind := Packing(raw); kind != "" {
+		return nil, fmt.Errorf("this is %s, not text", kind)
 	}
-	number := 0
-	for line := range bytes.Lines(raw) {
-		if number++; !utf8.Valid(line) {
-			return nil, fmt.Errorf("line %d is not UTF-8, but perhaps Windows-1252 (ANSI) or Latin-1: save it as UTF-8",
-				number)
-		}
-	}
-	return bytes.TrimLeft(raw, Mark), nil
-}
-
-func decodeUTF16(raw []byte, order binary.ByteOrder) (text []byte, err error) {
-	for len(raw) >= 2 {
-		r, size := rune(order.Uint16(raw)), 2
-		if utf16.IsSurrogate(r) {
-			if size = 4; len(raw) < size {
-				break
-			}
-			if r = utf16.DecodeRune(r, rune(order.Uint16(raw[2:]))); r == unicode.ReplacementChar {
-				break
-			}
-		}
-		text, raw = utf8.AppendRune(text, r), raw[size:]
-	}
-	if len(raw) > 0 {
-		return nil, errors.New("the text is in UTF-16, and has half a character: save it again as UTF-8")
+	text, _, err := transform.Bytes(textunicode.BOMOverride(encoding.UTF8Validator), raw)
+	// The decoders that a mark selects replace what they cannot read. Text without a mark may have that character.
+	isReplaced := !utf8.Valid(raw) && bytes.ContainsRune(text, utf8.RuneError)
+	if err != nil || isReplaced || bytes.IndexByte(text, 0) >= 0 {
+		return nil, errors.New("this is not text in UTF-8, or in UTF-16 with a byte-order mark: save it as UTF-8")
 	}
 	return bytes.TrimLeft(text, Mark), nil
 }

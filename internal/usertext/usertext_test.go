@@ -22,11 +22,11 @@ func TestRead(t *testing.T) {
 		}
 	}
 	for raw, want := range map[string]string{
-		"a\nm\xfcde":                    "line 2 is not UTF-8, but perhaps Windows-1252",
-		"a\x00b\x00":                    "UTF-16 without",
-		"\xff\xfea\x00b":                "half a character",
-		"\xff\xfe\x3d\xd8a\x00":         "half a character",
-		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32",
+		"a\nm\xfcde":                    "save it as UTF-8",
+		"a\x00b\x00":                    "save it as UTF-8",
+		"\xff\xfea\x00b":                "save it as UTF-8",
+		"\xff\xfe\x3d\xd8a\x00":         "save it as UTF-8",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "save it as UTF-8",
 		"\x1f\x8b\x08":                  "gzip",
 		strings.Repeat("1", maxBytes+1): "more than 8 MiB",
 	} {

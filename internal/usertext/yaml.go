@@ -92,8 +92,6 @@ func checkTokens(tokens token.Tokens) error {
 		advice := ""
 		if t.Type == token.StringType {
 			switch plain := strings.Trim(t.Value, " \t\n"); {
-			case strings.ContainsRune(plain, 0):
-				advice = "a part of the text is in UTF-16, as PowerShell's >> writes it: save all of it as UTF-8"
 			case Trim(plain) != plain || strings.Contains(plain, ":\u00a0") || strings.HasPrefix(plain, "-\u00a0"):
 				advice = "there is a no-break space or an invisible character: type the line again"
 			case strings.IndexFunc(plain, isTypographicQuote) == 0:

@@ -68,7 +68,7 @@ func wireCluster(st cluster.Status) wire.Cluster {
 		out.Leader = &st.Leader
 	}
 	if u := st.Upgrade; u != nil {
-		out.Upgrade = &wire.Upgrade{Rules: u.Rules, Waiting: u.Waiting}
+		out.Upgrade = &wire.Upgrade{Rules: u.Rules, Waiting: u.Waiting, BlocksWrites: u.BlocksWrites}
 		if !u.Begins.IsZero() {
 			out.Upgrade.Begins = u.Begins.UTC().Format(time.RFC3339)
 		}

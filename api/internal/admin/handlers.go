@@ -48,7 +48,6 @@ type Handlers struct {
 	Backups    chan struct{} // holds one for each backup that is sent
 	Recorder   chan struct{} // holds one while a profile is recorded
 	gathered   gatheredCharts
-	oldJobs    oldJobs
 	problems   sharedProblems
 	lastStatus atomic.Pointer[sharedStatus]
 }

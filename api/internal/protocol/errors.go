@@ -80,7 +80,6 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 		{"topic", d.Topic},
 		{"field", d.Field},
 		{"constraint", d.Constraint},
-		{"feature", d.Feature},
 		{"condition_store", d.ConditionStore},
 		{"condition_key", d.ConditionKey},
 	} {

@@ -19,23 +19,9 @@ type Profile struct {
 	// lasting session ends: 0 for 90 days, or Never.
 	Lasting bool
 	Silence time.Duration
-
-	lingersByDefault bool // see LingerUnder
 }
 
 const defaultLinger = 5 * time.Minute
-
-// LingerUnder returns how long sessions linger under some rules. The profile large, and those made from it, have no
-// Linger of their own. Up to rules 4 that meant none, and all nodes of a cluster must agree on it.
-func (p Profile) LingerUnder(rules int) time.Duration {
-	if p.lingersByDefault && p.Linger == 0 && rules > fsm.FourthRules {
-		return defaultLinger
-	}
-	return p.Linger
-}
-
-// SetLinger sets Linger, so that 0 too means what it says under all rules.
-func (p *Profile) SetLinger(d time.Duration) { p.Linger, p.lingersByDefault = d, false }
 
 // Limits are the members of a profile's Limits by their names in the protocol, with their largest values.
 // Commands, snapshots and replicas must be able to carry these. The smallest value is 1; zero does not
@@ -160,7 +146,7 @@ var Builtin = map[string]Profile{
 	},
 	"large": {
 		Limits: wire.Limits(fsm.LargeLimits()),
-		Grace:  15 * time.Second, lingersByDefault: true,
+		Grace:  15 * time.Second, Linger: defaultLinger,
 	},
 }
 

@@ -148,12 +148,7 @@ func (e *liveKitEvent) command(v *fsm.View) *fsm.Command {
 	cmd := &fsm.Command{
 		Kind: fsm.CommandCall, Room: e.Room.Name, Caller: fsm.Caller{Kind: fsm.CallerSystem}, Call: event,
 	}
-	switch tooNew := v.TooNew(cmd) != nil; {
-	case tooNew && e.Event == "room_finished": // until an upgrade is finished, a deletion is an ordinary end
-		event.Kind = fsm.CallFinished
-	case tooNew:
-		return nil
-	case event.Kind == fsm.CallDeleted && protocol.BadKey(e.Room.SID) == "":
+	if event.Kind == fsm.CallDeleted && protocol.BadKey(e.Room.SID) == "" {
 		// One deletion causes an event for each participant. The later ones must not end the room's next session.
 		cmd.Idem = "livekit deleted " + e.Room.SID
 	}

@@ -153,11 +153,8 @@ func (s *Series) gather(ctx context.Context) (group []int, _ *wire.Error) {
 		if st.IsLeft() || s.next > first && s.next >= s.decided && returned >= maxReturned {
 			break
 		}
-		if len(group) > 0 {
-			waits := s.stops(group[len(group)-1]) && !s.Node.View().MaySkip()
-			if waits || !together || bytes+size > groupBytes {
-				break
-			}
+		if len(group) > 0 && (!together || bytes+size > groupBytes) {
+			break
 		}
 		if st.refusal != nil {
 			continue

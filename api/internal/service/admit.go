@@ -5,7 +5,6 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
-	"conclave/client/wire"
 	"conclave/fsm"
 )
 
@@ -37,7 +36,7 @@ type Ticket struct {
 	part    bool // of a request with several commands
 }
 
-// Admit checks a well-formed command of HTTP or of a socket before the log, in this order: overload, feature, size,
+// Admit checks a well-formed command of HTTP or of a socket before the log, in this order: overload, size,
 // rights, capacity (of large commands), rates. It leaves rights and capacity to the state machine if the command is a
 // repeat or pipelined. A refused command costs its caller nothing.
 func (s *Service) Admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket, error) {
@@ -54,9 +53,6 @@ func (s *Service) Admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket,
 func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket, error) {
 	size := c.Size()
 	a.From.Wrote(c.Room, c.Caller.User, size)
-	if err := s.CheckFeatures(ctx, c); err != nil {
-		return Ticket{}, err
-	}
 	if size > fsm.MaxCommandBytes {
 		return Ticket{}, protocol.CheckSize(c)
 	}
@@ -77,31 +73,6 @@ func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket,
 		return Ticket{}, bad
 	}
 	return t, nil
-}
-
-// CheckFeatures refuses a command that needs rules which have not begun. This node may be behind, so it refuses only
-// after a linearizable read.
-func (s *Service) CheckFeatures(ctx context.Context, c *fsm.Command) error {
-	if s.node.View().TooNew(c) == nil {
-		return nil
-	}
-	v, err := s.CurrentRules(ctx)
-	if err != nil {
-		return err
-	}
-	if no := v.TooNew(c); no != nil {
-		return no
-	}
-	return nil
-}
-
-// CurrentRules returns a view that has the rules in force.
-func (s *Service) CurrentRules(ctx context.Context) (*fsm.View, error) {
-	v, err := s.node.Read(ctx)
-	if err == nil && v.Rules() == fsm.FirstRules { // the first leader begins its rules just after reads become possible
-		return nil, wire.Errorf(wire.Unavailable, "the cluster is starting")
-	}
-	return v, err
 }
 
 // checkExcess refuses a large command that would exceed a limit, so that a flood of them does not fill the log. This

@@ -43,7 +43,7 @@ func (s *Service) NewSession(profile string, idle int64) (_ *fsm.Open, ok bool) 
 		profile = s.cfg.Profile
 	}
 	p, ok := s.profiles[profile]
-	if p.Linger = p.LingerUnder(s.node.View().Rules()); p.Lasting {
+	if p.Lasting {
 		p.Linger, idle = 0, protocol.SilenceOf(p)
 	}
 	return &fsm.Open{

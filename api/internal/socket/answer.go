@@ -19,25 +19,10 @@ func (k *Socket) answer(r *request, body func([]byte) []byte) {
 
 // refuse answers a request with an error.
 func (k *Socket) refuse(r *request, e *wire.Error) {
-	if k.mustRepeat(r, e) {
-		k.closeWith(wire.CloseNoQuorum, "repeat the write on a new connection: "+string(e.Code))
-		k.pushAnswer(r, func() error { return nil })
-		return
-	}
 	if e.Retry == wire.RetryUnknown {
 		k.ids.AllowRepeat(r.ID)
 	}
 	k.pushAnswer(r, func() error { return k.writer.sendError(r, e) })
-}
-
-// agentThatForgetsRepeats is the `agent`, as JSON, of the TypeScript clients of releases 0.2.0 and 0.3.0.
-const agentThatForgetsRepeats = `"js"`
-
-// mustRepeat reports whether a refusal must be withheld, so that the client reconnects and repeats the same request.
-// "safe" says only that this copy of a write was not applied. Pages that are already deployed take it to mean that no
-// copy was, and would apply the write a second time under a new id.
-func (k *Socket) mustRepeat(r *request, e *wire.Error) bool {
-	return r.repeat && r.writes && e.Retry == wire.RetrySafe && k.forgetsRepeats
 }
 
 // refuseCommand answers a request whose command was refused or failed. For a locked key it first asks the

@@ -24,13 +24,12 @@ func (r *request) takeFloors() {
 	}
 }
 
-// withFloors adds a request's floors to its command, and the client's announcement. Until this node has seen their
-// rules begin, it leaves them out: they only save memory, and other nodes may be unable to read them.
+// withFloors adds a request's floors to its command, and the client's announcement.
 func (k *Socket) withFloors(c *fsm.Command, f floors) *fsm.Command {
 	if k.announcedFloors {
 		f.floor = max(f.floor, 1)
 	}
-	if f.floor != 0 && k.handler.node.View().HasSocketFloors() {
+	if f.floor != 0 {
 		c.Floor, c.WaitFloor = f.floor, f.waitFloor
 	}
 	return c

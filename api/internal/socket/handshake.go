@@ -213,9 +213,6 @@ func (h *handshake) mayEnter() error {
 // is detached later unless a socket serves it.
 func (h *handshake) submitAndWait(c *fsm.Command) (res *fsm.Result, err error) {
 	k := h.k
-	if err := k.handler.svc.CheckFeatures(k.reader.ctx, c); err != nil {
-		return nil, err
-	}
 	defer k.reader.Waited(time.Now())
 	defer k.handler.limits.Turnstile.Enter(c.Session == "")()
 	done := make(chan struct{})

@@ -33,7 +33,6 @@ type hello struct {
 	resume  *resume
 
 	heartbeatTimeout time.Duration // 0 leaves it to the node
-	forgetsRepeats   bool          // see mustRepeat
 	sendsFloors      bool
 }
 
@@ -68,7 +67,7 @@ func parseHello(r *request) (*hello, *wire.Error) {
 		return nil, o.Fault.Err
 	}
 	h.heartbeatTimeout = parseHeartbeatTimeout(o)
-	h.forgetsRepeats = string(o.Raw("agent")) == agentThatForgetsRepeats
+	o.Raw("agent") // it is for people who read traffic, and must not be reported as ignored
 	h.ignored = o.Ignored()
 	if h.client == "" {
 		h.client = protocol.RandomName("c") // nobody else can guess it, so nobody can repeat its requests
@@ -120,9 +119,7 @@ func (rd *reader) answerHello(r *request) {
 		return
 	}
 	rd.helloBucket = bucket
-	k.client, k.helloID, k.forgetsRepeats = h.client, r.ID, h.forgetsRepeats
-	// The client sends floors only if the welcome lists the feature.
-	k.announcedFloors = h.sendsFloors && k.handler.node.View().HasSocketFloors()
+	k.client, k.helloID, k.announcedFloors = h.client, r.ID, h.sendsFloors
 	// An overloaded node must not blame the client with a final close code. Each step has a deadline of its own.
 	k.helloTimer.pause(true)
 	if err := (&handshake{hello: h, k: k, r: r}).run(); err != nil {

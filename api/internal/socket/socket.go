@@ -92,7 +92,6 @@ type identity struct {
 	session         string // "" for an observer
 	client          string // the client's name for itself
 	helloID         uint64 // id of the request hello
-	forgetsRepeats  bool   // see mustRepeat
 	announcedFloors bool   // in hello, and their rules had begun by then
 }
 

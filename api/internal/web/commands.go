@@ -73,9 +73,6 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 	if cmd.Caller = by; by.Address != "" && by.Kind != fsm.CallerPeer {
 		pause(in.Request().Context(), s.limits.Throttle.Debt(limit.WritersOf(cmd.Room)))
 	}
-	if !s.node.View().HasFloors() {
-		cmd.Floor = 0 // it only saves memory, so clients may send it to any version
-	}
 	if bad := s.reserveAhead(in, cmd); bad != nil {
 		return nil, bad
 	}

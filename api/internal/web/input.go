@@ -308,9 +308,6 @@ func (in *Input) MediaType() string {
 func (in *Input) Bytes() []byte {
 	in.reads = true
 	body := in.peekBody()
-	if bytes.HasPrefix(body, []byte("\xff\xfe")) || bytes.HasPrefix(body, []byte("\xfe\xff")) {
-		in.Refuse("body", "is in UTF-16; send it as UTF-8")
-	}
 	if len(body) > len("\ufeff") { // a mark alone must not count as an empty object
 		body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	}

@@ -27,7 +27,7 @@ const (
 // Raft takes the follower's next index from the request after it was sent, so it goes on after the last entry.
 func (t *transport) resize(to raft.ServerID, req *raft.AppendEntriesRequest) (more bool) {
 	r := t.raft.Load()
-	if t.oneAtATime || t.log == nil || r == nil {
+	if t.log == nil || r == nil {
 		return false
 	}
 	entries, size, limit := req.Entries, 0, t.limits.of(to)

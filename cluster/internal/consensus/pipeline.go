@@ -65,9 +65,6 @@ type sentRequest struct {
 
 // AppendEntriesPipeline implements raft.Transport.
 func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
-	if t.oneAtATime {
-		return nil, raft.ErrPipelineReplicationNotSupported
-	}
 	inner, err := t.Transport.AppendEntriesPipeline(id, target)
 	if err != nil {
 		return nil, err

@@ -40,7 +40,6 @@ type Config struct {
 	SnapshotThreshold, TrailingLogs      uint64
 	SnapshotBytes                        int64
 	WriteFirst                           bool
-	OneAtATime                           bool // no pipelines, and so no promises: like releases up to 0.4.0
 
 	Abstains  func() bool // while it returns true, the node asks for no pre-votes; may be nil
 	Applying  func()      // called before committed entries are applied; may be nil
@@ -115,7 +114,7 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	if r.transport, err = newTransport(network, self, r.cfg.Incoming, r.cfg.Logger); err != nil {
 		return err
 	}
-	r.transport.log, r.transport.oneAtATime, r.transport.abstains = r.log, r.cfg.OneAtATime, r.cfg.Abstains
+	r.transport.log, r.transport.abstains = r.log, r.cfg.Abstains
 	r.log.synced = r.transport.notifier.synced
 	r.log.stopped = r.transport.isShutDown
 	if err := r.restoreNewest(); err != nil {
@@ -185,14 +184,6 @@ func (r *Raft) DiskSlowFor() time.Duration { return r.watchdog.slowFor() }
 // DiskTimes returns how long a write usually waits, the age of the oldest one in progress, and for how long
 // there has been none.
 func (r *Raft) DiskTimes() (typical, pending, idle time.Duration) { return r.watchdog.times() }
-
-// DiskHangs reports whether a write that is under way has taken longer than limit.
-//
-// Deprecated: Use DiskTimes.
-func (r *Raft) DiskHangs(limit time.Duration) bool {
-	_, pending, _ := r.DiskTimes()
-	return pending > limit
-}
 
 // DurableIndex returns the index up to which the log is on this node's disk.
 func (r *Raft) DurableIndex() uint64 { return min(r.LastIndex(), r.log.durableIndex()) }

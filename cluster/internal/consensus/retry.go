@@ -15,7 +15,7 @@ import (
 // term is over or the follower is no member any more.
 func (t *transport) retryUntil(id raft.ServerID, term uint64, done func() bool) {
 	wanted := func() bool {
-		return !t.oneAtATime && t.leadsTerm(term) && slices.ContainsFunc(
+		return t.leadsTerm(term) && slices.ContainsFunc(
 			t.raft.Load().GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 	}
 	const steps = 8 // raft's shutdown waits for one step

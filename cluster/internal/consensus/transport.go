@@ -52,12 +52,11 @@ type transport struct {
 	incoming chan struct{} // holds one for each snapshot that is arriving
 	timeout  time.Duration // raft's heartbeat timeout
 
-	oneAtATime bool        // see Config
-	abstains   func() bool // likewise
-	distances  distances
-	limits     requestLimits
-	promises   promises
-	heard      atomic.Pointer[time.Time] // see Raft.Heard
+	abstains  func() bool // see Config
+	distances distances
+	limits    requestLimits
+	promises  promises
+	heard     atomic.Pointer[time.Time] // see Raft.Heard
 
 	done    chan struct{} // closed by Close
 	closing sync.Once

@@ -35,13 +35,13 @@ type burstResult struct {
 	Received, Away               int
 }
 
-// startWriters builds testdata/burst with the Go client of a source tree, and returns when its people have joined.
-func (l *limited) startWriters(source string, calls, quiet int) (play func(burstPhase) burstResult) {
-	return l.startCalls(source, calls, quiet, calls/10)
+// startWriters builds testdata/burst, and returns when its people have joined.
+func (l *limited) startWriters(calls, quiet int) (play func(burstPhase) burstResult) {
+	return l.startCalls(calls, quiet, calls/10)
 }
 
 // startCalls is startWriters, and says how many people in the calls hold a lock.
-func (l *limited) startCalls(source string, calls, quiet, holders int) (play func(burstPhase) burstResult) {
+func (l *limited) startCalls(calls, quiet, holders int) (play func(burstPhase) burstResult) {
 	t, dir := l.t, l.t.TempDir()
 	must := func(err error) {
 		t.Helper()
@@ -51,7 +51,7 @@ func (l *limited) startCalls(source string, calls, quiet, holders int) (play fun
 	}
 	must(os.CopyFS(dir, os.DirFS("testdata/burst")))
 	program := filepath.Join(dir, "burst")
-	build := exec.CommandContext(t.Context(), "go", "build", "-C", source, "-o", program, filepath.Join(dir, "main.go"))
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../..", "-o", program, filepath.Join(dir, "main.go"))
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -123,7 +123,7 @@ func TestServe_faults_of_overload_by_writes_disconnect_nobody(t *testing.T) {
 	n.kill()
 	n.start()
 	n.ready()
-	play := l.startWriters("../../..", calls, 10)
+	play := l.startWriters(calls, 10)
 	goOn := sync.OnceFunc(pauseOften(n, 90*time.Millisecond, 10*time.Millisecond))
 	defer goOn()
 	defer time.AfterFunc(9*time.Second, goOn).Stop()
@@ -140,29 +140,16 @@ func TestServe_faults_of_overload_by_writes_disconnect_nobody(t *testing.T) {
 
 // benchBursts is the part of TestBenchOverload in which people who have joined write too much.
 func benchBursts(t *testing.T) {
-	t.Run("writes", func(t *testing.T) { benchBurst(t, "../../..") })
-	t.Run("writes_of_0.11.0", func(t *testing.T) { benchBurst(t, sourceOf(t, "0.11.0")) })
+	t.Run("writes", benchBurst)
 	t.Run("writes_on_raw_sockets", benchRawBurst)
 	t.Run("rates", benchRates)
-}
-
-// sourceOf returns the source tree of a release, or this one for "".
-func sourceOf(t *testing.T, release string) string {
-	if release == "" {
-		return "../../.."
-	}
-	source, err := exec.CommandContext(t.Context(), "../../../.ci/released", release).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strings.TrimSpace(string(source))
 }
 
 // benchRates measures what three nodes with a fifth of a core each carry, for docs/sizing.md.
 func benchRates(t *testing.T) {
 	const seconds, others = 8, 3
 	l := startLimited(t, 3)
-	play := l.startWriters("../../..", sizeOf(t, "CALLS", 500), 1)
+	play := l.startWriters(sizeOf(t, "CALLS", 500), 1)
 	l.limitCPU(sizeOf(t, "PERCENT", 20))
 	for range 3 {
 		writes := play(burstPhase{Workers: 300, For: seconds * time.Second})
@@ -176,9 +163,9 @@ func benchRates(t *testing.T) {
 }
 
 // benchBurst offers multiples of their capacity to three nodes with a fifth of a core each.
-func benchBurst(t *testing.T, clients string) {
+func benchBurst(t *testing.T) {
 	l := startLimited(t, 3)
-	play := l.startWriters(clients, sizeOf(t, "CALLS", 500), 20)
+	play := l.startWriters(sizeOf(t, "CALLS", 500), 20)
 	l.limitCPU(sizeOf(t, "PERCENT", 20))
 	const measured = 10 * time.Second
 	capacity := float64(play(burstPhase{Workers: 300, For: measured}).Applied) / measured.Seconds()

@@ -28,8 +28,7 @@ type dayEvent struct {
 	happen     func(l *limited)
 	proxy      string
 	flags      string
-	release    string // of the clients; "" is this tree
-	allHold    bool   // everybody holds a lock, and not only one person in every fifth call
+	allHold    bool // everybody holds a lock, and not only one person in every fifth call
 	isBurst    bool
 	isHarmless bool // a lost peer or lock fails the benchmark
 }
@@ -49,14 +48,11 @@ func benchDay(t *testing.T) {
 	})
 	t.Run("handover", func(t *testing.T) {
 		playEvents(t, 1, []dayEvent{
-			{name: "old_clients", happen: restart, release: "0.12.0", isHarmless: true},
 			{name: "chart", happen: restart, flags: "--stop-wait 900s --drain-delay 15s", isHarmless: true},
 			{name: "behind_nginx", happen: restart, proxy: "nginx", isHarmless: true},
 			{name: "behind_haproxy", happen: restart, proxy: "haproxy", isHarmless: true},
 			{name: "silence_haproxy", happen: silence, proxy: "haproxy"},
-			{name: "crash_old_clients", happen: kill, release: "0.12.0"},
 			{name: "crash_all_hold", happen: kill, allHold: true},
-			{name: "crash_all_hold_old_clients", happen: kill, allHold: true, release: "0.12.0"},
 		})
 	})
 }
@@ -108,7 +104,7 @@ func (e dayEvent) play(t *testing.T, calls, percent int) burstResult {
 	if e.allHold {
 		holders = 4 * calls
 	}
-	play := l.startCalls(sourceOf(t, e.release), calls, 0, holders)
+	play := l.startCalls(calls, 0, holders)
 	l.limitCPU(percent)
 	usual := burstPhase{Rate: dayWritesPerCall * float64(calls)}
 

@@ -74,7 +74,7 @@ func TestServe_faults_of_a_restart_lock_out_no_client_with_one_route(t *testing.
 	tier.Long(t)
 	tier.Alone(t)
 	for _, r := range []route{routes[0], routes[4]} {
-		t.Run(r.name, func(t *testing.T) { restartUnderCalls(r.start(t), "", (*limited).stopOrFail) })
+		t.Run(r.name, func(t *testing.T) { restartUnderCalls(r.start(t), (*limited).stopOrFail) })
 	}
 }
 
@@ -84,12 +84,11 @@ func TestServe_faults_of_a_restart_on_every_route(t *testing.T) {
 	tier.Exhaustive(t)
 	kill := func(_ *limited, n *testNode) { n.kill() }
 	for _, r := range routes {
-		t.Run(r.name+"/stop", func(t *testing.T) { restartUnderCalls(r.start(t), "", (*limited).stopOrFail) })
+		t.Run(r.name+"/stop", func(t *testing.T) { restartUnderCalls(r.start(t), (*limited).stopOrFail) })
 		if strings.HasSuffix(r.name, "with_delay") {
 			continue // the delay does not apply to a crash, and clients cannot see it
 		}
-		t.Run(r.name+"/stop_old_clients", func(t *testing.T) { restartUnderCalls(r.start(t), "0.12.0", (*limited).stopOrFail) })
-		t.Run(r.name+"/kill", func(t *testing.T) { restartUnderCalls(r.start(t), "", kill) })
+		t.Run(r.name+"/kill", func(t *testing.T) { restartUnderCalls(r.start(t), kill) })
 	}
 }
 
@@ -101,10 +100,10 @@ func (l *limited) stopOrFail(n *testNode) {
 
 // restartUnderCalls ends the node with the most sockets, starts it at once, and counts what the calls have lost. Each
 // node has more sockets than may close at once.
-func restartUnderCalls(l *limited, release string, end func(*limited, *testNode)) {
+func restartUnderCalls(l *limited, end func(*limited, *testNode)) {
 	const calls, holders = 120, 60
 	t := l.t
-	play := l.startCalls(sourceOf(t, release), calls, 0, holders)
+	play := l.startCalls(calls, 0, holders)
 	sockets := l.sockets()
 	victim := l.nodes[slices.Index(sockets, slices.Max(sockets))]
 	before := l.sessions()

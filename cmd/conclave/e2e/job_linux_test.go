@@ -180,7 +180,7 @@ func TestLock_names_what_is_wrong_with_a_script(t *testing.T) {
 	script, nobody := filepath.Join(t.TempDir(), "job"), freeAddr(t)
 	for text, want := range map[string]string{
 		"#!/bin/sh\r\n": "usage: .*CRLF", "#!/usr/bin/env bash\r\n": "usage: .*CRLF", "#!/bin/sh -e\r\n": "usage: .*CRLF",
-		"\ufeff#!/bin/sh\n": "usage: .*byte-order mark", "\xff\xfe#\x00!\x00": "usage: .*UTF-16",
+		"\ufeff#!/bin/sh\n":      "usage: .*byte-order mark",
 		"#!/usr/bin/perl -w\r\n": "unavailable", "#!/bin/sh\n": "unavailable", // these get as far as the servers
 	} {
 		if err := os.WriteFile(script, []byte(text), 0o700); err != nil {

@@ -50,41 +50,6 @@ func TestSnapshotSave_accepts_a_later_format_by_its_checksum(t *testing.T) {
 	}
 }
 
-func TestSettings_warn_of_ignored_values_that_41fff5e_obeyed(t *testing.T) {
-	warnings := func(command string, args ...string) string {
-		var errs bytes.Buffer
-		root, _ := newRoot()
-		root.SetErr(&errs)
-		cmd, _, _ := root.Find(strings.Fields(command))
-		if cmd.ParseFlags(args) != nil || cli.ApplySettings(cmd) != nil {
-			t.Fatalf("%s %v is refused", command, args)
-		}
-		cli.WarnOfDoubts(cmd, nil)
-		return errs.String()
-	}
-	for _, c := range []struct{ command, flag, value string }{
-		{"cluster join", "replica", "true"},
-		{"token new", "profile", "large"},
-		{"token new", "peer", "p1"},
-		{"policy test", "peer", "p1"},
-		{"bench put", "profile", "daily"},
-	} {
-		t.Run(c.command+" "+c.flag, func(t *testing.T) {
-			file := configFile(t, c.flag+": "+c.value)
-			if got := warnings(c.command, "--config", file); !strings.Contains(got, file+" sets --"+c.flag) {
-				t.Errorf("in the file: got %q", got)
-			}
-			t.Setenv(cli.Variable(c.flag), c.value)
-			if got := warnings(c.command); !strings.Contains(got, cli.Variable(c.flag)+" sets --"+c.flag) {
-				t.Errorf("in the environment: got %q", got)
-			}
-			if got := warnings(c.command, "--"+c.flag+"="+c.value); got != "" {
-				t.Errorf("also on the command line: got %q", got)
-			}
-		})
-	}
-}
-
 func TestServe_only_warns_of_a_setting_without_effect_if_it_joins_a_cluster(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()

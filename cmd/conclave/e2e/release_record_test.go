@@ -37,11 +37,7 @@ func TestRecordRelease(t *testing.T) {
 	noError(t, os.WriteFile(filepath.Join(to, "flags.txt"), []byte(flags), 0o644))
 	noError(t, os.WriteFile(filepath.Join(to, "commands.txt"), runManual(t, sources, program), 0o644))
 	recordGuides(t, filepath.Join(sources, "docs", "guides"), filepath.Join(to, "guides.tar.gz"))
-	kinds := []string{"log-killed", "snapshot-stopped"}
-	if strings.Contains(flags, " log-store") {
-		kinds = append(kinds, "wal-log-stopped", "wal-snapshot-killed")
-	}
-	for _, kind := range kinds {
+	for _, kind := range []string{"log-killed", "snapshot-stopped"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			recordFolder(t, program, kind, filepath.Join(to, "data-"+kind+".tar.gz"))
@@ -51,9 +47,7 @@ func TestRecordRelease(t *testing.T) {
 
 func recordFolder(t *testing.T, program, kind, archive string) {
 	_, n := one(t, patientNode...)
-	if n.program = program; strings.Contains(kind, "wal") {
-		n.args = append(n.args, "--log-store", "wal")
-	}
+	n.program = program
 	n.start()
 	n.ready()
 	s := tellStory(n, "call", func() {
@@ -103,11 +97,9 @@ func listFlags(t *testing.T, program string, command ...string) string {
 		}
 	}
 	list += "\n"
-	_, below, _ := strings.Cut(usage, "Available Commands:\n")
-	below, _, _ = strings.Cut(below, "\n\n")
-	for line := range strings.Lines(below) {
-		if name := strings.Fields(line)[0]; name != "help" {
-			list += listFlags(t, program, append(slices.Clip(command), name)...)
+	for _, m := range regexp.MustCompile(`(?m)^  ([a-z][a-z-]*)  +[A-Z]`).FindAllStringSubmatch(usage, -1) {
+		if m[1] != "help" {
+			list += listFlags(t, program, append(slices.Clip(command), m[1])...)
 		}
 	}
 	return list

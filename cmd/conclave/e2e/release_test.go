@@ -1,24 +1,33 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
+	"conclave/cluster"
+	"conclave/cluster/disk"
 	"conclave/cmd/conclave/internal/cli"
+	"conclave/fsm"
 	"conclave/internal/tier"
 )
 
 // releases has a folder for each released commit, which TestRecordRelease wrote with the program of that commit:
 //
 //	data-*.tar.gz   the data folder of a node, with the story of its clients
+//
+// The last release also has what its users' programs rely on:
+//
 //	guides.tar.gz   the programs and pages of docs/guides
 //	commands.txt    the command lines of the manual that need only a cluster, each after its exit code
 //	flags.txt       each command with its flags
@@ -34,7 +43,7 @@ var patientNode = []string{"--deadline", patience.String(), "--disk-limit", pati
 func eachReleased(t *testing.T, pattern string, test func(t *testing.T, path string)) {
 	t.Parallel()
 	paths, err := filepath.Glob(filepath.Join(releases, "*", pattern))
-	if err != nil || len(paths) < 2 {
+	if err != nil || len(paths) == 0 {
 		t.Fatalf("found %v, %v", paths, err)
 	}
 	for _, path := range paths {
@@ -55,14 +64,12 @@ func fileText(t *testing.T, path ...string) string {
 func TestReleases_their_folders_open_whole(t *testing.T) {
 	eachReleased(t, "data-*.tar.gz", func(t *testing.T, archive string) {
 		c, n := one(t, append(patientNode, "--accept-copy", "--timeout", "300ms")...)
-		if strings.Contains(archive, "data-wal") {
-			n.args = append(n.args, "--insecure", "--log-store", "wal") // as its operator still starts it
-		}
 		noError(t, unpack(archive, n.data))
 		var s story
 		noError(t, json.Unmarshal([]byte(fileText(t, n.data, storyFile)), &s))
 		n.start()
 		n.ready()
+		n.awaitWritableRules()
 		s.check(n)
 		c.finishUpgrade()
 		n.kill()
@@ -70,6 +77,65 @@ func TestReleases_their_folders_open_whole(t *testing.T) {
 		n.ready()
 		s.check(n)
 	})
+}
+
+// A backup has the format of the rules under which it was made, and the restored cluster starts with those.
+func TestReleases_their_backups_open_whole(t *testing.T) {
+	eachReleased(t, "data-*-stopped.tar.gz", func(t *testing.T, archive string) {
+		dir := t.TempDir()
+		noError(t, unpack(archive, dir))
+		var s story
+		noError(t, json.Unmarshal([]byte(fileText(t, dir, storyFile)), &s))
+		_, n := one(t, append(patientNode, "--restore", backupOf(t, dir), "--timeout", "300ms")...)
+		n.start()
+		n.ready()
+		n.awaitWritableRules()
+		for _, store := range []string{"/stores/default", "/stores/votes"} {
+			i := slices.IndexFunc(s.Reads, func(r *storyRequest) bool { return r.Path == store })
+			got := s.ask(n, 200, "GET", store, "", nil).Answer
+			sameAnswer(t, store, got, s.Reads[i].Answer, "expires_at", "expires_in_ms", "lock")
+		}
+		s.ask(n, 201, "PUT", "/stores/default/keys/restored", "1", nil)
+	})
+}
+
+// backupOf writes a backup of a stopped node, under the rules that it has.
+func backupOf(t *testing.T, data string) (path string) {
+	dir, err := disk.Open(data, disk.Options{})
+	noError(t, err)
+	defer dir.Close()
+	node, err := cluster.ReadStopped(cluster.Stores{Log: dir.Log, Stable: dir.Stable, Snapshots: dir.Snapshots})
+	noError(t, err)
+	var backup bytes.Buffer
+	noError(t, node.View.WriteBackup(&backup))
+	path = filepath.Join(t.TempDir(), "old.backup")
+	noError(t, os.WriteFile(path, backup.Bytes(), 0o600))
+	return path
+}
+
+// awaitWritableRules waits until an old cluster has left its rules by itself. It must not go further than that.
+func (n *testNode) awaitWritableRules() {
+	n.t.Helper()
+	eventually(n.t, n.id+" has the oldest writable rules", func() bool {
+		req, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.url()+"/v1/cluster/snapshot", nil)
+		noError(n.t, err)
+		res, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: n.trusted(), DisableKeepAlives: true}}).Do(req)
+		noError(n.t, err)
+		defer res.Body.Close()
+		info, err := fsm.CheckBackup(res.Body)
+		return err == nil && info.Format == fsm.OldestWritableRules
+	})
+}
+
+// isIntendedBreak reports whether .ci/intended-breaks lists a command line or a flag of the last release.
+func isIntendedBreak(t *testing.T, what string) bool {
+	for line := range strings.Lines(fileText(t, "../../../.ci/intended-breaks")) {
+		pattern, _, isBreak := strings.Cut(line, "  # ")
+		if isBreak && regexp.MustCompile(pattern).MatchString(what) {
+			return true
+		}
+	}
+	return false
 }
 
 // finishUpgrade begins the newest rules, as soon as all nodes have said that they know them.
@@ -90,6 +156,9 @@ func TestReleases_their_flags_are_known(t *testing.T) {
 		root, _ := newRoot()
 		root.InitDefaultCompletionCmd()
 		root.InitDefaultVersionFlag()
+		if commands := strings.Count(fileText(t, path), "\n"); commands < 50 {
+			t.Fatalf("only %d commands are recorded", commands)
+		}
 		for line := range strings.Lines(fileText(t, path)) {
 			name, flags, _ := strings.Cut(line, ":")
 			cmd, rest, err := root.Find(strings.Fields(name)[1:])
@@ -98,7 +167,7 @@ func TestReleases_their_flags_are_known(t *testing.T) {
 				continue
 			}
 			for _, flag := range strings.Fields(flags) {
-				if cmd.Flag(flag) == nil {
+				if cmd.Flag(flag) == nil && !isIntendedBreak(t, name+" --"+flag) {
 					t.Errorf("%s --%s is gone", name, flag)
 				}
 			}
@@ -136,7 +205,7 @@ func TestReleases_their_guides_and_command_lines_run(t *testing.T) {
 		}
 		for line := range strings.Lines(fileText(t, filepath.Dir(archive), "commands.txt")) {
 			want, command, _ := strings.Cut(line, " ")
-			if out, code := n.shell(binary, command); fmt.Sprint(code) != want {
+			if out, code := n.shell(binary, command); fmt.Sprint(code) != want && !isIntendedBreak(t, command) {
 				t.Errorf("%sexit code %d, want %s: %s", command, code, want, out)
 			}
 		}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/internal/cli"
+	"conclave/fsm"
 	"conclave/internal/tier"
 )
 
@@ -19,7 +21,7 @@ import (
 // that entries overlap. After each step, the stories so far must hold.
 func TestUpgradeFromRelease(t *testing.T) {
 	tier.Long(t)
-	sources, old := builtRelease(t)
+	_, old := builtRelease(t)
 	c := prepareCluster(t, 3)
 	for _, n := range c.nodes {
 		n.program = old
@@ -30,18 +32,42 @@ func TestUpgradeFromRelease(t *testing.T) {
 	defer u.startLoad()()
 	u.stories = append(u.stories, tellStory(c.nodes[0], "first", c.nodes[1].restartWithSnapshot))
 
-	if filepath.Base(sources) == "3b41128" { // it cannot be mixed with later versions
-		u.replace(binary, c.nodes...)
-	} else {
-		u.roll(binary)
-		c.nodes[2].restartWithSnapshot() // the old program must read it
-		u.roll(old)
-		u.roll(binary)
-	}
+	u.roll(binary)
+	c.nodes[2].restartWithSnapshot() // the old program must read it
+	u.roll(old)
+	u.roll(binary)
 	c.finishUpgrade()
 	c.keepsBackendRoom(old)
 	u.verify(c.nodes[0])
 	u.replace(binary, c.nodes...)
+}
+
+// The last release may still be under the rules before its own. An upgraded follower then has the old leader begin the
+// oldest writable rules, and can go back afterwards.
+func TestUpgradeFromRelease_with_an_unfinished_upgrade(t *testing.T) {
+	tier.Long(t)
+	_, old := builtRelease(t)
+	c, first := one(t, append(patientNode, "--accept-copy")...)
+	noError(t, unpack(filepath.Join(releases, "9989b07", "data-snapshot-stopped.tar.gz"), first.data))
+	var s story
+	noError(t, json.Unmarshal([]byte(fileText(t, first.data, storyFile)), &s))
+	second := c.add("n2", append(patientNode, "--join", first.dialled())...)
+	for _, n := range c.nodes {
+		n.program = old
+		n.start()
+		n.ready()
+	}
+	if u := first.status().Upgrade; u == nil || u.Rules != fsm.OldestWritableRules {
+		t.Fatalf("the upgrade is %+v, want an unfinished one", u)
+	}
+	for _, program := range []string{binary, old} {
+		second.stop()
+		second.program = program
+		second.start()
+		second.ready()
+		eventually(t, "the old leader has finished its upgrade", func() bool { return first.status().Upgrade == nil })
+		s.check(second)
+	}
 }
 
 type upgradeTrial struct {

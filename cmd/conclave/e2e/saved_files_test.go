@@ -82,12 +82,12 @@ func TestRun_names_the_cause_of_a_local_mistake(t *testing.T) {
 	t.Setenv("CONCLAVE_SERVER", freeAddr(t))
 	t.Setenv("CONCLAVE_PATIENCE", "0")
 	for _, c := range []struct{ line, file, want string }{
-		{"policy set file", "roles: {g: {read: m\xfcde}}", "Windows-1252"},
+		{"policy set file", "roles: {g: {read: m\xfcde}}", "save it as UTF-8"},
 		{"policy set -", "roles:\n  g:\n    read: *\n", `line 3: a * at the start of a value needs quotes`},
 		{"policy set file", "roles: {g: {read: yes}}", "write true to allow read"},
 		{"policy set file", "roles: {g: {send: Off}}", "leave the line out"},
 		{"policy set ~/file", "", "only a shell replaces ~"},
-		{"put demo k - --string", "m\xfcde", "Windows-1252"},
+		{"put demo k - --string", "m\xfcde", "save it as UTF-8"},
 		{"put demo k m\xfcde --string", "", "not UTF-8"},
 		{"policy revoke --user j\xfcrgen", "", "not UTF-8"},
 		{"put demo k -", "{\n\"a\": 1,\n}", "line 3: remove the comma"},

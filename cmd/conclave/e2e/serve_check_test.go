@@ -80,7 +80,6 @@ var wrongSettings = map[string][]string{
 	"request-memory":     {"1"},
 	"stop-timeout":       {"0"},
 	"drain-delay":        {"-1s"},
-	"log-store":          {"sqlite"},
 	"log-level":          {"loud"},
 	"log-format":         {"xml"},
 }
@@ -125,7 +124,7 @@ func TestServe_refuses_each_wrong_setting_and_creates_nothing(t *testing.T) {
 		}
 		// An empty value turns off what is off by default, so that a variable can override the config file.
 		optional := f.DefValue == "" && f.Name != "id" && f.Name != "data" || f.DefValue == "[]" ||
-			f.Name == "profile" || f.Name == "log-store"
+			f.Name == "profile"
 		if !optional {
 			values = append(values, "")
 		} else if code, errs := serveChecks(t, "--"+f.Name+"="); code != cli.ExitDone {

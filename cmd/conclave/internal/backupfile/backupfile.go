@@ -98,7 +98,7 @@ func readFrom(ctx context.Context, s Store, name string, read func(from io.Reade
 	path, raw := s.Locate(name), &source{Reader: file}
 	from := bufio.NewReader(raw)
 	head, _ := from.Peek(512) // read reports a short file and a failing disk
-	packing, wide := usertext.Packing(head), bytes.HasPrefix(head, []byte("\xff\xfe"))
+	packing := usertext.Packing(head)
 	answer := bytes.IndexAny(head, "{<") == 0
 	err = read(from)
 	var system *fs.PathError // the disk does not answer, for example
@@ -109,8 +109,6 @@ func readFrom(ctx context.Context, s Store, name string, read func(from io.Reade
 		return fmt.Errorf("read %s: %w", path, raw.err)
 	case packing != "":
 		return cli.Usagef("%s is %s: unpack it first", path, packing)
-	case wide:
-		err = errors.New("it is in UTF-16, as PowerShell's > writes it: make a new one with conclave snapshot save")
 	case answer:
 		err = fmt.Errorf("%w: it begins like JSON or HTML, perhaps with an error of a server", err)
 	case errors.Is(err, fsm.ErrFormat):

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -121,16 +120,13 @@ const yamlType = "YAML"
 func (*ProfileSet) Type() string { return yamlType }
 
 // String implements pflag.Value: what Set takes.
-func (s *ProfileSet) String() string { return s.Under(math.MaxInt) }
-
-// Under is String for the settings that apply under some rules.
-func (s *ProfileSet) Under(rules int) string {
+func (s *ProfileSet) String() string {
 	if len(*s) == 0 {
 		return ""
 	}
 	all := map[string]map[string]any{}
 	for name, p := range *s {
-		all[name] = map[string]any{"grace": p.Grace.String(), "linger": p.LingerUnder(rules).String()}
+		all[name] = map[string]any{"grace": p.Grace.String(), "linger": p.Linger.String()}
 		if p.Lasting {
 			all[name]["lasting"] = true
 		}
@@ -199,7 +195,6 @@ func newProfile(name string, members map[string]any) (api.Profile, error) {
 			p.Silence, err = ParseSilence(fmt.Sprint(value))
 		case "linger":
 			p.Linger, err = duration(value)
-			p.SetLinger(p.Linger)
 		default:
 			err = setLimit(&p, member, value)
 		}

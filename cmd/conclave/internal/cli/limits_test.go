@@ -8,7 +8,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"conclave/api"
-	"conclave/fsm"
 )
 
 func TestProfileSet_starts_from_a_built_in_profile(t *testing.T) {
@@ -35,19 +34,6 @@ func TestProfileSet_starts_from_a_built_in_profile(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, again, cmp.AllowUnexported(api.Profile{})); diff != "" {
 		t.Errorf("dev's nodes would get others: %s", diff)
-	}
-}
-
-// Nodes compare a digest of this text, also with nodes of 0.4.0.
-func TestProfileSet_a_profile_made_from_large_reads_as_before_under_rules_4(t *testing.T) {
-	var set ProfileSet
-	if err := set.Set(`{crowd: {base: large}}`); err != nil {
-		t.Fatal(err)
-	}
-	for rules, want := range map[int]string{fsm.FourthRules: "linger: 0s", fsm.NewestRules: "linger: 5m0s"} {
-		if got := set.Under(rules); !strings.Contains(got, want) {
-			t.Errorf("rules %d: got %s, want %s", rules, got, want)
-		}
 	}
 }
 

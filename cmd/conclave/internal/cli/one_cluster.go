@@ -128,11 +128,6 @@ func clusterOf(ctx context.Context, h *client.HTTP) string {
 	if err != nil {
 		return ""
 	}
-	if info.Cluster == "" { // earlier releases tell only operators
-		if status, err := h.Cluster(ctx); err == nil {
-			return status.Cluster
-		}
-	}
 	return info.Cluster
 }
 

@@ -44,11 +44,6 @@ func ApplySettings(cmd *cobra.Command) error {
 				return
 			}
 		}
-		if value, ok := os.LookupEnv(Variable(f.Name)); ok {
-			noteIgnored(cmd, f, value, Variable(f.Name))
-		} else if value, ok := file[f.Name]; ok {
-			noteIgnored(cmd, f, value.text, path)
-		}
 		failed = checkText(cmd, f)
 	})
 	return failed

@@ -7,15 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"conclave/internal/usertext"
 )
 
 // sourceNote is the annotation of a flag that names the variable or the config file from which it has its value.
 const sourceNote = "source"
-
-// ignoredNote is the annotation of a flag that names the variable or the config file whose value it has not taken.
-const ignoredNote = "ignored"
 
 // twoMeanings are flags that change data, and whose names mean something else to another command. A variable that was
 // set for that one reaches these, too. It still counts, because a program may have meant it so.
@@ -37,19 +32,6 @@ func settingName(cmd *cobra.Command, f *pflag.Flag) string {
 // onCommandLine reports whether a flag was among the arguments.
 func onCommandLine(f *pflag.Flag) bool { return f.Changed && f.Annotations[sourceNote] == nil }
 
-// noteIgnored marks a flag that has ignored a value because serve has a flag of the same name. Earlier releases took
-// such values, so a script may rely on one.
-func noteIgnored(cmd *cobra.Command, f *pflag.Flag, value, source string) {
-	value = usertext.Unquote(value)
-	isOtherKind := slices.Contains(otherKinds, settingName(cmd, f))
-	if !f.Changed && !isOtherKind && nodeFlag(cmd, f.Name) != nil && value != "" && value != f.DefValue {
-		_ = cmd.Flags().SetAnnotation(f.Name, ignoredNote, []string{source}) // the flag exists
-	}
-}
-
-// otherKinds are flags that take every value they can use, and ignore only those that must be meant for serve.
-var otherKinds = []string{"dev --auth", "bench cas --keys"}
-
 // WarnOfRoomList warns of a pattern of rooms that looks like a list.
 func WarnOfRoomList(stderr io.Writer, pattern string) {
 	if strings.Contains(pattern, ",") {
@@ -66,9 +48,6 @@ func WarnOfDoubts(cmd *cobra.Command, _ []string) {
 	}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		switch value := f.Value.String(); {
-		case f.Annotations[ignoredNote] != nil:
-			PrintLine(cmd.ErrOrStderr(), "warning: %s sets --%s only for serve, so this command ran without it; "+
-				"if you meant it, pass --%[2]s on the command line", f.Annotations[ignoredNote][0], f.Name)
 		case !f.Changed:
 		case onCommandLine(f):
 			if value == "" && slices.Contains(guards, f.Name) {

@@ -17,9 +17,6 @@ import (
 	"conclave/cmd/conclave/internal/node"
 )
 
-// errNoInstances is the refusal of servers that do not know instances, or whose rules do not yet.
-var errNoInstances error = &wire.Error{Code: wire.BadRequest, Details: map[string]any{"field": "instance"}}
-
 // errOtherMode refuses a holder that would wait for itself.
 var errOtherMode error = &wire.Error{Code: wire.Locked, Details: map[string]any{"reason": "mode"}}
 
@@ -95,10 +92,6 @@ func (o *lockOptions) acquire(
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return nil, context.Cause(ctx)
-		case o.instance != "" && errors.Is(err, errNoInstances):
-			cli.PrintLine(stderr, "warning: until the cluster's upgrade is finished, "+
-				"commands with the same --owner do not wait for each other")
-			o.instance = ""
 		case !outage || time.Until(until) <= time.Millisecond:
 			return lock, err
 		}

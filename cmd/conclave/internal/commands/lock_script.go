@@ -25,8 +25,6 @@ func checkScript(path string) error {
 		return cli.Usagef("%s has the line ends of Windows (CRLF): save it with LF", path)
 	case strings.HasPrefix(line, "\ufeff#!"):
 		return cli.Usagef("%s begins with a byte-order mark: save it as UTF-8 without one", path)
-	case strings.HasPrefix(line, "\xff\xfe#\x00"), strings.HasPrefix(line, "\xfe\xff\x00#"):
-		return cli.Usagef("%s is in UTF-16: save it as UTF-8 without a byte-order mark", path)
 	}
 	return nil
 }

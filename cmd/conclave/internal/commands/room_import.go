@@ -49,10 +49,6 @@ stops it, its writes stay: repeat it to finish. Imports that may overlap need co
 					cli.PrintLine(cmd.ErrOrStderr(), "warning: somebody else has added keys during the import")
 				}
 			}
-			if outcome.PlainMerge {
-				cli.PrintLine(cmd.ErrOrStderr(), "warning: if an app gave a key a TTL or a binding during the import, "+
-					"the key has kept it; to prevent this, upgrade all nodes and run: conclave cluster finish-upgrade")
-			}
 			if file.Profile != "" && file.Profile != room.Profile {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room keeps the profile %s (not %s)%s",
 					room.Profile, file.Profile, roomfile.HowToRaise(cmd.Context(), h, room, file.Profile))

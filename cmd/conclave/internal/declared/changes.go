@@ -51,7 +51,7 @@ func (f Files) Compare(ctx context.Context, h *client.HTTP) (changes []Change, e
 func (f Files) Undeclared(ctx context.Context, h *client.HTTP) ([]string, error) {
 	names := []string{}
 	all, err := h.Webhooks(ctx)
-	if err != nil && !errors.Is(err, client.ErrNotFound) { // release 0.2.0 has no webhooks
+	if err != nil {
 		return nil, err
 	}
 	for _, hook := range all {
@@ -63,7 +63,7 @@ func (f Files) Undeclared(ctx context.Context, h *client.HTTP) ([]string, error)
 }
 
 // isAbsent reports whether the cluster lacks what was asked for. A port without the operator routes responds with the
-// same code, and only its message tells the difference in every release.
+// same code, and only its message tells the difference.
 func isAbsent(err error) bool {
 	return errors.Is(err, client.ErrNotFound) && !strings.Contains(err.Error(), "no such route")
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"slices"
 
 	"conclave/client"
 	"conclave/client/wire"
@@ -16,15 +15,12 @@ const setAttempts = 10
 
 // SetWebhook gives a webhook the settings that decide derives from its current ones, which are empty if it does not
 // exist. If somebody else changes the webhook in between, decide is called again. If somebody deletes it, the error is
-// a conflict. A cluster notices either only after it has finished its upgrade to 0.9.0.
+// a conflict.
 func SetWebhook(
 	ctx context.Context, h *client.HTTP, name string, decide func(wire.WebhookSettings) (wire.WebhookSettings, error),
 ) (*wire.Webhook, error) {
-	info, err := h.Info(ctx)
-	if err != nil {
-		return nil, err
-	}
 	var (
+		err      error
 		settings wire.WebhookSettings // of the last attempt
 		rev      uint64               // that the last attempt has expected
 		unknown  error                // of an attempt that may have been applied
@@ -45,9 +41,6 @@ func SetWebhook(
 		settings, err = decide(hook.WebhookSettings)
 		if err != nil {
 			return nil, err
-		}
-		if !slices.Contains(info.Features, "webhook_conditions") {
-			return h.SetWebhook(ctx, name, settings)
 		}
 		hook, err = h.SetWebhookIf(ctx, name, settings, rev)
 		switch {

@@ -12,16 +12,14 @@ import (
 	"conclave/api/stack"
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/cluster"
 	"conclave/cluster/sim"
-	"conclave/fsm"
 	"conclave/internal/memnet"
 )
 
-// startNode returns a client of a node that knows these rules, and every signing key.
-func startNode(t *testing.T, rules int) (*client.HTTP, client.Config) {
+// startNode returns a client of a node that knows every signing key.
+func startNode(t *testing.T) (*client.HTTP, client.Config) {
 	cfg := stack.Start(t, stack.Options{
-		Sim: sim.Options{Nodes: 1, Configure: func(cfg *cluster.Config) { cfg.Rules = rules }},
+		Sim: sim.Options{Nodes: 1},
 		API: api.Config{WebhookSecret: func(string) ([]byte, error) { return make([]byte, 32), nil }},
 	}).Config()
 	return connect(t, cfg), cfg
@@ -42,7 +40,7 @@ func settingsFor(rooms string) wire.WebhookSettings {
 
 func TestSetWebhook_DecidesAgainAfterARivalsChange(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
-		h, _ := startNode(t, fsm.NewestRules)
+		h, _ := startNode(t)
 		rivals := []string{"created", "changed"}
 		hook, err := SetWebhook(t.Context(), h, "h", func(now wire.WebhookSettings) (_ wire.WebhookSettings, err error) {
 			if len(rivals) > 0 {
@@ -57,22 +55,10 @@ func TestSetWebhook_DecidesAgainAfterARivalsChange(t *testing.T) {
 	})
 }
 
-func TestSetWebhook_WorksBeforeTheUpgradeIsFinished(t *testing.T) {
-	memnet.Bubble(t, func(t *testing.T) {
-		h, _ := startNode(t, fsm.EighthRules)
-		hook, err := SetWebhook(t.Context(), h, "h", func(wire.WebhookSettings) (wire.WebhookSettings, error) {
-			return settingsFor("mine"), nil
-		})
-		if err != nil || hook.Rooms != "mine" {
-			t.Errorf("got %+v, %v", hook, err)
-		}
-	})
-}
-
 func TestApply_KeepsAWebhookThatChangesBeforeAnyOfItsRequests(t *testing.T) {
 	for at := 2; at <= 4; at++ { // the first request compares
 		memnet.Bubble(t, func(t *testing.T) {
-			rival, cfg := startNode(t, fsm.NewestRules)
+			rival, cfg := startNode(t)
 			requests := 0
 			cfg.Token = func(ctx context.Context) (_ string, err error) {
 				requests++
@@ -116,7 +102,7 @@ func (c *lossyConn) Read(b []byte) (int, error) {
 func TestSetWebhook_AfterALostResponseARivalsChangeStands(t *testing.T) {
 	for _, want := range []string{"mine", "theirs", ""} {
 		memnet.Run(t, "the rooms are "+want, func(t *testing.T) {
-			rival, cfg := startNode(t, fsm.NewestRules)
+			rival, cfg := startNode(t)
 			_, rivalErr := rival.SetWebhook(t.Context(), "h", settingsFor("first"))
 			afterPut := func() {
 				switch want {
@@ -145,7 +131,7 @@ func TestSetWebhook_AfterALostResponseARivalsChangeStands(t *testing.T) {
 
 func TestSetWebhook_DoesNotBringBackADeletedWebhook(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
-		h, _ := startNode(t, fsm.NewestRules)
+		h, _ := startNode(t)
 		_, err := h.SetWebhook(t.Context(), "h", settingsFor("few"))
 		if err == nil {
 			_, err = SetWebhook(t.Context(), h, "h", func(now wire.WebhookSettings) (wire.WebhookSettings, error) {

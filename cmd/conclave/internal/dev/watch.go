@@ -172,7 +172,7 @@ func (d *devWatcher) printGuide() {
 		return
 	case d.quiet:
 		d.describeLAN(&b)
-		d.out.print("%s%s: %s", &b, d.upLine(), d.servers()) // apps from earlier releases of `conclave new` read this line
+		d.out.print("%s%s: %s", &b, d.upLine(), d.servers())
 		return
 	case d.demo.static != "":
 		fmt.Fprintf(&b, "\nOpen %s to see your page.\n", d.demo.url())

@@ -48,7 +48,6 @@ type serveOptions struct {
 	hadData                        bool   // so --restore was ignored
 	backups                        backupOptions
 	limits                         cli.LimitOptions
-	older                          olderFlags
 	logLevel, logFormat            string
 	level                          slog.LevelVar   // of logLevel; operators can change it
 	stderr                         *logqueue.Queue // set by logger
@@ -185,7 +184,6 @@ On other systems, or as process 1 of a container, a crash exits with code 2 inst
 	f.Uint64Var(&o.trailingLog, "trailing-logs", 32768,
 		"number of log entries to keep after a snapshot, for lagging nodes; at most 256 MiB are kept")
 	o.limits.Flags(cmd)
-	o.older.flags(f)
 	f.BoolVar(&o.logRefusals, "log-refusals", false,
 		"log the requests that a policy refuses, with the closest rule; at most 20 in 5 s")
 	f.BoolVar(&o.untilStdinEnds, cli.UntilStdinEnds, false,
@@ -205,9 +203,6 @@ On other systems, or as process 1 of a container, a crash exits with code 2 inst
 
 // check returns an error for options that cannot work, before anything is opened. It also completes the addresses.
 func (o *serveOptions) check() (err error) {
-	if err := o.older.apply(o); err != nil {
-		return err
-	}
 	switch {
 	case o.id == "":
 		return cli.Usagef("--id is missing: every node needs a name of its own, such as n1")

@@ -7,14 +7,12 @@ import (
 	"conclave/access/token"
 	"conclave/cluster"
 	"conclave/cmd/conclave/internal/cli"
-	"conclave/fsm"
 )
 
 // sharedSettings returns the source of the settings that nodes compare: those that decide what a caller may do, and
 // which limits a room gets. Their names are those of the flags. verifier is nil without a keys file.
 func (o *serveOptions) sharedSettings(verifier *token.Verifier) func() cluster.Settings {
-	// Nodes of 0.4.0 compute the same for the same file.
-	profiles := fmt.Sprintf("%.8x", sha256.Sum256([]byte(o.limits.Profiles.Under(fsm.FourthRules))))
+	profiles := fmt.Sprintf("%.8x", sha256.Sum256([]byte(o.limits.Profiles.String())))
 	return func() cluster.Settings {
 		digests := map[string]string{"profile": o.limits.Profile, "profiles": profiles}
 		if verifier != nil {

@@ -13,9 +13,6 @@ import (
 	"conclave/fsm"
 )
 
-// backendLimitsFeature has begun with the same rules as a backend's limits, which have no feature of their own.
-const backendLimitsFeature = "policy_grace"
-
 const namedByPolicy = "the room's policy names its profile, which an operator can change with conclave policy set"
 
 // isOverProfile reports whether err is about a limit that a room's profile sets on its entries. A quota has a reason.
@@ -38,13 +35,13 @@ func (f *filler) advise(ctx context.Context, cause error) {
 		return
 	}
 	named, err := policyLimits(ctx, f.h, f.Room)
-	steps := strings.Join(f.stepsToFit(ctx), ", and ")
+	steps := strings.Join(f.stepsToFit(), ", and ")
 	switch {
 	case named != nil && f.size.exceeds(*named) == nil:
 		f.remedy = "to give the room the profile that its policy names, " + raiseCommand(f.Room, "NAME")
 	case named != nil:
 		f.remedy = namedByPolicy
-	case steps != "" && err != nil: // the room has no session, the caller is no backend, or the node is older
+	case steps != "" && err != nil: // the room has no session, or the caller is no backend
 		f.remedy = backendCanRaise + steps
 	case steps != "":
 		f.remedy = "to raise the limit, " + steps
@@ -52,12 +49,7 @@ func (f *filler) advise(ctx context.Context, cause error) {
 }
 
 // stepsToFit returns all that it takes for the room to hold the file, or nothing if no built-in profile does.
-func (f *filler) stepsToFit(ctx context.Context) (steps []string) {
-	info, err := f.h.Info(ctx)
-	if err != nil {
-		return nil
-	}
-	upgraded := slices.Contains(info.Features, backendLimitsFeature)
+func (f *filler) stepsToFit() (steps []string) {
 	room := cmp.Or(f.Session, &client.RoomInfo{Profile: cmp.Or(f.File.Profile, "standard")})
 	lasting, isNew, large := f.File.Lasting || room.Lasting, f.Session == nil, fsm.LargeLimits()
 	needsBackend := !f.size.fits(large, false)
@@ -65,9 +57,6 @@ func (f *filler) stepsToFit(ctx context.Context) (steps []string) {
 	needsLarge := room.Profile != "large" && !standardIsEnough
 	if !f.size.fits(large, true) || needsLarge && !isNew && lowers(room.Limits, wire.Limits(large)) {
 		return nil
-	}
-	if needsBackend && !upgraded || needsLarge && !isNew && !slices.Contains(info.Features, "raise") {
-		steps = append(steps, "have all nodes upgraded and the upgrade finished (conclave cluster finish-upgrade)")
 	}
 	if needsBackend && !lasting {
 		steps = append(steps, "add --lasting")

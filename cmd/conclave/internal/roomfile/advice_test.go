@@ -9,9 +9,7 @@ import (
 
 	"conclave/api/stack"
 	"conclave/client"
-	"conclave/cluster"
 	"conclave/cluster/sim"
-	"conclave/fsm"
 	"conclave/internal/memnet"
 )
 
@@ -25,22 +23,17 @@ func fileWith(keys int, lasting bool) *File {
 
 func TestAdvice_NamesWhatRaisesTheLimit(t *testing.T) {
 	for _, c := range []struct {
-		keys               int
-		lasting, upgrading bool
-		policy, want       string
+		keys         int
+		lasting      bool
+		policy, want string
 	}{
 		{keys: 1001, want: "--raise"},
 		{keys: 20_001, want: "--lasting"},
-		{keys: 20_001, lasting: true, upgrading: true, want: "finish-upgrade"},
-		{keys: 20_001, upgrading: true, want: "finish-upgrade --lasting"},
 		{keys: 1001, policy: "standard", want: "policy"},
 		{keys: 1001, policy: "large", want: "policy --raise"},
 	} {
 		memnet.Run(t, c.want, func(t *testing.T) {
 			opts := sim.Options{Nodes: 1}
-			if c.upgrading {
-				opts.Configure = func(cfg *cluster.Config) { cfg.Rules = fsm.SeventhRules }
-			}
 			h := connect(t, stack.Start(t, stack.Options{Sim: opts}).Config())
 			_, err := h.OpenRoom(t.Context(), "r")
 			if err == nil && c.policy != "" {
@@ -54,7 +47,7 @@ func TestAdvice_NamesWhatRaisesTheLimit(t *testing.T) {
 			if !errors.Is(err, client.ErrLimitExceeded) {
 				t.Fatalf("got %v", err)
 			}
-			for _, word := range []string{"--raise", "--lasting", "finish-upgrade", "policy"} {
+			for _, word := range []string{"--raise", "--lasting", "policy"} {
 				if strings.Contains(done.Explain(err), word) != strings.Contains(c.want, word) {
 					t.Errorf("%s: %s", word, done.Explain(err))
 				}

@@ -8,7 +8,6 @@ package roomfile
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"conclave/client"
@@ -36,8 +35,6 @@ type filler struct {
 	Outcome
 	h    *client.HTTP
 	size roomSize // of the room, once it is filled
-
-	hasAsPut bool // the cluster's merges can clear a TTL and a binding
 }
 
 // Fill writes the entries of a request into its room. Without an error, and unless the room was Kept, each entry was
@@ -113,13 +110,6 @@ func (f *filler) openAndWrite(ctx context.Context) (err error) {
 
 // write gives the live session those entries that did not come with it.
 func (f *filler) write(ctx context.Context, rest *File) (err error) {
-	if rest.Len() > 0 {
-		info, err := f.h.Info(ctx)
-		if err != nil {
-			return err
-		}
-		f.hasAsPut = slices.Contains(info.Features, "merge_as_put")
-	}
 	var present entries
 	if !f.Opened { // whatever else a new session has is newer than the file
 		present, err = f.allEntries(ctx)

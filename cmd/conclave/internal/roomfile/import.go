@@ -41,7 +41,7 @@ func (f *filler) importFile(ctx context.Context, present entries) error {
 // checkImport refuses a plan before its first step, because the servers would refuse only the step that is at fault.
 func (f *filler) checkImport(ctx context.Context, p *plan, persists bool) error {
 	query := client.FitQuery{GrowingKeys: p.growing.Keys, GrowingBytes: p.growing.Bytes, Lasting: persists}
-	if err := f.checkFit(ctx, query, f.Session.Limits); err != nil || f.Session.Counts.Locks == 0 {
+	if err := f.checkFit(ctx, query); err != nil || f.Session.Counts.Locks == 0 {
 		return err
 	}
 	held, err := f.heldLocks(ctx)

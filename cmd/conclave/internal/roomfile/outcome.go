@@ -18,7 +18,6 @@ type Outcome struct {
 	Opened      bool             // Fill has opened Session
 	Kept        bool             // a restore has written nothing, because the room has a session
 	MadeLasting bool             // a session that somebody else has opened was made persistent before any write
-	PlainMerge  bool             // an import's entries may have kept a TTL or a binding that an app has just set
 
 	Written, Deleted int // keys, at least
 	Keys             int // that the room should have after an import

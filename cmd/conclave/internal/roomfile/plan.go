@@ -74,7 +74,7 @@ func (f *filler) newPlan(file *File, present entries) (p *plan, after map[string
 		setIn(after, store, key, value)
 		c := change{Store: store, Key: key, Value: value, ttlMs: file.TTLMs[store][key], grows: len(value) > len(old.Value)}
 		ends := c.ttlMs != 0 || old.ExpiresAt != "" || old.BoundTo != ""
-		if c.ttlMs != 0 || isDeep(value) || ends && !f.hasAsPut {
+		if c.ttlMs != 0 || isDeep(value) {
 			c.Do = "put"
 		}
 		if c.grows {
@@ -86,31 +86,11 @@ func (f *filler) newPlan(file *File, present entries) (p *plan, after map[string
 		}
 	}
 	all := slices.Concat(pruned, shrinking, growing)
-	if !f.hasAsPut {
-		all = f.forOlderRules(all)
-	}
 	p.writes = divide(all)
 	if len(p.writes) > 1 && len(pruned) > 0 {
 		p.prunes, p.writes = divide(pruned), divide(all[len(pruned):])
 	}
 	return p, after
-}
-
-// forOlderRules turns the writes into puts, because a plain merge would keep a TTL or a binding that an app gives a key
-// after the plan was made. The exception is an import that fits into one transaction with merges, but not with puts: it
-// keeps its merges.
-func (f *filler) forOlderRules(changes []change) []change {
-	puts := slices.Clone(changes)
-	for i := range puts {
-		if puts[i].Value != nil {
-			puts[i].Do = "put"
-		}
-	}
-	f.PlainMerge = f.Backup == nil && len(divide(changes)) == 1 && len(divide(puts)) > 1
-	if f.PlainMerge {
-		return changes
-	}
-	return puts
 }
 
 // divide puts changes into steps, in their order.
@@ -170,7 +150,7 @@ func (f *filler) send(ctx context.Context, s *step) error {
 	s.sent = time.Now()
 	c, session := s.changes[0], client.InSession(f.Session.Session)
 	if !isDeep(c.Value) {
-		done, err := f.h.Txn(ctx, f.Room, s.txn(f.hasAsPut), session)
+		done, err := f.h.Txn(ctx, f.Room, s.txn(), session)
 		if err == nil {
 			s.rev = done.Rev
 		}
@@ -194,7 +174,7 @@ func (f *filler) send(ctx context.Context, s *step) error {
 }
 
 // txn puts each merge at the place of its first change.
-func (s *step) txn(asPut bool) (t client.Txn) {
+func (s *step) txn() (t client.Txn) {
 	places, sets, deletes := map[mergeName]int{}, map[mergeName]map[string]any{}, map[mergeName][]string{}
 	for _, c := range s.changes {
 		name := mergeName{c.Store, c.grows}
@@ -214,7 +194,7 @@ func (s *step) txn(asPut bool) (t client.Txn) {
 	}
 	for name, at := range places {
 		t.Then[at] = client.MergeOp(sets[name], deletes[name]...)
-		t.Then[at].Store, t.Then[at].AsPut = name.store, asPut
+		t.Then[at].Store, t.Then[at].AsPut = name.store, true
 	}
 	return t
 }

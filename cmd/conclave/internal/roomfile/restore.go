@@ -20,7 +20,7 @@ func (f *filler) replace(ctx context.Context) error {
 	live := f.Session
 	err := f.checkFit(ctx, client.FitQuery{
 		GrowingKeys: f.size.keys, GrowingBytes: f.size.bytes, Lasting: f.File.Lasting, Reopen: f.File.Profile,
-	}, f.Backup.Limits)
+	})
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (f *filler) replace(ctx context.Context) error {
 // restore gives the session the backup's settings as far as it can, and then writes the entries.
 func (f *filler) restore(ctx context.Context, rest *File, present entries) error {
 	if !f.Opened && f.Session.Profile != f.File.Profile {
-		// A policy, a larger profile or an older node may refuse this. The entries may fit anyway, and Warning tells.
+		// A policy or a larger profile may refuse this. The entries may fit anyway, and Warning tells.
 		err := f.change(ctx, client.Profile(f.File.Profile), client.RaiseLimits())
 		if err != nil && !isFinal(err) && !errors.Is(err, client.ErrConflict) {
 			return err

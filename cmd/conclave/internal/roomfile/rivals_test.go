@@ -17,9 +17,7 @@ import (
 
 	"conclave/api/stack"
 	"conclave/client"
-	"conclave/cluster"
 	"conclave/cluster/sim"
-	"conclave/fsm"
 	"conclave/internal/memnet"
 )
 
@@ -65,9 +63,6 @@ func TestFill_BesideAnApp(t *testing.T) {
 	for seed := first; seed < first+count; seed++ {
 		memnet.Run(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
 			opts := sim.Options{Seed: uint64(seed)}
-			if seed%2 == 0 {
-				opts.Configure = func(cfg *cluster.Config) { cfg.Rules = fsm.NinthRules }
-			}
 			cluster := stack.Start(t, stack.Options{Sim: opts, Latency: time.Millisecond})
 			app, guests := connect(t, cluster.Config()), cluster.Dial()
 			for n := range 20 {

@@ -3,7 +3,6 @@ package roomfile
 import (
 	"context"
 	"encoding/json"
-	"errors"
 
 	"conclave/client"
 	"conclave/client/wire"
@@ -75,13 +74,11 @@ func limitsIfLasting(l wire.Limits) wire.Limits {
 // HasBackendLimits relies on the fact that no profile allows so many keys.
 func HasBackendLimits(l wire.Limits) bool { return l.KeysPerStore == fsm.BackendKeys }
 
-// checkFit refuses entries beyond the quotas or the limits. Nodes before 0.8.0 lack the route, and have olderLimits.
-func (f *filler) checkFit(ctx context.Context, query client.FitQuery, olderLimits wire.Limits) error {
+// checkFit refuses entries beyond the quotas or the limits.
+func (f *filler) checkFit(ctx context.Context, query client.FitQuery) error {
 	query.Keys, query.Bytes = f.size.keys, f.size.bytes
 	limits, err := f.h.Fit(ctx, f.Room, query)
-	if errors.Is(err, client.ErrNotFound) {
-		limits = &olderLimits
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	if refusal := f.size.exceeds(*limits); refusal != nil && query.GrowingKeys > 0 { // a room may always shrink

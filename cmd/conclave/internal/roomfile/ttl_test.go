@@ -10,9 +10,7 @@ import (
 
 	"conclave/api/stack"
 	"conclave/client"
-	"conclave/cluster"
 	"conclave/cluster/sim"
-	"conclave/fsm"
 	"conclave/internal/memnet"
 )
 
@@ -35,24 +33,16 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// startAt starts one node with these rules.
-func startAt(t *testing.T, rules int) *stack.Stack {
-	configure := func(cfg *cluster.Config) { cfg.Rules = rules }
-	return stack.Start(t, stack.Options{Sim: sim.Options{Nodes: 1, Configure: configure}})
-}
-
-// eachKindOfFill runs a test for imports and restores, with and without the merge option as_put.
+// eachKindOfFill runs a test for imports and restores.
 func eachKindOfFill(t *testing.T, test func(*testing.T, *stack.Stack, Request)) {
 	file := fileWith(3, true)
 	for name, req := range map[string]Request{
 		"import": {File: file}, "overwrite": {File: file, Prune: true},
 		"restore": {File: file, Backup: &Settings{}, Replace: true},
 	} {
-		for _, rules := range []int{fsm.NinthRules, fsm.NewestRules} {
-			memnet.Run(t, fmt.Sprint(name, " under rules ", rules), func(t *testing.T) {
-				test(t, startAt(t, rules), req)
-			})
-		}
+		memnet.Run(t, name, func(t *testing.T) {
+			test(t, stack.Start(t, stack.Options{Sim: sim.Options{Nodes: 1}}), req)
+		})
 	}
 }
 
@@ -130,37 +120,6 @@ func TestFill_AKeyThatAnAppHasJustCreatedGetsANewVersion(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestFill_UsesAPlainMergeOnlyToStayOneTransaction(t *testing.T) {
-	for _, test := range []struct {
-		rules, keys, transactions int
-		backup                    *Settings
-		plain                     bool
-	}{
-		{rules: fsm.NewestRules, keys: 129, transactions: 1},
-		{rules: fsm.NinthRules, keys: 128, transactions: 1},
-		{rules: fsm.NinthRules, keys: 129, transactions: 1, plain: true},
-		{rules: fsm.NinthRules, keys: 129, transactions: 2, backup: &Settings{}},
-	} {
-		memnet.Bubble(t, func(t *testing.T) {
-			cfg := startAt(t, test.rules).Config()
-			ctx, app := t.Context(), connect(t, cfg)
-			req := Request{Room: "r", File: fileWith(test.keys, true), Backup: test.backup, Replace: true}
-			done, _, err := fillBeside(t, cfg, req, func(request int) {
-				if request == 2 {
-					must(app.OpenRoom(ctx, "r", client.Lasting()))
-				}
-			})
-			revisions := map[uint64]bool{}
-			for e, err := range app.AllEntries(ctx, "r") {
-				revisions[must(e, err).Rev] = true
-			}
-			if err != nil || done.PlainMerge != test.plain || len(revisions) != test.transactions {
-				t.Errorf("%+v: got %v, a plain merge: %v, %d transactions", test, err, done.PlainMerge, len(revisions))
-			}
-		})
-	}
 }
 
 func TestFill_ManyStoresStillTakeOneTransaction(t *testing.T) {

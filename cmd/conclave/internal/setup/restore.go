@@ -58,9 +58,6 @@ func (f files) readCredentials() (map[string]string, error) {
 	variables := map[string]string{}
 	lines := strings.Split(strings.ReplaceAll(string(text), "\r", "\n"), "\n")
 	for i, line := range lines {
-		if strings.ContainsRune(line, 0) {
-			return nil, fmt.Errorf("%s: line %d is in UTF-16: save the whole file as UTF-8", backupsEnv, i+1)
-		}
 		if m := variableLine.FindStringSubmatch(usertext.Trim(line)); m != nil {
 			value := usertext.Unquote(m[2])
 			if variables[m[1]] = value; !strings.Contains(value, "'") {

@@ -15,7 +15,7 @@ release=$(.ci/released "$2")
 commit=$(basename "$release")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-RELEASE=$release go test -vet=off -count=1 -v -run "^$test\$" ./cmd/conclave/e2e
+RELEASE=$release go test -vet=off -count=1 -v -run "^$test" ./cmd/conclave/e2e
 if [ "$1" = record ]; then
   fsm/testdata/logs/record.sh "$commit"
 else
