@@ -103,6 +103,8 @@ var routeRules = map[string]struct {
 	"GET /v1/rooms/:room/messages/:topic":        {path: "/v1/rooms/r/messages/t", who: participants},
 	"DELETE /v1/rooms/:room/messages/:topic/:id": {path: "/v1/rooms/r/messages/t/m1", who: hosts},
 	"GET /v1/rooms/:room/events":                 {who: watchers},
+	"GET /v1/events":                             {who: backends},
+	"POST /v1/batch":                             {body: `{"requests":[{"method":"GET","path":"/v1/rooms/r/locks"}]}`, who: everybody},
 	"GET /v1/rooms/:room/socket":                 {who: public}, // see verbRules
 
 	"GET /metrics":                         {who: operators},

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -24,8 +25,13 @@ func (s *Server) getServer(c *gin.Context, in *web.Input) error {
 		return wire.Errorf(wire.Unavailable, "this node (version %s) has not yet caught up with a leader, so it does "+
 			"not know its cluster", s.cfg.Version).With("node", s.node.ID())
 	}
+	// These need no rules, so a node has them before an upgrade is finished, when other nodes may not.
+	features := append(slices.Clip(v.Features()), "prefix_events")
+	if !c.GetBool(web.OnAdminPort) {
+		features = append(features, "batch")
+	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wire.ServerInfo{
-		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: v.Features(), Cluster: v.Cluster(),
+		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: features, Cluster: v.Cluster(),
 	}))
 }
 

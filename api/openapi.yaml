@@ -45,7 +45,7 @@ tags:
   - {name: locks, description: "Leases on keys. Only the lock's owner can write a locked key, and only with its fencing token."}
   - {name: peers, description: The participants of a room.}
   - {name: messages, description: Broadcasts that are ordered together with state changes.}
-  - {name: streams, description: Live streams of a room's events.}
+  - {name: streams, description: "Live streams of the events of one room, or of many."}
   - {name: policy, description: "Access policies, which define what each role may do. For operators."}
   - {name: webhooks, description: "Webhooks that the servers send to an app's backend, and those that they receive from LiveKit."}
   - {name: cluster, description: "The cluster's members, for operators."}
@@ -330,6 +330,18 @@ paths:
           in: query
           description: Lists only rooms whose names contain this text, ignoring case. Pagination then uses `offset`.
           schema: {type: string, maxLength: 256}
+        - name: key
+          in: query
+          description: >-
+            Adds `entries` to each room: those with these keys, or with these prefixes followed by `*`. All rooms of a
+            page are read at one revision, and a page ends before it exceeds one megabyte. A room with more than 4 MiB
+            of such entries is refused (`room_entries_bytes`). For servers and operators, and not possible with `sort`,
+            `offset` or `contains`. Feature `prefix_events`.
+          schema: {type: array, items: {$ref: "#/components/schemas/Pattern"}}
+        - name: store
+          in: query
+          description: The store of `key`, instead of `default`. Without `key`, it adds all entries of the store.
+          schema: {$ref: "#/components/schemas/Store"}
         - {$ref: "#/components/parameters/prefix"}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
@@ -337,6 +349,7 @@ paths:
         - {$ref: "#/components/parameters/min_rev"}
       responses:
         <<: *any
+        "413": {$ref: "#/components/responses/LimitExceeded"}
         "200":
           description: A page of rooms.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
@@ -1153,22 +1166,27 @@ paths:
         The stream ends when the node drains or has seen no leader for 10 s, and the client should then reconnect. With
         Conclave-Session, the stream is refused if the room has a different session.
       parameters:
-        - name: key
+        - &keyFilter
+          name: key
           in: query
           description: Keys, or prefixes followed by `*`. Without `store`, they refer to the store `default`.
           schema: {type: array, items: {$ref: "#/components/schemas/Pattern"}}
-        - name: topic
+        - &topicFilter
+          name: topic
           in: query
           description: Topics of messages, or prefixes followed by `*`.
           schema: {type: array, items: {$ref: "#/components/schemas/Pattern"}}
-        - name: type
+        - &typeFilter
+          name: type
           in: query
           schema: {type: array, items: {$ref: "#/components/schemas/EventType"}}
-        - name: store
+        - &storeFilter
+          name: store
           in: query
           schema: {$ref: "#/components/schemas/Store"}
-        - {name: kept, in: query, description: Also send the kept messages of these topics., schema: {type: boolean}}
-        - name: kept_last
+        - &keptFilter {name: kept, in: query, description: Also send the kept messages of these topics., schema: {type: boolean}}
+        - &keptLastFilter
+          name: kept_last
           in: query
           description: Like `kept`, but the snapshot has only the last so many messages of each topic.
           schema: {type: integer, format: int64, minimum: 1, maximum: 10000}
@@ -1191,6 +1209,76 @@ paths:
         "200":
           description: The stream.
           content: {text/event-stream: {schema: {type: string, contentMediaType: application/json, contentSchema: {$ref: "#/components/schemas/Frame"}}}}
+  /v1/events:
+    get:
+      operationId: watchRooms
+      tags: [streams]
+      summary: Stream the state and the events of all rooms with a prefix
+      description: >-
+        The `data` of each Server-Sent Event is a PrefixFrame, and each has an `id`. The stream sends a snapshot of each
+        live room, then `synced`. Each matching event after a room's snapshot arrives exactly once, and each room's
+        events arrive in order, also before `synced`. A session that starts later begins with its `started` event. The
+        stream has no ephemeral messages. It ends when its token expires or is revoked, and when the node drains or has
+        seen no leader for 10 s. For servers and operators, who get only the rooms of their token. A node serves 256 such
+        streams (`prefix_streams`). Feature `prefix_events`.
+      parameters:
+        - {name: prefix, in: query, description: "The beginning of the rooms' names. Without it, all rooms match.", schema: {type: string}}
+        - *keyFilter
+        - *topicFilter
+        - *typeFilter
+        - *storeFilter
+        - *keptFilter
+        - *keptLastFilter
+        - name: Last-Event-ID
+          in: header
+          description: >-
+            The last `id` that the client received, from any node. The stream then begins with the list of live
+            sessions, and continues with the missed events and `synced`. A room whose events are no longer kept gets a
+            reset and a snapshot instead. All rooms do if the id is from another cluster, or for other rooms or filters.
+          schema: {type: string}
+        - name: last_event_id
+          in: query
+          description: The same as Last-Event-ID. The header takes precedence.
+          schema: {type: string}
+      responses:
+        <<: *any
+        "413": {$ref: "#/components/responses/LimitExceeded"}
+        "200":
+          description: The stream.
+          content: {text/event-stream: {schema: {type: string, contentMediaType: application/json, contentSchema: {$ref: "#/components/schemas/PrefixFrame"}}}}
+  /v1/batch:
+    post:
+      operationId: sendBatch
+      tags: [keys]
+      summary: Send several requests at once
+      description: >-
+        Each part is authorized, limited, audited, counted and answered as if it had come alone with the batch's token.
+        A batch is not atomic, and its parts run concurrently, in no order. The response is sent when all of them have
+        finished. If the batch itself is refused with a status from 400 to 499, or with 503, no part has run.
+
+
+        A part may use the routes `stores/{store}`, `stores/{store}/keys/{key}`, `txn`, `locks` and
+        `locks/{store}/{key}` of any room. Any other part, and an acquire with `wait_ms` above 0, gets `bad_request`.
+
+
+        A batch has at most 256 parts (`batch_parts`) and 2 MiB. Its responses share 4 KiB for each part, and at least
+        32 KiB, of which each part is sure of 1 KiB. A part gets `limit_exceeded` with the limit `batch_bytes` if its
+        body exceeds 32 KiB, or if it or its response does not fit. It has then changed nothing, so send it alone. The
+        result of a write that has been applied may exceed the shared space. Feature `batch`; not at the admin port.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Batch"}}}
+      responses:
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/LimitExceeded"}
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "200":
+          description: The responses, in the order of the requests.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/BatchResponses"}}}
   /v1/rooms/{room}/socket:
     parameters:
       - {$ref: "#/components/parameters/roomParameter"}
@@ -2159,6 +2247,7 @@ components:
             Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
             (LiveKit's `DeleteRoom` and shutdown), `webhook_conditions`. Backends: `raise`, `lock_instances`, `request_floors`.
+            The features `batch` and `prefix_events` belong to this node, so during an upgrade other nodes may lack them.
         cluster: {type: string, description: "The id of the node's cluster, once it is in one."}
       required: [v, version, node, features]
     Ready:
@@ -2185,6 +2274,7 @@ components:
               lasting: {type: boolean}
               silence_ms: {type: integer, format: int64, description: The inactivity timeout of a persistent room. It is absent if the session never expires.}
               silent_since: {$ref: "#/components/schemas/Time"}
+              entries: {type: array, items: {$ref: "#/components/schemas/Entry"}, description: "With `key` or `store`, sorted by key."}
             required: [room, session, started_at, peers]
         next: {type: string}
         total: {type: integer, format: int64, description: "With `offset` or `contains`, the number of rooms on all pages."}
@@ -3069,6 +3159,93 @@ components:
             tally: {$ref: "#/components/schemas/Tally"}
             for: {$ref: "#/components/schemas/RequestID"}
           required: [tally, for]
+    PrefixFrame:
+      description: One frame of the stream of all rooms with a prefix.
+      oneOf:
+        - description: >-
+            A page of a room's snapshot. Only the last one has `rev`. A null `session` says that the room's session has
+            ended.
+          type: object
+          properties:
+            room: {$ref: "#/components/schemas/Key"}
+            snapshot: {$ref: "#/components/schemas/Snapshot"}
+            rev: {$ref: "#/components/schemas/Rev"}
+            more: {type: boolean}
+          required: [room, snapshot, more]
+        - description: The matching events of one revision.
+          type: object
+          properties:
+            room: {$ref: "#/components/schemas/Key"}
+            events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+            rev: {$ref: "#/components/schemas/Rev"}
+          required: [room, events, rev]
+        - description: A reset. Discard this room's state, but keep the id. A snapshot of the room follows.
+          type: object
+          properties:
+            room: {$ref: "#/components/schemas/Key"}
+            reset: {type: string, enum: [compacted, restored, slow]}
+          required: [room, reset]
+        - description: >-
+            A page of the live rooms, each with the id of its session. After the last page, a session that no page has
+            listed has ended, and its missed events do not follow. The list is sent on a resume, and when the node's
+            state is replaced.
+          type: object
+          properties:
+            live: {type: object, additionalProperties: {$ref: "#/components/schemas/ID"}}
+            more: {type: boolean}
+          required: [live, more]
+        - description: The reader has all rooms as of this revision. It is sent once for each request.
+          type: object
+          properties:
+            synced: {const: true}
+            rev: {$ref: "#/components/schemas/Rev"}
+          required: [synced, rev]
+        - description: A bookmark, which confirms that the reader has missed nothing up to this revision.
+          type: object
+          properties:
+            rev: {$ref: "#/components/schemas/Rev"}
+          required: [rev]
+          additionalProperties: false
+    Batch:
+      type: object
+      properties:
+        requests:
+          type: array
+          minItems: 1
+          maxItems: 256
+          items: {$ref: "#/components/schemas/BatchPart"}
+      required: [requests]
+    BatchPart:
+      type: object
+      properties:
+        method: {type: string, description: "GET, PUT, POST, PATCH or DELETE."}
+        path: {type: string, description: "The percent-encoded path with its query. It begins with `/v1`, also behind a proxy with a prefix."}
+        headers:
+          type: object
+          additionalProperties: {type: string}
+          description: >-
+            Any of Content-Type, If-Match, If-None-Match, Idempotency-Key, Idempotency-Floor, the `Conclave-` headers,
+            X-Request-ID, traceparent and tracestate. The last three default to those of the batch.
+        body:
+          description: >-
+            The request's JSON body itself, not a string that contains it. Its bytes are kept, so a retry with the same
+            idempotency key may come alone or in another batch.
+      required: [method, path]
+    BatchResponses:
+      type: object
+      properties:
+        responses: {type: array, items: {$ref: "#/components/schemas/BatchPartResponse"}}
+      required: [responses]
+    BatchPartResponse:
+      type: object
+      properties:
+        status: {type: integer}
+        headers:
+          type: object
+          additionalProperties: {type: string}
+          description: Those of Conclave-Rev, Conclave-Session, ETag, Retry-After and X-Request-ID that the response has, spelled like this.
+        body: {description: "The response's JSON body, which is a Problem for an error. It is absent with 304."}
+      required: [status, headers]
     LiveKitEvent: {type: object, description: LiveKit's `WebhookEvent`.}
     Delta:
       description: >-

@@ -242,6 +242,7 @@ var requests = map[string]struct {
 	"patchKey":           {"PATCH", "/v1/rooms/r/stores/default/keys/list", `{"append":[1],"unique":true}`, nil, 201},
 	"deleteKey":          {"DELETE", "/v1/rooms/r/stores/default/keys/pen?fence=FENCE&owner=o", "", nil, 200},
 	"transact":           {"POST", "/v1/rooms/r/txn?owner=me", everyOperation, nil, 200},
+	"sendBatch":          {"POST", "/v1/batch", `{"requests":[{"method":"PUT","path":"/v1/rooms/r/stores/default/keys/k","headers":{"If-Match":"*"},"body":1}]}`, nil, 200},
 	"listLocks":          {"GET", "/v1/rooms/r/locks?prefix=default/&limit=5", "", nil, 200},
 	"getLock":            {"GET", "/v1/rooms/r/locks/default/pen", "", nil, 200},
 	"acquireLock":        {"POST", "/v1/rooms/r/locks/default/mic", `{"owner":"me","ttl_ms":1000,"wait_ms":0,"data":{}}`, nil, 200},
@@ -332,7 +333,7 @@ func askOperations(t *testing.T, wanted func(id string) bool) {
 		for method := range under(c.doc, "paths", path) {
 			op := under(c.doc, "paths", path, method)
 			id, _ := op["operationId"].(string)
-			if id == "" || id == "openSocket" || id == "watchEvents" || !wanted(id) {
+			if id == "" || id == "openSocket" || id == "watchEvents" || id == "watchRooms" || !wanted(id) {
 				continue // see TestOpenAPI_streams
 			}
 			r, ok := requests[id]

@@ -17,6 +17,9 @@ import (
 func (s *Server) routes() *gin.Engine {
 	g := s.engine()
 	s.clientRoutes(g)
+	parts := s.engine(s.front.OnlyParts)
+	s.clientRoutes(parts)
+	g.POST(web.RouteBatch, s.front.AuthenticateBatch, s.front.Handle(s.front.Batch(parts)))
 	if !s.cfg.Admin {
 		s.operatorRoutes(g)
 	}
@@ -119,6 +122,7 @@ func (s *Server) clientRoutes(g *gin.Engine) {
 	s.front.Read(room, "/messages/:topic", s.rooms.ListMessages)
 	room.DELETE("/messages/:topic/:id", s.front.Handle(s.rooms.DeleteMessage))
 	known.GET(web.RouteEvents, s.rooms.ServeEvents)
+	known.GET(web.RoutePrefixEvents, s.rooms.ServePrefixEvents)
 	g.GET(web.RouteSocket, s.sockets.ServeSocket) // its first request can have the token
 }
 

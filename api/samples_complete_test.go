@@ -78,6 +78,12 @@ type (
 	role struct {
 		Role string `json:"role"`
 	}
+	// listedRooms is wire.Rooms and wire.RoomsEntries in one.
+	listedRooms struct {
+		Rooms []wire.RoomEntries `json:"rooms"`
+		Next  string             `json:"next,omitempty"`
+		Total *int               `json:"total,omitempty"`
+	}
 	// policies are what GetPolicy answers: one policy, or all.
 	policies struct {
 		Rooms    string          `json:"rooms,omitempty"`
@@ -140,10 +146,11 @@ var answerShapes = map[string]func() any{
 	"getLive": into[struct {
 		Live bool `json:"live"`
 	}],
-	"listRooms": into[wire.Rooms], "openRoom": into[wire.Room], "getRoom": into[wire.Room], "endRoom": into[wire.Done],
+	"listRooms": into[listedRooms], "openRoom": into[wire.Room], "getRoom": into[wire.Room], "endRoom": into[wire.Done],
 	"listStores": into[wire.Stores], "listEntries": into[wire.Entries], "replaceStore": into[wire.Done], "mergeStore": into[wire.Done],
 	"getKey": into[wire.Entry], "putKey": into[wire.Written], "patchKey": into[wire.Computed], "deleteKey": into[wire.Deleted],
-	"transact": into[wire.TxnResult], "send": into[wire.Done],
+	"sendBatch": into[wire.BatchResponses],
+	"transact":  into[wire.TxnResult], "send": into[wire.Done],
 	"listRefusals": into[wire.RefusedWrites], "listSessions": into[wire.Sessions],
 	"listMessages": into[wire.Messages], "deleteMessage": into[wire.Deleted],
 	"listLocks": into[wire.Locks], "getLock": into[wire.Lock], "acquireLock": into[wire.Grant], "renewLock": into[wire.Renewed], "releaseLock": into[wire.Done],
@@ -413,9 +420,16 @@ func readExchanges(t *testing.T, c *contract, path string, seen found) {
 func readStreams(t *testing.T, c *contract, path string, seen found) {
 	for i, s := range readSamples[streamed](t, path) {
 		for n, e := range s.Events {
-			readFrame(t, c, fmt.Sprintf("%s, %d, event %d", filepath.Base(path), i+1, n+1), e.Data, nil, seen)
+			where := fmt.Sprintf("%s, %d, event %d", filepath.Base(path), i+1, n+1)
+			if strings.HasPrefix(s.Request.Path, "/v1/events") {
+				fits(t, c, where, string(e.Data), "PrefixFrame")
+				faithful(t, where, e.Data, new(wire.PrefixFrame))
+				seen.note("operation", "watchRooms")
+			} else {
+				readFrame(t, c, where, e.Data, nil, seen)
+				seen.note("operation", "watchEvents")
+			}
 		}
-		seen.note("operation", "watchEvents")
 	}
 }
 

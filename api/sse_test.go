@@ -40,9 +40,14 @@ func (s *socketServer) events(room, query, lastID string) *eventReader {
 // eventsWith asks for events with some headers; empty ones are left out.
 func (s *socketServer) eventsWith(room, query string, headers ...string) *eventReader {
 	s.t.Helper()
+	return s.eventsAt("/v1/rooms/"+room+"/events"+query, headers...)
+}
+
+func (s *socketServer) eventsAt(path string, headers ...string) *eventReader {
+	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), 20*time.Second)
 	s.t.Cleanup(cancel)
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.http.URL+"/v1/rooms/"+room+"/events"+query, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.http.URL+path, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}

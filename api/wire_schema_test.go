@@ -111,6 +111,8 @@ func TestOpenAPI_matchesPackageWire(t *testing.T) {
 	tier.LongWithRace(t)
 	w := newWireComparison(mustContract(t))
 	w.walk(reflect.TypeFor[wire.Frame](), w.named("SocketFrame"))
+	w.walk(reflect.TypeFor[wire.PrefixFrame](), w.named("PrefixFrame"))
+	w.walk(reflect.TypeFor[wire.Batch](), w.named("Batch"))
 	w.walk(reflect.TypeFor[wire.Problem](), w.named("Problem"))
 	w.walk(reflect.TypeFor[wire.Hello](), w.named("HelloRequest"))
 	for verb, schemas := range w.requestSchemas() {

@@ -16,6 +16,7 @@ const (
 	OperatorConns
 	OpenSockets
 	LockWaits
+	PrefixStreams
 	requestMemory
 	answerMemory
 	resources

@@ -40,7 +40,7 @@ func TestFilters_AddUp(t *testing.T) {
 		if got := m.Passes(e); got != want {
 			t.Fatalf("%+v: passes %v, want %v", e, got, want)
 		}
-		if e.Type == fsm.EventPut && matchesAny(m.Patterns(TypePut, e.Store), e.Key) != want {
+		if e.Type == fsm.EventPut && MatchesAny(m.Patterns(TypePut, e.Store), e.Key) != want {
 			t.Fatalf("snapshot and stream differ about %+v", e)
 		}
 	})
@@ -56,7 +56,7 @@ func TestSortPatterns_MatchTheSame(t *testing.T) {
 		patterns := rapid.SliceOfN(pattern, 0, 8).Draw(t, "patterns")
 		key := name.Draw(t, "key")
 		want := slices.ContainsFunc(patterns, func(p string) bool { return matches(p, key) })
-		if got := matchesAny(sortPatterns(patterns), key); got != want {
+		if got := MatchesAny(sortPatterns(patterns), key); got != want {
 			t.Fatalf("%q: got %v, want %v; sorted %q", key, got, want, sortPatterns(patterns))
 		}
 	})

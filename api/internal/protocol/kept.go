@@ -132,7 +132,7 @@ func (fs Filters) KeptCuts() (cuts KeptCuts) {
 
 // After returns the id of the newest message of a topic that a snapshot leaves out, 0 if it has them all.
 func (cuts KeptCuts) After(s *fsm.Session, topic string) (id fsm.MessageID) {
-	i := slices.IndexFunc(cuts, func(c keptCut) bool { return matchesAny(c.topics, topic) })
+	i := slices.IndexFunc(cuts, func(c keptCut) bool { return MatchesAny(c.topics, topic) })
 	if i < 0 {
 		return 0
 	}
@@ -184,7 +184,7 @@ func AppendKeptBefore(b []byte, s *fsm.Session, topic string, before fsm.Message
 }
 
 // Passes reports whether an event is about a kept message that the watcher has asked for.
-func (k KeptMatcher) Passes(e *fsm.Event) bool { return e.ID != 0 && matchesAny(k, e.Topic) }
+func (k KeptMatcher) Passes(e *fsm.Event) bool { return e.ID != 0 && MatchesAny(k, e.Topic) }
 
 // Topics calls f for the topics of a session that match and have kept messages, sorted, until f returns false.
 func (k KeptMatcher) Topics(s *fsm.Session, f func(topic string) bool) {

@@ -81,9 +81,9 @@ func (m *Matcher) Passes(e *fsm.Event) bool {
 	case m.Types&t != 0:
 		return true
 	case t == TypeMessage:
-		return matchesAny(m.topics, e.Topic)
+		return MatchesAny(m.topics, e.Topic)
 	case t&TypesOfKeys != 0 && m.keys != nil:
-		return matchesAny(m.keys[typeInStore{t, e.Store}], e.Key)
+		return MatchesAny(m.keys[typeInStore{t, e.Store}], e.Key)
 	}
 	return false
 }
@@ -183,8 +183,8 @@ func sortPatterns(patterns []string) []string {
 
 func patternText(pattern string) string { return strings.TrimSuffix(pattern, "*") }
 
-// matchesAny reports whether any of the sorted patterns matches.
-func matchesAny(sorted []string, name string) bool {
+// MatchesAny reports whether any of the sorted patterns matches.
+func MatchesAny(sorted []string, name string) bool {
 	i, found := slices.BinarySearchFunc(sorted, name,
 		func(p, name string) int { return cmp.Compare(patternText(p), name) })
 	if !found {

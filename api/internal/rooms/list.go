@@ -20,13 +20,19 @@ const roomScanBytes = 64
 func (s *Handlers) ListRooms(c *gin.Context, in *web.Input) error {
 	p, q := in.Page(true), in.Consistency()
 	order, ranked := roomOrder(in, p)
-	search := searchOf(in, p, order)
+	search, chosen := searchOf(in, p, order), entriesOf(in)
+	if chosen != nil && (order != "" || search != nil) {
+		in.Refuse("key", "a list with key or store is sorted by name, and cannot have sort, offset or contains")
+	}
 	if err := in.Done(); err != nil {
 		return err
 	}
 	who := s.front.SenderOf(c.Request)
 	if !who.MayList() {
 		return wire.Errorf(wire.Forbidden, "the token does not allow to list rooms").With("action", "list")
+	}
+	if chosen != nil && !who.IsBackend() {
+		return wire.Errorf(wire.Forbidden, "only servers and operators may list the keys of rooms").With("action", "list")
 	}
 	v, err := s.svc.View(c.Request.Context(), q)
 	if err == nil {
@@ -36,6 +42,9 @@ func (s *Handlers) ListRooms(c *gin.Context, in *web.Input) error {
 		return err
 	}
 	visible := &VisibleRooms{View: v, Patterns: who.Patterns()}
+	if chosen != nil {
+		return answerWithEntries(in, visible, p, chosen)
+	}
 	var list wire.Rooms
 	if search == nil {
 		list = s.pageRooms(visible, p, order, ranked)

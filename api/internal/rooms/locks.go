@@ -42,6 +42,9 @@ func (s *Handlers) AcquireLock(c *gin.Context, in *web.Input) error {
 	}
 	a.Instance = instanceOf(o, by)
 	a.Wait, _ = o.Number("wait_ms", 0, protocol.MaxWait)
+	if a.Wait > 0 && in.InBatch() {
+		o.Refuse("wait_ms", "must be 0 in a batch; send a request that waits alone")
+	}
 	a.Lock = *o.LockRequest(by)
 	o.Done()
 	cmd.Acquire = a

@@ -72,11 +72,7 @@ func (s *Handlers) ServeEvents(c *gin.Context) {
 		s.front.RefuseEvents(c, err)
 		return
 	}
-	e := &eventStream{
-		user: by.User, from: in.Remote.Addr,
-		room: room, pace: &s.hub.Pace, w: c.Writer, ctl: http.NewResponseController(c.Writer),
-		wakeups: make(chan struct{}, 1), stop: make(chan struct{}), lastWrite: time.Now().UnixMilli(),
-	}
+	e := s.newEventStream(c, room, by.User, in.Remote.Addr)
 	from := s.limits.ClientAddress(c.Request)
 	if code, reason := s.hub.Add(e, from); code != 0 {
 		s.front.RefuseEvents(c, wire.Errorf(wire.Unavailable, "%s; use another one", reason))
@@ -93,6 +89,14 @@ func (s *Handlers) ServeEvents(c *gin.Context) {
 	err = e.begin(fs, last)
 	if s.limits.Throttle.Request(from, by.Address, e.work.Lap(), 0); err == nil {
 		e.serve(c.Request.Context().Done())
+	}
+}
+
+func (s *Handlers) newEventStream(c *gin.Context, room, user string, from netip.Addr) *eventStream {
+	return &eventStream{
+		user: user, from: from,
+		room: room, pace: &s.hub.Pace, w: c.Writer, ctl: http.NewResponseController(c.Writer),
+		wakeups: make(chan struct{}, 1), stop: make(chan struct{}), lastWrite: time.Now().UnixMilli(),
 	}
 }
 
@@ -125,14 +129,8 @@ func (s *Handlers) checkSession(
 
 // filters takes the filters of a query: key, store, type, topic. Without any of them everything passes.
 func filters(in *web.Input) protocol.Filters {
-	f := protocol.Filter{Keys: in.List("key"), Topics: in.List("topic")}
-	if store, ok := in.Text("store"); ok {
-		if wrong := protocol.BadStore(store); wrong != "" {
-			in.Refuse("store", "%s", wrong)
-		}
-		f.Store = store
-	}
-	checkPatterns(in, "key", f.Keys)
+	f := keyFilter(in)
+	f.Topics = in.List("topic")
 	checkPatterns(in, "topic", f.Topics)
 	for _, name := range in.List("type") {
 		t := protocol.TypeOf(fsm.EventType(name))
@@ -150,6 +148,19 @@ func filters(in *web.Input) protocol.Filters {
 	return fs
 }
 
+// keyFilter takes ?key= and ?store=.
+func keyFilter(in *web.Input) protocol.Filter {
+	f := protocol.Filter{Keys: in.List("key")}
+	if store, ok := in.Text("store"); ok {
+		if wrong := protocol.BadStore(store); wrong != "" {
+			in.Refuse("store", "%s", wrong)
+		}
+		f.Store = store
+	}
+	checkPatterns(in, "key", f.Keys)
+	return f
+}
+
 func checkPatterns(in *web.Input, name string, patterns []string) {
 	for _, p := range patterns {
 		if !protocol.ValidPattern(p) {
@@ -162,10 +173,7 @@ func checkPatterns(in *web.Input, name string, patterns []string) {
 // reconnects, and the parameter is then older. An id that is not of this server is the position of no session: an
 // EventSource gives up after an error, so the stream begins with a reset instead.
 func lastEventID(in *web.Input) *position {
-	id, _ := in.Text("last_event_id")
-	if header, ok := in.Header("Last-Event-ID"); ok && header != "" {
-		id = header
-	}
+	id := lastEventText(in)
 	if id == "" {
 		return nil
 	}
@@ -178,6 +186,14 @@ func lastEventID(in *web.Input) *position {
 		return &position{}
 	}
 	return &position{session: session, rev: n}
+}
+
+func lastEventText(in *web.Input) string {
+	id, _ := in.Text("last_event_id")
+	if header, ok := in.Header("Last-Event-ID"); ok && header != "" {
+		id = header
+	}
+	return id
 }
 
 // begin sends the start of the stream: the missed events after last, or a snapshot.
@@ -224,11 +240,9 @@ func (e *eventStream) serve(gone <-chan struct{}) {
 		if bookmark && st.Bookmark() != nil || st.Rights.PeerIsGone() {
 			return
 		}
-		flushing := time.Now()
-		if e.ctl.Flush() != nil {
+		if e.flush() != nil {
 			return
 		}
-		e.work.Wrote(flushing, 0)
 		st.ChargeAuthor(e.work.Lap())
 		select {
 		case <-e.wakeups:
@@ -240,6 +254,11 @@ func (e *eventStream) serve(gone <-chan struct{}) {
 	}
 }
 
+func (e *eventStream) flush() error {
+	defer e.work.Wrote(time.Now(), 0)
+	return e.ctl.Flush()
+}
+
 // Frame writes one event; it makes eventStream a sink.
 func (e *eventStream) Frame(rev uint64, payload []byte) error {
 	return e.FrameInParts(rev, len(payload), func(yield func([]byte) bool) { yield(payload) })
@@ -247,11 +266,19 @@ func (e *eventStream) Frame(rev uint64, payload []byte) error {
 
 // FrameInParts writes one event without copying it: many watchers may be sent the same bytes.
 func (e *eventStream) FrameInParts(rev uint64, size int, parts iter.Seq[[]byte]) error {
-	defer e.work.Wrote(time.Now(), size)
-	var head []byte
+	var id []byte
 	if rev != 0 {
-		head = append(append(append(head, "id: "...), e.stream.Session...), '.')
-		head = append(strconv.AppendUint(head, rev, 10), '\n')
+		id = strconv.AppendUint(append([]byte(e.stream.Session), '.'), rev, 10)
+	}
+	return e.Event(id, size, parts)
+}
+
+// Event writes one event, with an id unless that is nil.
+func (e *eventStream) Event(id []byte, size int, parts iter.Seq[[]byte]) error {
+	defer e.work.Wrote(time.Now(), size)
+	head := make([]byte, 0, len("id: \ndata: ")+len(id))
+	if id != nil {
+		head = append(append(append(head, "id: "...), id...), '\n')
 	}
 	if err := e.write(append(head, "data: "...)); err != nil {
 		return err
@@ -264,7 +291,7 @@ func (e *eventStream) FrameInParts(rev uint64, size int, parts iter.Seq[[]byte])
 	if err := e.write([]byte("\n\n")); err != nil {
 		return err
 	}
-	if rev != 0 { // ephemeral messages do not delay a bookmark
+	if id != nil { // ephemeral messages do not delay a bookmark
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.lastWrite = time.Now().UnixMilli()

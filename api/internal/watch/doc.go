@@ -8,4 +8,6 @@
 //
 // In a large room, a feed reads the frames once for all watchers that want little of them, paces those with an
 // interval, and keeps the room's tallies. It has a goroutine while it reads, for which Hub.Drain waits too.
+//
+// A PrefixStream gives a backend the same guarantee for each of many rooms, over one connection and with one id.
 package watch

@@ -46,6 +46,9 @@ type Hub struct {
 	turns     chan struct{} // see Stream.inTurn
 	unobserve []func()      // each ends an observation of the node
 
+	prefixes     prefixStreams
+	prefixPlaces *limit.Places
+
 	policiesRev uint64 // of the last publication; only observe uses it
 
 	// Ctx bounds the calls of sockets to the node. It is cancelled when the hub stops.
@@ -96,6 +99,7 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 		waits:  limits.NewPlaces(limit.LockWaits, "wait", cfg.MaxSockets, cfg.AddressShare),
 		seed:   maphash.MakeSeed(), empty: make(chan struct{}), turns: make(chan struct{}, runtime.GOMAXPROCS(0)),
 	}
+	h.prefixPlaces = limits.NewPlaces(limit.PrefixStreams, "prefix", MaxPrefixStreams, cfg.AddressShare)
 	h.Ctx, h.stop = context.WithCancel(context.Background())
 	for i := range h.shards {
 		s := &h.shards[i]
@@ -111,6 +115,7 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 	h.loops.Go(func() { h.behind.run(h.Ctx) })
 	h.loops.Go(h.moveIfCutOff)
 	h.unobserve = []func(){node.Observe(h.observe), node.ObserveEphemeral(h.Presence.Receive)}
+	h.prefixes.start(node)
 	return h
 }
 
@@ -159,6 +164,7 @@ func (h *Hub) SetRefusing(refuse bool) {
 
 // observe receives each publication, on the goroutine that applies the log.
 func (h *Hub) observe(p *fsm.Published) {
+	h.prefixes.observe(p, h.node)
 	// A new policy, or a revocation, can change the rights of all watchers, without an event.
 	rev := p.View.PoliciesRev()
 	policies := rev != h.policiesRev

@@ -38,7 +38,11 @@ func (s *Front) Authenticate(c *gin.Context) {
 		s.RefuseEvents(c, explainAdminToken(c, err)) // an ordinary error, except for an EventSource
 		return
 	}
-	c.Request = r.WithContext(context.WithValue(r.Context(), principalKey{}, who))
+	setSender(c, who)
+}
+
+func setSender(c *gin.Context, who *service.Principal) {
+	c.Request = c.Request.WithContext(context.WithValue(c.Request.Context(), principalKey{}, who))
 }
 
 // SenderOf returns who has sent a request.

@@ -21,6 +21,9 @@ func (in *Input) readBody() ([]byte, error) {
 	if r.Body == http.NoBody {
 		return []byte{}, nil
 	}
+	if p := partOf(r); p != nil {
+		return p.Body, nil
+	}
 	defer limit.StopwatchOf(r.Context()).Waited(time.Now())
 	if r.ContentLength > protocol.MaxBodyBytes {
 		return nil, protocol.OverLimit("body_bytes", protocol.MaxBodyBytes, r.ContentLength)
@@ -71,7 +74,7 @@ func (in *Input) holdDecoded(bytes int) *wire.Error {
 	requests := in.limits.Requests
 	more := min(bytes, requests.Each) - in.Held
 	switch {
-	case bytes <= limit.FreeBytes || more <= 0:
+	case bytes <= limit.FreeBytes || more <= 0 || in.InBatch(): // a batch holds the memory of its parts
 		return nil
 	case requests.TryTake(in.Remote.Addr, more):
 	case in.Held > 0:
@@ -89,7 +92,7 @@ func (in *Input) holdDecoded(bytes int) *wire.Error {
 // EndUnread ends the connection after a request whose body was not read. net/http would wait for the body, without a
 // limit: before it answers, unless the connection is to close, and after that.
 func (s *Front) EndUnread(c *gin.Context) {
-	if c.Request.ContentLength == 0 {
+	if c.Request.ContentLength == 0 || partOf(c.Request) != nil {
 		return
 	}
 	const header, end = "Connection", "close"

@@ -62,6 +62,8 @@ func writeProblemStatus(w http.ResponseWriter, status int, e *wire.Error) {
 const (
 	RouteSocket = "/v1/rooms/:room/socket"
 	RouteEvents = "/v1/rooms/:room/events"
+
+	RoutePrefixEvents = "/v1/events"
 )
 
 // Handler serves one route. An error that it returns is sent as a problem document; then it must not have
@@ -94,8 +96,8 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 		user := limit.User{Addr: in.Remote.Addr, Caller: sender.Share(in.Remote.Addr), Name: c.Request.RemoteAddr}
 		if sender.IsProvenBackend() {
 			throttle.Excuse(user.Addr, limit.HttpRequestTime)
-			in.Remote.Unmetered = !s.cfg.MetersBackends
 		}
+		s.ExemptBackend(in)
 		debtor := user
 		if peer := sender.PeerID(); peer != "" { // the work that its writes cause is charged under that name
 			debtor.Room, debtor.Name = roomOf(c), peer
@@ -109,6 +111,11 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 		took := m.work.Lap()
 		throttle.Spare(user, throttle.Request(user.Addr, user.Caller, took, 0), took, 0)
 	}
+}
+
+// ExemptBackend lifts the rate limit for reads from a request whose token shows that it is a backend's.
+func (s *Front) ExemptBackend(in *Input) {
+	in.Remote.Unmetered = !s.cfg.MetersBackends && s.SenderOf(in.Request()).IsProvenBackend()
 }
 
 func (s *Front) logRefusal(c *gin.Context, err error) {

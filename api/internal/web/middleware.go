@@ -23,7 +23,7 @@ func (s *Front) CountRequest(c *gin.Context) {
 		method = "other"
 	}
 	s.metrics.Requests.WithLabelValues(method, route, strconv.Itoa(countedStatus(c))).Inc()
-	if route != RouteSocket && route != RouteEvents {
+	if route != RouteSocket && route != RouteEvents && route != RoutePrefixEvents {
 		s.metrics.Seconds.WithLabelValues(method, route).Observe(time.Since(start).Seconds())
 	}
 }

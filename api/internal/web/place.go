@@ -33,6 +33,9 @@ func (in *Input) Reserve(bytes int) error {
 			return wire.Errorf(wire.UnknownOutcome, "the write has been applied, but has no response: %s", bad.Message)
 		}
 	} else if !in.tryPlace(bytes) {
+		if in.InBatch() {
+			return errAlone
+		}
 		return noPlaceError(bytes)
 	}
 	return nil
@@ -101,6 +104,9 @@ func (in *Input) placeWrite(bytes, result int) *wire.Error {
 	if in.tryPlace(bytes) {
 		return nil
 	}
+	if p := partOf(in.Request()); p != nil {
+		return p.placeWrite(in, result)
+	}
 	requests := in.limits.Requests
 	held := min(result+parsedBytes(in.Body), requests.Each-in.Held)
 	if !requests.TryTake(in.Remote.Addr, held) {
@@ -119,6 +125,9 @@ func parsedBytes(body []byte) int {
 
 // tryPlace extends the response's place to so many bytes, if that needs no wait.
 func (in *Input) tryPlace(bytes int) bool {
+	if p := partOf(in.Request()); p != nil {
+		return p.tryPlace(bytes)
+	}
 	more := min(bytes, in.limits.Answers.Each) - in.place // a larger response takes all that its caller has
 	if more <= limit.FreeBytes {
 		return true

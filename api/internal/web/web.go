@@ -3,7 +3,7 @@
 //
 // It guarantees that a body is bounded before it is read, and that a request is checked in the protocol's order: form,
 // rights, state. It must never keep a *gin.Context beyond its handler, because gin reuses them. Packages rooms, admin
-// and socket call it. It owns no goroutine.
+// and socket call it. Its only goroutines serve the parts of a batch, which waits for them.
 package web
 
 import (

@@ -1,0 +1,163 @@
+package rooms
+
+import (
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/api/internal/watch"
+	"conclave/api/internal/web"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// ServePrefixEvents answers GET /v1/events with the state and the events of all rooms whose names have a prefix.
+func (s *Handlers) ServePrefixEvents(c *gin.Context) {
+	if err := s.servePrefixEvents(c); err != nil {
+		s.front.RefuseEvents(c, err)
+	}
+}
+
+// servePrefixEvents returns an error only if the stream has not begun.
+func (s *Handlers) servePrefixEvents(c *gin.Context) error {
+	in, who := s.front.NewInput(c), s.front.SenderOf(c.Request)
+	rooms := roomsOf(in, who)
+	req := watch.PrefixRequest{Rooms: rooms, Filters: filters(in), LastID: lastEventText(in)}
+	if err := in.Done(); err != nil {
+		return err
+	}
+	if err := s.mayFollow(c, in, rooms); err != nil {
+		return err
+	}
+	done, err := s.hub.BeginPrefixStream(in.Remote)
+	if err != nil {
+		return err
+	}
+	defer done()
+	req.By, req.Remote = who.OutsideRooms(in.Remote.Addr), in.Remote
+	e := &prefixEventStream{eventStream: s.newEventStream(c, rooms.prefix+"*", req.By.User, in.Remote.Addr)}
+	if who.HasToken() {
+		_, _, e.expires = who.Describe()
+	}
+	if code, reason := s.hub.Add(e, e.from); code != 0 {
+		return wire.Errorf(wire.Unavailable, "%s; use another one", reason)
+	}
+	defer s.hub.Remove(e, e.from)
+	web.BeginEvents(c.Writer)
+	req.Work = &e.work
+	stream := s.hub.NewPrefixStream(req, e)
+	defer stream.Close()
+	s.follow(c.Request, e, stream, req.By.Address)
+	return nil
+}
+
+// mayFollow refuses all but backends. Its linearizable read also waits for the revisions of the reader's id.
+func (s *Handlers) mayFollow(c *gin.Context, in *web.Input, rooms prefixRooms) error {
+	who := s.front.SenderOf(c.Request)
+	if !who.IsBackend() {
+		return wire.Errorf(wire.Forbidden, "only servers and operators may watch several rooms in one stream").
+			With("action", "list")
+	}
+	if len(rooms.patterns) == 0 {
+		return wire.Errorf(wire.Forbidden, "the token is for no room with this prefix").With("action", "room")
+	}
+	s.front.ExemptBackend(in)
+	if bad := in.Remote.MayRead(); bad != nil {
+		return bad
+	}
+	if _, err := s.node.Read(c.Request.Context()); err != nil {
+		return err
+	}
+	return s.svc.NotRevoked(c.Request.Context(), who)
+}
+
+// follow sends until the reader disconnects or the stream is ended. The reader pays for the work, because it has chosen
+// how many rooms there are.
+func (s *Handlers) follow(r *http.Request, e *prefixEventStream, stream *watch.PrefixStream, caller string) {
+	for {
+		e.work.Start()
+		more, err := stream.Step()
+		if err != nil || e.bookmarkIsDue() && stream.Bookmark() != nil || e.flush() != nil {
+			return // the reader reconnects, and learns then if it may not
+		}
+		woken := e.wakeups
+		var rested <-chan time.Time
+		if wait := s.limits.Throttle.Request(e.from, caller, e.work.Lap(), 0); wait > 0 {
+			woken, rested = nil, time.After(wait)
+		} else if more {
+			e.Wake(nil)
+		}
+		select {
+		case <-woken:
+		case <-rested:
+		case <-r.Context().Done():
+			return
+		case <-e.stop:
+			return
+		}
+	}
+}
+
+// prefixEventStream is the connection of a watch.PrefixStream. The hub knows it under the pattern of its rooms, which
+// is the name of no room.
+type prefixEventStream struct {
+	*eventStream
+	expires time.Time // of the token; zero without one
+}
+
+// Tick also ends the stream when its token has expired, because it gives access to rooms that are yet to start.
+func (e *prefixEventStream) Tick(t watch.TickInfo) {
+	if !e.expires.IsZero() && t.Now.After(e.expires) {
+		e.Drain()
+	}
+	e.eventStream.Tick(t)
+}
+
+func (e *prefixEventStream) bookmarkIsDue() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	due := e.bookmark
+	e.bookmark = false
+	return due
+}
+
+// prefixRooms are the rooms that have a prefix and that a token covers. It implements watch.Rooms.
+type prefixRooms struct {
+	prefix   string
+	patterns []string // as in VisibleRooms, and narrowed to the prefix
+}
+
+// roomsOf takes ?prefix=.
+func roomsOf(in *web.Input, who *service.Principal) prefixRooms {
+	var r prefixRooms
+	r.prefix, _ = in.Text("prefix")
+	if !protocol.ValidPattern(r.prefix + "*") {
+		in.Refuse("prefix", "must be the beginning of a room's name, without *")
+	}
+	if !who.IsBackend() {
+		return r
+	}
+	for _, p := range who.Patterns() {
+		if strings.HasPrefix(p, r.prefix) {
+			r.patterns = append(r.patterns, p)
+		} else if protocol.IsPrefix(p) && strings.HasPrefix(r.prefix, p[:len(p)-1]) {
+			r.patterns = append(r.patterns, r.prefix+"*")
+		}
+	}
+	return r
+}
+
+func (r prefixRooms) String() string { return strings.Join(r.patterns, "\n") }
+
+func (r prefixRooms) Has(room string) bool {
+	return strings.HasPrefix(room, r.prefix) && protocol.MatchesAny(r.patterns, room)
+}
+
+func (r prefixRooms) Scan(v *fsm.View, after string, f func(*fsm.Session) bool) {
+	visible := VisibleRooms{View: v, Patterns: r.patterns}
+	visible.Scan(r.prefix, after, f)
+}

@@ -1,0 +1,172 @@
+package watch
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/fsm"
+)
+
+// A pass brings the rooms up to date in the order of their names: each with its missed events if its ring still has
+// them, and otherwise with a snapshot. A snapshot cannot be merged by revision, because it stands for many of them. If
+// the stream broke off next to it, no single revision would say what the reader has.
+//
+// The pass goes in parts, each from a new view, and the stream follows the rooms that it has passed in between. So it
+// keeps no old state alive, and the rings of the first rooms do not overflow while the last ones are sent.
+
+// A part ends after so many rooms, or when its snapshots keep so much memory alive.
+const (
+	partRooms = 1024
+	partBytes = 1 << 20
+)
+
+// part is what a pass sends of one view.
+type part struct {
+	visits []visit
+	last   string // it covers the names up to this one
+}
+
+// visit is what the reader lacks of one session. That is nothing if ring and state are nil.
+type visit struct {
+	source              // its ring has the missed events
+	state  *fsm.Session // needs a snapshot
+	ended  uint64       // the revision of its end; 0 if it is live
+}
+
+// plan returns the next part of the pass, or nil if none is under way.
+func (s *PrefixStream) plan(v *fsm.View) *part {
+	if s.at.complete() {
+		return nil
+	}
+	p, after, bytes := &part{last: lastName}, s.at[0].last, 0
+	s.rooms.Scan(v, after, func(session *fsm.Session) bool {
+		next := s.visitOf(v, session)
+		p.visits = append(p.visits, next)
+		if next.state != nil {
+			bytes += stateBytes(session)
+		}
+		if len(p.visits) == partRooms || bytes >= partBytes {
+			p.last = session.Room
+		}
+		return p.last == lastName
+	})
+	if bytes >= partBytes { // the last room may be of any size, so it counts once it is outdated
+		s.stream.holds.viewRev.Store(v.Rev())
+		s.stream.holds.viewBytes.Store(int64(bytes))
+		s.stream.holds.viewRing.Store(s.stream.node.Ring(p.last))
+	}
+	var ended []visit
+	for _, e := range s.ended {
+		if after < e.room && e.room <= p.last {
+			ended = append(ended, visit{source: e.source, ended: e.rev})
+		}
+	}
+	if ended != nil { // each comes before the room's later sessions
+		p.visits = append(ended, p.visits...)
+		slices.SortStableFunc(p.visits, func(a, b visit) int { return cmp.Compare(a.room, b.room) })
+	}
+	return p
+}
+
+// visitOf decides what the reader needs of a live session.
+func (s *PrefixStream) visitOf(v *fsm.View, session *fsm.Session) visit {
+	room := session.Room
+	if has, ok := s.at.of(room); ok && !has.void {
+		if session.LastEventRev <= has.rev {
+			return visit{source: source{room: room}}
+		}
+		from := source{room, s.stream.node.Ring(room), session.StartedRev}
+		if from.ring != nil && from.ring.Session() == session.ID && from.hasAllAfter(has.rev) {
+			return visit{source: from}
+		}
+	}
+	return visit{source: source{room: room}, state: v.OfRoom(room).Session(room)}
+}
+
+// sendPart sends a part. The first span must have reached the revision of its view.
+func (s *PrefixStream) sendPart(p *part) error {
+	for i, next := range p.visits {
+		s.moved = func(rev uint64) { s.at = s.at.within(span{last: next.room, rev: rev}) }
+		if err := s.sendVisit(next); err != nil {
+			return err
+		}
+		if i+1 == len(p.visits) || p.visits[i+1].room != next.room {
+			s.at = s.at.extend(next.room)
+		}
+		p.visits[i] = visit{}
+	}
+	s.at = s.at.extend(p.last)
+	s.dropEnded(func(e endedSession) bool { return e.room <= p.last })
+	if !s.at.complete() {
+		return nil
+	}
+	s.gaps, s.snapshots = 0, nil
+	if s.synced {
+		return nil
+	}
+	s.synced = true
+	return s.sendFrame(append(protocol.AppendNumber([]byte(`{"synced":true`), "rev", s.at[0].rev), '}'))
+}
+
+func (s *PrefixStream) sendVisit(v visit) error {
+	has, known := s.at.of(v.room)
+	switch {
+	case v.state != nil:
+		return s.sendSnapshot(v.room, v.state, s.at[0].rev, known)
+	case v.ring == nil:
+		return nil
+	case v.ended != 0 && (has.void || !v.hasAllAfter(has.rev)):
+		return s.sendSnapshot(v.room, nil, v.ended, true)
+	}
+	return s.sendRing(v.source, has.rev, s.at[0].rev)
+}
+
+// sendSnapshot sends the state of a room as of rev. session is nil if the room has none.
+func (s *PrefixStream) sendSnapshot(room string, session *fsm.Session, rev uint64, reset bool) error {
+	st := s.stream
+	st.room = room
+	s.at = s.at.within(span{last: room, void: true}) // until the last page
+	snap := snapshot{session: session, match: st.match, rev: rev, out: st.out, remote: st.remote, b: s.snapshots}
+	if session != nil {
+		snap.id = session.ID
+		done, err := st.reserve(snap.pageSize())
+		if err != nil {
+			return err
+		}
+		defer done()
+	}
+	if reset {
+		if err := st.SendReset(s.why); err != nil {
+			return err
+		}
+	}
+	err := snap.send()
+	if cap(snap.b) <= limit.FreeBytes {
+		s.snapshots = snap.b
+	}
+	return err
+}
+
+// sendLive sends the next page of the list of live sessions. The reader infers that all others have ended, so their
+// events must not follow.
+func (s *PrefixStream) sendLive(v *fsm.View) error {
+	after, last, b := s.listed, lastName, []byte(`{"live":{`)
+	s.rooms.Scan(v, after, func(session *fsm.Session) bool {
+		if b[len(b)-1] != '{' {
+			b = append(b, ',')
+		}
+		b = protocol.AppendString(append(protocol.AppendString(b, session.Room), ':'), session.ID)
+		if len(b) >= limit.FreeBytes {
+			last = session.Room
+		}
+		return last == lastName
+	})
+	s.dropEnded(func(e endedSession) bool { return after < e.room && e.room <= last })
+	s.listing, s.listed = last != lastName, last
+	b = append(strconv.AppendBool(append(b, `},"more":`...), s.listing), '}')
+	s.stream.remote.Charge(len(b))
+	return s.sendFrame(b)
+}

@@ -1,0 +1,171 @@
+package web
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/client/wire"
+)
+
+// RouteBatch carries several requests. Each part passes through all the middleware and the handler of its own route, on
+// a goroutine of its own. Only its memory comes from the batch, so that parts never wait for each other.
+const RouteBatch = "/v1/batch"
+
+const (
+	maxParts = 256
+
+	// The responses of a batch share partResponseBytes for each part, and at least limit.FreeBytes. Each part can count
+	// on ownResponseBytes of that, so a small response always fits.
+	partResponseBytes = 4 << 10
+	ownResponseBytes  = 1 << 10
+
+	// maxDecodedBytes bounds the memory of the commands in a batch.
+	maxDecodedBytes = 2 * protocol.MaxBodyBytes
+)
+
+// batch is the memory that the responses of the parts share.
+type batch struct {
+	free      atomic.Int64 // bytes that are reserved, and that no part has taken yet
+	overdraft atomic.Int64 // bytes of the node's budget that parts have taken beyond the reservation
+}
+
+// AuthenticateBatch refuses a batch without a valid token before its body is read.
+func (s *Front) AuthenticateBatch(c *gin.Context) {
+	who, err := s.svc.IdentifyBatch(c.Request.Context(), service.Bearer(c.Request.Header))
+	if err != nil {
+		c.Abort()
+		s.Fail(c, err)
+		return
+	}
+	setSender(c, who)
+}
+
+// Batch returns the handler of RouteBatch. routes serves the parts, and must begin with OnlyParts.
+func (s *Front) Batch(routes http.Handler) Handler {
+	return func(c *gin.Context, in *Input) error {
+		in.Remote.Unmetered = true // the parts are charged for their responses
+		b := new(batch)
+		parts := b.parse(in)
+		if err := in.Done(); err != nil {
+			return err
+		}
+		reserved := max(limit.FreeBytes, partResponseBytes*len(parts))
+		if bad := in.placeWrite(reserved, 0); bad != nil {
+			return bad
+		}
+		b.free.Store(int64(reserved - ownResponseBytes*len(parts)))
+
+		began := time.Now()
+		var running sync.WaitGroup
+		for _, p := range parts {
+			running.Go(func() { s.servePart(routes, c.Request, p) })
+		}
+		running.Wait()
+		limit.StopwatchOf(c.Request.Context()).Waited(began) // each part has been charged for its work
+		in.place += int(b.overdraft.Load())
+		return s.answerBatch(c, parts)
+	}
+}
+
+// parse takes the parts from the body, and reserves the memory of their commands. Errors are left in the input.
+func (b *batch) parse(in *Input) []*part {
+	for name := range in.Request().Header {
+		if partHeaders[name] == ofPart && name != "Content-Type" {
+			in.Refuse(name, "must be in the headers of a part")
+		}
+	}
+	body := in.Bytes()
+	if in.Fault.Err != nil {
+		return nil
+	}
+	requests, bad := decodeParts(body)
+	if bad != nil {
+		in.Fault.Err = bad
+		return nil
+	}
+	parts, decoded := make([]*part, len(requests)), 0
+	for i, r := range requests {
+		parts[i] = &part{BatchRequest: r, batch: b, header: http.Header{}}
+		size := len(r.Body)
+		if r.Method == http.MethodPost || r.Method == http.MethodPatch {
+			size = parsedBytes(r.Body)
+		}
+		if len(r.Body) > limit.FreeBytes || decoded+size > maxDecodedBytes {
+			parts[i].refusal = errAlone
+		} else {
+			decoded += size
+		}
+	}
+	in.Fault.Err = in.holdDecoded(2*len(body) + decoded)
+	return parts
+}
+
+// decodeParts decodes the body of a batch. It checks only the syntax of the parts' bodies, so that a value which the
+// server refuses affects no other part.
+func decodeParts(body []byte) ([]wire.BatchRequest, *wire.Error) {
+	const form = `must be {"requests":[{"method":…,"path":…,"headers":{…},"body":…},…]}`
+	dec := json.NewDecoder(bytes.NewReader(body))
+	dec.DisallowUnknownFields()
+	next := func(want ...json.Token) bool {
+		for _, token := range want {
+			if got, err := dec.Token(); err != nil || got != token {
+				return false
+			}
+		}
+		return true
+	}
+	if !next(json.Delim('{'), "requests", json.Delim('[')) {
+		return nil, protocol.BadRequest("body", form)
+	}
+	var requests []wire.BatchRequest
+	for dec.More() { // one by one, because a body full of empty parts would take much memory
+		if len(requests) == maxParts {
+			return nil, protocol.OverLimit("batch_parts", maxParts, maxParts+1)
+		}
+		var r wire.BatchRequest
+		if err := dec.Decode(&r); err != nil {
+			return nil, protocol.BadRequest("requests["+strconv.Itoa(len(requests))+"]", "%v", err)
+		}
+		requests = append(requests, r)
+	}
+	closed := next(json.Delim(']'), json.Delim('}'))
+	if _, err := dec.Token(); !closed || err != io.EOF {
+		return nil, protocol.BadRequest("body", form)
+	}
+	if len(requests) == 0 {
+		return nil, protocol.BadRequest("requests", "must have at least one item")
+	}
+	return requests, nil
+}
+
+// answerBatch writes the responses in the order of the requests.
+func (s *Front) answerBatch(c *gin.Context, parts []*part) error {
+	size := 0
+	for _, p := range parts {
+		size += len(p.response)
+	}
+	buf := limit.TakeBuffer(size)
+	body := append(*buf, `{"responses":[`...)
+	for i, p := range parts {
+		if i > 0 {
+			body = append(body, ',')
+		}
+		body = p.appendResponse(body)
+		p.response = nil
+	}
+	body = append(body, "]}"...)
+	defer limit.GiveBuffer(buf, body)
+	c.Header("Content-Length", strconv.Itoa(len(body)))
+	return Answer(c, http.StatusOK, s.node.View().Rev(), body)
+}
