@@ -11,6 +11,9 @@ import (
 //go:embed sdk/README.md sdk/client/README.md sdk/react/README.md sdk/server/README.md sdk/testing/README.md
 //go:embed sdk/livekit/README.md sdk/compat/README.md sdk/scenarios/README.md
 //go:embed sdk/python/README.md sdk/dart/README.md sdk/kotlin/README.md sdk/swift/README.md
+//go:embed docs/guides/backends/main.go docs/guides/result/main.go sdk/server/examples/service.ts
+//go:embed sdk/python/examples/service.py sdk/python/examples/livekit_agent.py sdk/dart/conclave/example/main.dart
+//go:embed sdk/kotlin/example/Standup.kt sdk/swift/Example/main.swift
 //go:embed api/openapi.yaml
 var manual embed.FS
 

@@ -23,17 +23,35 @@ export function markFlag(code: HTMLElement): void {
   code.classList.toggle('flag', /^--[\w-]{1,28}$/.test(code.textContent!))
 }
 
+/** Of a terminal session, only the commands can be pasted: the lines after a prompt, with their continuations. */
+function pastable(text: string): string {
+  if (!text.startsWith('$ ')) return text
+  return [...text.matchAll(/^\$ ((?:.*\\\n)*.*\n?)/gm)].map(([, command]) => command).join('')
+}
+
+/** Browsers have no clipboard API on a page without TLS, unless it comes from this machine. */
+function copyBySelecting(code: HTMLElement, text: string): boolean {
+  const fill = (event: ClipboardEvent) => {
+    event.clipboardData?.setData('text/plain', text)
+    event.preventDefault()
+  }
+  getSelection()?.selectAllChildren(code)
+  document.addEventListener('copy', fill)
+  const copied = document.execCommand('copy')
+  document.removeEventListener('copy', fill)
+  return copied
+}
+
 export function decorate(code: HTMLElement): void {
   if (hljs.getLanguage(code.className.replace('language-', ''))) hljs.highlightElement(code)
   const button = Object.assign(document.createElement('button'), { type: 'button', textContent: 'Copy' })
   button.addEventListener('click', async () => {
+    const text = pastable(code.textContent!)
     try {
-      await navigator.clipboard.writeText(code.textContent!)
+      await navigator.clipboard.writeText(text)
       button.textContent = 'Copied'
     } catch {
-      // Browsers have no clipboard API on a page without TLS, unless it comes from this machine.
-      getSelection()?.selectAllChildren(code)
-      button.textContent = document.execCommand('copy') ? 'Copied' : 'Selected'
+      button.textContent = copyBySelecting(code, text) ? 'Copied' : 'Selected'
     }
     setTimeout(() => (button.textContent = 'Copy'), 2000)
   })

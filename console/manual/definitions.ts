@@ -1,5 +1,7 @@
-// Finds the definition of an exact name, such as `keys_per_store`, `$user`, `--cors-origin` or `useValue`.
-import type { Found, Section } from './search.js'
+// Finds the definition of an exact name, such as `keys_per_store`, `$user`, `--cors-origin` or `useValue`, and of a
+// term of the glossary.
+import type { Definition, Found, Section } from './search.js'
+import { stemsOf } from './words.js'
 
 /** The pages that define error codes, limits and the words of a policy. Many of those names are plain words. */
 const dictionaries = /^(errors|limits|policies)\./
@@ -25,27 +27,30 @@ const spellings = (name: string) => [
 
 export function createDefinitions(sections: Section[]): (question: string) => Found[] {
   const byName = new Map<string, Found[]>()
+  const byTerm = new Map<string, Found>()
   const add = (name: string, found: Found) => {
     if (!looksLikeCode(name) && !dictionaries.test(found.url)) return
     byName.set(name.toLowerCase(), [...(byName.get(name.toLowerCase()) ?? []), found])
   }
-  for (const { url, page, heading, passages = [], definitions = [] } of sections) {
+  for (const { url, page, heading, passages = [], definitions = [], terms = [] } of sections) {
     if (/^[\w.]+$/.test(heading) && looksLikeCode(heading)) {
       add(heading.split('.').at(-1)!, { url, link: url, page, heading, text: passages.join(' '), terms: [] })
     }
-    for (const { names, anchor, passage } of definitions) {
-      const found = { url, link: url.replace(/#.*/, `#${anchor}`), page, heading, text: passages[passage]!, terms: [] }
-      for (const name of names) add(bare(name), found)
+    const row = ({ anchor, passage }: Definition): Found => {
+      return { url, link: url.replace(/#.*/, `#${anchor}`), page, heading, text: passages[passage]!, terms: [] }
     }
+    for (const definition of definitions) for (const name of definition.names) add(bare(name), row(definition))
+    for (const term of terms) for (const name of term.names) byTerm.set(stemsOf(name).join(' '), row(term))
   }
   const find = (word: string): Found[] => {
     const name = spellings(bare(word)).find(name => byName.has(name.toLowerCase()))
     const all = name ? byName.get(name.toLowerCase())!.toSorted((a, b) => rank(a.url, name) - rank(b.url, name)) : []
     return all.filter(({ url }) => rank(url, name!) === rank(all[0]!.url, name!))
   }
-  return question => {
+  const findName = (question: string): Found[] => {
     const words = question.trim().split(/\s+/)
     if (words.length === 1) return find(words[0]!).slice(0, 3)
     return words.flatMap(word => (looksLikeCode(bare(word)) ? find(word) : [])).slice(0, 1)
   }
+  return question => findName(question).concat(byTerm.get(stemsOf(question).join(' ')) ?? [])
 }

@@ -34,6 +34,8 @@ export function connectSearch(box: HTMLElement): void {
   let search: Promise<ReturnType<typeof createSearch>> | undefined
 
   const update = async () => {
+    results.hidden = !input.value.trim()
+    if (!search) status.textContent = 'Loading the index…'
     search ??= fetch(new URL('search.json', root)).then(async response => createSearch(await response.json()))
     try {
       const found = (await search)(input.value).slice(0, shownResults)
@@ -43,7 +45,6 @@ export function connectSearch(box: HTMLElement): void {
       search = undefined
       status.textContent = 'The search index could not be loaded.'
     }
-    results.hidden = !input.value.trim()
   }
   const move = (by: number) => {
     const stops = [input, ...list.querySelectorAll('a')] as HTMLElement[]
@@ -61,10 +62,14 @@ export function connectSearch(box: HTMLElement): void {
   input.addEventListener('input', update)
   input.addEventListener('click', update)
   box.addEventListener('keydown', event => {
-    if (event.key === 'Enter' && event.target === input) list.querySelector('a')?.click()
+    if (event.key === 'Enter' && event.target === input) void update().then(() => list.querySelector('a')?.click())
     if (!keys[event.key]) return
     event.preventDefault()
     keys[event.key]!()
+  })
+  // The search stays in the address of the page that is left, so that the Back button finds it again.
+  list.addEventListener('click', () => {
+    history.replaceState(null, '', `?${new URLSearchParams({ search: input.value })}${location.hash}`)
   })
   document.addEventListener('click', event => {
     if (event.target !== input) results.hidden = true
@@ -74,6 +79,10 @@ export function connectSearch(box: HTMLElement): void {
     event.preventDefault()
     input.focus()
   })
-  input.value = new URLSearchParams(location.search).get('search') ?? ''
-  if (input.value) void update()
+  const searchAsInAddress = () => {
+    input.value = new URLSearchParams(location.search).get('search') ?? ''
+    if (input.value) void update()
+  }
+  addEventListener('pageshow', event => event.persisted && searchAsInAddress())
+  searchAsInAddress()
 }

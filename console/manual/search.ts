@@ -12,7 +12,14 @@ export interface Section {
   passages?: string[]
   topics?: string[]
   code?: string
-  definitions?: { names: string[]; anchor: string; passage: number }[]
+  definitions?: Definition[]
+  terms?: Definition[]
+}
+
+export interface Definition {
+  names: string[]
+  anchor: string
+  passage: number
 }
 
 export interface Found {

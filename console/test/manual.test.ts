@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
-import type { Browser } from 'playwright-core'
+import type { Browser, Route } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../sdk/test/browser.js'
 import { keywords } from '../manual/keywords.js'
@@ -75,7 +75,7 @@ test('the keywords belong to sections that exist', () => {
 test.skipIf(!hasBrowser)(
   'a reader searches, copies code and follows the contents, on a desktop and a phone',
   async () => {
-    browser = await startBrowser()
+    browser ??= await startBrowser()
     const context = await browser.newContext({ viewport: wide, permissions: ['clipboard-read', 'clipboard-write'] })
     const page = await context.newPage()
     const faults: string[] = []
@@ -128,3 +128,45 @@ test.skipIf(!hasBrowser)(
   },
   900_000,
 )
+
+test.each(['fencing token', 'What is a fencing token?', 'quorum'])('%s finds the glossary first', question => {
+  expect(search(question)[0]?.link).toMatch(/^concepts.html#row\./)
+})
+
+test.skipIf(!hasBrowser)('Enter waits for the index, Back keeps the search, and code can be taken away', async () => {
+  browser ??= await startBrowser()
+  const context = await browser.newContext({ viewport: wide, permissions: ['clipboard-read', 'clipboard-write'] })
+  const page = await context.newPage()
+  const [field, held] = [
+    page.getByRole('searchbox'),
+    new Promise<Route>(hold => page.route('**/search.json', hold, { times: 1 })),
+  ]
+  await page.goto(`${site}console.html`)
+  await field.fill('fencing token')
+  await field.press('Enter')
+  await page.getByText('Loading the index').waitFor()
+  await (await held).continue()
+  await page.locator('tr:target', { hasText: 'A number that grows with each grant' }).waitFor()
+  await page.goBack()
+  await page.locator('.results a').first().waitFor()
+  expect(await field.inputValue()).toBe('fencing token')
+
+  await page.goto(`${site}source/index.html`)
+  await page.locator('.code', { hasText: 'cluster remove n4' }).getByRole('button', { name: 'Copy' }).click()
+  await page.getByRole('button', { name: 'Copied' }).waitFor()
+  expect(await page.evaluate(() => navigator.clipboard.readText())).toMatch(
+    /^conclave serve .*\\\n +--join .*&\nconclave cluster remove n4\n$/,
+  )
+
+  for (const program of ['main.go', 'service.ts', 'service.py']) {
+    await page.goto(`${site}guides/backends.html`)
+    await page.locator(`main a[href$="/${program}"]`).first().click()
+    await page.waitForURL(`**/${program}`)
+    expect(await page.locator('body').innerText()).toMatch(/import/)
+  }
+  await page.goto(`${site}design.html`)
+  expect(await page.locator('main').innerText()).not.toContain('in the source')
+  await page.locator('.footnote').first().click()
+  await page.locator('.footnotes li:target', { hasText: /\.go$/ }).waitFor()
+  await expectAccessible(page)
+})

@@ -27,7 +27,8 @@ type page struct {
 
 	source   string
 	sections []section
-	groups   []group // only the pages contents and guides have them
+	absent   []string // the files that it links to, and that the site does not have
+	groups   []group  // only the pages contents and guides have them
 }
 
 type link struct{ Title, URL string }
@@ -54,7 +55,7 @@ func parse(manual fs.FS, source string, markup []byte) (*page, error) {
 	if err := markdown.Renderer().Render(&html, markup, document); err != nil {
 		return nil, fmt.Errorf("%s: %w", source, err)
 	}
-	p.Body = accessible.Replace(html.String()) // goldmark has escaped the text
+	p.Body = accessible.Replace(html.String()) + p.footnotes() // goldmark has escaped the text
 	return p, nil
 }
 
@@ -125,7 +126,7 @@ func keepMovedAnchors(document ast.Node, markup []byte) {
 }
 
 // resolveLinks points relative links at the site. A link to a file of the source tree that the site does not have
-// becomes plain text, followed by the path of that file.
+// becomes plain text with a footnote.
 func (p *page) resolveLinks(manual fs.FS, document ast.Node) {
 	resolve := func(destination *[]byte) (found bool) {
 		target, anchor, _ := strings.Cut(string(*destination), "#")
@@ -153,10 +154,7 @@ func (p *page) resolveLinks(manual fs.FS, document ast.Node) {
 		return ast.WalkContinue, nil
 	})
 	for _, l := range missing {
-		for parent := l.Parent(); l.HasChildren(); {
-			parent.InsertBefore(parent, l, l.FirstChild())
-		}
-		l.Parent().ReplaceChild(l.Parent(), l, ast.NewString([]byte(" [in the source: "+string(l.Destination)+"]")))
+		p.toFootnote(l)
 	}
 }
 

@@ -18,9 +18,10 @@ type section struct {
 	Topics      []string     `json:"topics,omitempty"`   // the bold words with which its paragraphs begin
 	Code        string       `json:"code,omitempty"`
 	Definitions []definition `json:"definitions,omitempty"`
+	Terms       []definition `json:"terms,omitempty"` // the rows of a glossary
 }
 
-// definition is a table row whose first cell begins with code, such as an error code or a flag.
+// definition is a table row whose first cell begins with code, such as an error code or a flag, or is a term.
 type definition struct {
 	Names   []string `json:"names"`
 	Anchor  string   `json:"anchor"`
@@ -38,7 +39,11 @@ func (s *section) add(block ast.Node, markup []byte, used map[string]int) {
 		}
 	case extast.KindTableHeader:
 	case extast.KindTableRow:
-		s.define(block, markup, used)
+		if plainText(block.Parent().FirstChild().FirstChild(), markup) == "term" {
+			s.Terms = append(s.Terms, s.definition(block, termsIn(block.FirstChild(), markup), used))
+		} else {
+			s.define(block, markup, used)
+		}
 		s.Passages = append(s.Passages, rowText(block, markup))
 	default:
 		if bold, ok := block.FirstChild().(*ast.Emphasis); ok && bold.Level == 2 {
@@ -72,11 +77,23 @@ func (s *section) define(row ast.Node, markup []byte, used map[string]int) {
 			names = append(names, plainText(n, markup))
 		}
 	}
+	s.Definitions = append(s.Definitions, s.definition(row, names, used))
+}
+
+var betweenTerms = regexp.MustCompile(`, | \(`)
+
+// termsIn returns the terms of a cell such as "watcher, event" or "revision (`rev`)".
+func termsIn(cell ast.Node, markup []byte) []string {
+	return betweenTerms.Split(strings.TrimSuffix(plainText(cell, markup), ")"), -1)
+}
+
+// definition gives the row that becomes the next passage an anchor.
+func (s *section) definition(row ast.Node, names []string, used map[string]int) definition {
 	// No heading's anchor has a dot.
 	anchor := "row." + strings.Trim(notInRowAnchor.ReplaceAllString(names[0], "-"), "-")
 	if used[anchor]++; used[anchor] > 1 {
 		anchor = fmt.Sprint(anchor, ".", used[anchor])
 	}
 	row.SetAttributeString("id", anchor)
-	s.Definitions = append(s.Definitions, definition{names, anchor, len(s.Passages)})
+	return definition{names, anchor, len(s.Passages)}
 }

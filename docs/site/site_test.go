@@ -91,7 +91,9 @@ func TestSite_RendersLinksAndAnchorsAsTheFilesMeanThem(t *testing.T) {
 	}, "1")
 	got := get(h, "/guides/a.html").Body.String()
 	for _, want := range []string{
-		`<h2 id="put--get">`, `<h2 id="a-1">`, `<p><code>x.go</code> [in the source: fsm/x.go] <a href="../source/sdk/client/index.html#top">`,
+		`<h2 id="put--get">`, `<h2 id="a-1">`, `<a href="../source/sdk/client/index.html#top">`,
+		`<p><code>x.go</code><a href="#source.1" title="In the repository: fsm/x.go" class="footnote">[1]</a> `,
+		`<li id="source.1"><code>fsm/x.go</code></li>`,
 		`<a href="../guides/a.html" aria-current="page">A guide</a></li>` + "\n</ul>",
 	} {
 		if !strings.Contains(got, want) || strings.Contains(got, "<b>") {
