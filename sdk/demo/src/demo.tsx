@@ -7,7 +7,7 @@ import { Race } from './race.js'
 import { defaults, hooks, type Node, nodes, roomName } from './state.js'
 
 /** Ada and Bob, on different servers: Bob joins after Ada, and not where she is. */
-function People({ nodes }: { nodes: Node[] }) {
+function People({ nodes, stopped }: { nodes: Node[]; stopped: boolean }) {
   const [taken, setTaken] = useState<string>()
   const others = nodes.length === 1 ? nodes : nodes.filter(n => n.id !== taken)
   const empty = <section className="card person" />
@@ -20,7 +20,7 @@ function People({ nodes }: { nodes: Node[] }) {
       defaults={defaults}
       fallback={empty}
     >
-      <Person name={name} onJoin={onJoin} />
+      <Person name={name} stopped={stopped} onJoin={onJoin} />
     </hooks.RoomProvider>
   )
   return (
@@ -33,9 +33,14 @@ function People({ nodes }: { nodes: Node[] }) {
 
 function Demo() {
   const [list, setList] = useState<Node[]>([])
+  const [stopped, setStopped] = useState(false)
   useEffect(() => {
-    const ask = () => void nodes().then(setList, () => setList(l => l.map(n => ({ ...n, up: false, leads: false }))))
-    ask()
+    const ask = async () => {
+      const told = await nodes().catch(() => undefined)
+      setStopped(!told)
+      setList(known => told ?? known.map(n => ({ ...n, up: false, leads: false })))
+    }
+    void ask()
     const timer = setInterval(ask, 500)
     return () => clearInterval(timer)
   }, [])
@@ -67,13 +72,18 @@ function Demo() {
           ))}
         </ul>
       </header>
+      {stopped && (
+        <p className="problem stopped" role="alert">
+          <code>conclave dev</code> has stopped, so nothing is saved. Start it again, and reload this page.
+        </p>
+      )}
       {servers.length > 0 && (
         <>
           <div className="proofs">
-            <Race servers={servers} />
-            {list.length > 1 && <Kill nodes={list} />}
+            <Race servers={servers} stopped={stopped} />
+            {list.length > 1 && <Kill nodes={list} stopped={stopped} />}
           </div>
-          <People nodes={list} />
+          <People nodes={list} stopped={stopped} />
           <NextStep server={servers[0]!} />
         </>
       )}

@@ -1,5 +1,6 @@
-import { type CSSProperties, type FormEvent, type PointerEvent, useEffect, useState } from 'react'
+import { type CSSProperties, type FormEvent, type PointerEvent, useContext, useEffect, useState } from 'react'
 import { asText, hooks, isRecord, options } from './state.js'
+import { once, useWrites, WriteContext } from './writes.js'
 
 const { useEditLock, useOthers, usePresence, useQueue, useRoom, useSelect, useSelf, useStatus, useValue } = hooks
 
@@ -13,25 +14,40 @@ export const Avatar = ({ name = '?', large = false }) => (
   </span>
 )
 
+interface Props {
+  name: string
+  /** `conclave dev` does not respond. */
+  stopped: boolean
+  onJoin?: (node: string) => void
+}
+
 /** What one person sees of the room. */
-export function Person({ name, onJoin }: { name: string; onJoin?: (node: string) => void }) {
+export function Person({ name, stopped, onJoin }: Props) {
+  const [write, problem] = useWrites(stopped)
   const room = useRoom()
   useEffect(() => onJoin?.(room.node), [room, onJoin])
   return (
     <section className="card person" aria-label={name} style={colour(name)}>
-      <Head name={name} />
-      <Pinned name={name} />
-      <Stage name={name} />
-      <div className="columns">
-        <Lunch name={name} />
-        <Hands />
-      </div>
+      <Head name={name} stopped={stopped} />
+      <WriteContext value={write}>
+        <Pinned name={name} />
+        <Stage name={name} />
+        <div className="columns">
+          <Lunch name={name} />
+          <Hands />
+        </div>
+      </WriteContext>
+      {problem && (
+        <p className="problem" role="alert">
+          {problem}
+        </p>
+      )}
       <Note />
     </section>
   )
 }
 
-function Head({ name }: { name: string }) {
+function Head({ name, stopped }: Props) {
   const room = useRoom()
   const status = useStatus()
   const [, update] = useState(0)
@@ -49,6 +65,8 @@ function Head({ name }: { name: string }) {
             on <b>{room.node}</b>
             <span className="wide"> · revision {room.rev.toLocaleString('en')}</span>
           </>
+        ) : stopped ? (
+          'disconnected'
         ) : (
           'finding another server…'
         )}
@@ -58,20 +76,21 @@ function Head({ name }: { name: string }) {
 }
 
 function Pinned({ name }: { name: string }) {
+  const write = useContext(WriteContext)
   const [value, setPinned] = useValue('pinned')
   const pinned = isRecord(value) && 'text' in value ? value : { text: value, by: undefined }
   const [text, setText] = useState('')
-  const pin = (e: FormEvent) => {
+  const pin = async (e: FormEvent) => {
     e.preventDefault()
-    if (text.trim()) void setPinned({ text: text.trim(), by: name })
-    setText('')
+    if (text.trim() && (await write(() => setPinned({ text: text.trim(), by: name })))) setText('')
   }
+  const unpin = () => write(() => setPinned(undefined))
   if (value !== undefined) {
     return (
       <div className="pinned">
         <span className="label">Pinned by {asText(pinned.by ?? 'the command line')}</span>
         <p>{asText(pinned.text)}</p>
-        <button type="button" className="quiet" aria-label="Unpin" onClick={() => void setPinned(undefined)}>
+        <button type="button" className="quiet" aria-label="Unpin" onClick={once(unpin)}>
           ×
         </button>
       </div>
@@ -99,6 +118,7 @@ interface Cursor {
 }
 
 function Stage({ name }: { name: string }) {
+  const write = useContext(WriteContext)
   const [stage, setStage] = useValue('stage')
   const others = useOthers()
   const [cursors, setCursor] = usePresence<Cursor | null>()
@@ -116,7 +136,7 @@ function Stage({ name }: { name: string }) {
           className="tile"
           style={colour(p)}
           aria-pressed={stage === p}
-          onClick={() => void setStage(stage === p ? undefined : p)}
+          onClick={once(() => write(() => setStage(stage === p ? undefined : p)))}
         >
           <Avatar name={p} large />
           <span>{stage === p ? `${p} is on stage` : p}</span>
@@ -147,6 +167,7 @@ function Stage({ name }: { name: string }) {
 
 function Lunch({ name }: { name: string }) {
   const room = useRoom()
+  const write = useContext(WriteContext)
   const votes = useSelect(s => (isRecord(s.lunch) ? s.lunch : {}))
   const counts = options.map(o => Object.values(votes).filter(v => v === o).length)
   const most = Math.max(4, ...counts)
@@ -158,7 +179,7 @@ function Lunch({ name }: { name: string }) {
           type="button"
           key={option}
           aria-pressed={votes[name] === option}
-          onClick={() => void room.update('lunch', { [name]: option })}
+          onClick={() => write(() => room.update('lunch', { [name]: option }))}
         >
           <span>{option}</span>
           <span className="bar">
@@ -172,7 +193,9 @@ function Lunch({ name }: { name: string }) {
 }
 
 function Hands() {
+  const write = useContext(WriteContext)
   const hands = useQueue('hands')
+  const toggle = () => write(() => (hands.place ? hands.leave() : hands.join()))
   return (
     <fieldset className="hands">
       <legend>Raised hands</legend>
@@ -183,7 +206,7 @@ function Hands() {
           </li>
         ))}
       </ol>
-      <button type="button" className="quiet" onClick={() => void (hands.place ? hands.leave() : hands.join())}>
+      <button type="button" className="quiet" onClick={once(toggle)}>
         {hands.place ? 'Lower your hand' : 'Raise your hand'}
       </button>
     </fieldset>

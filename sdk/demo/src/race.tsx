@@ -6,37 +6,45 @@ const clients = 20
 
 type Way = 'old' | 'conclave'
 
-const name = (i: number) => `Client ${i + 1}`
 const pause = (ms: number) => new Promise(done => setTimeout(done, ms))
 
+/** Another tab may vote at the same time, so each run has names of its own. Its name begins with its time. */
+const newRun = (room: Room<State>) => `${room.time}.${Math.random().toString(36).slice(2, 6)}`
+const nameIn = (run: string, i: number) => `Client ${i + 1} of ${run}`
+
+/** Makes room in the poll: the votes of this tab's last run go, and those of all runs that are a minute old. */
+function dropEarlierVotes(room: Room<State>, last?: string): Promise<unknown> {
+  return changeVotes(room, votes => {
+    for (const name of Object.keys(votes)) {
+      const [, run, time] = /^Client \d+ of ((\d+)\.\w*)$/.exec(name) ?? []
+      if (run && (run === last || Number(time) < room.time - 60_000)) delete votes[name]
+    }
+  })
+}
+
 /** Lets all clients vote at the same moment in one way, and returns how many votes have arrived. */
-async function race(voters: Room<State>[], way: Way): Promise<number> {
+async function race(voters: Room<State>[], run: string, way: Way): Promise<number> {
   // The usual way has a key of its own, so that it cannot overwrite the votes in the lunch poll.
-  if (way === 'old') await voters[0]!.set('lunch-overwritten', {})
-  else {
-    await changeVotes(voters[0]!, votes => {
-      for (let i = 0; i < clients; i++) delete votes[name(i)]
-    })
-  }
-  await pause(300) // so that everybody has the same votes before them
+  const overwritten = `lunch-overwritten/${run}` as const
   await Promise.all(
     voters.map(async (room, i) => {
-      const choice = options[i % options.length]!
+      const vote = { [nameIn(run, i)]: options[i % options.length]! }
       await pause(Math.random() * 30) // nobody is as exact as a computer
-      if (way === 'old') return room.set('lunch-overwritten', { ...room.get('lunch-overwritten'), [name(i)]: choice })
-      return room.update('lunch', { [name(i)]: choice })
+      if (way === 'old') return room.set(overwritten, { ...room.get(overwritten), ...vote }, { ttl: 60_000 })
+      return room.update('lunch', vote)
     }),
   )
-  const votes = await voters[0]!.transact(s => (way === 'old' ? s['lunch-overwritten'] : s.lunch))
-  return voters.filter((_, i) => votes?.[name(i)]).length
+  const votes = await voters[0]!.read(way === 'old' ? overwritten : 'lunch')
+  return voters.filter((_, i) => votes?.[nameIn(run, i)]).length
 }
 
 /** Lets twenty clients vote in both ways at once, and shows the two results side by side. */
-export function Race({ servers }: { servers: string[] }) {
+export function Race({ servers, stopped }: { servers: string[]; stopped: boolean }) {
   const [arrived, setArrived] = useState<Partial<Record<Way, number>>>({})
   const [running, setRunning] = useState(false)
   const [failure, setFailure] = useState('')
   const rooms = useRef<Room<State>[]>([])
+  const lastRun = useRef<string>(undefined)
 
   const vote = async () => {
     if (!rooms.current.length) {
@@ -46,18 +54,21 @@ export function Race({ servers }: { servers: string[] }) {
     }
     const tooLate = pause(20_000).then(() => Promise.reject(new Error('the clients could not connect')))
     const voters = await Promise.race([Promise.all(rooms.current.map(r => r.ready)), tooLate])
-    const [old, conclave] = await Promise.all([race(voters, 'old'), race(voters, 'conclave')])
+    await dropEarlierVotes(voters[0]!, lastRun.current)
+    const run = newRun(voters[0]!)
+    lastRun.current = run
+    const [old, conclave] = await Promise.all([race(voters, run, 'old'), race(voters, run, 'conclave')])
     setArrived({ old, conclave })
   }
 
   const fail = (error: Error) => {
-    setArrived({})
     setFailure(`The vote has failed: ${error.message}. Try again.`)
     for (const room of rooms.current.splice(0)) void room.leave() // one that has failed to join stays closed
   }
 
   const start = () => {
     setRunning(true)
+    setArrived({})
     setFailure('')
     void vote()
       .catch(fail)
@@ -75,7 +86,7 @@ export function Race({ servers }: { servers: string[] }) {
       <h2>Twenty people vote at the same moment</h2>
       <p>Each client votes twice: as most stores do it, and with Conclave in the lunch poll.</p>
       <div className="controls">
-        <button type="button" className="primary" disabled={running} onClick={start}>
+        <button type="button" className="primary" disabled={running || stopped} onClick={start}>
           {running ? 'Voting…' : `Vote with ${clients} clients`}
         </button>
         {failure && (

@@ -11,8 +11,8 @@ export interface State {
   stage?: string
   /** Who has voted for what. */
   lunch: Record<string, Option>
-  /** The same poll, written by reading it and writing it back. */
-  'lunch-overwritten'?: Record<string, Option>
+  /** The same poll for one run of the race, written by reading it and writing it back. */
+  [run: `lunch-overwritten/${string}`]: Record<string, Option>
   note?: string
   [hand: `hands/${string}`]: true
 }

@@ -1,38 +1,26 @@
-import { type ChildProcess, spawn } from 'node:child_process'
 import { joinRoom } from '@conclave/client'
 import { startConclave } from '@conclave/testing'
-import type { Browser } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../test/browser.js'
 import { binary, freePorts, sleep } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
+import { type Dev, startDev } from './dev.js'
 
 describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
-  let dev: ChildProcess
+  let dev: Dev
   let browser: Browser
   let url: string
   let server: string
   beforeAll(async () => {
-    // dev wants four ports in a row, and three more.
-    const [http, peer] = await freePorts(2, 4)
-    dev = spawn(binary(), ['dev', '--http-port', `${http}`, '--peer-port', `${peer}`, '--restart', '1s'], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    let output = ''
-    dev.stdout!.on('data', d => (output += d))
-    while (!output.includes('Ctrl-C stops')) {
-      if (dev.exitCode !== null) throw new Error(`dev has ended: ${output}`)
-      await sleep(50)
-    }
-    url = /http:\S+\/demo\//.exec(output)![0]
-    server = `http://127.0.0.1:${http}`
+    dev = await startDev('--restart', '1s')
+    url = `${dev.url}demo/`
+    server = dev.server
     browser = await startBrowser()
   })
   afterAll(async () => {
     await browser?.close()
-    const ended = new Promise(done => dev.on('exit', done))
-    dev.kill()
-    await ended
+    await dev?.stop()
   })
 
   test('no value breaks the page, whatever its shape', async () => {
@@ -138,7 +126,79 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
 
     await page.getByRole('button', { name: /^Kill n/ }).click()
     await page.getByText(/^\d+ ms$/).waitFor()
+    const soup = bob.getByRole('button', { name: /^Soup/ }).locator('.count')
+    const before = Number(await soup.innerText())
     await ada.getByRole('button', { name: /^Soup/ }).click()
-    await bob.getByRole('button', { name: /^Soup/ }).getByText('8').waitFor()
+    await soup.getByText(`${before + 1}`, { exact: true }).waitFor()
+    await page.close()
+  })
+
+  const votes = async () => (await fetch(`${server}/v1/rooms/demo/stores/default/keys/lunch?raw`)).json()
+
+  /** Opens the demo in a tab that ends with the test. */
+  async function visit() {
+    const page = await browser.newPage({ viewport: { width: 390, height: 844 } })
+    onTestFinished(() => page.close())
+    await page.goto(url)
+    return { page, ada: page.getByLabel('Ada', { exact: true }), bob: page.getByLabel('Bob', { exact: true }) }
+  }
+
+  test('a double click pins once, and a long text wraps', async () => {
+    const { ada, bob } = await visit()
+    await fetch(`${server}/v1/rooms/demo/stores/default/keys/pinned`, { method: 'DELETE' })
+    const text = 'Questions at the end, please. '.repeat(3).slice(0, 80)
+    await ada.getByLabel('Message to pin').fill(text)
+    await ada.getByRole('button', { name: 'Pin', exact: true }).click()
+    await ada.getByLabel('Unpin').dispatchEvent('click', { detail: 2 }) // the second click finds this in its place
+    await ada.getByRole('button', { name: /Bob$/ }).dblclick()
+    await bob.getByText('Bob is on stage').waitFor()
+    await ada.getByRole('button', { name: /^Salad/ }).click()
+    await expect.poll(votes, { timeout: 120_000 }).toMatchObject({ Ada: 'Salad' }) // so all clicks before are applied
+    expect(await ada.getByText('Bob is on stage').count()).toBe(1)
+    const pinned = bob.locator('.pinned p')
+    expect(await pinned.innerText()).toBe(text)
+    expect(await pinned.evaluate(p => [p.scrollWidth - p.clientWidth, p.scrollHeight - p.clientHeight])).toEqual([0, 0])
+  })
+
+  test('a write that is refused says so', async () => {
+    const { ada } = await visit()
+    await ada.waitFor()
+    const lock = `${server}/v1/rooms/demo/locks/default/lunch`
+    expect((await fetch(lock, { method: 'POST', body: '{"ttl_ms":600000}' })).ok).toBe(true)
+    await ada.getByRole('button', { name: /^Pizza/ }).click()
+    await ada.getByRole('alert').getByText('Not saved').waitFor()
+    await fetch(`${lock}?break`, { method: 'DELETE' })
+  })
+
+  test('two tabs count their own twenty votes', async () => {
+    const pages = [(await visit()).page, (await visit()).page]
+    const voters = async () => Object.keys(await votes())
+    const vote = async (page: Page) => {
+      await page.getByRole('button', { name: 'Vote with 20 clients' }).click()
+      await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
+    }
+    for (const page of pages) await vote(page) // with their clients connected, the next runs overlap
+    const before = await voters()
+    await Promise.all(pages.map(vote))
+    expect((await voters()).filter(name => !before.includes(name))).toHaveLength(40)
+  })
+
+  test('a kill that fails is an error, and no measurement', async () => {
+    const { page } = await visit()
+    await page.route('**/demo/kill', route => route.fulfill({ status: 409, body: 'the node is not running' }))
+    await page.getByRole('button', { name: /^Kill n/ }).click()
+    await page.getByRole('alert').getByText('was not killed: the node is not running').waitFor()
+    expect(await page.getByText('longest pause').count()).toBe(0)
+  })
+
+  test('when dev has stopped, the page says so, and a vote does not count', async () => {
+    const { page, ada } = await visit()
+    const pizza = ada.getByRole('button', { name: /^Pizza/ })
+    const before = await pizza.innerText()
+    await dev.stop() // so this is the last test
+    await page.getByRole('button', { name: 'dev has stopped' }).waitFor()
+    await pizza.click()
+    await ada.getByText('Not saved: conclave dev has stopped.').waitFor()
+    expect(await pizza.innerText()).toBe(before)
   })
 })

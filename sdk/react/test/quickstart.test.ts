@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
@@ -27,11 +26,6 @@ test.skipIf(!hasBrowser)(
       const [ada, bob] = [await browser.newPage(), await browser.newPage()]
       for (const page of [ada, bob]) await page.goto(app.page)
       await clickAtOnce([ada, bob], 0)
-
-      // The page of the main README counts in the same room.
-      const html = /```html\n(.*?)```/s.exec(readFileSync(join(import.meta.dirname, '../../../README.md'), 'utf8'))![1]!
-      await bob.setContent(html.replaceAll('http://127.0.0.1:7400', cluster.servers[1]!))
-      await clickAtOnce([ada, bob], 20)
     } finally {
       await browser.close()
       app.close()

@@ -1,0 +1,39 @@
+import { createContext, type MouseEvent, useCallback, useEffect, useState } from 'react'
+import { hooks } from './state.js'
+
+/** Makes a write, and resolves with whether it was saved. */
+export type Write = (make: () => Promise<unknown> | undefined) => Promise<boolean>
+
+export const WriteContext = createContext<Write>(() => Promise.resolve(false))
+
+const devHasStopped = 'Not saved: conclave dev has stopped.'
+
+/** Returns the function through which a person writes, and what they have to know of their last write. */
+export function useWrites(stopped: boolean): [write: Write, problem: string] {
+  const room = hooks.useRoom()
+  const saving = hooks.useSaving()
+  const [problem, setProblem] = useState('')
+  const fail = useCallback((error: Error & { retry?: string }) => {
+    setProblem(`${error.retry === 'unknown' ? 'Perhaps not' : 'Not'} saved: ${error.message}.`)
+  }, [])
+  useEffect(() => room.onError(fail), [room, fail])
+
+  const write: Write = async make => {
+    // The client would show the write and wait for the nodes. A new dev has other nodes, without this room.
+    setProblem(stopped ? devHasStopped : '')
+    if (stopped) return false
+    try {
+      await make()
+      return true
+    } catch (error) {
+      fail(error as Error)
+      return false
+    }
+  }
+  return [write, stopped && saving ? devHasStopped : problem]
+}
+
+/** Returns a handler for a button that toggles. It ignores the second click of a double click. */
+export const once = (act: () => unknown) => (click: MouseEvent) => {
+  if (click.detail <= 1) act()
+}
