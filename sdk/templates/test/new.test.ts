@@ -42,6 +42,16 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     expect(await nameOf(winner)).toBe(name)
     await button(winner, 'Seat 1 Yours').click()
     await button(loser, 'Seat 1 Free').click()
+    // The second click of a double click gives nothing back. The vote shows that it has been handled.
+    await button(loser, 'Seat 1 Yours').dispatchEvent('click', { detail: 2 })
+    await button(loser, 'Pizza').click()
+    await button(winner, 'Pizza 1').waitFor()
+    await button(winner, `Seat 1 ${await nameOf(loser)}`).click()
+    await winner.getByText('was faster').waitFor()
+    await button(loser, 'Seat 1 Yours').click()
+    await winner.getByText('was faster').waitFor({ state: 'detached' })
+    await button(loser, 'Soup').click()
+    await button(loser, 'Seat 1 Free').click()
     await button(loser, 'Seat 1 Yours').waitFor()
 
     const withoutStorage = await context.newPage()
@@ -53,6 +63,23 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     await withoutStorage.close()
     expect(errors).toEqual([])
     return loser
+  }
+
+  /** The guest has seat 1. In development a host frees it, and a build has no way to become one. */
+  async function expectHost(guest: Page, url: string, isDevelopment: boolean) {
+    const host = await guest.context().newPage()
+    await host.goto(`${url}?host`)
+    await host.getByText('People here').waitFor()
+    expect(await button(guest, 'Free seat').count()).toBe(0)
+    expect(await guest.locator('a[href="/?host"]').count()).toBe(isDevelopment ? 1 : 0)
+    const login = await fetch(`${url}dev/host-token`, { method: 'POST', headers: { Authorization: 'Bearer eve' } })
+    expect([login.ok, await button(host, 'Free seat').count()]).toEqual(isDevelopment ? [true, 3] : [false, 0])
+    if (isDevelopment) {
+      await button(host, 'Free seat 1').click()
+      await button(guest, 'Seat 1 Free').click()
+      await button(guest, 'Seat 1 Yours').waitFor()
+    }
+    await host.close()
   }
 
   function put(server: string, key: string, value: unknown, token?: string) {
@@ -82,6 +109,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     const script = template === 'react' ? 'dev' : 'preview'
     const { url, output, stop } = await start(app, 'npm', 'run', script, '--', '--port', `${await freePorts(1)}`)
     const page = await race(url)
+    await expectHost(page, url, script === 'dev')
 
     const secret = '.conclave/data/dev.secret'
     expect(await (await fetch(url + secret)).text()).not.toContain(readFileSync(join(app, secret), 'utf8').trim())

@@ -1,7 +1,8 @@
 import { isIPv4 } from 'node:net'
 import { startConclave, type TestConclave } from '@conclave/testing'
 import type { Plugin, PreviewServer, ViteDevServer } from 'vite'
-import { tokenRoute } from './token'
+import { sendToken, tokenRoute } from './token'
+import { userOf } from './user'
 
 // Vite loads this file again when it restarts. The nodes keep running until the process ends.
 const shared = globalThis as { conclave?: TestConclave }
@@ -34,7 +35,14 @@ export function conclave(...flags: string[]): Plugin {
         fs: { deny: ['.env', '.env.*', '*.{crt,pem}', '**/.git/**', '**/.conclave/**'] }, // these have secrets
       },
     }),
-    configureServer: server => serve(server, server.config.server.host),
+    configureServer(server) {
+      // Whoever asks becomes a host, so this route must never exist in production.
+      server.middlewares.use('/dev/host-token', (request, response, next) => {
+        const user = userOf(request)
+        sendToken(user && { ...user, role: 'host' }, response).catch(next)
+      })
+      return serve(server, server.config.server.host)
+    },
     configurePreviewServer: server => serve(server, server.config.preview.host),
   }
 }

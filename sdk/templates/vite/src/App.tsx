@@ -1,8 +1,11 @@
 import type { ConclaveError } from '@conclave/client'
-import { useState } from 'react'
+import { type Dispatch, type MouseEvent, type SetStateAction, useEffect, useState } from 'react'
 import { explain } from './explain'
 import { useCan, useClaim, useEntries, useOthers, useSelf, useStatus, useValue } from './room'
 import { Saving } from './Saving'
+
+/** Shows the user a notice. */
+type Tell = Dispatch<SetStateAction<string>>
 
 export function App() {
   const [self] = useSelf()
@@ -13,12 +16,18 @@ export function App() {
     <>
       <h1>Take a seat</h1>
       <p>
-        You are <b>{self?.name}</b>. People here: {others.length + 1}.{' '}
+        You are <b>{self?.name}</b>{self?.role === 'host' && ', the host'}. People here: {others.length + 1}.{' '}
         <a href="/" target="_blank" rel="noopener">Open a second tab</a> and race for the same seat.
+        {import.meta.env.DEV && <> Or <a href="/?host" target="_blank" rel="noopener">enter as the host</a>.</>}
       </p>
       <div className="row">
         {[1, 2, 3].map(number => <Seat key={number} number={number} tell={setNotice} />)}
       </div>
+      {self?.role === 'host' && (
+        <div className="row host">
+          {[1, 2, 3].map(number => <FreeSeat key={number} number={number} tell={setNotice} />)}
+        </div>
+      )}
       <p role="status">{status !== 'connected' && `The connection is ${status}. `}{notice}<Saving /></p>
       <h2>What's for lunch?</h2>
       <div className="row">
@@ -29,25 +38,45 @@ export function App() {
 }
 
 /** Only one person gets a seat. It stays theirs through a reload, and is free again when they leave. */
-function Seat({ number, tell }: { number: number; tell: (notice: string) => void }) {
+function Seat({ number, tell }: { number: number; tell: Tell }) {
   const seat = useClaim(`seat/${number}`)
   const canSit = useCan('claim', `seat/${number}`)
-  async function toggle() {
+  const [lost, setLost] = useState('')
+  useEffect(() => {
+    if (!lost || seat.holder) return
+    setLost('')
+    tell(notice => (notice === lost ? '' : notice)) // the seat is free again
+  }, [lost, seat.holder, tell])
+  async function toggle(click: MouseEvent) {
+    if (click.detail > 1) return // the second click of a double click would undo the first
     tell('')
     if (seat.mine) return seat.release()
     const { mine, holder } = await seat.take()
-    if (!mine) tell(`${holder?.name ?? 'Somebody'} was faster.`)
+    if (mine) return
+    const notice = `${holder?.name ?? 'Somebody'} was faster.`
+    setLost(notice)
+    tell(notice)
   }
   const refused = (e: ConclaveError) => tell(e.code === 'limit_exceeded' ? 'You have a seat already.' : explain(e))
   return (
-    <button type="button" aria-pressed={seat.mine} disabled={!canSit} onClick={() => toggle().catch(refused)}>
+    <button type="button" aria-pressed={seat.mine} disabled={!canSit} onClick={e => toggle(e).catch(refused)}>
       Seat {number} {seat.holder ? <b>{seat.mine ? 'Yours' : (seat.holder.name ?? 'Taken')}</b> : <span>Free</span>}
     </button>
   )
 }
 
+/** A host frees anybody's seat. The nodes would refuse this for a guest, even with a changed page. */
+function FreeSeat({ number, tell }: { number: number; tell: Tell }) {
+  const [taken, setSeat] = useValue(`seat/${number}`)
+  function free() {
+    tell('')
+    setSeat(undefined).catch(e => tell(explain(e)))
+  }
+  return <button type="button" disabled={taken === undefined} onClick={free}>Free seat {number}</button>
+}
+
 /** Each user has a key, so votes at the same moment all count. */
-function Vote({ choice, tell }: { choice: string; tell: (notice: string) => void }) {
+function Vote({ choice, tell }: { choice: string; tell: Tell }) {
   const [self] = useSelf()
   const [vote, setVote] = useValue(`vote/${self?.user}`)
   const count = useEntries('vote/').filter(entry => entry.value === choice).length

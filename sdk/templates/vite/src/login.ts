@@ -6,11 +6,15 @@ try {
   // The browser blocks storage, so a reload makes a new visitor.
 }
 
+// In development, /?host enters as the host: see server/dev.ts. A build has only the first route.
+let route = '/api/token'
+if (import.meta.env.DEV && location.search === '?host') route = '/dev/host-token'
+
 /** Asks server/token.ts for a token, and where to use it. */
 export async function login() {
   const headers = { Authorization: `Bearer ${visitor}` }
-  const answer = await fetch('/api/token', { method: 'POST', headers })
-  if (!answer.ok) throw new Error(`/api/token responds with ${answer.status}`)
+  const answer = await fetch(route, { method: 'POST', headers })
+  if (!answer.ok) throw new Error(`${route} responds with ${answer.status}`)
   return answer.json()
 }
 
