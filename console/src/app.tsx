@@ -1,4 +1,4 @@
-import { type ReactNode, useEffect, useRef, useState } from 'react'
+import { type ReactNode, useLayoutEffect, useRef, useState } from 'react'
 import { SWRConfig } from 'swr'
 import { reading, refusal, useRead } from './api.js'
 import { Bar, type Page } from './bar.js'
@@ -11,9 +11,9 @@ import { type Route, useRoute } from './route.js'
 import type { Caller } from './shapes.js'
 import { SignIn } from './sign-in.js'
 import { useSignal } from './signal.js'
-import { token } from './token.js'
+import { signIns } from './token.js'
 import { Trouble } from './trouble.js'
-import { Acts } from './ui/acts.js'
+import { Acts, hasTyped } from './ui/acts.js'
 import { Boundary } from './ui/boundary.js'
 import { Empty, Failure } from './ui/parts.js'
 import { WebhooksPage } from './webhooks/page.js'
@@ -30,10 +30,10 @@ const pages: (Page & { needs: Caller['may'][number]; show: (route: Route) => Rea
   { page: 'webhooks', title: 'Webhooks', needs: 'operate', show: () => <WebhooksPage /> },
 ]
 
-/** Begins anew with each token, so that nobody sees what was read with another one. */
+/** Begins anew with each sign-in, so that nobody sees what was read with another one. */
 export function App() {
   return (
-    <SWRConfig key={useSignal(token)} value={{ ...reading, provider: () => new Map() }}>
+    <SWRConfig key={useSignal(signIns)} value={{ ...reading, provider: () => new Map() }}>
       <Gate />
     </SWRConfig>
   )
@@ -43,7 +43,8 @@ export function App() {
 function Gate() {
   const { data: caller, error } = useRead<Caller>('/v1/caller')
   const refused = useSignal(refusal)
-  if (refused || caller?.may.length === 0) return <SignIn refused={refused} caller={caller} />
+  const keepsText = useSignal(hasTyped) // the dialog then asks for a new token itself
+  if (!keepsText && (refused || caller?.may.length === 0)) return <SignIn refused={refused} caller={caller} />
   if (!caller) {
     return (
       <main className="alone">
@@ -70,7 +71,7 @@ function Console() {
   // A browser puts the focus at the start of a new page. Here the document stays, so this does it.
   const main = useRef<HTMLElement>(null)
   const shown = useRef(place)
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (shown.current === place) return
     shown.current = place
     main.current?.focus({ preventScroll: true })
@@ -82,8 +83,8 @@ function Console() {
       <Bar pages={open} current={page?.page} acting={acting} setActing={setActing} />
       <main ref={main} tabIndex={-1}>
         <Trouble page={page?.page} every={page?.page === 'cluster' ? 5000 : 15_000} />
-        <Boundary key={place} instead={error => <Failure error={error} />}>
-          <Acts on={acting}>
+        <Acts on={acting} place={place}>
+          <Boundary key={place} instead={error => <Failure error={error} />}>
             {page && open.includes(page) ? (
               page.show(route)
             ) : (
@@ -91,8 +92,8 @@ function Console() {
                 {page && "It needs an operator's token."}
               </Empty>
             )}
-          </Acts>
-        </Boundary>
+          </Boundary>
+        </Acts>
       </main>
     </>
   )

@@ -11,7 +11,7 @@ export const valueAt = ([holder, member]: Place): unknown =>
 export const isContainer = (value: unknown): value is object => typeof value === 'object' && value !== null
 
 /** Writes a value on one line. After about `most` characters it stops, and ends with an ellipsis. */
-export function oneLine(place: Place, most = 200): string {
+export function oneLine(place: Place, most = 200, space = ' '): string {
   let text = ''
   const write = (at: Place): void => {
     const value = valueAt(at)
@@ -23,7 +23,7 @@ export function oneLine(place: Place, most = 200): string {
     text += isArray ? '[' : '{'
     for (const [i, member] of Object.keys(value).entries()) {
       if (text.length > most) return
-      text += `${i ? ', ' : ''}${isArray ? '' : `${JSON.stringify(member)}: `}`
+      text += `${i ? `,${space}` : ''}${isArray ? '' : `${JSON.stringify(member)}:${space}`}`
       write([value, member])
     }
     text += isArray ? ']' : '}'
@@ -31,6 +31,13 @@ export function oneLine(place: Place, most = 200): string {
   write(place)
   return text.length > most ? `${text.slice(0, most).replace(/[\ud800-\udbff]$/, '')}…` : text
 }
+
+/** The bytes of a value without white space, with all digits of its numbers. */
+export const sizeOf = (place: Place): number => new Blob([oneLine(place, Infinity, '')]).size
+
+/** How deeply the arrays and objects of a value are nested. */
+export const depthOf = (value: unknown): number =>
+  isContainer(value) ? 1 + Object.values(value).reduce((most: number, part) => Math.max(most, depthOf(part)), 0) : 0
 
 /** Indents a JSON text. It changes nothing but white space, so 1.50 stays 1.50, and members keep their order. */
 export function indent(json: string): string {

@@ -140,7 +140,13 @@ export interface Locks {
 /** An event with what only the history tells. */
 type MessageDeleted = { type: 'message_deleted'; rev: number; topic: string; reason: string }
 
-export type PastEvent = (RoomEvent | MessageDeleted) & { at?: string; by?: By; user?: string; previous?: unknown }
+export type PastEvent = (RoomEvent | MessageDeleted) & {
+  at?: string
+  by?: By
+  user?: string
+  previous?: unknown
+  denied?: 'revoked' | 'barred' | 'policy'
+}
 
 export interface History {
   events: PastEvent[]
@@ -155,6 +161,20 @@ export interface Policy {
   rev: number
   policy: object
   used?: Totals
+}
+
+/** It has either a user or a key. That of a leaked key has no times. */
+export interface Revocation {
+  user?: string
+  key?: string
+  at?: string
+  until?: string
+}
+
+export interface Ban {
+  user: string
+  /** Only in a persistent room. */
+  until?: string
 }
 
 export interface Remark {
@@ -200,6 +220,8 @@ export interface Webhook {
   stores?: string[]
   paused: boolean
   waiting: number
+  /** How many of those that wait have failed at their last attempt. */
+  failing?: number
   waiting_since?: string
   bytes: number
   limit_bytes: number
@@ -207,7 +229,7 @@ export interface Webhook {
   dropped: { full: number; too_large: number; expired: number; gone: number; evicted?: number; at?: string }
   last?: WebhookAnswer
   /** The oldest that wait, if one webhook was asked for. */
-  next?: { id: string; type: string; room: string; at: string }[]
+  next?: { id: string; type: string; room: string; at: string; attempts?: number; last?: WebhookAnswer }[]
 }
 
 export interface RefusedWrite {

@@ -2,9 +2,9 @@ import type { ConclaveError } from '@conclave/client'
 import { type FormEvent, useState } from 'react'
 import { server } from './api.js'
 import { sentence } from './format.js'
-import { parseRoute, useTitle } from './route.js'
+import { useTitle } from './route.js'
 import type { Caller } from './shapes.js'
-import { isToken, setToken, token } from './token.js'
+import { pastedToken, setToken, token } from './token.js'
 import { Field } from './ui/parts.js'
 import { Text } from './ui/text.js'
 
@@ -14,10 +14,11 @@ export function SignIn({ refused, caller }: { refused?: ConclaveError; caller?: 
   const [mistake, setMistake] = useState('')
   const submit = (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault()
-    const pasted = String(new FormData(event.currentTarget).get('token')).trim()
-    const text = parseRoute(pasted.split('#')[1] ?? '').query.get('token') ?? pasted // it may be a whole address
-    if (isToken(text)) setToken(text)
-    else setMistake('This is not a token. Paste only the token: one line, without spaces or quotes.')
+    try {
+      setToken(pastedToken(String(new FormData(event.currentTarget).get('token')).trim()))
+    } catch (error) {
+      setMistake((error as Error).message)
+    }
   }
   const why = mistake || whyNot(refused, caller)
   return (
@@ -33,9 +34,10 @@ export function SignIn({ refused, caller }: { refused?: ConclaveError; caller?: 
           </p>
         )}
         <p>This cluster checks tokens. This command opens the console with a token that is valid for an hour:</p>
-        <pre>conclave console --server {server} --keys keys.yaml --key ops</pre>
+        <pre>conclave console --server {server} --keys keys.yaml --key ops --private-key ops.key</pre>
         <p className="soft">
-          In a directory made by <code>conclave init</code>, run <code>conclave console</code> without flags.
+          Leave out <code>--private-key</code> if the key has a shared secret. In a directory made by{' '}
+          <code>conclave init</code>, run <code>conclave console</code> without flags.
         </p>
         <Field label="Or paste an operator's token, or the secret for monitoring">
           <input name="token" type="password" required autoComplete="off" />

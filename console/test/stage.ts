@@ -35,6 +35,9 @@ export class Stage {
   /** What pages have done that they must not: errors, offences against their policy, requests to other origins. */
   readonly faults: string[] = []
 
+  /** A page that asks before it is left is told to go on. A test that answers itself switches this off. */
+  leavesUnsaved = true
+
   private readonly rooms: Room[] = []
 
   static async start(flags: string[] = []): Promise<Stage> {
@@ -49,6 +52,7 @@ export class Stage {
     // With the default times, a machine that runs other tests too would move leadership when no test expects it.
     stage.flags.push('--monitor-secret-file', monitor, '--timeout', '3s', '--deadline', '9s', ...flags)
     ;[stage.cluster, stage.browser] = await Promise.all([Cluster.start(stage.flags), startBrowser()])
+    await stage.api('PUT', '/v1/policy?rooms=*', (await stage.api('GET', '/v1/policy/default')).policy)
     return stage
   }
 
@@ -108,7 +112,10 @@ export class Stage {
     page.on('request', request => request.isNavigationRequest() || check(request.url()))
     page.on('websocket', socket => check(socket.url()))
     page.on('pageerror', error => fault(error.stack ?? error.message))
-    page.on('dialog', dialog => fault(`a script has run: ${dialog.message()}`))
+    page.on('dialog', dialog => {
+      if (dialog.type() !== 'beforeunload') fault(`a script has run: ${dialog.message()}`)
+      else if (this.leavesUnsaved) void dialog.accept()
+    })
     page.on('console', message => {
       if (/Content.Security.Policy|Trusted/i.test(message.text())) fault(message.text())
     })

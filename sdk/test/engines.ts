@@ -21,13 +21,18 @@ export interface Engine {
   stop(): Promise<void>
 }
 
+export interface EngineOptions {
+  /** Chromium and Firefox then accept the certificates of a test's own CA. */
+  trustsAll?: boolean
+}
+
 const directories = [...(process.env.PATH ?? '').split(delimiter), join(homedir(), '.cache/conclave/geckodriver/bin')]
 const which = (name: string) => directories.map(dir => join(dir, name)).find(existsSync)
 
 // geckodriver refuses the shell script that is on the PATH.
 const firefox = [process.env.FIREFOX, '/usr/lib/firefox-esr/firefox-esr'].find(path => path && existsSync(path))
 
-const all = [
+const all: { name: string; isInstalled: boolean; start(options?: EngineOptions): Promise<Engine> }[] = [
   { name: 'chromium', isInstalled: hasBrowser, start: startChromium },
   { name: 'firefox', isInstalled: !!(firefox && which('geckodriver')), start: startFirefox },
   { name: 'webkit', isInstalled: !!(which('WebKitWebDriver') && which('Xvfb')), start: startWebKit },
@@ -41,11 +46,11 @@ export const engines = (process.env.BROWSERS?.split(',') ?? all.map(e => e.name)
   return engine
 })
 
-async function startChromium(): Promise<Engine> {
+async function startChromium({ trustsAll }: EngineOptions = {}): Promise<Engine> {
   const browser = await startBrowser({ keepsPages: true })
   return {
     async open(url) {
-      const page = await browser.newPage()
+      const page = await browser.newPage({ ignoreHTTPSErrors: trustsAll })
       await page.goto(url)
       return { run: expression => page.evaluate(expression), close: () => page.close({ runBeforeUnload: true }) }
     },
@@ -53,12 +58,13 @@ async function startChromium(): Promise<Engine> {
   }
 }
 
-async function startFirefox(): Promise<Engine> {
+async function startFirefox({ trustsAll = false }: EngineOptions = {}): Promise<Engine> {
   const [port] = await freePorts(1)
   const driver = spawn(which('geckodriver')!, ['--port', String(port)], { stdio: 'ignore' })
   // Tests reach only this machine. Firefox would ask its maker's servers at each start.
   const prefs = { 'network.dns.disabled': true }
-  return drive(port!, { 'moz:firefoxOptions': { binary: firefox, args: ['-headless'], prefs } }, () => end(driver))
+  const options = { binary: firefox, args: ['-headless'], prefs }
+  return drive(port!, { 'moz:firefoxOptions': options, acceptInsecureCerts: trustsAll }, () => end(driver))
 }
 
 async function startWebKit(): Promise<Engine> {

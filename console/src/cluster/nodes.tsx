@@ -36,12 +36,13 @@ function following(member: Member): [level: string, words: string] {
   return [member.reach === 'catching up' ? 'warn' : 'good', `${some(member.lag, 'entry', 'entries')} behind`]
 }
 
-/** The words of `conclave cluster status`. */
+const unreachable: Record<string, string> = { refused: 'not running', timeout: 'no response', error: 'unreachable' }
+
 function stateOf(member: Member): [level: string, words: string] {
   if (member.stopping) return ['warn', 'stopping']
   if (member.healthy && member.slow_ms) return ['warn', 'slow']
   if (member.healthy && member.reach !== 'catching up') return ['good', 'healthy']
-  return [isUp(member) ? 'warn' : 'bad', member.reach]
+  return [isUp(member) ? 'warn' : 'bad', unreachable[member.reach] ?? member.reach]
 }
 
 function Node({ cluster, member }: { cluster: Cluster; member: Member }) {

@@ -52,7 +52,7 @@ export function ClusterPage() {
         <div key={lines[0]} className={cluster.leader ? 'note warn' : 'note bad'}>
           {lines.map(line => (
             <p key={line} className={line.startsWith('  ') ? 'item' : undefined}>
-              {printable(line)}
+              {printable(line.trim())}
             </p>
           ))}
         </div>

@@ -1,12 +1,12 @@
 import { useState } from 'react'
 import { useRead, withQuery } from '../api.js'
 import { bytes, count } from '../format.js'
-import { Revoke } from '../policies/acts.js'
+import { Revoke } from '../policies/revocations.js'
 import { link } from '../route.js'
 import type { Load, Top } from '../shapes.js'
 import { ActButton } from '../ui/acts.js'
 import { Card, Choice, ReadFailure } from '../ui/parts.js'
-import { Text } from '../ui/text.js'
+import { CutName, printable } from '../ui/text.js'
 
 const figures = { writes: 'Writes', bytes: 'Bytes', sockets: 'Sockets' }
 type Figure = keyof typeof figures
@@ -58,13 +58,13 @@ function Loads({ kind, loads, sort }: { kind: 'Room' | 'User' | 'Address'; loads
         )}
         {loads.map(({ name, [sort]: figure }) => (
           <tr key={name}>
-            <td className="cut">
+            <td>
               {kind === 'Room' ? (
-                <a href={link('rooms', name)} className="cut">
-                  <Text>{name}</Text>
+                <a href={link('rooms', name)} aria-label={printable(name)}>
+                  <CutName>{name}</CutName>
                 </a>
               ) : (
-                <Text>{name}</Text>
+                <CutName>{name}</CutName>
               )}
             </td>
             <td>

@@ -1,5 +1,4 @@
 import type { ConclaveError } from '@conclave/client'
-import { useState } from 'react'
 import { act, withQuery } from '../api.js'
 import { oneLine } from '../json.js'
 import { Ask } from '../ui/acts.js'
@@ -75,39 +74,6 @@ export function DeletePolicy({ rooms, rev }: { rooms: string; rev: number }) {
   return (
     <Ask title={title} confirm="Delete the policy" danger run={run}>
       <p>Its rooms get the policy of the next shorter pattern, or the built-in one. That may allow more.</p>
-    </Ask>
-  )
-}
-
-export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
-  const [what, setWhat] = useState<string>(first.what ?? 'user')
-  const [name, setName] = useState(first.name ?? '')
-  const run = async (field: (name: string) => string) => {
-    await act('POST', '/v1/policy/revoke', { body: { [what]: name, for_ms: Number(field('hours')) * 3_600_000 } })
-    return `The tokens of ${name} are revoked.`
-  }
-  const title = <>Revoke the tokens of {name ? <Text>{name}</Text> : `a ${what}`}?</>
-  return (
-    <Ask title={title} confirm="Revoke" danger run={run}>
-      <p>
-        They are refused in all rooms, and their connections are closed. Tokens that are issued later are accepted,
-        except a user's LiveKit tokens: those are refused until the time is over or you run{' '}
-        <code>conclave policy unrevoke</code>. This may affect your own token.
-      </p>
-      <div className="pair">
-        <Field label={what === 'user' ? 'User' : 'Id of the key'}>
-          <input dir="auto" required value={name} onChange={event => setName(event.target.value)} {...verbatim} />
-        </Field>
-        <Field label="Whose tokens">
-          <select value={what} onChange={event => setWhat(event.target.value)}>
-            <option value="user">Those of one user</option>
-            <option value="key">All that a key has signed</option>
-          </select>
-        </Field>
-      </div>
-      <Field label="For how many hours" hint="Only LiveKit's tokens can be valid for longer than 24.">
-        <input name="hours" type="number" min={1} max={8760} defaultValue={24} required />
-      </Field>
     </Ask>
   )
 }

@@ -4,11 +4,12 @@ import { link, replaceRoute, useTitle } from '../route.js'
 import { useSignal } from '../signal.js'
 import { ActButton } from '../ui/acts.js'
 import { ReadFailure } from '../ui/parts.js'
-import { NewPolicy, Revoke } from './acts.js'
+import { NewPolicy } from './acts.js'
 import { Document } from './document.js'
 import { drafts, setDraft } from './drafts.js'
-import { Question } from './question.js'
+import { type Answer, Question } from './question.js'
 import { policyOf, usePolicies } from './reads.js'
+import { Revocations, Revoke } from './revocations.js'
 
 /** What each role may do, and why. */
 export function PoliciesPage({ query }: { query: URLSearchParams }) {
@@ -16,7 +17,7 @@ export function PoliciesPage({ query }: { query: URLSearchParams }) {
   const { tokens } = useCaller()
   const { policies, error } = usePolicies()
   const unset = useSignal(drafts)
-  const [deciding, setDeciding] = useState<{ rooms: string; path?: string }>()
+  const [deciding, setDeciding] = useState<Answer>()
   const choose = (rooms: string) => replaceRoute(link('policies', '', { ...Object.fromEntries(query), rooms }))
   const patterns = [...new Set([...(policies ?? []).map(({ rooms }) => rooms), ...unset.keys()])]
   const wanted = query.get('rooms') ?? policyOf(query.get('room') ?? '', policies ?? [])?.rooms
@@ -25,11 +26,6 @@ export function PoliciesPage({ query }: { query: URLSearchParams }) {
   const begin = (pattern: string) => {
     if (!patterns.includes(pattern)) setDraft(pattern, { text: example, rev: 0 })
     choose(pattern)
-  }
-  const answered = (room: string, path?: string) => {
-    const rooms = policyOf(room, policies ?? [])?.rooms ?? '*'
-    setDeciding({ rooms, path })
-    choose(rooms)
   }
   return (
     <>
@@ -56,17 +52,18 @@ export function PoliciesPage({ query }: { query: URLSearchParams }) {
       )}
       {policies && (
         <>
-          <Question query={query} policies={policies} answered={answered} />
+          <Question query={query} policies={policies} show={choose} answered={setDeciding} />
           <Document
             rooms={rooms}
             patterns={patterns}
             choose={choose}
             policy={policies.find(policy => policy.rooms === rooms)}
             draft={unset.get(rooms)}
-            deciding={deciding?.rooms === rooms ? deciding.path : undefined}
+            deciding={deciding?.rooms === rooms ? deciding.line : undefined}
           />
         </>
       )}
+      <Revocations />
     </>
   )
 }

@@ -1,10 +1,11 @@
 import type { Peer } from '@conclave/client'
-import { type FormEvent, useState } from 'react'
+import { type FormEvent, useEffect, useState } from 'react'
+import useSWR from 'swr'
 import { ask, path, stale, useRead } from '../api.js'
 import { sentence } from '../format.js'
 import { nameOf } from '../room/watch.js'
 import type { Policy, PolicyTest } from '../shapes.js'
-import { checkedJson } from '../ui/acts.js'
+import { checkedJson, typedName } from '../ui/acts.js'
 import { Card, Failure, Field, verbatim } from '../ui/parts.js'
 import { printable, Text } from '../ui/text.js'
 import { useSettled } from '../ui/time.js'
@@ -15,42 +16,51 @@ interface Props {
   /** The page of a room links here with the first values of the fields. */
   query: URLSearchParams
   policies: Policy[]
-  answered(room: string, path?: string): void
+  /** Shows the policy of this pattern. */
+  show(rooms: string): void
+  answered(answer?: Answer): void
 }
 
-interface Answer extends PolicyTest {
+interface Asked {
+  room: string
+  body: string
+  /** Tells two equal questions apart. */
+  at: number
+}
+
+export interface Answer extends PolicyTest {
   /** The pattern of the policy that has decided, and the number of its line. */
   rooms?: string
   number?: number
 }
 
 /** Answers "may Bob change pinned in this room, and which line says so?". The node decides, as for a real request. */
-export function Question({ query, policies, answered }: Props) {
-  const [room, setRoom] = useState(query.get('room') ?? '')
+export function Question({ query, policies, show, answered }: Props) {
+  const [typed, setTyped] = useState(query.get('room') ?? '')
+  const room = typedName(typed, query.get('room'))
   const [peer, setPeer] = useState(query.get('peer') ?? '')
   const [action, setAction] = useState(query.get('action') ?? 'change')
-  const [answer, setAnswer] = useState<Answer | Error>()
+  const [asked, setAsked] = useState<Asked | Error>()
+  const { data: answer, error } = useAnswer(asked instanceof Error ? undefined : asked, policies)
+  useEffect(() => answered(answer), [answer, answered])
   const peers = usePeers(useSettled(room, 300), query.get('room') === room ? query.get('peer') : null)
   const asPeer = peers.some(other => other.peer === peer) ? peer : ''
   const about = Object.hasOwn(actions, action) ? actions[action] : ''
 
-  const submit = async (event: FormEvent<HTMLFormElement>) => {
+  const submit = (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault()
     try {
-      const body = bodyOf(new FormData(event.currentTarget))
-      const test = await ask<PolicyTest>('/v1/policy/test', { method: 'POST', body })
-      const policy = policyOf(room, policies)
-      setAnswer({ ...test, rooms: policy?.rooms, number: await lineOf(test.line, policy) })
-      answered(room, test.line)
+      setAsked({ room, body: bodyOf(new FormData(event.currentTarget), query), at: Date.now() })
+      show(policyOf(room, policies)?.rooms ?? '*')
     } catch (error) {
-      setAnswer(error as Error)
+      setAsked(error as Error)
     }
   }
   return (
     <Card title="May somebody do this?">
-      <form className="question" onSubmit={submit} onInput={() => setAnswer(undefined)}>
+      <form className="question" onSubmit={submit} onInput={() => setAsked(undefined)}>
         <Field label="Room">
-          <input name="room" dir="auto" required value={room} onChange={e => setRoom(e.target.value)} {...verbatim} />
+          <input name="room" dir="auto" required value={typed} onChange={e => setTyped(e.target.value)} {...verbatim} />
         </Field>
         <Field label="Who">
           <select name="as_peer" value={asPeer} onChange={event => setPeer(event.target.value)}>
@@ -101,10 +111,20 @@ export function Question({ query, policies, answered }: Props) {
           Test
         </button>
       </form>
-      {answer instanceof Error && <Failure error={answer} />}
-      <div role="status">{answer && !(answer instanceof Error) && <Verdict answer={answer} />}</div>
+      <Failure error={asked instanceof Error ? asked : error} />
+      <div role="status">{answer && !error && <Verdict answer={answer} />}</div>
     </Card>
   )
+}
+
+/** An answer rests on the policy and on the room's state. So it is asked again with each new policy, and every 5 s. */
+function useAnswer(asked: Asked | undefined, policies: Policy[]) {
+  const policy = asked && policyOf(asked.room, policies)
+  const read = async (): Promise<Answer> => {
+    const test = await ask<PolicyTest>('/v1/policy/test', { method: 'POST', body: asked!.body })
+    return { ...test, rooms: policy?.rooms, number: await lineOf(test.line, policy) }
+  }
+  return useSWR<Answer, Error>(asked && ['test', asked, policy?.rooms, policy?.rev], read, { refreshInterval: 5000 })
 }
 
 /** The first people of a room, and the one that a link names. */
@@ -116,12 +136,9 @@ function usePeers(room: string, named: string | null): Peer[] {
   return one && !peers.some(({ peer }) => peer === one.peer) ? [one, ...peers] : peers
 }
 
-function bodyOf(form: FormData): string {
-  const {
-    vars = '',
-    value,
-    ...rest
-  } = Object.fromEntries([...form].filter(([, text]) => text)) as Record<string, string>
+function bodyOf(form: FormData, first: URLSearchParams): string {
+  const fields = [...form].map(([name, text]) => [name, typedName(String(text), first.get(name))])
+  const { vars = '', value, ...rest } = Object.fromEntries(fields.filter(([, text]) => text)) as Record<string, string>
   const pairs = vars.split(/[\s,]+/).flatMap(pair => (pair ? [pair.split(/=(.*)/, 2)] : []))
   if (pairs.some(pair => pair.length < 2)) throw new Error('Write variables as name=value, with commas between them.')
   const body = JSON.stringify({ ...rest, vars: pairs.length ? Object.fromEntries(pairs) : undefined })

@@ -1,10 +1,11 @@
 // What an operator does to the people and locks of a room.
 import type { Peer } from '@conclave/client'
-import { act, ask, path, withQuery } from '../api.js'
-import type { Holder, Lock, Owner } from '../shapes.js'
+import { act, ask, path, stale, useRead, withQuery } from '../api.js'
+import { useCaller } from '../caller.js'
+import type { Holder, Lock, Owner, RoomInfo } from '../shapes.js'
 import { Ask, checkedJson } from '../ui/acts.js'
-import { Check, Field, verbatim } from '../ui/parts.js'
-import { Key, Text } from '../ui/text.js'
+import { Check, Failure, Field, verbatim } from '../ui/parts.js'
+import { Key, printable, Text } from '../ui/text.js'
 import { nameOf } from './watch.js'
 
 export interface InRoom {
@@ -45,10 +46,15 @@ export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {
 }
 
 export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
+  const { tokens } = useCaller()
+  const { data: info, error } = useRead<RoomInfo>(stale(path`/v1/rooms/${room}`))
+  // All instances of a service share one user, so the nodes never ban it.
+  const isBackend = tokens && (peer.role === 'server' || peer.role === 'operator')
   const run = async (field: (name: string) => string) => {
-    const target = withQuery(path`/v1/rooms/${room}/peers/${peer.peer}`, { bar: !!field('bar') })
+    const bar = !!field('bar')
+    const target = withQuery(path`/v1/rooms/${room}/peers/${peer.peer}`, { bar })
     await act('DELETE', target, { headers: inSession(session) })
-    return `${nameOf(peer)} is removed.`
+    return `${printable(nameOf(peer))} is removed${bar ? ' and banned' : ''}.`
   }
   const title = (
     <>
@@ -56,32 +62,17 @@ export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
     </>
   )
   return (
-    <Ask title={title} confirm="Remove" danger run={run}>
+    <Ask title={title} confirm="Remove" danger disabled={!info} run={run}>
       <p>The connection of peer {peer.peer} is closed. Its locks are released, and the entries bound to it go.</p>
-      {peer.user ? (
+      <Failure error={error} />
+      {isBackend && <p>A backend cannot be banned, so it can join again. To keep it out, revoke its tokens.</p>}
+      {!peer.user && <p>This peer has no token, so it can join again.</p>}
+      {peer.user && !isBackend && (
         <Check name="bar" on>
-          Also remove all other peers of the user <Text>{peer.user}</Text>, and keep the user out until the session ends
+          Also remove all other peers of the user <Text>{peer.user}</Text>, and keep the user out{' '}
+          {info && (info.lasting ? 'for 24 hours' : 'until the session ends')}
         </Check>
-      ) : (
-        <p>This peer has no token, so it can join again.</p>
       )}
-    </Ask>
-  )
-}
-
-export function AdmitUser({ room, session, user }: InRoom & { user: string }) {
-  const run = async () => {
-    await act('DELETE', path`/v1/rooms/${room}/barred/${user}`, { headers: inSession(session) })
-    return `${user} may join again.`
-  }
-  const title = (
-    <>
-      Unban <Text>{user}</Text>?
-    </>
-  )
-  return (
-    <Ask title={title} confirm="Unban" run={run}>
-      <p>The user can join this session again.</p>
     </Ask>
   )
 }
@@ -98,13 +89,13 @@ function checkDelay({ holders, delay_ends_in_ms: left }: Lock): void {
 
 /** Ends the grant that the operator has seen, and no later one. Without a holder, it ends the lock's delay. */
 export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock; holder?: Holder }) {
+  const target = path`/v1/rooms/${room}/locks/${lock.store}/${lock.key}`
   const run = async () => {
-    const target = path`/v1/rooms/${room}/locks/${lock.store}/${lock.key}`
     if (!holder) checkDelay(await ask<Lock>(target))
     await act('DELETE', withQuery(target, { break: true, fence: holder?.fence }), { headers: inSession(session) })
-    return `The lock of ${lock.key} is broken.`
+    return `The lock of ${printable(lock.key)} is broken.`
   }
-  const next = lock.queue[0]
+  const next = (useRead<Lock>(stale(target, { who: true }), 1000).data ?? lock).queue[0]
   const title = (
     <>
       Break the lock of <Key store={lock.store} name={lock.key} />?
@@ -115,7 +106,8 @@ export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock
       <p>
         {holder ? (
           <>
-            <Text>{ownerName(holder)}</Text> loses it, and cannot write the key any more.
+            <Text>{ownerName(holder)}</Text> loses it, and writes with fence {holder.fence} are refused from now on.
+            While nobody holds the lock, anybody who may write the key can.
           </>
         ) : (
           'Its delay ends now, although the last holder may still be at work.'

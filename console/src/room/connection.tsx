@@ -15,13 +15,14 @@ const visible = signalOf(document, 'visibilitychange', () => !document.hidden)
 
 /** Observes a room while the tab can be seen. An observer is no peer: nobody sees it, and it keeps no room open. */
 export function Connection({ watch }: { watch: RoomWatch }) {
+  const bearer = useSignal(token)
   if (!useSignal(visible)) return <Waits watch={watch} status="connecting" />
   return (
-    <Boundary instead={error => <Waits watch={watch} status="closed" error={error as ConclaveError} />}>
+    <Boundary key={bearer} instead={error => <Waits watch={watch} status="closed" error={error as ConclaveError} />}>
       <RoomProvider
         room={watch.name}
         servers={[server]}
-        token={token.get() || undefined}
+        token={bearer || undefined}
         observe
         fallback={error => <Waits watch={watch} status="connecting" error={error} />}
       >

@@ -1,12 +1,12 @@
 // Changes of a value. Each has a condition, so that an operator loses nobody's write either.
-import type { ConclaveError } from '@conclave/client'
+import type { ConclaveError, Entry } from '@conclave/client'
 import { useCallback, useEffect, useState } from 'react'
-import { act, path, send } from '../api.js'
-import { indent } from '../json.js'
+import { act, now, path, send, withQuery } from '../api.js'
+import { depthOf, indent, oneLine } from '../json.js'
 import { useSignal } from '../signal.js'
 import { Ask, checkedJson } from '../ui/acts.js'
 import { Failure, Field, verbatim } from '../ui/parts.js'
-import { Key, Text } from '../ui/text.js'
+import { Key, printable, Text } from '../ui/text.js'
 import { Tree } from '../ui/tree.js'
 import { type InRoom, inSession } from './acts.js'
 import type { RoomWatch } from './watch.js'
@@ -18,53 +18,98 @@ interface Target extends InRoom {
 
 const keyPath = ({ room, store, name }: Target): string => path`/v1/rooms/${room}/stores/${store}/keys/${name}`
 
-/** Puts the refusals that an operator will meet into the words of this page. */
+/** Puts the refusals that an operator will meet into the words of this page. `deleted` is for a key that is gone. */
 const explain =
-  (conflict: string) =>
+  (conflict: string, deleted = conflict) =>
   (error: ConclaveError): never => {
-    if (error.code === 'conflict') throw new Error(conflict)
+    if (error.code === 'conflict') throw new Error(error.details.version ? conflict : deleted)
     if (error.code === 'locked') throw new Error('Somebody holds the lock of this key. Wait, or break the lock first.')
     throw error
   }
 
-export function ChangeValue({ watch, ...target }: Target & { watch: RoomWatch }) {
+const create = (target: Target, text: string): Promise<unknown> =>
+  act('PUT', keyPath(target), {
+    body: checkedJson(text),
+    headers: { ...inSession(target.session), 'If-None-Match': '*' },
+  })
+
+/** A request may be nested 128 deep, and a patch takes two levels itself. */
+const deepestInPatch = 126
+
+/** Replaces the value of an entry that is still at its revision. It keeps its time to live, and its peer. */
+function change(target: Target, text: string, { rev, expires_at, bound_to }: Entry): Promise<unknown> {
+  const headers = { ...inSession(target.session), 'If-Match': `"${rev}"` }
+  if (depthOf(JSON.parse(checkedJson(text))) > deepestInPatch) {
+    // Unlike a patch, a put has to name both again, so the expiry may move by the time that the request takes.
+    const ttl_ms = expires_at && Math.max(1, Math.round(Date.parse(expires_at) - now()))
+    return act('PUT', withQuery(keyPath(target), { ttl_ms, bind: bound_to }), { body: text, headers })
+  }
+  return act('PATCH', keyPath(target), {
+    body: `[{"op":"add","path":"","value":${text}}]`,
+    headers: { ...headers, 'Content-Type': 'application/json-patch+json' },
+  })
+}
+
+export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry; watch: RoomWatch }) {
   const { store, name, session } = target
   const [text, setText] = useState('')
-  /** The revision of the entry that the operator has seen. Unlike its version, that never comes again. */
+  /** The revision of the entry that the operator has seen, 0 for none. Unlike its version, that never comes again. */
   const [rev, setRev] = useState<number>()
   const [error, setError] = useState<Error>()
   const address = keyPath(target)
+  const present = useSignal(watch.seen).entries.find(entry => entry.store === store && entry.key === name)
 
   // The text comes as it is stored. Through JavaScript, numbers and the order of members could change.
   const load = useCallback(() => {
-    send(`${address}?raw`, { headers: inSession(session) }).then(answer => {
-      setText(indent(answer.text.trim()))
-      setRev(Number(/\d+/.exec(answer.headers.get('ETag') ?? '')?.[0]))
-    }, setError)
-  }, [address, session])
+    send(`${address}?raw`, { headers: inSession(session) }).then(
+      answer => {
+        setText(indent(answer.text.trim()))
+        setRev(Number(/\d+/.exec(answer.headers.get('ETag') ?? '')?.[0]))
+      },
+      (error: ConclaveError) => {
+        if (error.code !== 'not_found') return setError(error)
+        setText(indent(oneLine([entry, 'value'], Infinity, '')))
+        setRev(entry.rev)
+      },
+    )
+  }, [address, session, entry])
   useEffect(load, [load])
 
-  // Unlike a put, a patch keeps the entry's time to live, and the peer that it is bound to.
   const run = async () => {
-    await act('PATCH', address, {
-      body: `[{"op":"add","path":"","value":${checkedJson(text)}}]`,
-      headers: { ...inSession(session), 'If-Match': `"${rev}"`, 'Content-Type': 'application/json-patch+json' },
-    }).catch(explain('Nothing was written, because the value is no longer the one that you began with.'))
-    return `${name} is changed.`
+    await (rev ? change(target, text, { ...(present ?? entry), rev }) : create(target, text)).catch(
+      explain(
+        'Nothing was written, because the value is no longer the one that you began with.',
+        'Nothing was written, because the key was deleted.',
+      ),
+    )
+    return `${printable(name)} is ${rev ? 'changed' : 'created'}.`
   }
 
-  const present = useSignal(watch.seen).entries.find(entry => entry.store === store && entry.key === name)
   const title = (
     <>
-      Change <Key store={store} name={name} />
+      {rev === 0 ? 'Create' : 'Change'} <Key store={store} name={name} />
     </>
   )
   return (
-    <Ask title={title} confirm="Write" wide disabled={rev === undefined} run={run}>
+    <Ask title={title} confirm={rev === 0 ? 'Create' : 'Write'} wide disabled={rev === undefined} run={run}>
       <Field label="Value, as JSON" hint="It is written only if nobody else has changed it meanwhile.">
-        <textarea rows={12} value={text} readOnly={!rev} onChange={e => setText(e.target.value)} {...verbatim} />
+        <textarea
+          rows={12}
+          value={text}
+          readOnly={rev === undefined}
+          onChange={e => setText(e.target.value)}
+          {...verbatim}
+        />
       </Field>
       <Failure error={error} />
+      {!present && !!rev && (
+        <div className="note warn" role="status">
+          <p>This key was deleted meanwhile. A new one has no time to live, and is bound to no peer.</p>
+          <button type="button" onClick={() => setRev(0)}>
+            Create it with my text
+          </button>
+        </div>
+      )}
       {present && rev !== undefined && present.rev > rev && (
         <div className="note warn" role="status">
           <p>
@@ -87,10 +132,9 @@ export function ChangeValue({ watch, ...target }: Target & { watch: RoomWatch })
 
 export function AddKey({ room, session }: InRoom) {
   const run = async (field: (name: string) => string) => {
-    await act('PUT', keyPath({ room, session, store: field('store'), name: field('key') }), {
-      body: checkedJson(field('value')),
-      headers: { ...inSession(session), 'If-None-Match': '*' },
-    }).catch(explain('This key exists already. Open it in the list to change it.'))
+    await create({ room, session, store: field('store'), name: field('key') }, field('value')).catch(
+      explain('This key exists already. Open it in the list to change it.'),
+    )
     return `${field('key')} is added.`
   }
   return (
@@ -113,9 +157,12 @@ export function AddKey({ room, session }: InRoom) {
 export function DeleteKey({ rev, ...target }: Target & { rev: number }) {
   const run = async () => {
     await act('DELETE', keyPath(target), { headers: { ...inSession(target.session), 'If-Match': `"${rev}"` } }).catch(
-      explain('Nothing was deleted, because somebody has changed the key meanwhile. Look at it again.'),
+      explain(
+        'Nothing was deleted, because somebody has changed the key meanwhile. Look at it again.',
+        'The key was already deleted.',
+      ),
     )
-    return `${target.name} is deleted.`
+    return `${printable(target.name)} is deleted.`
   }
   const title = (
     <>

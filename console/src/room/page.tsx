@@ -13,6 +13,7 @@ import { Choice, Meter, ReadFailure } from '../ui/parts.js'
 import { Text } from '../ui/text.js'
 import { Ago, In } from '../ui/time.js'
 import { SendMessage } from './acts.js'
+import { Bans } from './bans.js'
 import { Connection } from './connection.js'
 import { useNodeIsReady } from './ready.js'
 import { Locks } from './locks.js'
@@ -20,7 +21,7 @@ import { Messages } from './messages.js'
 import { Past } from './past.js'
 import { People } from './people.js'
 import { useRoomInfo } from './reads.js'
-import { Revisions } from './revisions.js'
+import { Revisions, type Wanted } from './revisions.js'
 import { State } from './state.js'
 import { RoomWatch, type Seen } from './watch.js'
 
@@ -38,10 +39,10 @@ export function RoomPage({ name }: { name: string }) {
   const info = useRoomInfo(name, seen)
   const narrow = useSignal(isNarrow)
   const [part, setPart] = useState<keyof typeof allParts>('state')
-  const [search, setSearch] = useState('')
+  const [wanted, setWanted] = useState<Wanted>({ text: '' })
   const shows = (which: keyof typeof allParts) => !narrow || part === which
-  const showHistory = (key: string) => {
-    setSearch(key)
+  const showHistory = (store: string, key: string) => {
+    setWanted({ text: key, store })
     setPart('timeline')
   }
 
@@ -81,10 +82,13 @@ export function RoomPage({ name }: { name: string }) {
           <div className="room">
             <div>
               {shows('state') && <State watch={watch} seen={seen} showHistory={showHistory} />}
-              {shows('timeline') && <Revisions watch={watch} seen={seen} search={search} setSearch={setSearch} />}
+              {shows('timeline') && (
+                <Revisions key={watch.session} watch={watch} seen={seen} wanted={wanted} setWanted={setWanted} />
+              )}
             </div>
             <div>
               {shows('people') && <People watch={watch} seen={seen} />}
+              {shows('people') && seen.session && <Bans room={name} session={seen.session} />}
               {shows('locks') && <Locks watch={watch} seen={seen} total={info?.counts.locks} />}
               {hasMessages && shows('messages') && <Messages room={name} seen={seen} />}
             </div>

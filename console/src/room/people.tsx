@@ -4,6 +4,7 @@ import useSWRImmutable from 'swr/immutable'
 import { ask, path, stale } from '../api.js'
 import { useCaller } from '../caller.js'
 import { oneLine } from '../json.js'
+import { Revoke } from '../policies/revocations.js'
 import { link } from '../route.js'
 import { ActButton } from '../ui/acts.js'
 import { List, useUnfolded } from '../ui/list.js'
@@ -121,6 +122,11 @@ function Details({ peer, watch, seen: { session, presence } }: Props & { peer: P
               Remove
             </ActButton>
           </>
+        )}
+        {peer.user && may.includes('operate') && (
+          <ActButton on={nameOf(peer)} kind="danger" opens={<Revoke what="user" name={peer.user} />}>
+            Revoke
+          </ActButton>
         )}
       </div>
     </div>

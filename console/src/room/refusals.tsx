@@ -3,7 +3,7 @@ import { path, useRead } from '../api.js'
 import { clock, count, moment, sentence } from '../format.js'
 import type { RefusedWrite, RefusedWrites } from '../shapes.js'
 import { matches } from '../ui/parts.js'
-import { Key, Text } from '../ui/text.js'
+import { Key, printable, Text } from '../ui/text.js'
 
 /** A refusal is no event, so the list is read every few seconds. */
 export function useRefusals(room: string): RefusedWrites | undefined {
@@ -30,8 +30,13 @@ export function Refused({ refused }: { refused: RefusedWrite }) {
         <strong>
           <Text>{name || user || peer || 'A server'}</Text>
         </strong>
-        {role && <Text>{` (${name && user ? `${user}, ` : ''}${role})`}</Text>}: {refused.do}{' '}
-        {(key || topic) && <Key store={store ?? 'default'} name={key || topic!} />}
+        {role && (
+          <>
+            {' '}
+            <Text>{`(${name && user ? `${printable(user)}, ` : ''}${printable(role)})`}</Text>
+          </>
+        )}
+        : {refused.do} {(key || topic) && <Key store={store ?? 'default'} name={key || topic!} />}
         <small className="reason">
           <code>{code}</code>: <Text>{why ?? sentence(message)}</Text>
         </small>

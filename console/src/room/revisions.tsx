@@ -8,11 +8,17 @@ import { OneStep } from './step.js'
 import type { Earlier, Revision } from './timeline.js'
 import type { RoomWatch, Seen } from './watch.js'
 
+/** What the timeline is searched for. With a store, `text` is exactly one key, and only its changes are wanted. */
+export interface Wanted {
+  text: string
+  store?: string
+}
+
 interface Props {
   watch: RoomWatch
   seen: Seen
-  search: string
-  setSearch(text: string): void
+  wanted: Wanted
+  setWanted(wanted: Wanted): void
 }
 
 const keyOf = (item: Revision | RefusedWrite): number | string => ('rev' in item ? item.rev : idOf(item))
@@ -30,7 +36,8 @@ const firstSteps = 4
 const mostSteps = 200
 
 /** Who did what, the newest first. The list stands still while somebody reads further down. */
-export function Revisions({ watch, seen, search, setSearch }: Props) {
+export function Revisions({ watch, seen, wanted, setWanted }: Props) {
+  const search = wanted.text
   const { revisions, earlier } = seen
   const [held, setHeld] = useState<{ revisions: readonly Revision[]; byScrolling: boolean }>()
   const [isOpen, toggle] = useUnfolded<string>()
@@ -43,10 +50,14 @@ export function Revisions({ watch, seen, search, setSearch }: Props) {
     // Refusals that are older than the loaded revisions would seem to come right before them.
     const [from, to] = [earlier === 'more' ? (all.at(-1)?.at ?? '') : '', held ? (all[0]?.at ?? '') : '9']
     const refused = refusals?.refusals.filter(
-      no => no.session === watch.session && no.at >= from && no.at <= to && hasText(no, search),
+      no =>
+        no.session === watch.session &&
+        no.at >= from &&
+        no.at <= to &&
+        (wanted.store ? isOfKey(no, wanted) : hasText(no, wanted.text)),
     )
-    return byTime(search ? all.flatMap(revision => narrowed(revision, search, watch)) : all, refused ?? [])
-  }, [held, revisions, search, watch, refusals, earlier])
+    return byTime(wanted.text ? all.flatMap(revision => narrowed(revision, wanted, watch)) : all, refused ?? [])
+  }, [held, revisions, wanted, watch, refusals, earlier])
 
   const scrolled = (top: number) => {
     if (top > 0 && !held) setHeld({ revisions, byScrolling: true })
@@ -59,7 +70,7 @@ export function Revisions({ watch, seen, search, setSearch }: Props) {
   const waiting = held ? revisions.filter(({ rev }) => rev > (held.revisions[0]?.rev ?? 0)).length : 0
   const tools = (
     <>
-      <Search label="Key or name" value={search} onChange={setSearch} />
+      <Search label="Key or name" value={search} onChange={text => setWanted({ text })} />
       <button type="button" onClick={pauseOrResume}>
         {!held ? 'Pause' : waiting ? `Show ${count(waiting)} new` : 'Resume'}
       </button>
@@ -91,7 +102,7 @@ export function Revisions({ watch, seen, search, setSearch }: Props) {
                 {steps.slice(0, isOpen(`${rev}`) ? mostSteps : firstSteps).map((step, i) => {
                   const id = `${rev}/${i}`
                   const fold = { open: isOpen(id), toggle: () => toggle(id) }
-                  return <OneStep key={id} step={step} by={by} watch={watch} session={seen.session} {...fold} />
+                  return <OneStep key={id} step={step} by={by} watch={watch} {...fold} />
                 })}
                 {steps.length > firstSteps && (
                   <button type="button" className="quiet" onClick={() => toggle(`${rev}`)}>
@@ -118,10 +129,15 @@ function byTime(revisions: readonly Revision[], refusals: RefusedWrite[]): (Revi
   return [...items, ...refusals.reverse()]
 }
 
+const isOfKey = ({ store = 'default', key }: { store?: string; key?: string }, wanted: Wanted): boolean =>
+  store === wanted.store && key === wanted.text
+
 /** Returns a revision with only the events that somebody searches, or nothing. */
-function narrowed(revision: Revision, search: string, watch: RoomWatch): Revision[] {
-  if (revision.by && matches(search, watch.who(revision.by), revision.by.user)) return [revision]
+function narrowed(revision: Revision, wanted: Wanted, watch: RoomWatch): Revision[] {
+  const search = wanted.text
+  if (!wanted.store && revision.by && matches(search, watch.who(revision.by), revision.by.user)) return [revision]
   const steps = revision.steps.filter(({ event }) => {
+    if (wanted.store) return (event.type === 'put' || event.type === 'delete') && isOfKey(event, wanted)
     if (event.type === 'session') return false
     if ('topic' in event) return matches(search, event.topic)
     if (event.type === 'peer') return matches(search, event.peer.name, event.peer.user, event.peer.peer)

@@ -2,7 +2,7 @@ import type { Entry } from '@conclave/client'
 import { useMemo, useState } from 'react'
 import { useCaller } from '../caller.js'
 import { bytes, clock, count, moment } from '../format.js'
-import { oneLine } from '../json.js'
+import { oneLine, sizeOf } from '../json.js'
 import { link } from '../route.js'
 import { ActButton } from '../ui/acts.js'
 import { List, useUnfolded } from '../ui/list.js'
@@ -16,7 +16,7 @@ import type { RoomWatch, Seen } from './watch.js'
 interface Props {
   watch: RoomWatch
   seen: Seen
-  showHistory(key: string): void
+  showHistory(store: string, key: string): void
 }
 
 /** An entry, or the name of the store whose entries follow. */
@@ -83,11 +83,16 @@ function Summary(props: { entry: Entry; watch: RoomWatch; open: boolean; toggle(
   )
 }
 
-function Details(props: { entry: Entry; watch: RoomWatch; session?: string | null; showHistory(key: string): void }) {
+function Details(props: {
+  entry: Entry
+  watch: RoomWatch
+  session?: string | null
+  showHistory: Props['showHistory']
+}) {
   const { entry, watch, session, showHistory } = props
   const { store, key } = entry
   const { tokens, may } = useCaller()
-  const size = useMemo(() => new Blob([JSON.stringify(entry.value)]).size, [entry])
+  const size = useMemo(() => sizeOf([entry, 'value']), [entry])
   const target = session && { room: watch.name, session, store, name: key }
   return (
     <div className="details">
@@ -104,7 +109,7 @@ function Details(props: { entry: Entry; watch: RoomWatch; session?: string | nul
         )}
       </p>
       <div className="buttons">
-        <button type="button" className="quiet" onClick={() => showHistory(key)}>
+        <button type="button" className="quiet" onClick={() => showHistory(store, key)}>
           Who has changed it?
         </button>
         {tokens && may.includes('operate') && (
@@ -112,7 +117,7 @@ function Details(props: { entry: Entry; watch: RoomWatch; session?: string | nul
         )}
         {target && (
           <>
-            <ActButton on={key} opens={<ChangeValue {...target} watch={watch} />}>
+            <ActButton on={key} opens={<ChangeValue {...target} entry={entry} watch={watch} />}>
               Change
             </ActButton>
             <ActButton on={key} kind="danger" opens={<DeleteKey {...target} rev={entry.rev} />}>

@@ -4,10 +4,8 @@ import { Fragment, type ReactNode, useMemo } from 'react'
 import { count } from '../format.js'
 import { differences, oneLine, type Place, sides } from '../json.js'
 import type { PastEvent } from '../shapes.js'
-import { ActButton } from '../ui/acts.js'
 import { Json, Key, Text } from '../ui/text.js'
 import { Tree } from '../ui/tree.js'
-import { AdmitUser } from './acts.js'
 import type { Step } from './timeline.js'
 import { ownerName } from './acts.js'
 import { nameOf, type RoomWatch } from './watch.js'
@@ -16,30 +14,18 @@ interface Props {
   step: Step
   by?: By
   watch: RoomWatch
-  session?: string | null
   open: boolean
   toggle(): void
 }
 
-export function OneStep({ step: { event, before }, by, watch, session, open, toggle }: Props) {
-  const said = <span className="said">{describe(event, by, watch)}</span>
+export function OneStep({ step, by, watch, open, toggle }: Props) {
+  const { event, before } = step
+  const said = <span className="said">{describe(step, by, watch)}</span>
   const after = useMemo((): Place | undefined => {
     if (event.type === 'put') return [event, 'value']
     return event.type === 'message' ? [event, 'data'] : undefined
   }, [event])
-  if (!before && !after) {
-    const removed = event.type === 'peer' && event.reason === 'removed' && event.peer.user
-    return (
-      <div className="step">
-        {said}
-        {removed && session && (
-          <ActButton on={removed} opens={<AdmitUser room={watch.name} session={session} user={removed} />}>
-            Unban
-          </ActButton>
-        )}
-      </div>
-    )
-  }
+  if (!before && !after) return <div className="step">{said}</div>
   return (
     <>
       <button type="button" className="fold step" aria-expanded={open} onClick={toggle}>
@@ -114,6 +100,7 @@ const sentences: Record<string, string> = {
   'delete unbound': 'KEY was deleted, because the peer that it was bound to left',
   'lock acquired': 'OWNER got the lock of KEY',
   'lock released': 'OWNER released the lock of KEY',
+  'lock ended': 'OWNER no longer holds the lock of KEY',
   'lock expired': 'OWNER lost the lock of KEY, because the lease ran out',
   'lock broken': 'WHO broke the lock that OWNER had on KEY',
   'lock queue': 'The queue for the lock of KEY is WAITING',
@@ -123,6 +110,12 @@ const sentences: Record<string, string> = {
   'peer attached': 'OWNER is connected again',
   'peer left': 'OWNER left',
   'peer removed': 'WHO removed OWNER',
+  'peer banned': 'WHO removed and banned OWNER',
+  'peer barred': 'OWNER had to leave, because the user was banned',
+  'peer revoked': 'OWNER was disconnected, because the token was revoked',
+  'peer policy': 'OWNER was disconnected, because the policy no longer lets this role join',
+  'peer left revoked': 'OWNER had to leave, because the token was revoked',
+  'peer left policy': 'OWNER had to leave, because the policy no longer lets this role join',
   'peer grace': 'OWNER did not come back in time',
   'peer expired': 'OWNER left, because its TTL expired',
   'message sent': 'WHO sent a message on KEY',
@@ -134,14 +127,21 @@ const sentences: Record<string, string> = {
   'session idle': 'The session ended, because nobody used it',
 }
 
-function kindOf(event: PastEvent): string {
+function kindOf({ event, follows }: Step, by?: By): string {
+  if (event.type === 'lock' && event.state === 'released' && follows) return 'ended'
+  if (event.type === 'peer' && event.denied) {
+    const isRemoved = event.reason === 'removed' && by?.kind !== 'system'
+    if (event.denied === 'barred') return isRemoved ? 'banned' : 'barred'
+    if (!isRemoved) return event.state === 'left' ? `left ${event.denied}` : event.denied
+  }
   if (event.type === 'put') return event.version === 1 ? 'created' : 'changed'
   if (event.type === 'message') return 'sent'
   if (event.type === 'delete' || event.type === 'message_deleted') return event.reason
   return ('reason' in event && event.reason) || event.state
 }
 
-function describe(event: PastEvent, by: By | undefined, watch: RoomWatch): ReactNode {
+function describe(step: Step, by: By | undefined, watch: RoomWatch): ReactNode {
+  const { event } = step
   const person = (name: string) => (
     <strong>
       <Text>{name}</Text>
@@ -158,7 +158,7 @@ function describe(event: PastEvent, by: By | undefined, watch: RoomWatch): React
     words.OWNER = person(named(event.owner ?? ''))
     words.WAITING = event.waiting ? ['now ', ...next.flatMap((name, i) => (i ? [', ', name] : name)), rest] : 'empty'
   }
-  const kind = `${event.type} ${kindOf(event)}`
+  const kind = `${event.type} ${kindOf(step, by)}`
   // A join without a token has no author yet, so it looks like the request of a server.
   if (kind === 'session started' && !(by?.user ?? by?.ref ?? by?.peer)) return 'The session started'
   const parts = (sentences[kind] ?? kind).split(/([A-Z]{3,})/)

@@ -7,6 +7,8 @@ import type { History, PastEvent } from '../shapes.js'
 export interface Step {
   event: PastEvent
   before?: Place
+  /** It has happened because a peer has left or lost its connection. */
+  follows?: boolean
 }
 
 export interface Revision {
@@ -100,10 +102,23 @@ export class Timeline {
       this.revisions.splice(place + 1, 0, revision)
       return
     }
-    const [told, other] = known.by ? [known, revision] : [revision, known]
-    const steps = told.steps.map(({ event, before }, i) => ({ event, before: before ?? other.steps[i]?.before }))
+    const [told, other] = knowsCauses(known) ? [known, revision] : [revision, known]
+    const steps = told.steps.map((step, i) => ({ ...step, before: step.before ?? other.steps[i]?.before }))
     this.revisions[place] = { ...told, steps }
   }
+}
+
+const knowsCauses = ({ by, steps }: Revision): boolean =>
+  !!by && steps.every(({ event }) => !isDeparture(event) || event.by)
+
+export const isDeparture = (event: PastEvent): boolean =>
+  event.type === 'peer' && (event.state === 'left' || event.state === 'detached')
+
+/** A node reports a departure after all that it has ended. A reader wants the cause first. */
+function causeFirst(steps: Step[]): Step[] {
+  const causes = steps.filter(({ event }) => isDeparture(event))
+  if (causes.length === 0) return steps
+  return [...causes, ...steps.filter(({ event }) => !isDeparture(event)).map(step => ({ ...step, follows: true }))]
 }
 
 const earlierThan = (page: History): Earlier => (page.next ? 'more' : page.whole ? 'nothing' : 'forgotten')
@@ -114,7 +129,7 @@ function revisionOf(steps: Step[], now: string): Revision {
     rev: events[0]!.rev,
     at: events.find(event => event.at)?.at ?? now,
     by: events.map(event => (event.type === 'message' ? event.from : event.by)).find(Boolean),
-    steps,
+    steps: causeFirst(steps),
     weight: JSON.stringify(events).length,
   }
 }

@@ -7,7 +7,7 @@ import { throttle } from '../ui/time.js'
 import type { Copy } from './copy.js'
 import { followKept, type Kept } from './kept.js'
 import { forgetGone } from './known.js'
-import { type Earlier, type Revision, Timeline } from './timeline.js'
+import { type Earlier, isDeparture, type Revision, Timeline } from './timeline.js'
 
 export interface Seen {
   status: Status
@@ -229,10 +229,10 @@ export class RoomWatch {
 
 export const nameOf = (peer: Peer): string => peer.name || peer.user || peer.ref || peer.peer
 
-/** Reports whether only the history can say who has caused a live event. */
+/** Reports whether only the history can say who or what has caused a live event. */
 function lacksName(event: PastEvent, names: Map<string, string>): boolean {
   if (event.type === 'lock') return event.state === 'broken' || (event.state === 'acquired' && !names.has(event.owner!))
-  return event.type === 'peer' && event.reason === 'removed'
+  return isDeparture(event)
 }
 
 /** It puts seat/2 before seat/10. It is made late, since that takes a while. */

@@ -1,35 +1,98 @@
-import { act, path } from '../api.js'
+import type { ConclaveError } from '@conclave/client'
+import { useRef, useState } from 'react'
+import useSWR from 'swr'
+import { act, ask, path, stale, useRead } from '../api.js'
 import { some } from '../format.js'
 import { type InRoom, inSession } from '../room/acts.js'
 import { link } from '../route.js'
+import type { RoomInfo } from '../shapes.js'
 import { Ask } from '../ui/acts.js'
 import { Check, Field, verbatim } from '../ui/parts.js'
-import { Text } from '../ui/text.js'
+import { printable, Text } from '../ui/text.js'
+import { useSettled } from '../ui/time.js'
 
+/** Returns the live session of a room, or `null`. */
+const findRoom = (room: string): Promise<RoomInfo | null> =>
+  ask<RoomInfo>(path`/v1/rooms/${room}`).catch((error: ConclaveError) => {
+    if (error.code === 'no_session') return null
+    throw error
+  })
+
+/** The API opens a room that exists without a word, and leaves its profile as it is. So this looks first. */
 export function OpenRoom() {
-  const run = async (field: (name: string) => string) => {
-    const body = { profile: field('profile') || undefined, lasting: field('lasting') ? true : undefined }
-    await act('PUT', path`/v1/rooms/${field('room')}`, { body })
-    location.hash = link('rooms', field('room'))
-    return `${field('room')} is open.`
+  const [room, setRoom] = useState('')
+  const [profile, setProfile] = useState('')
+  const [lasting, setLasting] = useState(false)
+  const isName = useSettled(room, 200) === room && !/^\.{0,2}$/.test(room)
+  const existing = useSWR(isName && ['find', room], () => findRoom(room)).data
+  const raises = !!existing && !!profile && profile !== existing.profile
+  const changes = existing
+    ? [raises && `raise it to ${profile}`, lasting && !existing.lasting && 'make it persistent']
+    : []
+  const change = changes.filter(Boolean).join(' and ')
+
+  const run = async () => {
+    const found = await findRoom(room)
+    if (found?.session !== existing?.session) {
+      throw new Error(`Nothing was changed, because this room ${found ? 'exists already' : 'has ended meanwhile'}.`)
+    }
+    const body = { profile: profile || undefined, lasting: lasting || undefined, raise: raises || undefined }
+    const headers = found ? inSession(found.session) : {}
+    const now = found && !change ? found : await act<RoomInfo>('PUT', path`/v1/rooms/${room}`, { body, headers })
+    location.hash = link('rooms', room)
+    const kind = now.lasting ? 'persistent, with' : 'open with'
+    return `${printable(room)} ${found && !change ? 'was already' : 'is'} ${kind} the profile ${now.profile}.`
   }
+  const confirm = !existing ? 'Open' : change ? change[0]!.toUpperCase() + change.slice(1) : 'Go to the room'
   return (
-    <Ask title="Open a room" confirm="Open" run={run}>
+    <Ask title="Open a room" confirm={confirm} run={run}>
       <Field label="Name">
-        <input name="room" dir="auto" required pattern="(?!\.\.?$).*" {...verbatim} />
+        <input
+          dir="auto"
+          required
+          pattern="(?!\s*\.{0,2}\s*$).*"
+          onChange={e => setRoom(e.target.value.trim())}
+          {...verbatim}
+        />
       </Field>
       <Field label="Profile" hint="It sets the limits of the room. Leave it empty for the nodes' default.">
-        <input name="profile" {...verbatim} />
+        <input onChange={event => setProfile(event.target.value.trim())} {...verbatim} />
       </Field>
-      <Check name="lasting">Persistent. Otherwise the room ends after five minutes without people or writes</Check>
+      <Check name="lasting" onChange={setLasting}>
+        Persistent. Otherwise the room ends after five minutes without people or writes
+      </Check>
+      <div role="status">
+        {existing && (
+          <p className="note warn">
+            <strong>This room exists,</strong> with the profile <Text>{existing.profile}</Text>.
+            {raises && ' Its limits can be raised, but never lowered again.'}
+          </p>
+        )}
+      </div>
     </Ask>
   )
 }
 
+/** People keep coming into a large room. It could never be ended if each of them made the dialog ask again. */
+const toleratedGrowth = 1.1
+
 export function EndRoom({ room, session, peers }: InRoom & { peers: number }) {
+  const target = path`/v1/rooms/${room}`
+  const live = useRead<RoomInfo>(stale(target), 1000).data
+  const people = live?.session === session ? live.counts.peers : peers
+  /** The count that the operator has certainly seen. The live one may have changed just before the click. */
+  const confirmed = useRef(peers)
   const run = async () => {
-    await act('DELETE', path`/v1/rooms/${room}`, { headers: inSession(session) })
-    return `${room} has ended.`
+    const headers = inSession(session)
+    const now = (await ask<RoomInfo>(target, { headers })).counts.peers
+    if (now > confirmed.current * toleratedGrowth) {
+      confirmed.current = now
+      throw new Error(
+        `The room was not ended, because somebody has joined. Confirm again to disconnect ${some(now, 'person', 'people')}.`,
+      )
+    }
+    await act('DELETE', target, { headers })
+    return `${printable(room)} has ended.`
   }
   const title = (
     <>
@@ -39,8 +102,8 @@ export function EndRoom({ room, session, peers }: InRoom & { peers: number }) {
   return (
     <Ask title={title} confirm="End the room" danger run={run}>
       <p>
-        {peers ? `${some(peers, 'person is', 'people are')} disconnected.` : 'Nobody is in it.'} All its keys and locks
-        are deleted. This cannot be undone.
+        {people ? `${some(people, 'person is', 'people are')} in it, and will be disconnected.` : 'Nobody is in it.'}{' '}
+        All its keys and locks are deleted. This cannot be undone.
       </p>
     </Ask>
   )

@@ -9,6 +9,9 @@ import { OpenRoom } from './acts.js'
 import { SessionList } from './sessions.js'
 import { type Order, orders, RoomTable } from './table.js'
 
+/** Where the list was last. Without its length, the page would be too short to scroll there. */
+let last: { hash: string; top: number; total?: number } | undefined
+
 /** All rooms. The node sorts and searches. Both are in the address, so the Back button finds them again. */
 export function RoomsPage({ query }: { query: URLSearchParams }) {
   useTitle('Rooms')
@@ -16,7 +19,7 @@ export function RoomsPage({ query }: { query: URLSearchParams }) {
   const sort = (Object.hasOwn(orders, asked) ? asked : 'peers') as Order
   const search = query.get('search') ?? ''
   const [user, show] = [query.get('user') ?? '', query.get('show') === 'ended' ? 'ended' : 'live'] as const
-  const [total, setTotal] = useState<number>()
+  const [total, setTotal] = useTotalAndPosition(location.hash)
   const change = (changed: Record<string, string>) =>
     replaceRoute(link('rooms', '', { ...Object.fromEntries(query), ...changed }))
   const listsLive = show === 'live' && !user
@@ -54,6 +57,23 @@ export function RoomsPage({ query }: { query: URLSearchParams }) {
       )}
     </>
   )
+}
+
+/** Keeps the number of rooms, and scrolls back to where somebody has left this list. */
+function useTotalAndPosition(hash: string): [number | undefined, (total: number) => void] {
+  const [left] = useState(last?.hash === hash ? last : undefined)
+  const [total, setTotal] = useState(left?.total)
+  useEffect(() => {
+    if (left) scrollTo(0, left.top)
+  }, [left])
+  useEffect(() => {
+    const note = () => {
+      if (location.hash === hash) last = { hash, top: scrollY, total }
+    }
+    addEventListener('scroll', note)
+    return () => removeEventListener('scroll', note)
+  }, [hash, total])
+  return [total, setTotal]
 }
 
 /** A search field whose text goes into the address when the typing pauses, and follows the address otherwise. */

@@ -4,7 +4,7 @@ import { moment, some, span } from '../format.js'
 import { link } from '../route.js'
 import type { SessionRecord, Sessions } from '../shapes.js'
 import { Card, Empty, ReadFailure } from '../ui/parts.js'
-import { Text } from '../ui/text.js'
+import { printable, Text } from '../ui/text.js'
 import { Ago } from '../ui/time.js'
 import { answerOf } from '../webhooks/acts.js'
 
@@ -57,7 +57,7 @@ export function EndedSession({ session }: { session: SessionRecord }) {
           {session.users.map(({ user, name, first_at, last_at }) => (
             <li key={user}>
               <strong>
-                <Text>{name && name !== user ? `${name} (${user})` : user}</Text>
+                <Text>{name && name !== user ? `${printable(name)} (${printable(user)})` : user}</Text>
               </strong>
               <span className="soft">
                 joined {moment(first_at)}, left {span(Date.parse(last_at) - Date.parse(first_at))} later
@@ -103,5 +103,5 @@ function Summary({ session }: { session: SessionRecord }) {
 function whyEnded({ reason, ended_by }: SessionRecord): string {
   if (reason === 'empty') return 'because everybody had left'
   if (reason === 'idle') return 'because it was inactive'
-  return ended_by ? `by ${ended_by}` : 'on request'
+  return ended_by ? `by ${printable(ended_by)}` : 'on request'
 }

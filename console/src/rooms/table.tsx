@@ -4,9 +4,10 @@ import { stale, useRead } from '../api.js'
 import { bytes, count } from '../format.js'
 import { link, replaceRoute } from '../route.js'
 import type { RoomSummary, Rooms } from '../shapes.js'
+import { signalOf, useSignal } from '../signal.js'
 import { ActButton, useActing } from '../ui/acts.js'
 import { ReadFailure } from '../ui/parts.js'
-import { Text } from '../ui/text.js'
+import { CutName, printable } from '../ui/text.js'
 import { Ago, useSettled } from '../ui/time.js'
 import { EndRoom } from './acts.js'
 
@@ -14,7 +15,11 @@ export const orders = { name: 'Room', peers: 'People', bytes: 'Size', writes: 'W
 export type Order = keyof typeof orders
 
 const pageSize = 100
-const rowHeight = 44
+
+const phone = matchMedia('(max-width: 640px)')
+/** On a phone, a name has a line of its own. */
+const heightOfRows = signalOf(phone, 'change', () => (phone.matches ? 60 : 44))
+
 /** Browsers cannot scroll through much more. */
 const mostRows = 300_000
 
@@ -29,6 +34,7 @@ interface Props {
 /** Has only the rows in sight, and asks the node only for their pages. */
 export function RoomTable({ sort, search, total, setTotal }: Props) {
   const acting = useActing()
+  const rowHeight = useSignal(heightOfRows)
   const body = useRef<HTMLTableSectionElement>(null)
   const [top, setTop] = useState(0)
   useLayoutEffect(() => setTop(Math.round((body.current?.getBoundingClientRect().top ?? 0) + scrollY)))
@@ -38,6 +44,8 @@ export function RoomTable({ sort, search, total, setTotal }: Props) {
     overscan: 6,
     scrollMargin: top,
   })
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the rows are measured again with a new height
+  useEffect(() => virtual.measure(), [rowHeight])
   const rows = virtual.getVirtualItems()
   const [first, last] = [rows[0]?.index ?? 0, rows.at(-1)?.index ?? 0]
   const { roomAt, told, error } = useRows(sort, search, first, last)
@@ -111,8 +119,8 @@ function Row({ room, index, acting }: { room: RoomSummary; index: number; acting
     <tr className="row" aria-rowindex={index + 2}>
       <td>
         <div className="name">
-          <a href={link('rooms', room.room)} className="cut">
-            <Text>{room.room}</Text>
+          <a href={link('rooms', room.room)} aria-label={printable(room.room)}>
+            <CutName>{room.room}</CutName>
           </a>
           {room.lasting && <span className="badge">persistent</span>}
         </div>

@@ -1,11 +1,25 @@
 // Everything that changes something goes through this file: a button that exists only while changes are allowed, and a dialog
 // that says what will happen. The dialog belongs to the page, so it stays when the row of its button moves or goes.
 import type { Retry } from '@conclave/client'
-import { createContext, type FormEvent, type ReactNode, useContext, useEffect, useId, useRef, useState } from 'react'
+import {
+  createContext,
+  type FormEvent,
+  type MouseEvent,
+  type ReactNode,
+  type SyntheticEvent,
+  useContext,
+  useEffect,
+  useId,
+  useRef,
+  useState,
+} from 'react'
 import { useSWRConfig } from 'swr'
+import { refusal } from '../api.js'
 import { sentence } from '../format.js'
 import { Signal, useSignal } from '../signal.js'
-import { token } from '../token.js'
+import { pastedToken, renewToken, signIns } from '../token.js'
+import { Boundary } from './boundary.js'
+import { Failure, Field } from './parts.js'
 import { printable, Text } from './text.js'
 
 interface Acting {
@@ -23,10 +37,17 @@ type ActError = Error & { retry?: Retry }
 // An act may end after its dialog was closed, or on another page. A failure then stays until it is dismissed.
 const lastSuccess = new Signal<{ text: string } | undefined>(undefined)
 const lateFailures = new Signal<readonly { title: ReactNode; error: ActError }[]>([])
-token.subscribe(() => lateFailures.set([]))
+signIns.subscribe(() => lateFailures.set([]))
 
-export function Acts({ on, children }: { on: boolean; children: ReactNode }) {
+/** Somebody has typed into the open dialog. Nothing but their own decision may close it then. */
+export const hasTyped = new Signal(false)
+
+export function Acts({ on, place, children }: { on: boolean; place: string; children: ReactNode }) {
   const [dialog, show] = useState<ReactNode>()
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a dialog ends with its page
+  useEffect(() => {
+    if (!hasTyped.get()) show(undefined)
+  }, [place])
   const success = useSignal(lastSuccess)
   const [failure, ...later] = useSignal(lateFailures)
   useEffect(() => {
@@ -51,7 +72,7 @@ export function Acts({ on, children }: { on: boolean; children: ReactNode }) {
         <div role="status">{success && <p>{printable(success.text)}</p>}</div>
       </div>
       {children}
-      {on && dialog}
+      {on && dialog && <Boundary instead={error => <Failure error={error} />}>{dialog}</Boundary>}
     </ActingContext>
   )
 }
@@ -101,7 +122,7 @@ interface AskProps {
   danger?: boolean
   wide?: boolean
   disabled?: boolean
-  /** Does it, and returns a sentence that says so. `field` has the texts of the dialog's inputs. */
+  /** Does it, and returns a sentence that says so. `field` has the texts of the dialog's inputs; names are trimmed. */
   run(field: (name: string) => string): Promise<string>
   children: ReactNode
 }
@@ -115,16 +136,32 @@ export function Ask({ title, confirm, danger, wide, disabled, run, children }: A
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState<ActError>()
   const [mayBeDone, setMayBeDone] = useState(false)
-  useEffect(() => dialog.current?.showModal(), [])
+  const [warned, setWarned] = useState(false)
+  const needsToken = !!useSignal(refusal)
+  useEffect(() => {
+    dialog.current?.showModal()
+    return () => hasTyped.set(false)
+  }, [])
+
+  const typed = ({ target }: FormEvent) => {
+    if ((target as Element).matches('textarea, input:not([type=checkbox])')) hasTyped.set(true)
+    setWarned(false)
+  }
+  const askFirst = (cancel: SyntheticEvent) => {
+    if (!hasTyped.get() || warned || busy) return
+    cancel.preventDefault()
+    setWarned(true)
+  }
 
   const submit = async (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault()
     if (busy) return
-    const form = new FormData(event.currentTarget)
+    const field = fieldsOf(event.currentTarget)
     setBusy(true)
     setError(undefined)
     try {
-      lastSuccess.set({ text: await run(name => String(form.get(name) ?? '')) })
+      if (needsToken) renewToken(pastedToken(field('token')))
+      lastSuccess.set({ text: await run(field) })
       dialog.current?.close()
     } catch (thrown) {
       const error = thrown as ActError
@@ -137,8 +174,14 @@ export function Ask({ title, confirm, danger, wide, disabled, run, children }: A
   }
 
   return (
-    <dialog ref={dialog} className={wide ? 'wide' : undefined} aria-labelledby={id} onClose={() => show()}>
-      <form className="form" onSubmit={submit}>
+    <dialog
+      ref={dialog}
+      className={wide ? 'wide' : undefined}
+      aria-labelledby={id}
+      onCancel={askFirst}
+      onClose={() => show()}
+    >
+      <form className="form" onSubmit={submit} onInput={typed}>
         <h2 id={id}>{title}</h2>
         {children}
         {error && (
@@ -147,11 +190,30 @@ export function Ask({ title, confirm, danger, wide, disabled, run, children }: A
             {mayBeDone && error.retry !== 'unknown' && <strong> Your earlier attempt may have worked.</strong>}
           </p>
         )}
+        {needsToken && (
+          <Field
+            label="New token"
+            hint="Yours has expired or is refused. Run conclave console with --print, and paste what it prints."
+          >
+            <input name="token" type="password" required autoComplete="off" />
+          </Field>
+        )}
+        {warned && (
+          <p className="note warn" role="alert">
+            What you have typed is not saved. Press Esc again to discard it.
+          </p>
+        )}
         <div className="buttons">
           <button type="button" onClick={() => dialog.current?.close()}>
             {busy || mayBeDone ? 'Close' : 'Cancel' /* what was sent cannot be taken back */}
           </button>
-          <button type="submit" className={danger ? 'primary danger' : 'primary'} disabled={disabled} aria-busy={busy}>
+          <button
+            type="submit"
+            className={danger ? 'primary danger' : 'primary'}
+            disabled={disabled && !needsToken}
+            aria-busy={busy}
+            onClick={notTwice}
+          >
             {confirm}
           </button>
         </div>
@@ -159,6 +221,23 @@ export function Ask({ title, confirm, danger, wide, disabled, run, children }: A
     </dialog>
   )
 }
+
+/** The first click may have changed the question. The second one of a double click does not answer that. */
+function notTwice(click: MouseEvent): void {
+  if (click.detail > 1) click.preventDefault()
+}
+
+/** A pasted name often has a space at its end, and would then name something else. A longer text stays as it is. */
+function fieldsOf(form: HTMLFormElement): (name: string) => string {
+  const texts = new FormData(form)
+  return name => {
+    const text = String(texts.get(name) ?? '')
+    return form.elements.namedItem(name) instanceof HTMLTextAreaElement ? text : text.trim()
+  }
+}
+
+/** Trims a typed name. The one that the field has begun with is a stored name, and stays exact. */
+export const typedName = (text: string, first?: string | null): string => (text === first ? text : text.trim())
 
 /** Returns a text that is JSON, or throws an error that says where it is not. */
 export function checkedJson(text: string): string {

@@ -4,13 +4,35 @@
 /** Control characters, those that change the direction of text, and those without a width that no script needs. */
 const unseen = /[\p{Cc}\p{Cs}\u200b\u2028\u2029\u202a-\u202e\u2060\u2066-\u2069\ufeff]/gu
 
-/** Writes characters that cannot be seen as JSON would, such as \u202e. */
-export const printable = (text: string): string =>
-  text.replace(unseen, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
+const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+
+const marked = (spaces: string): string => spaces.replace(/./gs, space => (space === ' ' ? '␣' : escaped(space)))
+
+/** Writes characters that cannot be seen as JSON would, such as \u202e, and a space at either end as ␣. */
+export function printable(text: string): string {
+  const start = text.length - text.trimStart().length
+  const end = Math.max(start, text.trimEnd().length)
+  return marked(text.slice(0, start)) + text.slice(start, end).replace(unseen, escaped) + marked(text.slice(end))
+}
 
 /** A name or a text of a user, in its own direction. */
 export function Text({ children }: { children: string }) {
   return <bdi>{printable(children)}</bdi>
+}
+
+/** How many characters stay at the end of a name that is cut. */
+const tail = 10
+
+/** A name on one line. If it does not fit, it is cut in the middle, because names often differ only at their end. */
+export function CutName({ children }: { children: string }) {
+  const characters = [...printable(children)]
+  const cut = characters.length > 2 * tail ? characters.length - tail : characters.length
+  return (
+    <bdi className="cut-name">
+      <span>{characters.slice(0, cut).join('')}</span>
+      <span>{characters.slice(cut).join('')}</span>
+    </bdi>
+  )
 }
 
 /** A key. The name of its store comes before it, unless that is the default one. */

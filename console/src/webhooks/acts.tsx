@@ -14,6 +14,7 @@ export function answerOf({ status, error }: WebhookAnswer): string {
 export function TestWebhook({ webhook: { name } }: { webhook: Webhook }) {
   const run = async () => {
     const answer = await act<WebhookAnswer>('POST', path`/v1/webhooks/${name}/test`, { patience: testPatience })
+    if (!answer.status) throw new Error(`The test event got no response: ${answerOf(answer)}`)
     if (!answer.ok) throw new Error(`The receiver rejected the test event: ${answerOf(answer)}`)
     return `The receiver accepted the test event: ${answerOf(answer)}.`
   }
@@ -29,7 +30,7 @@ export function TestWebhook({ webhook: { name } }: { webhook: Webhook }) {
 export function Redeliver({ webhook: { name, waiting } }: { webhook: Webhook }) {
   const run = async () => {
     await act('POST', path`/v1/webhooks/${name}/redeliver`)
-    return `Pending deliveries of ${name} is sent again.`
+    return `The pending deliveries of ${name} are being retried.`
   }
   return (
     <Ask title={`Retry the pending deliveries of ${name}?`} confirm="Retry now" run={run}>

@@ -5,7 +5,7 @@ import { link, useTitle } from '../route.js'
 import type { Webhook } from '../shapes.js'
 import { ActButton } from '../ui/acts.js'
 import { Card, Empty, Meter, ReadFailure } from '../ui/parts.js'
-import { Text } from '../ui/text.js'
+import { CutName, printable, Text } from '../ui/text.js'
 import { Ago } from '../ui/time.js'
 import { answerOf, PauseOrStart, Redeliver, TestWebhook } from './acts.js'
 
@@ -39,14 +39,15 @@ export function WebhooksPage() {
   )
 }
 
-function stateOf({ paused, last, waiting }: Webhook): [level: string, words: string] {
+function stateOf({ paused, last, waiting, failing }: Webhook): [level: string, words: string] {
   if (paused) return ['warn', 'paused']
+  if (failing) return ['bad', 'failing']
   if (last && !last.ok) return waiting ? ['bad', 'failing'] : ['warn', 'the last request failed']
   return ['good', waiting ? 'sending' : 'nothing waits']
 }
 
 function OneWebhook({ webhook }: { webhook: Webhook }) {
-  const { name, paused, waiting, waiting_since, last } = webhook
+  const { name, paused, waiting, waiting_since, failing, last } = webhook
   const [level, state] = stateOf(webhook)
   const [open, setOpen] = useState(false)
   return (
@@ -73,8 +74,9 @@ function OneWebhook({ webhook }: { webhook: Webhook }) {
         <Meter label="Outbox" used={webhook.bytes} limit={webhook.limit_bytes} format={bytes} />
       </div>
       {last && (
-        <p className={last.ok ? 'note good' : 'note bad'}>
-          Last response, <Ago at={last.at} />:{' '}
+        <p className={last.ok && !failing ? 'note good' : 'note bad'}>
+          {!!failing && <strong>{some(failing, 'pending delivery has', 'pending deliveries have')} failed. </strong>}
+          Last {last.status ? 'response' : 'attempt'}, <Ago at={last.at} />:{' '}
           <strong>
             <Text>{answerOf(last)}</Text>
           </strong>
@@ -167,36 +169,32 @@ function Waiting({ name }: { name: string }) {
   const { data, error } = useRead<Webhook>(stale(path`/v1/webhooks/${name}`), every)
   const next = data?.next ?? []
   return (
-    <div className="loads">
+    <div>
       <ReadFailure error={error} />
-      <table aria-label={`Pending deliveries of ${name}`}>
-        <thead>
-          <tr>
-            <th>Room</th>
-            <th>Event</th>
-            <th className="id">webhook-id</th>
-            <th>Happened</th>
-          </tr>
-        </thead>
-        <tbody>
-          {next.map(({ id, room, type, at }) => (
-            <tr key={id}>
-              <td>
-                <a href={link('rooms', room)} className="cut">
-                  <Text>{room}</Text>
-                </a>
-              </td>
-              <td>{type}</td>
-              <td className="id soft">
-                <code>{id}</code>
-              </td>
-              <td className="soft">
-                <Ago at={at} />
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <ul className="deliveries" aria-label={`Pending deliveries of ${name}`}>
+        {next.map(({ id, room, type, at, attempts, last }) => (
+          <li key={id}>
+            <a href={link('rooms', room)} aria-label={printable(room)}>
+              <CutName>{room}</CutName>
+            </a>
+            <p className="facts">
+              <span>
+                {type}, <Ago at={at} />
+              </span>
+              <code title="webhook-id">{id}</code>
+            </p>
+            <p className={last ? 'dot bad' : 'soft'}>
+              {last ? (
+                <>
+                  {some(attempts ?? 0, 'attempt')}, the last <Ago at={last.at} />: <Text>{answerOf(last)}</Text>
+                </>
+              ) : (
+                'no failed attempt is known'
+              )}
+            </p>
+          </li>
+        ))}
+      </ul>
       {data && data.waiting > next.length && (
         <p className="footer">After these, {some(data.waiting - next.length, 'more waits', 'more wait')}.</p>
       )}

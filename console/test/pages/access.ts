@@ -23,14 +23,13 @@ test('conclave console opens a room with a token for one hour, which leaves the 
   expect([claims.sub, claims.role, claims.exp - claims.iat]).toEqual(['eve', 'operator', 3600])
 
   const page = await open('', { token: '' })
-  await sees(page.getByRole('main'), 'This cluster checks tokens')
+  await sees(page.getByRole('main'), /This cluster checks tokens.*--key ops --private-key ops.key/)
   const asked: string[] = []
   page.on('request', request => asked.push(request.url()))
   await page.goto(address)
   await sees(part(page, 'People'), 'Ada')
   expect(await pagesOf(page)).toEqual(['Rooms', 'Cluster', 'Policies', 'Webhooks'])
   expect(await page.getByRole('link', { name: 'Manual' }).getAttribute('href')).toBe('../docs/')
-  await sees(page.getByTitle('1 warning'), '1') // the cluster has no policy
   await page.reload()
   await sees(part(page, 'People'), 'Ada')
   expect(`${page.url()} ${asked} ${stage.cluster.log(0)}`).not.toContain(token)

@@ -1,6 +1,28 @@
 import { expect } from 'vitest'
 import { expectAccessible, open, part, press, sees, stage, test } from './shared.js'
 
+test('a node that replays its log shows no writes', async () => {
+  const { cluster } = stage
+  await stage.api('PUT', '/v1/rooms/replayed/stores/default/keys/k?open_ms=600000', 0)
+  await Promise.all(
+    Array.from({ length: 300 }, (_, n) => stage.api('PUT', '/v1/rooms/replayed/stores/default/keys/k', n)),
+  )
+  await Promise.all([0, 1, 2].map(node => cluster.crash(node)))
+  for (const node of [0, 1, 2]) cluster.revive(node)
+  const commands = async () => {
+    const headers = { Authorization: `Bearer ${stage.monitorSecret}` }
+    const metrics = await (await fetch(`${cluster.servers[0]}/metrics`, { headers })).text()
+    return Number(/^conclave_commands_total (.*)/m.exec(metrics)![1])
+  }
+  for (const server of cluster.servers.slice(0, 3)) {
+    await expect.poll(async () => (await fetch(`${server}/readyz`)).status).toBe(200)
+  }
+  expect(await commands()).toBe(0)
+  await sees(part(await open('cluster'), 'Writes'), /all nodes 0$/)
+  await stage.api('DELETE', '/v1/rooms/replayed')
+  expect(await commands()).toBe(1)
+})
+
 test('a room misses nothing when the leader is killed, and leads to another node when its own one is', async () => {
   const { cluster } = stage
   await expect.poll(async () => (await stage.status()).failure_tolerance).toBe(1)
@@ -31,6 +53,7 @@ test('a room misses nothing when the leader is killed, and leads to another node
 
   await press(page.getByRole('link', { name: 'Cluster' }))
   await sees(page.getByRole('main'), `n${leader + 1}: nothing listens at`)
+  await sees(page.getByRole('article', { name: `n${leader + 1}` }), 'not running')
   await sees(page.getByRole('status'), 'no voter may fail now')
   await page.emulateMedia({ colorScheme: 'dark' })
   await expectAccessible(page)

@@ -14,11 +14,11 @@ roles:
 test('a policy shows its mistake in place, is set, says which line lets Bob change a key, and is deleted', async () => {
   const page = await open('policies')
   const [editor, question] = [page.getByLabel('The policy in YAML'), part(page, 'May somebody do this?')]
-  await sees(part(page, 'Policy'), 'built in')
+  await sees(part(page, 'Policy'), 'set at revision')
   expect(await editor.isEditable()).toBe(false)
   await switchToAct(page)
   await press(button(page, 'New policy'))
-  await type(page.getByRole('dialog').getByLabel('Rooms'), 'class-*')
+  await type(page.getByRole('dialog').getByLabel('Rooms'), ' class-* ') // as it was pasted
   await page.keyboard.press('Enter')
   await sees(part(page, 'Policy'), 'Your draft is not set yet')
   await type(editor, text)
@@ -65,6 +65,7 @@ test('a policy shows its mistake in place, is set, says which line lets Bob chan
   await type(page.getByRole('dialog').getByLabel('User', { exact: true }), 'bob')
   await confirm(page, 'Revoke', { action: 'revoke_tokens', of_user: 'bob' })
   await expect.poll(() => bob.status).toBe('closed')
+  await stage.api('POST', '/v1/policy/unrevoke', { user: 'bob' })
   await type(editor, 'roles: {}')
   await sees(page.getByRole('status'), 'no role has a right')
   await press(button(page, 'Set the policy'))
@@ -73,5 +74,19 @@ test('a policy shows its mistake in place, is set, says which line lets Bob chan
   await expect.poll(() => ada.status).toBe('closed')
   await press(button(page, 'Delete the policy'))
   await confirm(page, 'Delete the policy', { action: 'delete_policy', rooms: 'class-*' })
-  await sees(part(page, 'Policy'), 'built in')
+  await page.getByRole('option', { name: 'class-*' }).waitFor({ state: 'detached' })
+})
+
+test('an answer is asked again when the policy changes', async () => {
+  await stage.api('PUT', '/v1/policy?rooms=asked', { roles: { guest: { join: true } } })
+  const page = await open('policies?room=asked&action=join')
+  const question = part(page, 'May somebody do this?')
+  await press(button(question, 'Test'))
+  await sees(question, 'Yes.')
+  await switchToAct(page)
+  await type(page.getByLabel('The policy in YAML'), 'roles: {host: {all: true}}')
+  await press(button(page, 'Set the policy'))
+  await confirm(page, 'Set the policy', { action: 'set_policy', rooms: 'asked' })
+  await sees(question, 'No.')
+  await stage.api('DELETE', '/v1/policy?rooms=asked')
 })

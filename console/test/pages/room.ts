@@ -30,7 +30,10 @@ test('a room shows its state, people, locks and timeline, and an operator acts o
   await expectAccessible(page)
 
   await press(page.getByRole('button', { name: /^Break: stage, held by olga h:/ }))
-  await sees(page.getByRole('dialog'), /Break the lock of stage\?.*olga h:\S{6} loses it.*Bob is next/)
+  await sees(
+    page.getByRole('dialog'),
+    /Break the lock of stage\?.*olga h:\S{6} loses it.*While nobody holds the lock, anybody.*Bob is next/,
+  )
   await confirm(page, 'Break the lock', { action: 'break_lock', room: 'call', key: 'stage' })
   await sees(locks.getByRole('list', { name: 'Holders' }), 'Bob')
   await sees(timeline, /eve broke the lock that olga h:\S{6} had on stage/)
@@ -44,7 +47,8 @@ test('a room shows its state, people, locks and timeline, and an operator acts o
   await press(button(page, 'Remove: Bob'))
   await confirm(page, 'Remove', { action: 'remove_peer', bar: true })
   await expect(stage.join('call', 'Bob')).rejects.toMatchObject({ details: { reason: 'barred' } })
-  await sees(timeline, 'eve removed Bob')
+  await sees(timeline, 'eve removed and banned Bob')
+  await sees(part(page, 'Banned'), /bob.*until the session ends/)
   await press(button(page, 'Unban: bob'))
   await confirm(page, 'Unban', { action: 'admit_user', target: 'bob' })
   await stage.join('call', 'Bob')
@@ -292,3 +296,48 @@ for (const [name, body, text] of [
     await stage.api('DELETE', `/v1/rooms/${name}`)
   })
 }
+
+test('a key that somebody has deleted meanwhile is created only on request', async () => {
+  const key = '/v1/rooms/gone/stores/default/keys/k'
+  await stage.api('PUT', `${key}?open_ms=600000`, 1)
+  const page = await open('rooms/gone')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(page, /^k /))
+  await press(button(page, 'Change: k'))
+  await expect.poll(() => dialog.getByRole('textbox').inputValue()).toBe('1')
+  await type(dialog.getByRole('textbox'), '2')
+  await stage.api('DELETE', key)
+  await press(button(dialog, 'Write'))
+  await sees(dialog.getByRole('alert'), 'Nothing was written, because the key was deleted')
+  await expect(stage.api('GET', key)).rejects.toThrow('not_found')
+  await press(button(dialog, 'Create it with my text'))
+  await confirm(page, 'Create', { action: 'write_key', key: 'k' })
+  expect(await stage.api('GET', key)).toMatchObject({ version: 1, value: 2 })
+})
+
+test('a key has its true size and its own changes, and the deepest value can be changed', async () => {
+  const key = (name: string, store = 'default') => `/v1/rooms/exact/stores/${store}/keys/${name}?open_ms=600000`
+  const nested = (n: number) => `${'['.repeat(128)}${n}${']'.repeat(128)}`
+  await stage.api('PUT', key('n'), '12345678901234567890123456789')
+  await stage.api('PUT', key('n', 'other'), 1)
+  const bound_to = (await stage.join('exact', 'Ann')).self!.peer
+  await stage.api('PUT', `${key('nested')}&ttl_ms=600000&bind=${bound_to}`, nested(1))
+  const page = await open('rooms/exact')
+  const [state, timeline] = [part(page, 'State'), part(page, 'Timeline')]
+  await sees(timeline, /Ann joined.*nothing earlier/)
+  await press(button(state, /^n /).first())
+  await sees(state, '29 B')
+  await press(button(state, 'Who has changed it?'))
+  await expect.poll(() => timeline.locator('.said').allTextContents()).toEqual(['olga created n'])
+
+  await switchToAct(page)
+  await press(button(state, /^nested /))
+  await press(button(page, 'Change: nested'))
+  const field = page.getByRole('dialog').getByRole('textbox')
+  await expect.poll(() => field.inputValue()).toContain('1')
+  await type(field, nested(2))
+  await confirm(page, 'Write', { action: 'write_key', key: 'nested' })
+  const stored = await stage.api('GET', '/v1/rooms/exact/stores/default/keys/nested')
+  expect(stored).toMatchObject({ value: JSON.parse(nested(2)), bound_to, expires_at: expect.any(String) })
+})

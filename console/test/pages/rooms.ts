@@ -38,3 +38,57 @@ test('the list of rooms asks only for the pages in sight, and searches, sorts, e
   await page.goBack()
   await sees(rows.first(), 'quiz-1009') // the search and the order are in the address
 })
+
+test('on a phone, names can be told apart, and Back finds the place in the list', async () => {
+  const names = ['zz-standup-01-04', 'zz-standup-01-05', `zz-${'a-very-long-name-'.repeat(5)}01-06`]
+  for (const name of names) await stage.api('PUT', `/v1/rooms/${name}`)
+  const page = await open('rooms?sort=name', { phone: true })
+  await switchToAct(page)
+  await sees(page.getByRole('status'), /\d rooms/)
+  await page.evaluate(() => scrollTo(0, document.body.scrollHeight))
+  const isWhole = (part: Element) =>
+    part.scrollWidth <= part.clientWidth && part.getBoundingClientRect().right < innerWidth
+  const parts = (name: string) => page.getByRole('link', { name }).locator('span')
+  for (const name of names.slice(0, 2)) expect(await parts(name).first().evaluate(isWhole)).toBe(true)
+  expect(await parts(names[2]!).last().evaluate(isWhole)).toBe(true)
+  expect(await parts(names[2]!).last().textContent()).toBe('name-01-06')
+  await expectAccessible(page)
+
+  const top = await page.evaluate(() => scrollY)
+  expect(top).toBeGreaterThan(0)
+  for (const back of [() => page.goBack(), () => page.goto(stage.address('rooms?sort=name', { token: '' }))]) {
+    await page.getByRole('link', { name: names[0] }).dispatchEvent('click')
+    await sees(page.getByRole('heading', { level: 1 }), names[0]!)
+    await back()
+    await page.getByRole('link', { name: names[0] }).waitFor()
+    await expect.poll(() => page.evaluate(() => scrollY)).toBe(top)
+  }
+})
+
+test('a room that somebody has joined since the dialog opened ends only after a second question', async () => {
+  await stage.api('PUT', '/v1/rooms/late')
+  const page = await open('rooms?search=late')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(page, 'End: late'))
+  await sees(dialog, 'Nobody is in it')
+  const ada = await stage.join('late', 'Ada')
+  await sees(dialog, '1 person is in it')
+  await button(dialog, 'End the room').dblclick({ delay: 100 })
+  await sees(dialog.getByRole('alert'), 'The room was not ended, because somebody has joined')
+  await ada.set('still', 'here')
+  await confirm(page, 'End the room', { action: 'end_session', room: 'late' })
+})
+
+test('opening a room that exists says so, and offers to raise its profile', async () => {
+  await stage.api('PUT', '/v1/rooms/grown')
+  const page = await open('rooms')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(page, 'Open a room'))
+  await type(dialog.getByLabel('Name'), ' grown ')
+  await type(dialog.getByLabel('Profile'), 'large')
+  await sees(dialog, 'This room exists, with the profile standard')
+  await confirm(page, 'Raise it to large', { room: 'grown' })
+  expect((await stage.api('GET', '/v1/rooms/grown')).profile).toBe('large')
+})

@@ -15,6 +15,7 @@ if (hasBrowser) {
     tab = await stage.newTab()
   })
   afterEach(async () => {
+    stage.leavesUnsaved = true
     if (tab.url() !== 'about:blank') await tab.evaluate(() => sessionStorage.clear())
     const faults = stage.faults.splice(0)
     await tab.unrouteAll({ behavior: 'ignoreErrors' })

@@ -1,0 +1,144 @@
+// Revoking tokens, the list of what is revoked, and undoing it.
+import { useState } from 'react'
+import { act, ask, stale, useRead } from '../api.js'
+import { moment, some } from '../format.js'
+import type { Revocation, Sessions } from '../shapes.js'
+import { ActButton, Ask, typedName } from '../ui/acts.js'
+import { List } from '../ui/list.js'
+import { Card, Empty, Field, ReadFailure, verbatim } from '../ui/parts.js'
+import { printable, Text } from '../ui/text.js'
+import { Ago, useSettled } from '../ui/time.js'
+
+const sessionsOf = (user: string): string => stale('/v1/sessions', { user })
+
+const connectedIn = ({ sessions }: Sessions): string[] => sessions.filter(s => s.present).map(s => s.room)
+
+export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
+  const [what, setWhat] = useState<string>(first.what ?? 'user')
+  const [typed, setTyped] = useState(first.name ?? '')
+  const name = typedName(typed, first.name)
+  const run = async (field: (name: string) => string) => {
+    const nobody = what === 'user' && !!name && connectedIn(await ask(sessionsOf(name))).length === 0
+    await act('POST', '/v1/policy/revoke', { body: { [what]: name, for_ms: Number(field('hours')) * 3_600_000 } })
+    return `The tokens of ${printable(name)} are revoked.${nobody ? ' Nobody with this id was in a room.' : ''}`
+  }
+  const title = <>Revoke the tokens of {name ? <Text>{name}</Text> : `a ${what}`}?</>
+  return (
+    <Ask title={title} confirm="Revoke" danger run={run}>
+      <p>
+        They are refused in all rooms, and their connections are closed. Tokens that are issued later are accepted,
+        except a user's LiveKit tokens: those are refused until the time is over or you undo the revocation. This may
+        affect your own token.
+      </p>
+      <div className="pair">
+        <Field label={what === 'user' ? 'User' : 'Id of the key'}>
+          <input dir="auto" required value={typed} onChange={event => setTyped(event.target.value)} {...verbatim} />
+        </Field>
+        <Field label="Whose tokens">
+          <select value={what} onChange={event => setWhat(event.target.value)}>
+            <option value="user">Those of one user</option>
+            <option value="key">All that a key has signed</option>
+          </select>
+        </Field>
+      </div>
+      <div role="status">{what === 'user' && name && <Whereabouts user={name} />}</div>
+      <Field label="For how many hours" hint="Only LiveKit's tokens can be valid for longer than 24.">
+        <input name="hours" type="number" min={1} max={8760} defaultValue={24} required />
+      </Field>
+    </Ask>
+  )
+}
+
+const namedRooms = 3
+
+/** Any text can be revoked, so this shows whether it is the id of somebody. */
+function Whereabouts({ user }: { user: string }) {
+  const { data, error } = useRead<Sessions>(useSettled(user, 200) === user ? sessionsOf(user) : null, 3000)
+  if (!data) return <ReadFailure error={error} />
+  const rooms = connectedIn(data)
+  if (rooms.length === 0) {
+    return (
+      <p className="note warn">
+        <strong>
+          Nobody with the id <Text>{user}</Text> is in a room.
+        </strong>{' '}
+        The id is the subject of the token, not the display name, and capitals count. To be sure, use Revoke beside the
+        person in their room.
+      </p>
+    )
+  }
+  const more = rooms.length - namedRooms
+  return (
+    <p className="note good">
+      <Text>{user}</Text> is in{' '}
+      {rooms.slice(0, namedRooms).map((room, i) => (
+        <strong key={room}>
+          {i > 0 && ', '}
+          <Text>{room}</Text>
+        </strong>
+      ))}
+      {more > 0 && ` and ${data.more ? 'at least ' : ''}${some(more, 'other room')}`}.
+    </p>
+  )
+}
+
+const nameOf = ({ user, key }: Revocation): string => user ?? key ?? ''
+
+const keyOf = (revocation: Revocation): string => `${revocation.user ? 'user' : 'key'}/${nameOf(revocation)}`
+
+/** The revocations that are in force. */
+export function Revocations() {
+  const { data, error } = useRead<{ revocations: Revocation[] }>(stale('/v1/policy/revocations'), 30_000)
+  return (
+    <Card title="Revoked tokens" total={data?.revocations.length} className="part">
+      <ReadFailure error={error} />
+      {data?.revocations.length === 0 && <Empty title="Nothing is revoked" />}
+      {!!data?.revocations.length && (
+        <List label="Revocations" items={data.revocations} keyOf={keyOf} height={60}>
+          {revocation => <OneRevocation revocation={revocation} />}
+        </List>
+      )}
+    </Card>
+  )
+}
+
+function OneRevocation({ revocation }: { revocation: Revocation }) {
+  const { user, at, until } = revocation
+  return (
+    <div className="kept">
+      <div>
+        <strong>
+          <Text>{nameOf(revocation)}</Text>
+        </strong>
+        <p className="facts">
+          <span>{user ? 'user' : 'signing key'}</span>
+          <span>revoked {at ? <Ago at={at} /> : 'as leaked'}</span>
+          <span>{until ? `until ${moment(until)}` : 'for good'}</span>
+        </p>
+      </div>
+      <ActButton on={nameOf(revocation)} opens={<Unrevoke revocation={revocation} />}>
+        Undo
+      </ActButton>
+    </div>
+  )
+}
+
+function Unrevoke({ revocation }: { revocation: Revocation }) {
+  const { user, key, until } = revocation
+  const name = nameOf(revocation)
+  const run = async () => {
+    const { lifted } = await act<{ lifted: boolean }>('POST', '/v1/policy/unrevoke', { body: { user, key } })
+    return lifted ? `The revocation of ${printable(name)} is undone.` : 'The revocation had already ended.'
+  }
+  const title = (
+    <>
+      Undo the revocation of <Text>{name}</Text>?
+    </>
+  )
+  return (
+    <Ask title={title} confirm="Undo" danger={!until} run={run}>
+      {!until && <p className="note warn">This key has leaked. Whoever has it can sign valid tokens again.</p>}
+      <p>All its tokens that have not expired are accepted again, including those from before the revocation.</p>
+    </Ask>
+  )
+}

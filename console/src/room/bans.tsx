@@ -1,0 +1,52 @@
+import { act, path, stale, useRead } from '../api.js'
+import { moment } from '../format.js'
+import type { Ban } from '../shapes.js'
+import { ActButton, Ask } from '../ui/acts.js'
+import { List } from '../ui/list.js'
+import { Card } from '../ui/parts.js'
+import { printable, Text } from '../ui/text.js'
+import { type InRoom, inSession } from './acts.js'
+
+const keyOf = (ban: Ban): string => ban.user
+
+/** The users who may not come back, if there are any. A ban is no event, so the list is read every few seconds. */
+export function Bans({ room, session }: InRoom) {
+  const bans = useRead<{ barred: Ban[] }>(stale(path`/v1/rooms/${room}/barred`), 5000).data?.barred
+  if (!bans?.length) return null
+  return (
+    <Card title="Banned" total={bans.length} className="part">
+      <List label="Banned users" items={bans} keyOf={keyOf} height={60}>
+        {({ user, until }) => (
+          <div className="kept">
+            <div>
+              <strong>
+                <Text>{user}</Text>
+              </strong>
+              <p className="facts">until {until ? moment(until) : 'the session ends'}</p>
+            </div>
+            <ActButton on={user} opens={<AdmitUser room={room} session={session} user={user} />}>
+              Unban
+            </ActButton>
+          </div>
+        )}
+      </List>
+    </Card>
+  )
+}
+
+function AdmitUser({ room, session, user }: InRoom & { user: string }) {
+  const run = async () => {
+    await act('DELETE', path`/v1/rooms/${room}/barred/${user}`, { headers: inSession(session) })
+    return `${printable(user)} may join again.`
+  }
+  const title = (
+    <>
+      Unban <Text>{user}</Text>?
+    </>
+  )
+  return (
+    <Ask title={title} confirm="Unban" run={run}>
+      <p>The user can join this session again.</p>
+    </Ask>
+  )
+}
