@@ -105,43 +105,50 @@ func (s *Stream) Rev() uint64 { return s.rev }
 // so after a proxy's refusal or an error of the TokenSource. A snapshot replaces events that stay
 // unreadable; if that is unreadable too, the error is ErrInternal.
 func (s *Stream) Next(ctx context.Context) (Update, error) {
-	if s.refused != nil {
-		return Update{}, s.refused
+	if err := s.await(ctx, s.read, func() bool { return len(s.ready) > 0 }); err != nil {
+		return Update{}, err
 	}
-	for n := 0; ; {
-		if len(s.ready) > 0 {
-			u := s.ready[0]
-			if s.ready = s.ready[1:]; len(s.ready) == 0 {
-				s.position = s.received
-			}
-			return u, nil
-		}
-		err := s.read(ctx)
+	u := s.ready[0]
+	s.ready = s.ready[1:]
+	if len(s.ready) == 0 {
+		s.position = s.received
+	}
+	return u, nil
+}
+
+// await calls read until ready is true, and moves to the next server after each failure.
+func (s *Stream) await(ctx context.Context, read func(context.Context) error, ready func() bool) error {
+	if s.refused != nil {
+		return s.refused
+	}
+	for n := 0; !ready(); {
+		err := read(ctx)
 		if err == nil {
 			n = 0
 			continue
 		}
 		s.hangUp()
 		if ctx.Err() != nil {
-			return Update{}, fmt.Errorf("watch %s: %w", s.path, ctx.Err())
+			return fmt.Errorf("watch %s: %w", s.path, ctx.Err())
 		}
 		if final := s.unreadable.note(err, s.rev); final != nil {
-			return Update{}, fmt.Errorf("watch %s: %w", s.path, final)
+			return fmt.Errorf("watch %s: %w", s.path, final)
 		}
 		if s.opened && isFinalRefusal(err) {
 			s.h.log.Error("watch ended", "path", s.path, "position", s.position, "err", err)
-			return Update{}, err
+			return err
 		}
 		if e, ok := errors.AsType[*wire.Error](err); !s.opened && (!ok || e.Retry == wire.RetryNever) {
-			return Update{}, err
+			return err
 		}
 		s.h.log.Info("watch interrupted", "path", s.path, "position", s.position, "failures", n+1, "err", err)
 		s.h.leave(s.server)
 		if sleep(ctx, backoff(n)) != nil {
-			return Update{}, fmt.Errorf("watch %s: %w: %w", s.path, ctx.Err(), err)
+			return fmt.Errorf("watch %s: %w: %w", s.path, ctx.Err(), err)
 		}
 		n++
 	}
+	return nil
 }
 
 // All returns an iterator over the updates. It ends with an error when ctx ends or a server refuses
@@ -181,28 +188,37 @@ func (s *Stream) hangUp() {
 	s.pages.take()
 }
 
-// read reads a Server-Sent Event; it connects first if there is no connection.
-func (s *Stream) read(ctx context.Context) error {
+// readFrame decodes a Server-Sent Event into frame, and returns its id. It connects first if there is no connection.
+func (s *Stream) readFrame(ctx context.Context, frame any) (id string, _ error) {
 	if s.body == nil {
 		err := s.h.cfg.withToken(ctx, func(token string) error { return s.connect(ctx, token) })
 		if err != nil {
-			return err
+			return "", err
 		}
 	}
 	stop := context.AfterFunc(ctx, s.cancel)
 	defer stop()
 	id, data, err := s.message()
 	if errors.Is(err, bufio.ErrTooLong) {
-		return fmt.Errorf("%w: %w", errUnreadable, wire.Errorf(wire.Unavailable, "it exceeds %d bytes", maxFrame))
+		return "", fmt.Errorf("%w: %w", errUnreadable, wire.Errorf(wire.Unavailable, "it exceeds %d bytes", maxFrame))
 	}
 	if err != nil {
-		return wire.Errorf(wire.Unavailable, "stream broke: %v", cmp.Or(context.Cause(s.own), err))
+		return "", wire.Errorf(wire.Unavailable, "stream broke: %v", cmp.Or(context.Cause(s.own), err))
 	}
-	var f wire.Frame
-	if err := json.Unmarshal(data, &f); err != nil {
-		return fmt.Errorf("%w: %w", errUnreadable, wire.Errorf(wire.Unavailable, "stream is garbled: %v", err))
+	if err := json.Unmarshal(data, frame); err != nil {
+		return "", fmt.Errorf("%w: %w", errUnreadable, wire.Errorf(wire.Unavailable, "stream is garbled: %v", err))
 	}
 	s.opened = true
+	return id, nil
+}
+
+// read turns the next frame into updates.
+func (s *Stream) read(ctx context.Context) error {
+	var f wire.Frame
+	id, err := s.readFrame(ctx, &f)
+	if err != nil {
+		return err
+	}
 	if f.Rev != nil && f.Reset == "" && !more(&f) {
 		s.unreadable.reached(*f.Rev)
 	}

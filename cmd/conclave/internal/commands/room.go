@@ -195,12 +195,20 @@ func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecon
 func newRoomList(conn *cli.Connection) *cobra.Command {
 	var prefix, order string
 	var lasting bool
+	var keys client.Filter
 	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List the rooms with a live session",
-		Example: `  conclave room list`,
-		Args:    cobra.NoArgs,
+		Use:   "list",
+		Short: "List the rooms with a live session",
+		Example: `  conclave room list
+  conclave room list --prefix acme/ --key price --key open`,
+		Args: cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
+			if cmd.Flags().Changed("key") || cmd.Flags().Changed("store") {
+				if order != "" {
+					return cli.Usagef("--sort is not possible with --key or --store")
+				}
+				return listRoomEntries(cmd, h, conn, prefix, keys, lasting)
+			}
 			if order != "" {
 				if lasting {
 					return cli.Usagef("--lasting and --sort exclude each other")
@@ -233,6 +241,9 @@ func newRoomList(conn *cli.Connection) *cobra.Command {
 	cmd.Flags().StringVar(&prefix, "prefix", "", "list only rooms whose names begin with this prefix")
 	cmd.Flags().StringVar(&order, "sort", "",
 		"also show bytes and writes, and sort by this `column`: name, or peers, bytes or writes for the top 1000")
+	cmd.Flags().StringArrayVar(&keys.Keys, "key", nil,
+		"show this `key` of each room, or the keys with a prefix followed by *; may be repeated")
+	cmd.Flags().StringVar(&keys.Store, "store", "", "`name` of the store of --key; alone, it shows all keys of that store")
 	cmd.Flags().BoolVar(&lasting, "lasting", false, "list only persistent rooms, with the time of their last use")
 	return cmd
 }

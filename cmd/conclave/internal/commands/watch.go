@@ -26,11 +26,12 @@ func newWatch() *cobra.Command {
 		filter client.Filter
 		count  int
 		within time.Duration
+		rooms  watchedRooms
 	)
 	notice := &waitNotice{Handler: slog.DiscardHandler}
 	conn.Logger = slog.New(notice)
 	cmd := &cobra.Command{
-		Use:   "watch ROOM [KEY...]",
+		Use:   "watch {ROOM | --prefix PREFIX | --all-rooms} [KEY...]",
 		Short: "Print the state of a room, and then every change",
 		Long: `Print the state of a room, and then each of its events once and in order, until Ctrl-C.
 A KEY that ends in * matches all keys with that prefix. Without KEY, everything is
@@ -38,10 +39,15 @@ printed: the keys of all stores, locks, peers, messages and sessions.
 
 If the node stops, the watch resumes on the next node in --server without missing an
 event. If that is not possible, it prints "reset" and the whole state again. If no
-node responds for three seconds, it warns on stderr and keeps trying.`,
+node responds for three seconds, it warns on stderr and keeps trying.
+
+With --prefix or --all-rooms, it watches many rooms, also those that start later, and
+each line begins with its room. "synced" follows their states, and "gone" the end of a
+session. This needs the token of a server or an operator.`,
 		Example: `  conclave watch demo
-  conclave watch demo spotlight 'poll/*' --server http://127.0.0.1:7401,http://127.0.0.1:7402`,
-		Args: cobra.MinimumNArgs(1),
+  conclave watch demo spotlight 'poll/*' --server http://127.0.0.1:7401,http://127.0.0.1:7402
+  conclave watch --prefix acme/ price`,
+		Args: rooms.checkArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			// While no node can be reached, the watch waits. It does not give up.
 			ctx := cmd.Context()
@@ -50,18 +56,24 @@ node responds for three seconds, it warns on stderr and keeps trying.`,
 				ctx, cancel = context.WithTimeout(ctx, within)
 				defer cancel()
 			}
-			if len(args) > 1 {
-				filter.Keys = args[1:]
+			room, keys := rooms.split(args)
+			if len(keys) > 0 {
+				filter.Keys = keys
 			}
 			notice.to, notice.asJSON = cmd.ErrOrStderr(), conn.AsJSON
 			notice.patience = min(conn.Patience, 3*time.Second)
-			stream := h.Watch(args[0], filter)
-			defer stream.Close()
 			out := cmd.OutOrStdout()
 			if conn.AsJSON {
 				out = cli.ForJSON(out)
 			}
-			err := follow(ctx, stream, &conn, out, count)
+			var err error
+			if rooms.many() {
+				err = followRooms(rooms.watch(ctx, h, filter), &conn, out, count)
+			} else {
+				stream := h.Watch(room, filter)
+				defer stream.Close()
+				err = follow(ctx, stream, &conn, out, count)
+			}
 			if errors.Is(err, context.DeadlineExceeded) {
 				return &exitcode.Error{
 					Code: cli.ExitTimedOut,
@@ -76,6 +88,8 @@ node responds for three seconds, it warns on stderr and keeps trying.`,
 	f.StringVar(&filter.Store, "store", "", "`name` of the store; default: \"default\" with KEY, all stores without")
 	f.StringSliceVar(&filter.Types, "type", nil,
 		"print only these `types` of events: put, delete, lock, peer, message, session")
+	f.StringVar(&rooms.prefix, "prefix", "", "in place of ROOM, watch all rooms whose names begin with this `text`")
+	f.BoolVar(&rooms.all, "all-rooms", false, "in place of ROOM, watch all rooms that the token is for")
 	f.IntVar(&count, "count", 0, "exit after this `number` of events; 0: never")
 	f.DurationVar(&within, "within", 0, "exit with code 124 after this long; 0: never")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
