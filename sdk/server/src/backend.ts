@@ -1,11 +1,12 @@
 import { RoomApi, type RoomOptions } from './api.js'
 import type { Fetch } from './fetch.js'
 import { badRequest, segment } from './input.js'
-import { type ListedRoom, listRooms } from './list-rooms.js'
+import { type ListedRoom, listRooms, type RoomKeysOptions, type RoomPrefix, type RoomWithEntries } from './list-rooms.js'
 import { checkOptions } from './options.js'
 import { ServerRoom } from './room.js'
 import { backendTokens, type Claims, type SigningKey, secretOf, signToken } from './token.js'
 import { Transport } from './transport.js'
+import { type RoomUpdate, type WatchRoomsOptions, watchRooms } from './watch-rooms.js'
 import { type Delivery, type VerifyOptions, verifyWebhook, type WebhookEvent } from './webhook.js'
 
 export interface BackendOptions {
@@ -29,7 +30,17 @@ export interface Backend {
    */
   room<S extends object = Record<string, any>>(name: string, options?: RoomOptions): ServerRoom<S>
   /** Lists the rooms that have a live session, sorted by name. A `token` function gets the prefix followed by `*`. */
-  rooms(prefix?: string): Promise<ListedRoom[]>
+  rooms(prefix?: RoomPrefix): Promise<ListedRoom[]>
+  /** Also reads some entries of each room, in one request for up to 1,000 rooms. The prefix must not be empty. */
+  rooms<S = Record<string, any>>(prefix: RoomPrefix, options: RoomKeysOptions): Promise<RoomWithEntries<S>[]>
+  /**
+   * Yields the state of each live room with a prefix, and then the changes of all such rooms, over one connection. Each
+   * event comes once, and each room's events come in order. The prefix must not be empty: see {@link ALL_ROOMS}.
+   *
+   * The first connection must succeed within the backend's `timeout`. From then on, the watch resumes on any node, with
+   * a fresh token, and throws only if a node refuses it. Leaving the loop closes the connection.
+   */
+  watchRooms(prefix: RoomPrefix, options?: WatchRoomsOptions): AsyncGenerator<RoomUpdate, void, undefined>
   /** Signs a user's token with the backend's `key`. */
   signToken(claims: Claims): Promise<string>
   /** Like {@link verifyWebhook}, but also fetches a state that was too large for the request (`state_url`). */
@@ -58,7 +69,9 @@ export function createBackend(options: BackendOptions): Backend {
       return new ServerRoom<S>(new RoomApi(transport, name, { ...options }))
     },
 
-    rooms: (prefix = '') => listRooms(transport, prefix),
+    rooms: (prefix?: RoomPrefix, options?: RoomKeysOptions) => listRooms(transport, prefix, options),
+
+    watchRooms: (prefix, options) => watchRooms(transport, prefix, options),
 
     async signToken(claims) {
       if (!key) throw badRequest('key: createBackend needs one to sign tokens')

@@ -4,7 +4,7 @@ export interface FetchResponse {
   readonly status: number
   readonly headers: { get(name: string): string | null }
   text(): Promise<string>
-  /** The bytes of a stream of events, as an async iterable. Only a long list of entries needs them. */
+  /** The bytes of a stream of events, as an async iterable. Only `watchRooms` and a long list need them. */
   readonly body?: object | null
 }
 

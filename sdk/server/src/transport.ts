@@ -106,7 +106,7 @@ const blamesNode = ({ code, details }: ConclaveError) =>
 
 /** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
 export class Transport {
-  private readonly servers: string[]
+  readonly servers: string[]
   /** The index of the node in use. It moves on when that node fails. */
   private current: number
   private readonly liveness: Liveness
@@ -358,7 +358,7 @@ function queryString(query: Call['query']): string {
 }
 
 /** Returns the value of `Authorization`. Its error does not quote the token, as that of `Headers` would. */
-function bearer(token: string): string {
+export function bearer(token: string): string {
   const text = token.trim()
   if (/[\0\r\n\u0100-\uffff]/.test(text)) throw badRequest('token: it has a character that no header can have')
   return `Bearer ${text}`

@@ -12,10 +12,12 @@ from ._change import DELETE, KEEP, Action
 from ._claim import Claim
 from ._connection import VERSION as __version__  # noqa: N811
 from ._errors import ConclaveError, LockLost, Retry
+from ._list_rooms import ALL_ROOMS, AllRooms, ListedRoom
 from ._locks import Lock
 from ._model import Author, Change, Entry, KeptMessage, LockHolder, Message, Peer, Status, StatusChange, Tally
 from ._operations import WriteOptions
 from ._room import ConclaveRoom, Joining, join
+from ._room_updates import RoomEvent, RoomUpdate
 from ._signing import sign_token, verify_webhook
 from ._socket import Socket, SocketClosed
 from ._store import Fenced, Fencing, Store
@@ -24,9 +26,11 @@ from ._transaction import AsyncTransaction, Transaction
 from ._watch import Watch
 
 __all__ = [
+    "ALL_ROOMS",
     "DELETE",
     "KEEP",
     "Action",
+    "AllRooms",
     "AsyncClient",
     "AsyncFenced",
     "AsyncHeld",
@@ -49,12 +53,15 @@ __all__ = [
     "Fencing",
     "Joining",
     "KeptMessage",
+    "ListedRoom",
     "Lock",
     "LockHolder",
     "LockLost",
     "Message",
     "Peer",
     "Retry",
+    "RoomEvent",
+    "RoomUpdate",
     "Socket",
     "SocketClosed",
     "Status",

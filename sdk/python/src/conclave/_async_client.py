@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import inspect
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
 from types import EllipsisType, TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
@@ -18,10 +18,13 @@ from ._draft import Draft
 from ._functions import not_generator
 from ._http_async import AsyncTransport
 from ._http_lock import lock_terms
+from ._list_rooms import AllRooms, ListedRoom, list_rooms, selection
 from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
 from ._remote import Reads, Remote
+from ._room_updates import RoomUpdate
 from ._transaction import AsyncTransaction
+from ._watch_rooms import RoomsWatch
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -304,13 +307,17 @@ class AsyncRoom(AsyncStore):
         grace: float | None = None,
         linger: float | None = None,
         profile: str | None = None,
+        state: Mapping[str, object] | None = None,
+        silence: float | None = None,
     ) -> None:
         """Start a session unless the room has one, so that it can be written before anybody joins.
 
-        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default). The
-        other arguments are those of `join`.
+        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default).
+        `state` is the first content of the default store, and is ignored if the room has a session. With `lasting`,
+        `silence` is the inactivity in seconds that ends the session, where 0 means never: by default 90 days, or never
+        with `state`. The other arguments are those of `join`.
         """
-        await self._remote.open(lasting, idle_timeout, grace, linger, profile)
+        await self._remote.open(lasting, idle_timeout, grace, linger, profile, state, silence)
 
     async def end(self) -> None:
         """End the session, which deletes its data and disconnects its peers."""
@@ -355,6 +362,36 @@ class AsyncClient:
     def room(self, name: str, *, session: str | EllipsisType = ..., lasting: bool = False) -> AsyncRoom:
         """Return a room. This makes no request. The arguments are those of `Client.room`."""
         return AsyncRoom(self._transport, name, session, lasting)
+
+    async def rooms(
+        self, prefix: str | AllRooms, *, keys: Iterable[str] | None = None, store: str | None = None
+    ) -> list[ListedRoom]:
+        """Return the live rooms, sorted by name. The arguments are those of `Client.rooms`."""
+        return await list_rooms(self._transport, prefix, keys, store)
+
+    def watch_rooms(
+        self,
+        prefix: str | AllRooms,
+        *,
+        keys: Iterable[str] | None = None,
+        store: str | None = None,
+        topics: Iterable[str] | None = None,
+        types: Iterable[str] | None = None,
+    ) -> AsyncGenerator[RoomUpdate, None]:
+        """Yield the state of each live room with a prefix, and then the changes of all such rooms.
+
+        Each event comes once, and each room's events come in order. The first connection must succeed within the
+        client's timeout. From then on, the watch resumes on any node, with a fresh token, and raises only if a node
+        refuses it. Leaving an `async for` over this call closes the connection.
+
+        Args:
+            prefix: The beginning of the rooms' names, which must not be empty, or `ALL_ROOMS`.
+            keys: Watch only these keys, or prefixes followed by `*`.
+            store: The store of `keys`, instead of `default`. Without `keys`, watch all of its keys.
+            topics: Watch the messages with these topics, or prefixes followed by `*`.
+            types: Watch only these types of events. The start and end of a session always arrive.
+        """
+        return RoomsWatch(self._transport, selection(prefix, store, keys=keys, topics=topics, types=types)).updates()
 
     async def close(self) -> None:
         """Wait for the releases of locks that are under way, and close the connections of this event loop."""

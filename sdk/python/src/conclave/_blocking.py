@@ -15,6 +15,7 @@ from ._draft import Draft
 from ._http import Transport
 from ._http_blocking import BlockingTransport, finish
 from ._http_lock import lock_terms
+from ._list_rooms import AllRooms, ListedRoom, list_rooms
 from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
 from ._remote import Reads, Remote
@@ -324,13 +325,17 @@ class BlockingRoom(BlockingStore):
         grace: float | None = None,
         linger: float | None = None,
         profile: str | None = None,
+        state: Mapping[str, object] | None = None,
+        silence: float | None = None,
     ) -> None:
         """Start a session unless the room has one, so that it can be written before anybody joins.
 
-        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default). The
-        other arguments are those of `join`.
+        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default).
+        `state` is the first content of the default store, and is ignored if the room has a session. With `lasting`,
+        `silence` is the inactivity in seconds that ends the session, where 0 means never: by default 90 days, or never
+        with `state`. The other arguments are those of `join`.
         """
-        finish(self._remote.open(lasting, idle_timeout, grace, linger, profile))
+        finish(self._remote.open(lasting, idle_timeout, grace, linger, profile, state, silence))
 
     def end(self) -> None:
         """End the session, which deletes its data and disconnects its peers."""
@@ -386,6 +391,18 @@ class Client:
                 Until then, its keys read as absent.
         """
         return BlockingRoom(self._transport, name, session, lasting)
+
+    def rooms(
+        self, prefix: str | AllRooms, *, keys: Iterable[str] | None = None, store: str | None = None
+    ) -> list[ListedRoom]:
+        """Return the live rooms, sorted by name. It takes one request for up to 1,000 rooms.
+
+        Args:
+            prefix: The beginning of their names, which must not be empty, or `ALL_ROOMS`.
+            keys: Also read these entries of each room: keys, or prefixes followed by `*`.
+            store: The store of `keys`, instead of `default`. Without `keys`, read all of its entries.
+        """
+        return finish(list_rooms(self._transport, prefix, keys, store))
 
     def close(self) -> None:
         """Close the idle connections."""

@@ -248,10 +248,20 @@ class Remote:
         return self.transport.timeout if timeout is None else seconds("timeout", timeout)
 
     async def open(
-        self, lasting: bool, idle_timeout: float | None, grace: float | None, linger: float | None, profile: str | None
+        self,
+        lasting: bool,
+        idle_timeout: float | None,
+        grace: float | None,
+        linger: float | None,
+        profile: str | None,
+        state: Mapping[str, object] | None,
+        silence: float | None,
     ) -> None:
+        if state is not None and not isinstance(state, Mapping):
+            raise bad_request(f"state: must be a dict, not {type(state).__name__}")
         body = present(lasting=lasting or None, profile=profile, idle_timeout_ms=millis("idle_timeout", idle_timeout))
         body |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger))
+        body |= present(silence_ms=millis("silence", silence), stores={"default": dict(state)} if state else None)
         await self._request("PUT", self.room_path, body, returns="session")
 
     async def end(self) -> None:

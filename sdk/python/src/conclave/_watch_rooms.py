@@ -1,0 +1,107 @@
+"""The connections of a watch of many rooms. Each resumes at the last id of the one before."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import AsyncGenerator
+
+import aiohttp
+from yarl import URL
+
+from ._connection import AGENT
+from ._errors import ConclaveError, retry_after
+from ._http import CONNECT_TIMEOUT
+from ._http_async import AsyncTransport
+from ._http_outcome import interpret, is_final_refusal, no_response, verdict, wrong_shape
+from ._http_snapshot import EVENT_STREAM, Lines
+from ._json import Object, loads
+from ._room_updates import RoomUpdate, Sessions
+from ._time import backoff, now
+
+# A node responds within its deadline of 4 s, and then sends a frame at least every 20 s.
+_RESPONSE_TIMEOUT = CONNECT_TIMEOUT + 6
+_LONGEST_SILENCE = 45
+_MOST_UNREADABLE = 5  # connections that end at a frame which is not JSON, before the watch gives up
+
+
+class RoomsWatch:
+    def __init__(self, transport: AsyncTransport, query: str) -> None:
+        self._transport, self._path = transport, f"/v1/events?{query}"
+        self._sessions = Sessions()
+        self._last_id: str | None = None
+        self._failures = self._unreadable = 0
+
+    async def updates(self) -> AsyncGenerator[RoomUpdate, None]:
+        transport, begun, was_refused = self._transport, now(), False
+        while True:
+            server, moves = transport._server, transport._moves
+            try:
+                async with contextlib.aclosing(self._frames(server)) as frames:
+                    async for frame in frames:
+                        was_refused = False
+                        for update in self._sessions.receive(frame):
+                            yield update
+                error = ConclaveError("unavailable", f"{server} has ended the stream", "safe")
+            except ConclaveError as failure:
+                error = failure
+            if transport._source:
+                transport._token = None  # its expiry may be what has ended the stream
+            if error.code == "unauthenticated" and transport._source and not was_refused:
+                was_refused = True
+            elif is_final_refusal(error):
+                raise error
+            transport._leave(server, moves)
+            pause = retry_after(error) + backoff(self._failures, 0.01, 1)
+            self._failures += 1
+            if not self._last_id and now() + pause >= begun + transport.timeout:
+                raise verdict(error, unsure=False)
+            await asyncio.sleep(pause)
+
+    async def _frames(self, server: str) -> AsyncGenerator[Object, None]:
+        """Yield the frames of one connection."""
+        transport = self._transport
+        headers = {"User-Agent": AGENT, **await transport._authorization(None)}
+        headers |= {"Last-Event-ID": self._last_id} if self._last_id else {}
+        limits = aiohttp.ClientTimeout(sock_connect=CONNECT_TIMEOUT, sock_read=_LONGEST_SILENCE)
+        url, tls = URL(server + self._path, encoded=True), transport._tls or True
+        try:
+            async with transport._pool().borrow(transport._moves) as session:
+                request = session.get(url, headers=headers, timeout=limits, allow_redirects=False, ssl=tls)
+                with contextlib.closing(await asyncio.wait_for(request, _RESPONSE_TIMEOUT)) as response:
+                    if response.content_type != EVENT_STREAM:
+                        raise _refusal(server, response, await response.read())
+                    self._sessions.forget_pages()
+                    lines, event_id = Lines(), None
+                    async for chunk in response.content.iter_any():
+                        for line in lines.feed(chunk):
+                            if line.startswith(b"id: "):
+                                event_id = line.removeprefix(b"id: ").decode("ascii", "replace")
+                            elif line.startswith(b"data: "):
+                                frame = self._decode(server, line.removeprefix(b"data: "))
+                                self._last_id, self._failures = event_id, 0
+                                yield frame
+        except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
+            raise no_response(server, error) from error
+
+    def _decode(self, server: str, data: bytes) -> Object:
+        try:
+            frame: Object = loads(data.decode())
+        except ValueError as error:
+            self._unreadable += 1
+            message = f"the stream from {server} is garbled: {error}"
+            if self._unreadable >= _MOST_UNREADABLE:
+                raise ConclaveError("internal", message, "never") from error
+            raise ConclaveError("unavailable", message, "safe") from error
+        if "events" in frame:
+            self._unreadable = 0
+        return frame
+
+
+def _refusal(server: str, response: aiohttp.ClientResponse, content: bytes) -> ConclaveError:
+    try:
+        return wrong_shape(server, interpret(server, response.status, content, response.headers))
+    except ConclaveError as error:
+        if error.code == "not_found":  # during an upgrade, another node has the route
+            return ConclaveError("unavailable", f"{server} cannot watch several rooms: that needs 0.16.0", "safe")
+        return error

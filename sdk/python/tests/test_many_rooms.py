@@ -1,0 +1,127 @@
+import asyncio
+import contextlib
+
+import pytest
+from nodes import PATIENCE, Proxy, token
+
+import conclave
+
+
+def summary(update: conclave.RoomUpdate, prefix: str) -> str:
+    room = update.room.removeprefix(prefix)
+    if update.type == "state":
+        return f"{room} {update.reset or 'state'} {[e.value for e in update.stores['default'].values()]}"
+    return " ".join([room, update.type, *(str(e.state or e.value) for e in update.events)]).strip()
+
+
+async def test_a_watch_yields_states_and_changes_and_resumes(node, name):
+    prefix = f"{name} ä/"
+
+    def room(suffix: str) -> conclave.BlockingRoom:
+        return node.client.room(prefix + suffix)
+
+    for suffix in ("busy", "ends", "quiet"):
+        room(suffix).open(state={"price": 1, "other": 0})
+    async with (
+        Proxy(node.ports[0]) as proxy,
+        conclave.AsyncClient(proxy.url, timeout=PATIENCE) as client,
+        contextlib.aclosing(client.watch_rooms(prefix, keys=["price"])) as updates,
+    ):
+
+        async def expect(*lines: str) -> None:
+            assert [summary(await asyncio.wait_for(anext(updates), PATIENCE), prefix) for _ in lines] == list(lines)
+
+        await expect("busy state [1]", "ends state [1]", "quiet state [1]", "synced")
+        room("new").open(state={"price": 2})
+        room("new").end()
+        await expect("new events started 2", "new events ended", "new ended")
+
+        proxy.cut()
+        room("busy").set("price", 3)
+        for i in range(20):
+            room("busy").set("other", str(i % 10) * 60_000)
+        room("ends").end()
+        room("ends").open()
+        await expect("ends ended", "busy compacted [3]", "ends events started")
+        room("quiet").set("price", 4)
+        await expect("quiet events 4")
+
+
+async def test_a_watch_has_every_kind_of_state_and_event(node, name):
+    room = node.client.room(f"{name}/1")
+    state = {f"k{i}": "é" * 30_000 for i in range(12)}  # several pages
+    room.open(state=state)
+    async with node.join(room.name, name="Ada") as peer, conclave.AsyncClient(node.servers, timeout=PATIENCE) as client:
+        held = room.acquire("job", data="mine")
+        async with contextlib.aclosing(client.watch_rooms(f"{name}/")) as updates:
+            first = await anext(updates)
+            assert {key: entry.value for key, entry in first.stores["default"].items()} == state
+            assert [p.name for p in first.peers] == ["Ada"]
+            assert [holder.data for holder in first.locks["default", "job"]] == ["mine"]
+            held.release()
+            room.send("bid", 7)
+            room.delete("k0")
+            await peer.leave()
+            assert (await anext(updates)).type == "synced"
+            lock, message, delete, left = [(await anext(updates)).events[0] for _ in range(4)]
+    assert (lock.key, lock.state, lock.fence) == ("job", "released", held.fence)
+    assert (message.message.topic, message.message.data) == ("bid", 7)
+    assert (delete.type, delete.key, delete.value) == ("delete", "k0", None)
+    assert (left.peer.name, left.state) == ("Ada", "left")
+
+
+async def test_a_watch_asks_for_a_fresh_token(secure, name):
+    users = iter([f"{name}-first", f"{name}-second"])
+    options = {"ssl": secure.ssl, "timeout": PATIENCE}
+    async with (
+        conclave.AsyncClient(secure.servers, token=lambda: token(user=next(users)), **options) as client,
+        contextlib.aclosing(client.watch_rooms(f"{name}/")) as updates,
+    ):
+        assert (await anext(updates)).type == "synced"
+        secure.request("POST", "/v1/policy/revoke", {"user": f"{name}-first"})
+        secure.client.room(f"{name}/1").open()
+        assert (await anext(updates)).events[0].state == "started"
+    async with conclave.AsyncClient(secure.servers, token="a.b.c", **options) as stranger:
+        with pytest.raises(conclave.ConclaveError) as refused:
+            await anext(stranger.watch_rooms(conclave.ALL_ROOMS))
+        assert refused.value.code == "unauthenticated"
+
+
+async def test_leaving_the_loop_closes_the_connection(secure, name):
+    async with conclave.AsyncClient(secure.servers, token=secure.token, ssl=secure.ssl, timeout=PATIENCE) as client:
+        for _ in range(300):  # more than a node serves
+            async for _update in client.watch_rooms(name):
+                break
+
+
+async def test_the_first_connection_has_the_timeout(dead_server):
+    async with conclave.AsyncClient(dead_server, timeout=0.2) as client:
+        with pytest.raises(conclave.ConclaveError) as failure:
+            await anext(client.watch_rooms("a/"))
+    assert failure.value.code == "unavailable"
+
+
+async def test_a_list_has_the_chosen_keys_across_pages(node, name):
+    text = "x" * 60_000
+    for i in range(10, 50):
+        node.client.room(f"{name}/{i}").open(state={"i": i, "text": text, "other": 0})
+    rooms = node.client.rooms(f"{name}/", keys=["i", "te*"])
+    assert [room.values for room in rooms] == [{"i": i, "text": text} for i in range(10, 50)]
+    async with conclave.AsyncClient(node.servers, timeout=PATIENCE) as client:
+        assert {room.name for room in await client.rooms(conclave.ALL_ROOMS)} >= {room.name for room in rooms}
+
+
+def test_open_takes_a_silence(node, name):
+    node.client.room(name).open(lasting=True, silence=3600)
+    assert node.request("GET", f"/v1/rooms/{name}")["silence_ms"] == 3_600_000
+    assert [room.lasting for room in node.client.rooms(name)] == [True]
+
+
+@pytest.mark.parametrize(
+    ("prefix", "keys"), [("", None), (None, None), ("*", None), ("\ud800", None), ("a/", []), ("a/", "price")]
+)
+def test_a_missing_prefix_and_an_empty_filter_are_refused(node, prefix, keys):
+    for call in (node.client.rooms, conclave.AsyncClient(node.servers).watch_rooms):
+        with pytest.raises(conclave.ConclaveError) as refused:
+            call(prefix, keys=keys)
+        assert refused.value.code == "bad_request"

@@ -1,0 +1,237 @@
+import { ConclaveError, type Entry, type Lock, type Peer, parseJSON, type RoomEvent } from '@conclave/client'
+import { senderFor } from './attempt.js'
+import { badRequest } from './input.js'
+import { type RoomPrefix, selection } from './list-rooms.js'
+import { checkOptions } from './options.js'
+import { interpret, isFinalRefusal } from './outcome.js'
+import { isEventStream, linesOf } from './snapshot.js'
+import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
+import { bearer, type Transport } from './transport.js'
+
+/** What to watch in each room. Without options, that is everything. The start and end of a session always arrive. */
+export interface WatchRoomsOptions {
+  /** Keys, or prefixes followed by `*`. */
+  keys?: string[]
+  /** The store of `keys`, instead of `default`. Without `keys`, all of its keys. */
+  store?: string
+  /** Topics of messages, or prefixes followed by `*`. */
+  topics?: string[]
+  types?: ('put' | 'delete' | 'lock' | 'peer' | 'message' | 'session')[]
+  /** Ends the loop with the signal's reason, also while it waits. */
+  signal?: AbortSignal
+}
+
+/**
+ * What `watchRooms` yields:
+ *
+ * - `state` replaces whatever you have of the room. After a gap in its events, `reset` says why.
+ * - `events` are those of one revision. A session that starts during the watch has no `state`: it begins empty.
+ * - `ended` follows the session's last events, unless those were missed.
+ * - `synced` comes once, when you have the state of every room.
+ */
+export type RoomUpdate =
+  | {
+      type: 'state'
+      room: string
+      session: string
+      rev: number
+      entries: Entry<any>[]
+      peers: Peer[]
+      locks: Lock[]
+      reset?: string
+    }
+  | { type: 'events'; room: string; session: string; rev: number; events: RoomEvent[] }
+  | { type: 'ended'; room: string; session: string }
+  | { type: 'synced'; rev: number }
+
+interface Page {
+  session: string | null
+  stores: Record<string, Entry[]>
+  peers: Peer[]
+  locks: Lock[]
+}
+
+/** A frame of `GET /v1/events`. */
+interface Frame {
+  room: string
+  rev: number
+  more?: boolean
+  live?: Record<string, string>
+  reset?: string
+  snapshot?: Page
+  events?: RoomEvent[]
+  synced?: true
+}
+
+/** A node responds within its deadline of 4 s, and then sends a frame at least every 20 s. */
+const responseTimeout = 6_000
+const longestSilence = 45_000
+/** After so many connections that end at a frame which is not JSON, the watch gives up. */
+const mostUnreadable = 5
+
+/** Checks the arguments at once, and connects when the loop begins. */
+export function watchRooms(transport: Transport, prefix: RoomPrefix, options?: WatchRoomsOptions) {
+  checkOptions('watchRooms', options, ['keys', 'store', 'topics', 'types', 'signal'])
+  const { signal, ...filter } = options ?? {}
+  if (signal !== undefined && typeof signal?.aborted !== 'boolean') throw badRequest('signal: must be an AbortSignal')
+  const { pattern, query } = selection(prefix, filter)
+  return new RoomsWatch(transport, pattern, `/v1/events?${query}`, signal).updates()
+}
+
+/** Follows one stream after another, each from the last id of the one before. */
+class RoomsWatch {
+  private readonly copy = new Sessions()
+  private lastId?: string
+  private failures = 0
+  private unreadable = 0
+
+  constructor(
+    private readonly transport: Transport,
+    private readonly pattern: string,
+    private readonly path: string,
+    private readonly signal = new AbortController().signal,
+  ) {}
+
+  async *updates(): AsyncGenerator<RoomUpdate, void, undefined> {
+    const { servers, options } = this.transport
+    const age = stopwatch()
+    let wasRefused = false
+    for (let node = Math.floor(Math.random() * servers.length); ; node = (node + 1) % servers.length) {
+      const error = yield* this.follow(servers[node]!)
+      this.signal.throwIfAborted()
+      // The token may have expired on its way, so the token function gets a second chance.
+      const mayBeStale: boolean = error.code === 'unauthenticated' && !(wasRefused && this.failures > 0)
+      wasRefused = error.code === 'unauthenticated'
+      if (isFinalRefusal(error) && !mayBeStale) throw error
+      const pause = Number(error.details.retry_after_ms ?? 0) + backoff(this.failures++)
+      if (!this.lastId && age() + pause >= options.timeout) throw error
+      await unlessAborted(this.signal, sleep(pause))
+    }
+  }
+
+  /** Yields the updates of one connection, and returns why it has ended. */
+  private async *follow(server: string): AsyncGenerator<RoomUpdate, ConclaveError, undefined> {
+    const headers = await this.headers()
+    if (headers instanceof ConclaveError) return headers
+    const send = senderFor(this.transport.options.fetch, server)
+    const attempt = send({ method: 'GET', path: this.path, headers, mayWait: true })
+    const hangUp = () => attempt.abort()
+    this.signal.addEventListener('abort', hangUp)
+    let timer = setTimeout(hangUp, responseTimeout)
+    try {
+      const response = await attempt.response
+      if (!isEventStream(response.headers?.get('Content-Type'))) {
+        const error = interpret(server, response, await response.text(), 'no field') as ConclaveError
+        if (error.code !== 'not_found') return error
+        return new ConclaveError('unavailable', `${server} cannot watch several rooms: that needs 0.16.0`, 'safe')
+      }
+      if (!response.body) return badRequest('fetch: its response has no body to read events from')
+      this.copy.forgetPages()
+      let id: string | undefined
+      for await (const lines of linesOf(response)) {
+        clearTimeout(timer) // the loop's body may take any time
+        for (const line of lines) {
+          if (line.startsWith('id: ')) id = line.slice('id: '.length)
+          if (!line.startsWith('data: ')) continue
+          const frame = parseJSON(line.slice('data: '.length)) as unknown as Frame
+          this.lastId = id
+          this.failures = 0
+          if (frame.events) this.unreadable = 0
+          for (const update of this.copy.receive(frame)) {
+            this.signal.throwIfAborted()
+            yield update
+          }
+        }
+        timer = setTimeout(hangUp, longestSilence)
+      }
+      return new ConclaveError('unavailable', `${server} has ended the stream`, 'safe')
+    } catch (error) {
+      if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
+        return new ConclaveError('internal', `the stream from ${server} is garbled: ${error}`, 'never')
+      }
+      return new ConclaveError('unavailable', `no events from ${server}: ${Object(error).cause ?? error}`, 'safe')
+    } finally {
+      clearTimeout(timer)
+      this.signal.removeEventListener('abort', hangUp)
+      hangUp()
+    }
+  }
+
+  /** Once the watch runs, a failure of the token function is an outage like any other. */
+  private async headers(): Promise<Record<string, string> | ConclaveError> {
+    const headers: Record<string, string> = this.lastId ? { 'Last-Event-ID': this.lastId } : {}
+    try {
+      const token = await unlessAborted(this.signal, Promise.resolve(this.transport.options.token(this.pattern)))
+      return token ? { ...headers, Authorization: bearer(token) } : headers
+    } catch (error) {
+      if (!this.lastId) throw error
+      return new ConclaveError('unavailable', `no token: ${error}`, 'safe')
+    }
+  }
+}
+
+/** Turns frames into updates. It knows the session of each room, and so can tell which have ended. */
+class Sessions {
+  private readonly sessions = new Map<string, string>()
+  private isSynced = false
+  private live = new Map<string, string>()
+  private pages: Page[] = []
+  private reset?: string
+
+  forgetPages(): void {
+    this.live = new Map()
+    this.pages = []
+    this.reset = undefined
+  }
+
+  *receive({ room, rev, more, live, reset, snapshot, events, synced }: Frame): Generator<RoomUpdate> {
+    if (live) {
+      for (const [name, session] of Object.entries(live)) this.live.set(name, session)
+      if (more) return
+      for (const name of [...this.sessions.keys()]) yield* this.endUnless(name, this.live.get(name))
+      this.forgetPages()
+    } else if (reset) {
+      this.reset = reset
+    } else if (snapshot) {
+      this.pages.push(snapshot)
+      if (!more) yield* this.replace(room, snapshot.session, rev)
+    } else if (events) {
+      yield* this.change(room, events, rev)
+    } else if (synced && !this.isSynced) {
+      this.isSynced = true
+      yield { type: 'synced', rev }
+    }
+  }
+
+  private *replace(room: string, session: string | null, rev: number): Generator<RoomUpdate> {
+    const { pages, reset } = this
+    this.forgetPages()
+    yield* this.endUnless(room, session)
+    if (!session) return
+    this.sessions.set(room, session)
+    const stores = pages.flatMap(page => Object.entries(page.stores))
+    const entries = stores.flatMap(([store, list]) => list.map(entry => Object.assign(entry, { store })))
+    const peers = pages.flatMap(page => page.peers)
+    const locks = pages.flatMap(page => page.locks)
+    yield { type: 'state', room, session, rev, entries, peers, locks, ...(reset && { reset }) }
+  }
+
+  private *change(room: string, events: RoomEvent[], rev: number): Generator<RoomUpdate> {
+    let hasEnded = false
+    for (const event of events) {
+      if (event.type !== 'session') continue
+      yield* this.endUnless(room, event.session)
+      this.sessions.set(room, event.session)
+      hasEnded = event.state === 'ended'
+    }
+    yield { type: 'events', room, session: this.sessions.get(room)!, rev, events }
+    if (hasEnded) yield* this.endUnless(room, null)
+  }
+
+  private *endUnless(room: string, live?: string | null): Generator<RoomUpdate> {
+    const session = this.sessions.get(room)
+    if (session === undefined || session === live) return
+    this.sessions.delete(room)
+    yield { type: 'ended', room, session }
+  }
+}

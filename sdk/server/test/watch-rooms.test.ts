@@ -1,0 +1,110 @@
+import { startConclave, type TestConclave } from '@conclave/testing'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { binary, deadServer } from '../../test/cluster.js'
+import { ALL_ROOMS, type Backend, createBackend, type Fetch, type RoomUpdate } from '../src/index.js'
+import { nodeFetch } from '../src/node.js'
+
+let conclave: TestConclave
+let backend: Backend
+beforeAll(async () => {
+  conclave = await startConclave({ binary: binary() })
+  backend = createBackend({ servers: conclave.servers, key: conclave.key, timeout: 120_000 })
+})
+afterAll(() => conclave.stop())
+
+function summary(update: RoomUpdate, prefix: string): string {
+  if (update.type === 'synced') return 'synced'
+  const room = update.room.slice(prefix.length)
+  if (update.type === 'ended') return `${room} ended`
+  if (update.type === 'events') return `${room} ${update.events.map(e => ('state' in e ? e.state : e.type))}`
+  return `${room} ${update.reset ?? 'state'} ${update.entries.map(e => `${e.store}:${e.key}=${e.value}`.slice(0, 20))}`
+}
+
+describe.each<[string, Fetch | undefined]>([
+  ['fetch', undefined],
+  ['nodeFetch', nodeFetch],
+])('with %s', (name, fetch) => {
+  test('a watch yields the state and the changes of each room, and resumes with a fresh token', async () => {
+    const prefix = `ä ${name}/`
+    const room = (name: string) => backend.room(prefix + name)
+    for (const name of ['busy', 'ends', 'quiet']) await room(name).open({ state: { price: 1, other: 0 } })
+    const link = await conclave.link()
+    onTestFinished(() => link.close())
+    let user = 'first'
+    const token = () => conclave.tokenFor(`${user} ${name}`, 'server', { room: '*' })
+    const reader = createBackend({ servers: [deadServer, ...link.servers], token, fetch, timeout: 120_000 })
+    const updates = reader.watchRooms(prefix, { keys: ['price'] })
+    const next = async (...lines: string[]) => {
+      for (const line of lines) expect(summary((await updates.next()).value!, prefix)).toBe(line)
+    }
+    await next('busy state default:price=1', 'ends state default:price=1', 'quiet state default:price=1', 'synced')
+    await room('new').open({ state: { price: 2 } })
+    await room('new').end()
+    await next('new started,put', 'new ended', 'new ended')
+
+    link.cut()
+    user = 'second'
+    const revoked = await globalThis.fetch(`${conclave.servers[0]}/v1/policy/revoke`, {
+      method: 'POST',
+      headers: { Authorization: `Bearer ${conclave.tokenFor('eve', 'operator')}` },
+      body: JSON.stringify({ user: `first ${name}` }),
+    })
+    expect(revoked.status).toBe(200)
+    await room('busy').set('price', 3)
+    for (let i = 0; i < 20; i++) await room('busy').set('other', String(i % 10).repeat(60_000))
+    await room('ends').end()
+    await room('ends').open()
+    link.restore()
+    await next('ends ended', 'busy compacted default:price=3', 'ends started')
+    await room('quiet').set('price', 4)
+    await next('quiet put')
+    await updates.return()
+  })
+
+  test('leaving the loop and aborting both close the connection', async () => {
+    const reader = createBackend({ servers: conclave.servers, key: conclave.key, fetch, timeout: 120_000 })
+    for (let i = 0; i < 100; i++) {
+      // More than one address may have at once.
+      for await (const _ of reader.watchRooms('none/')) break
+      const stop = new AbortController()
+      const updates = reader.watchRooms('none/', { signal: stop.signal })
+      await updates.next()
+      const waiting = updates.next()
+      stop.abort(new Error('enough'))
+      await expect(waiting).rejects.toThrow('enough')
+    }
+  })
+})
+
+test('a snapshot of several pages is one state', async () => {
+  const state = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`k${i}`, 'é'.repeat(30_000)]))
+  await backend.room('paged/1').open({ state })
+  for await (const update of backend.watchRooms('paged/')) {
+    expect(update.type === 'state' && Object.fromEntries(update.entries.map(e => [e.key, e.value]))).toEqual(state)
+    break
+  }
+})
+
+test('a list has the chosen keys of each room, across pages', async () => {
+  const text = 'x'.repeat(60_000)
+  for (let i = 10; i < 50; i++) await backend.room(`list/${i}`).open({ state: { i, text, other: 0 } })
+  const rooms = await backend.rooms<{ i: number }>('list/', { keys: ['i', 'te*'] })
+  expect(rooms.map(room => room.values)).toEqual(Array.from({ length: 40 }, (_, i) => ({ i: i + 10, text })))
+  expect((await backend.rooms(ALL_ROOMS, { store: 'none' })).length).toBeGreaterThanOrEqual(40)
+})
+
+test('a missing prefix, an empty filter and a user are refused', async () => {
+  const refused = expect.objectContaining({ code: 'bad_request' })
+  for (const prefix of ['', undefined, null, '*', 7] as never[]) {
+    expect(() => backend.watchRooms(prefix)).toThrow(refused)
+    await expect(backend.rooms(prefix, { keys: ['a'] })).rejects.toEqual(refused)
+  }
+  for (const options of [{ keys: [] }, { keys: 'price' }, { key: ['price'] }, { store: 1 }] as never[]) {
+    expect(() => backend.watchRooms('a/', options)).toThrow(refused)
+    await expect(backend.rooms('a/', options)).rejects.toEqual(refused)
+  }
+  const stranger = createBackend({ servers: conclave.servers, token: 'a.b.c', timeout: 120_000 })
+  await expect(stranger.watchRooms(ALL_ROOMS).next()).rejects.toMatchObject({ code: 'unauthenticated' })
+  const lost = createBackend({ servers: deadServer, timeout: 200 })
+  await expect(lost.watchRooms('a/').next()).rejects.toMatchObject({ code: 'unavailable' })
+})
