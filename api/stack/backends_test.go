@@ -12,13 +12,7 @@ import (
 // TestStorm_Backends_Both takes SEEDS, FIRST_SEED and SEED as TestStorm_Both does.
 func TestStorm_Backends_Both(t *testing.T) {
 	tier.Both(t)
-	first, count := number(t, "FIRST_SEED", 1), number(t, "SEEDS", min(ordinarySeeds, 4))
-	if testing.Short() {
-		count = min(count, 2)
-	}
-	if seed := number(t, "SEED", 0); seed > 0 {
-		first, count = seed, 1
-	}
+	first, count := seeds(t, min(ordinarySeeds, 4), 2)
 	var written, joined, unknown, jobs int64
 	for seed := first; seed < first+count; seed++ {
 		rec, wrong := BackendTrial(t, uint64(seed))

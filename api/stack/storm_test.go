@@ -19,13 +19,7 @@ import (
 // with FAULTS=2,5 only these faults of its schedule.
 func TestStorm_Both(t *testing.T) {
 	tier.Both(t)
-	first, count := number(t, "FIRST_SEED", 1), number(t, "SEEDS", ordinarySeeds)
-	if testing.Short() {
-		count = min(count, 10)
-	}
-	if seed := number(t, "SEED", 0); seed > 0 {
-		first, count = seed, 1
-	}
+	first, count := seeds(t, ordinarySeeds, 10)
 	var next, acknowledged, copies, locks, merged, shared atomic.Int64
 	t.Run("seeds", func(t *testing.T) {
 		for core := range runtime.GOMAXPROCS(0) {
