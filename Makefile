@@ -162,6 +162,9 @@ bench: ## every benchmark of the packages
 bench-defaults: ## a backend beside etcd and NATS, with default flags, into bench/results/comparison.md
 	cd bench && go run . -workloads defaults -raw results/defaults.json -page results/comparison.md $(BENCHFLAGS)
 
+bench-rooms: ## one stream of 1,000 and 10,000 rooms beside etcd's watch, into bench/results/comparison.md
+	cd bench && go run . rooms -page results/comparison.md $(BENCHFLAGS)
+
 bench-calls: ## 5,000 small calls on three nodes with 1 GiB, for docs/sizing.md
 	TLS=1 CALLS=$(or $(CALLS),5000) go test -count=1 -timeout 0 -v -run 'TestCalls_capacity/$(RUN)' ./cmd/conclave/e2e
 

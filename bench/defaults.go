@@ -56,6 +56,15 @@ type appClient struct {
 	joins        bool
 	lockTTL      time.Duration // of a peer's locks
 	rooms        int           // 0 means 1
+	node         int           // the only node that it knows, from 1 on; 0 means all
+}
+
+// servers returns those of the nodes' addresses that the client knows.
+func (c appClient) servers(all []string) []string {
+	if c.node == 0 {
+		return all
+	}
+	return all[c.node-1 : c.node]
 }
 
 // inManyRooms returns the same client with its keys in manyRooms rooms.

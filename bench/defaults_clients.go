@@ -23,7 +23,7 @@ type conclaveApp struct {
 }
 
 func dialConclaveApp(ctx context.Context, cfg client.Config, i int, c appClient) (app, error) {
-	cfg.LastingRooms = []string{appRoom}
+	cfg.Servers, cfg.LastingRooms = c.servers(cfg.Servers), []string{appRoom}
 	for n := 1; n < c.rooms; n++ {
 		cfg.LastingRooms = append(cfg.LastingRooms, fmt.Sprint(appRoom, "-", n))
 	}

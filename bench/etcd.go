@@ -66,7 +66,9 @@ func etcdSystem(path, scheme string) *system {
 		r.dial = func(_ context.Context, i int) (session, error) {
 			return &etcdSession{pool: shared, i: i, at: i % r.share, seen: map[string]int64{}}, nil
 		}
-		r.dialApp = func(context.Context, int, appClient) (app, error) { return dialEtcdApp(endpoints, shared.trust) }
+		r.dialApp = func(_ context.Context, _ int, c appClient) (app, error) {
+			return dialEtcdApp(c.servers(endpoints), shared.trust)
+		}
 		r.ready = func(ctx context.Context) error {
 			c, err := shared.get(0)
 			if err != nil {

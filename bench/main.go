@@ -55,6 +55,8 @@ func main() {
 		err = benchEphemeral(ctx, os.Args[2:])
 	case "crowd":
 		err = benchCrowd(ctx, os.Args[2:])
+	case "rooms":
+		err = benchRooms(ctx, os.Args[2:])
 	case "languages":
 		err = benchLanguages(ctx, os.Args[2:])
 	case "hold":
