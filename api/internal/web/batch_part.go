@@ -11,6 +11,7 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 )
 
@@ -31,12 +32,12 @@ const (
 	ofBatch
 )
 
-// partHeaders are all headers that a part can have. It must not choose its own token or address.
+// partHeaders are the headers that a part can have besides the token of its batch. It must not choose its address.
 var partHeaders = map[string]headerSource{
 	"Content-Type": ofPart, "If-Match": ofPart, "If-None-Match": ofPart, "Idempotency-Key": ofPart, headerFloor: ofPart,
 	protocol.HeaderSession: ofPart, protocol.HeaderPeer: ofPart, protocol.HeaderPeerKey: ofPart, HeaderAudit: ofPart,
 	"X-Request-Id": ofPart | ofBatch, "Traceparent": ofPart | ofBatch, "Tracestate": ofPart | ofBatch,
-	"Authorization": ofBatch, "X-Forwarded-For": ofBatch, "Forwarded": ofBatch,
+	"X-Forwarded-For": ofBatch, "Forwarded": ofBatch,
 }
 
 // responseHeaders are the headers that say something about one part.
@@ -72,6 +73,7 @@ func (s *Front) servePart(routes http.Handler, batch *http.Request, p *part) {
 	r := batch.WithContext(batch.Context())
 	r.Method, r.RequestURI, r.Header = p.Method, p.Path, make(http.Header, len(p.Headers)+2)
 	r.Body, r.ContentLength = p, int64(len(p.Body))
+	service.PassToken(batch.Header, r.Header)
 	for name, values := range batch.Header {
 		if partHeaders[name]&ofBatch != 0 {
 			r.Header[name] = values
