@@ -1,7 +1,7 @@
 // Requests that go to the servers one by one, outside of the queue of writes.
 import type { Core } from './core.js'
 import { ConclaveError } from './errors.js'
-import { checkOptions } from './json.js'
+import { checkJSON } from './json.js'
 import type { RequestOf, Verb } from './protocol.js'
 import { advise } from './reach.js'
 
@@ -20,14 +20,14 @@ export async function ask<V extends Verb>(core: Core, body: { do: V } & RequestO
 
 /** Like `ask`, for a request that must not overtake the writes that were made before it. */
 export async function askInOrder<V extends Verb>(core: Core, body: { do: V } & RequestOf) {
-  checkOptions(body)
+  checkJSON(body)
   await core.writer.call(() => undefined, {}, { isInternal: true })
   return ask<V>(core, body)
 }
 
 /** Like `ask`, for a request that changes the room. It follows earlier writes, and later ones wait for its response. */
 export async function askAsWrite(core: Core, body: RequestOf) {
-  checkOptions(body)
+  checkJSON(body)
   let response: Promise<unknown> | undefined
   // The queue must not see the request's error, because it would send the request again.
   const sendAlone = () => (response = ask(core, body)).catch(() => undefined)

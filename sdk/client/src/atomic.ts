@@ -71,7 +71,7 @@ export interface TxOperations<S> {
 
 export type Verb = keyof TxOperations<object>
 
-/** Returns an operation in the form of the protocol, without its key. The servers refuse a misspelt option. */
+/** Returns an operation in the form of the protocol, without its key. */
 export function operation(verb: Verb, operand: unknown, options: object = {}): Obj {
   const { deadline, defaultDeadline, optimistic, maxLength, ...rest } = options as Obj
   const field = verb === 'add' ? 'by' : verb === 'update' ? 'value' : 'values'
@@ -91,7 +91,7 @@ export function checkRemoval(op: Record<string, any>, list: any) {
 
 const isIn = (list: unknown[], item: unknown) => list.some(other => equal(other, item))
 
-/** Returns the initial value to send for a key's default. Older nodes take none, so it is left out where possible. */
+/** Returns the initial value to send for a key's default. It is left out if the servers would assume it anyway. */
 export function initialFor(op: Obj, fallback: unknown): unknown {
   return equal(fallback, op.path || op.do === 'update' ? {} : op.do === 'add' ? 0 : []) ? undefined : (fallback ?? undefined)
 }

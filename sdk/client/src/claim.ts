@@ -3,11 +3,11 @@ import type { Core } from './core.js'
 import { badRequest, type ConclaveError, isHiddenConflict } from './errors.js'
 import { copy, equal } from './json.js'
 import type { KeyDraft, SetOptions } from './key-draft.js'
+import { checkOptions, isEvent } from './known-options.js'
 import { type Entry, isSamePerson } from './replica.js'
 import type { PeerOf } from './room-type.js'
 import { type Place, placeId } from './transaction.js'
 import { warnOfShortTtl } from './ttl.js'
-import { refuseWhile } from './while.js'
 
 /** Who has a claim, as the servers have confirmed it. */
 export interface ClaimState<S = object> {
@@ -143,9 +143,8 @@ export class Claim<S = object> implements ClaimState<S> {
   take = (value?: unknown, options?: { ttl?: number }): Promise<ClaimState<S>> =>
     this.attempt(async () => {
       // `onClick={take}` passes an event, which is not meant as the value.
-      const isEvent = typeof (value as Event | undefined)?.preventDefault === 'function'
-      const own = value === undefined || isEvent ? undefined : copy(value, this.at.key)
-      refuseWhile(options)
+      const own = value === undefined || isEvent(value) ? undefined : copy(value, this.at.key)
+      if (!isEvent(value)) checkOptions('take', options, 'ttl')
       const ttl = options?.ttl
       if (ttl !== undefined && !(Number.isInteger(ttl) && ttl > 0))
         throw badRequest('ttl must be a positive whole number of milliseconds')

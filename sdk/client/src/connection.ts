@@ -57,7 +57,7 @@ export interface Handler {
   report(e: ConclaveError): void
 }
 
-/** Names this client in `hello`. Servers treat the agent `js` of earlier releases differently. */
+/** Names this client in `hello`. */
 const agent = 'js/0.16.0'
 /** A timer that is later than this has stood still. */
 const sleepGap = 3_000
@@ -283,6 +283,11 @@ export class Connection {
     socket.onclose = e => isCurrent() && (e.code === 1009 ? this.cannotRead(e.reason) : this.lost(e.code, e.reason))
   }
 
+  /** The socket is open, but has not responded for longer than usual. */
+  get isSilent() {
+    return this.liveness.isInDoubt
+  }
+
   private cannotRead(cause: unknown) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`
     if (this.status === 'connected' && ++this.unreadable > 4) this.close(new ConclaveError('internal', message))
@@ -298,13 +303,19 @@ export class Connection {
   private greeted(frame: Reply) {
     clearTimeout(this.stepTimer)
     if (frame.error) return this.turnedAway(fromWire(frame.error))
+    const ok = frame.ok as Welcome
+    // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
+    if (this.status === 'connecting' && !ok.features?.includes('socket_floors')) {
+      return this.close(
+        badRequest('the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade'),
+      )
+    }
     this.hello = undefined
     if (this.tokens.accepted()) {
       const e = new ConclaveError('unauthenticated', 'the user has changed')
       this.handler.userChanged(e)
       this.requests.drop(() => true, mayBeApplied(e))
     }
-    const ok = frame.ok as Welcome
     const anew = !ok.peer_resumed
     if (anew && this.status !== 'connecting') {
       this.requests.drop(r => r.ofPeer, new ConclaveError('lock_timeout', 'this peer was away for too long'))
@@ -318,7 +329,7 @@ export class Connection {
     this.server += Math.floor(Math.random() * (this.options.servers.length - 1))
     this.lastError = undefined
     this.status = 'connected'
-    this.requests.resend(ok.features) // before the room can add requests, which would be sent twice
+    this.requests.resend() // before the room can add requests, which would be sent twice
     this.sample(ok.now, this.helloSentAt, 5)
     this.handler.welcome(ok, anew)
     this.handler.status('connected')

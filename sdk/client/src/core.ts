@@ -2,7 +2,7 @@ import type { Claim } from './claim.js'
 import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
 import { Emitter } from './emitter.js'
-import { badRequest, ConclaveError, roomLeft, sessionEnded } from './errors.js'
+import { ConclaveError, roomLeft, sessionEnded } from './errors.js'
 import type { Item } from './items.js'
 import { freeze, type Obj, reuse } from './json.js'
 import { Lease } from './lease.js'
@@ -63,15 +63,12 @@ export class Core extends Emitter implements Base, Handler {
   private wasSaving = false
   /** The node that serves this client. */
   node = ''
-  nodeFeatures: string[] = []
-  /** The rules of this client's role. An older server, or one without tokens, sends none. */
+  /** The rules of this client's role. A server without tokens sends none. */
   rights?: Schemas['Rights']
   /** The places of the hidden keys that the app has been warned about. */
   readonly warned = new Set<string>()
   /** The number of peers, if the node sends it in place of the list. */
   peerCount?: number | null
-  /** To how many messages the node cuts each topic of a snapshot. */
-  private keptLast?: number
   /** Counts the changes of the peers, like `versions`. */
   peersVersion = 0
 
@@ -108,16 +105,11 @@ export class Core extends Emitter implements Base, Handler {
           const conditions = (body.if ?? []) as Obj[]
           if (session && !this.self) {
             if (conditions.length < maxConditions) body.if = [...conditions, { session }]
-            else if (this.nodeFeatures.includes('write_session')) body.session = session
+            else body.session = session
           }
           const ok = await this.connection.request(body as RequestOf<'txn'>)
           this.lease.confirm(sentAt)
           return ok
-        } catch (e) {
-          const lists = (body.if as Obj[] | undefined)?.some(condition => 'prefix' in condition)
-          if (/\.(initial|path|min|max|max_length)$/.test((e as ConclaveError).details?.field as string))
-            throw this.explain(e as ConclaveError, 'bounds')
-          throw lists ? this.explain(e as ConclaveError, 'prefix_conditions') : e
         } finally {
           // After a reset, the snapshot has the write.
           if (!this.complete) {
@@ -127,7 +119,7 @@ export class Core extends Emitter implements Base, Handler {
           }
         }
       },
-      isReady: () => this.connection?.status === 'connected' && this.complete && !this.holdsWrites,
+      isReady: () => this.isReady,
       queued: () => this.connection.endDelay(),
       advise: e => advise(e, this.connection.options),
       report: e => this.report(e),
@@ -156,6 +148,11 @@ export class Core extends Emitter implements Base, Handler {
       () => this.emit('lease'),
       () => this.replica.peers.get(this.self!)?.state === 'detached',
     )
+  }
+
+  /** Writes can be sent now. */
+  get isReady() {
+    return this.connection?.status === 'connected' && this.complete && !this.holdsWrites
   }
 
   // The state
@@ -249,16 +246,6 @@ export class Core extends Emitter implements Base, Handler {
     return Promise.race([what, disconnected]).then(stop)
   }
 
-  /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  explain(e: ConclaveError, feature: string) {
-    return e.code === 'bad_request' && !this.nodeFeatures.includes(feature) ? this.tooOld(feature) : e
-  }
-
-  /** The error for a feature that the node lacks. */
-  tooOld(feature: string) {
-    return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`)
-  }
-
   report(e: ConclaveError) {
     if (this.listeners.has('error')) this.emit('error', e)
     else console.error(e)
@@ -275,13 +262,7 @@ export class Core extends Emitter implements Base, Handler {
     const before = this.self
     this.self = ok.peer
     this.node = ok.node
-    this.nodeFeatures = ok.features ?? []
-    this.keptLast = ok.ignored?.includes('kept_last') ? undefined : this.watch.chosen.messages
     this.peersVersion++
-    if (!ok.options?.includes('peer_count')) this.peerCount = undefined
-    if (ok.peer && ok.ignored?.includes('keep')) this.report(this.tooOld('kept_messages'))
-    if (ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.report(this.tooOld('lasting, grace and linger'))
     if (anew && before) {
       this.statusDetail.newPeer = true
       this.renameSelf(before)
@@ -412,7 +393,7 @@ export class Core extends Emitter implements Base, Handler {
       if (own && !next.peers.has(own.peer)) next.peers.set(own.peer, own)
       this.replica = next
       this.former = undefined
-      next.noteCuts(this.keptLast)
+      next.noteCuts(this.watch.chosen.messages)
       this.peersVersion++
       this.followSession()
       this.emit('replaced', frame.rev)

@@ -54,7 +54,6 @@ export function fromWire({ code, message = code, retry, details }: WireError) {
     message += ` (${details.actual ? `${details.actual}, ` : ''}at most ${details.max})`
   }
   if (code === 'forbidden' && details?.key) message += ` (key ${JSON.stringify(details.key)})`
-  if (message.startsWith('do: unknown verb')) message = `the node is too old; upgrade the cluster (${message})`
   return new ConclaveError(code, message, retry, details)
 }
 

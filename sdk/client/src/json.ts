@@ -20,7 +20,7 @@ export function byteLength(text: string): number {
 }
 
 /** Options of the app go into a request as they are. Refuses those that would fail later, when it is written. */
-export function checkOptions(options: object) {
+export function checkJSON(options: object) {
   try {
     JSON.stringify(options)
   } catch (e) {

@@ -284,7 +284,6 @@ export class KeyDraft {
     } else if (entry && written !== 'set') {
       then.push({ do: 'patch', ops: [{ op: 'replace', path: '', value }], ...rest })
     } else {
-      // The servers refuse what they do not know, like a misspelt option.
       const { ttl, absent, deadline, defaultDeadline, optimistic, ...others } = options
       warnOfShortTtl(ttl)
       then.push({ do: 'put', value, ttl_ms: ttl, ...others, ...rest })

@@ -154,17 +154,16 @@ export class Lease {
   }
 
   /**
-   * Sends a probe, and resolves to false if its grant is over. Earlier servers validate a grant only for those who may
-   * read its key. Then it calls `unreadable`, and asks with a renewal.
+   * Sends a probe, and resolves to false if its grant is over. A peer that has lost its rights to the key may not
+   * validate, and asks with a renewal.
    */
-  async probe(body: Probe['body'], options: Parameters<Connection['request']>[1], unreadable?: () => void) {
+  async probe(body: Probe['body'], options: Parameters<Connection['request']>[1]) {
     try {
       const ok = await this.connection.request(body, options)
       return !('valid' in ok) || ok.valid
     } catch (e) {
       if ((e as ConclaveError).code !== 'forbidden' || body.do !== 'validate') throw e
     }
-    unreadable?.()
     try {
       return !!(await this.connection.request({ ...body, do: 'renew' }, options))
     } catch (e) {

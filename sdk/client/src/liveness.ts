@@ -40,6 +40,11 @@ export class Liveness {
     return now() - this.heardAt < 1.25 * this.pingEvery
   }
 
+  /** Reports whether a ping is waiting for its response. */
+  get isInDoubt() {
+    return this.giveUpAt < Infinity
+  }
+
   private get recentMoves() {
     return now() < this.movedAt + movesForgotten ? this.moves : 0
   }

@@ -33,15 +33,9 @@ export interface Guard {
 type Work<T> = (lock: HeldLock, guard: Guard) => T | Promise<T>
 
 /** @inMemory */
-interface Held extends Grant {
-  lose(why: string): void
-}
-
-/** @inMemory */
-interface Grant {
+interface Held {
   fence: number
-  /** False if earlier servers leave the lock out of events and snapshots, because this peer may not read the key. */
-  visible: boolean
+  lose(why: string): void
 }
 
 const notInRoom = 'this peer is not in the room any more'
@@ -81,7 +75,7 @@ export class Locks {
     })
     core.on('replaced', (rev: number) => {
       this.snapshotRev = rev
-      for (const [place, held] of this.held) if (this.isMissing(place, held)) held.lose(gone)
+      for (const [place, held] of this.held) if (this.isMissing(place, held.fence)) held.lose(gone)
       for (const place of core.replica.locks.keys()) this.releaseStray(place)
     })
     core.on('locks', e => e && this.releaseStray(placeId(e)))
@@ -92,8 +86,8 @@ export class Locks {
   }
 
   /** A fence is the revision of its grant, so an older snapshot cannot have the lock. */
-  private isMissing(place: string, grant: Grant) {
-    return grant.visible && grant.fence <= this.snapshotRev && !this.shows(place, grant.fence)
+  private isMissing(place: string, fence: number) {
+    return fence <= this.snapshotRev && !this.shows(place, fence)
   }
 
   private loseAll(why: string) {
@@ -123,7 +117,7 @@ export class Locks {
       .catch(e => void ((e.code === 'not_holder' || (writer.ended && e !== roomLeft)) && wasLost?.()))
   }
 
-  /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
+  /** With `lends`, all writes of the key through the room carry the fence. */
   async use<T>(at: Place, work: Work<T>, { wait = Infinity, signal }: LockOptions, lends: boolean): Promise<T> {
     const place = placeId(at)
     const begun = now()
@@ -141,7 +135,7 @@ export class Locks {
     let timer = abortIn(wait)
     const aborted = new Promise<void>(done => stop.signal.addEventListener('abort', () => done()))
     const { connection, writer } = this.core
-    let grant: Grant | undefined
+    let fence: number | undefined
     // The end of a grant can arrive before the response that confirms it, or together with it.
     let endedFence = 0
     const stopListening = this.core.on('lock received', (e: LockEvent) => {
@@ -163,13 +157,13 @@ export class Locks {
       const left = () => Math.min(longest, Math.max(0, Math.round(wait - now() + begun)))
       timer = abortIn(left() + 2000) // without a connection, nobody answers
       let replica: unknown // each snapshot replaces it
-      while (!grant || endedFence >= grant.fence || (replica !== this.core.replica && this.isMissing(place, grant))) {
+      while (!fence || endedFence >= fence || (replica !== this.core.replica && this.isMissing(place, fence))) {
         if (signal?.aborted || stop.signal.aborted) throw timeout
         endedFence = 0 // after a restore, fences can be smaller
         replica = this.core.replica
         const askedAt = now()
         const { freezes } = this
-        grant = await this.acquire(at, left(), stop.signal).catch(e => {
+        fence = await this.acquire(at, left(), stop.signal).catch(e => {
           // The repeat of a request gets this refusal if its response was lost, and its grant has ended since.
           if (e.code === 'not_holder') return undefined
           const wasCutShort = freezes < this.freezes || now() - askedAt > longest - 60_000 // or a day is over
@@ -186,7 +180,7 @@ export class Locks {
       stopListening()
       signal?.removeEventListener('abort', abort)
     }
-    return this.hold(at, grant, stop, work, release, lends)
+    return this.hold(at, fence, stop, work, release, lends)
   }
 
   /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
@@ -195,12 +189,11 @@ export class Locks {
     console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`)
   }
 
-  /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
-  private async acquire(at: Place, wait_ms: number, signal: AbortSignal): Promise<Grant | undefined> {
+  /** Asks for a lock. Returns its fence, or `undefined` if the grant had already ended when it arrived. */
+  private async acquire(at: Place, wait_ms: number, signal: AbortSignal): Promise<number | undefined> {
     const { connection, lease } = this.core
     const options: RequestOptions = { ofPeer: true, stop: { signal, error: timeout } }
     let sentAt = now()
-    let visible = true
     let probes: ReturnType<typeof setInterval> | undefined
     let aliveAt = sentAt
     const { helloSentAt } = connection
@@ -227,24 +220,23 @@ export class Locks {
     while (unsure || !lease.covers(sentAt)) {
       if (signal.aborted) throw timeout
       sentAt = now()
-      if (!(await lease.probe({ do: 'validate', ...at, fence }, options, () => (visible = false)))) return undefined
+      if (!(await lease.probe({ do: 'validate', ...at, fence }, options))) return undefined
       unsure = false
     }
     lease.confirm(sentAt)
-    return { fence, visible }
+    return fence
   }
 
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
   private async hold<T>(
     at: Place,
-    grant: Grant,
+    fence: number,
     stop: AbortController,
     work: Work<T>,
     endTurn: () => void,
     lends: boolean,
   ): Promise<T> {
     const { core } = this
-    const { fence } = grant
     const place = placeId(at)
     const guard: Guard = { at, fence }
     let released: Promise<void> | undefined
@@ -261,7 +253,7 @@ export class Locks {
       stop.abort(reason)
       void release() // the servers may still have it, if only the lease has run out
     }
-    this.held.set(place, { ...grant, lose })
+    this.held.set(place, { fence, lose })
     if (lends) core.heldFences.set(place, fence)
     core.lease.hold(place, { body: { do: 'validate', ...at, fence }, invalid: () => lose(gone) })
     if (core.lease.over) lose(unconfirmed)
@@ -269,9 +261,9 @@ export class Locks {
     try {
       if (stop.signal.aborted) throw stop.signal.reason
       result = await work({ fence, signal: stop.signal }, guard)
-      if (!lends && core.lease.over) lose(unconfirmed)
+      if (core.lease.over) lose(unconfirmed)
     } catch (e) {
-      throw (!lends && guard.loss) || e
+      throw guard.loss ?? e
     } finally {
       guard.hasEnded = true
       // From here on, writes carry no fence any more. The release comes after those that were made before.
@@ -279,7 +271,7 @@ export class Locks {
       // Without a connection, the release comes later, and nobody waits for it.
       await core.whileConnected(release().then(endTurn))
     }
-    if (!lends && guard.loss) throw guard.loss // perhaps only the release has shown it
+    if (guard.loss) throw guard.loss // perhaps only the release has shown it
     return result
   }
 }

@@ -66,7 +66,7 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
   /**
    * After how many milliseconds of silence the node treats this client's connection as broken, so that the grace period
    * begins. The node clamps it to between 6,000 and its own limit, which is the default: a minute, unless the operator
-   * has changed it. Set it to free a service's locks sooner if its machine dies. Older nodes ignore it.
+   * has changed it. Set it to free a service's locks sooner if its machine dies.
    */
   heartbeatTimeout?: number
   /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
@@ -85,16 +85,10 @@ export interface SendOptions<Role extends string = string> extends CallOptions {
   ephemeral?: boolean
 }
 
-/** A misspelt `lasting` would lose the data. It is no error, because apps may pass an object that has more in it. */
-export function warnOfUnknown(options: object) {
-  const known =
-    'servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, ' +
-    'deadline, heartbeatTimeout, WebSocket'
-  for (const option of Object.keys(options)) {
-    if (!known.split(', ').includes(option))
-      console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`)
-  }
-}
+/** The names of a room's options, for `checkOptions`. */
+export const ofRoom =
+  'servers token name ref data observe profile lasting grace linger keep watch timeout defaults deadline ' +
+  'heartbeatTimeout WebSocket'
 
 export function checkName(name: string) {
   const refuse = (why: string) => badRequest(`${JSON.stringify(name)} is not the name of a room: ${why}`)

@@ -1,6 +1,7 @@
 import type { Core } from './core.js'
 import type { Obj } from './json.js'
 import { store, takeStored } from './saved.js'
+import { warnBeforeUnload } from './unload-warning.js'
 
 /**
  * Sends the last writes and stores the peer when the page goes, and looks after the connection when it comes back.
@@ -39,6 +40,7 @@ export function watchPage(room: string, core: Core, self: Obj, putBack: () => vo
   }
   const stop = new AbortController()
   const { signal } = stop
+  warnBeforeUnload(core, signal)
   // Other browsers wait for `pagehide`, because writes that are sent all at once cannot always be retried.
   if (/Gecko\//.test(globalThis.navigator?.userAgent)) addEventListener('beforeunload', mayHide, { signal })
   addEventListener('pagehide', hide, { signal })

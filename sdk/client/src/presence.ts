@@ -15,8 +15,6 @@ export class Presence {
   private own?: unknown
   private timer?: ReturnType<typeof setTimeout>
   private sentAt = -Infinity
-  /** Who needs the own value: everybody, or only these peers. */
-  private audience: 'all' | string[] = []
   /** The servers have refused the last value. The app is told once, since cursors move all the time. */
   private forbidden = false
 
@@ -32,14 +30,10 @@ export class Presence {
       const shown = this.shown()
       if (list ? list.size !== shown.size || [...shown.keys()].some(p => !list.has(p)) : shown.size) this.changed()
     })
-    core.on('status', status => (status === 'connected' ? this.send('all') : status === 'closed' && this.stop()))
+    core.on('status', status => (status === 'connected' ? this.send() : status === 'closed' && this.stop()))
     core.on('snapshot', () => this.retry()) // a new policy comes with a snapshot
     core.on('event', (e: RoomEvent) => {
-      if (e.type !== 'peer') return
-      if (e.peer.peer === core.self) this.retry()
-      // Nodes of earlier releases remember no values, so peers tell a newcomer themselves while they are few.
-      else if (/^(joined|attached)$/.test(e.state) && !core.nodeFeatures.includes('presence'))
-        if (core.replica.peers.size <= 100) this.send([e.peer.peer])
+      if (e.type === 'peer' && e.peer.peer === core.self) this.retry()
     })
   }
 
@@ -61,30 +55,28 @@ export class Presence {
     const own = copy(value, 'presence')
     if (equal(own, this.own)) return
     this.own = own
-    this.send('all')
+    this.send()
   }
 
   private retry() {
-    if (this.forbidden) this.send('all')
+    if (this.forbidden) this.send()
   }
 
-  private send(to: 'all' | string[], pause = this.sentAt + interval - now()) {
+  private send(pause = this.sentAt + interval - now()) {
     if (this.own === undefined || this.core.connection.status !== 'connected') return
-    this.audience = to === 'all' || this.audience === 'all' ? 'all' : [...this.audience, ...to]
     this.timer ??= setTimeout(() => this.transmit(), Math.max(0, pause))
   }
 
   private transmit() {
-    const { audience, core } = this
+    const { core } = this
     this.stop()
     this.sentAt = now()
-    const to = audience === 'all' ? undefined : { peers: audience }
-    const body = { do: 'send', topic: presenceTopic, data: this.own, to, ephemeral: true } as const
+    const body = { do: 'send', topic: presenceTopic, data: this.own, ephemeral: true } as const
     core.connection.request(body, { once: true }).then(
       () => (this.forbidden = false),
       (e: ConclaveError) => {
         // Without another try, the others would keep an outdated value until the next change.
-        if (e.retry === 'safe') return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval))
+        if (e.retry === 'safe') return this.send(Number(e.details.retry_after_ms ?? 10 * interval))
         if (core.connection.status !== 'connected') return
         if (e.code !== 'forbidden' || !this.forbidden) core.report(e)
         this.forbidden ||= e.code === 'forbidden'
@@ -95,6 +87,5 @@ export class Presence {
   private stop() {
     clearTimeout(this.timer)
     this.timer = undefined
-    this.audience = []
   }
 }

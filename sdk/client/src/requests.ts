@@ -50,7 +50,6 @@ export class Requests {
   readonly open = new Set<Request>()
   /** The last id that was sent before the server was unavailable. */
   private unavailableUpTo?: number
-  private sendsFloors?: boolean
 
   constructor(private readonly line: Line) {}
 
@@ -87,8 +86,7 @@ export class Requests {
   }
 
   /** Sends all open requests over a new socket. Ids must grow, so those that have none yet go last. */
-  resend(features?: string[]) {
-    this.sendsFloors = features?.includes('socket_floors')
+  resend() {
     this.unavailableUpTo = undefined
     this.uplink = slowest
     const order = (r: Request) => r.sent?.id ?? this.lastId + 1
@@ -101,7 +99,7 @@ export class Requests {
       const id = this.nextId()
       let text = stringify({ id, ...r.body })
       // Floors must not make a request too large.
-      if (this.sendsFloors && !r.once && text.length < 500_000) text = `${text.slice(0, -1)}${this.floorFields(id)}}`
+      if (!r.once && text.length < 500_000) text = `${text.slice(0, -1)}${this.floorFields(id)}}`
       r.sent = { id, text, repeats: 0 }
       r.numbered?.(id)
     }

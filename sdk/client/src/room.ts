@@ -5,10 +5,11 @@ import type { Status, WebSocketClass } from './connection.js'
 import { Core, type Sender, type StatusDetail } from './core.js'
 import { callListener } from './emitter.js'
 import { badRequest, type ConclaveError, roomLeft, sessionEnded } from './errors.js'
-import { checkOptions, copy, equal, freeze, getOrMake, type Obj } from './json.js'
+import { checkJSON, copy, equal, freeze, getOrMake, type Obj } from './json.js'
+import { checkOptions, ofWrite } from './known-options.js'
 import { Locks } from './lock.js'
 import { loadOlder } from './older.js'
-import { type BaseOptions, checkName, type RoomOptions, type SendOptions, warnOfUnknown } from './options.js'
+import { type BaseOptions, checkName, ofRoom, type RoomOptions, type SendOptions } from './options.js'
 import { watchPage } from './page.js'
 import { Presence } from './presence.js'
 import { serverList, unavailable, unreachable } from './reach.js'
@@ -18,7 +19,7 @@ import { recall } from './saved.js'
 import { Store } from './store.js'
 import { tokenUser } from './token.js'
 import { Watch } from './watch.js'
-import { refuseWhile, type WhileOption } from './while.js'
+import type { WhileOption } from './while.js'
 
 /** A room, with its default store. */
 export class Room<S extends object = Record<string, any>> extends Store<S> {
@@ -43,12 +44,12 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     readonly name: string,
     options: BaseOptions & { defaults?: Partial<S> },
   ) {
+    checkOptions('a room', options, ofRoom)
     const servers = serverList(options.servers ?? globalThis.location?.origin)
     const WebSocket = options.WebSocket ?? (globalThis.WebSocket as unknown as WebSocketClass | undefined)
     if (!WebSocket) throw badRequest('WebSocket: there is none here; pass the class of the package ws')
     checkName(name)
     checkDeadline(options.deadline)
-    warnOfUnknown(options)
     const { ref, data, observe, profile, lasting, grace, linger, keep } = options
     const lifetime = copy(
       {
@@ -111,6 +112,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   /** True while one of the app's writes has no outcome: it has neither been applied nor failed. */
   get saving(): boolean {
     return this.core.writer.unsaved > 0
+  }
+
+  /** @internal Checks the options of a hook of `@conclave/react`. */
+  checkOptions(call: string, options: unknown, known: string): void {
+    checkOptions(call, options, known)
   }
 
   /** @internal Lets `saving` count a draft of `@conclave/react`. Pass 1 when it begins, and -1 when it ends. */
@@ -299,8 +305,10 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the `end` permission,
    * which hosts have.
    */
-  end(): Promise<void> {
+  end(): Promise<void>
+  end(options?: unknown): Promise<void> {
     return this.attempt(async () => {
+      checkOptions('end', options, '')
       // If the response is lost, the client learns from its next connection that the session is over.
       await askAsWrite(this.core, { do: 'end' }).catch((e: ConclaveError) => {
         if (e.code !== 'session_ended') throw e
@@ -317,8 +325,10 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer: string, options: { bar?: boolean } = {}): Promise<void> {
-    // With `bar` in the request, the node lists it as supported when it refuses a misspelled option.
-    return this.attempt(() => askAsWrite(this.core, { bar: true, ...options, do: 'remove_peer', peer }))
+    return this.attempt(() => {
+      checkOptions('removePeer', options, 'bar')
+      return askAsWrite(this.core, { do: 'remove_peer', peer, bar: options.bar })
+    })
   }
 
   /**
@@ -336,12 +346,13 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     data: MessageOf<S, T>,
     options: SendOptions<RoleOf<S>> & WhileOption<S> = {},
   ): Promise<void> {
-    const { to, echo, ephemeral, ...rest } = options
     return this.attempt(async () => {
-      checkOptions({ topic, to, echo })
+      checkOptions('send', options, `to echo ephemeral ${ofWrite}`)
+      const { to, echo, ephemeral, ...rest } = options
+      checkJSON({ topic, to, echo })
       const op = { do: 'send' as const, topic, data: copy(data, 'data'), to, echo }
       if (!ephemeral) return this.enqueue(tx => tx.add(op), rest)
-      refuseWhile(rest)
+      if (rest.while) throw badRequest('while: an ephemeral message cannot have it')
       this.core.connection.cast({ ...op, ephemeral })
     })
   }
@@ -409,8 +420,6 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     const { core } = this
     core.watch.checkTopic(topic)
     const stops = [`kept ${topic}`, 'snapshot', 'session'].map(event => core.on(event, listener))
-    const check = () => core.nodeFeatures.includes('kept_messages') || core.report(core.tooOld('kept_messages'))
-    this.ready.then(check, () => undefined)
     return () => stops.forEach(stop => stop())
   }
 
@@ -420,10 +429,9 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    */
   deleteMessage(topic: TopicOf<S>, id: string, options?: CallOptions): Promise<void> {
     return this.attempt(async () => {
+      checkOptions('deleteMessage', options, ofWrite)
       const op = copy({ do: 'delete_message', topic, message: id })
-      await this.enqueue(tx => tx.add(op), options).catch((e: ConclaveError) => {
-        throw this.core.explain(e, 'kept_messages')
-      })
+      await this.enqueue(tx => tx.add(op), options)
     })
   }
 

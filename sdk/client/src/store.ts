@@ -20,8 +20,9 @@ import { now } from './clock.js'
 import type { Core } from './core.js'
 import { badRequest, ConclaveError } from './errors.js'
 import type { Item, Items } from './items.js'
-import { checkOptions, copy, equal, exactNumber, freeze, isContainer, kind, type Obj, put } from './json.js'
+import { checkJSON, copy, equal, exactNumber, freeze, isContainer, kind, type Obj, put } from './json.js'
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
+import { checkOptions, ofVerb, ofWrite } from './known-options.js'
 import type { Guard, HeldLock, LockOptions, Locks } from './lock.js'
 import { type Action, can, warnIfHidden } from './rights.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
@@ -57,7 +58,10 @@ export class Store<S extends object> {
     private readonly storeName: string,
     private readonly defaults?: Partial<S>,
     private readonly guards?: Guard[],
-  ) {}
+  ) {
+    if (!storeName || typeof storeName !== 'string')
+      throw badRequest(`${JSON.stringify(storeName)} is not the name of a store; the room itself is the default one`)
+  }
 
   /** Returns the place of a key that the local copy knows about. */
   private at(key: string): Place {
@@ -217,6 +221,7 @@ export class Store<S extends object> {
    * @returns A function that ends the subscription.
    */
   onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void, options?: TallyOptions): () => void {
+    checkOptions('onTally', options, 'by')
     return watchTally(this.core, { store: this.storeName, prefix, by: options?.by }, listener)
   }
 
@@ -238,7 +243,8 @@ export class Store<S extends object> {
   set<K extends KeyOf<S>>(key: K, value: S[K], options: SetOptions & CallOptions & WhileOption<S> = {}): Promise<void> {
     return this.attempt(async () => {
       const own = copy(value, key)
-      checkOptions(options)
+      checkOptions('set', options, `ttl bind absent ${ofWrite}`)
+      checkJSON(options)
       if (options.absent) this.at(key)
       const how = { ...options, while: undefined }
       const run = (tx: KeyDraft) => (options.absent && tx.isTaken()) || tx.set(own, how)
@@ -249,7 +255,10 @@ export class Store<S extends object> {
 
   /** Deletes a key. */
   delete<K extends KeyOf<S>>(key: K, options?: CallOptions & WhileOption<S>): Promise<void> {
-    return this.write(key, tx => tx.delete(), options, true)
+    return this.attempt(() => {
+      checkOptions('delete', options, ofWrite)
+      return this.write(key, tx => tx.delete(), options, true)
+    })
   }
 
   /**
@@ -258,28 +267,28 @@ export class Store<S extends object> {
    * To delete the key, return `DELETE`. If many people change one value at once, use `add` or `append` instead.
    */
   change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions & WhileOption<S>): Promise<void> {
-    return this.write(
-      key,
-      tx => {
-        this.at(key)
-        const before = tx.result()
-        const old = tx.get()
-        const returned = refusePromise(change(old as S[K]))
-        if (returned === DELETE) return tx.delete(true)
-        // If the stored number was rounded, the same double is another value.
-        if (returned === undefined || (returned === old && !exactNumber(tx.entry!, 'value'))) return
-        if (!equal(before, tx.result()))
-          throw badRequest(`the function has changed ${key} and returned another value; do one of them`)
-        // `votes => delete votes.ada` returns true, which is hardly meant as the new value.
-        if (old != null && returned !== null && kind(old) !== kind(returned)) {
-          throw badRequest(
-            `the function has returned a value of type ${kind(returned)} for ${key}, which is of type ${kind(old)}; use set`,
-          )
-        }
-        tx.assign(returned, true)
-      },
-      options,
-    )
+    const run = (tx: KeyDraft) => {
+      this.at(key)
+      const before = tx.result()
+      const old = tx.get()
+      const returned = refusePromise(change(old as S[K]))
+      if (returned === DELETE) return tx.delete(true)
+      // If the stored number was rounded, the same double is another value.
+      if (returned === undefined || (returned === old && !exactNumber(tx.entry!, 'value'))) return
+      if (!equal(before, tx.result()))
+        throw badRequest(`the function has changed ${key} and returned another value; do one of them`)
+      // `votes => delete votes.ada` returns true, which is hardly meant as the new value.
+      if (old != null && returned !== null && kind(old) !== kind(returned)) {
+        throw badRequest(
+          `the function has returned a value of type ${kind(returned)} for ${key}, which is of type ${kind(old)}; use set`,
+        )
+      }
+      tx.assign(returned, true)
+    }
+    return this.attempt(() => {
+      checkOptions('change', options, ofWrite)
+      return this.write(key, run, options)
+    })
   }
 
   /**
@@ -321,6 +330,7 @@ export class Store<S extends object> {
   private atomic<T>(verb: Verb, key: string, operand: unknown, options?: CallOptions): Promise<T> {
     return this.attempt(async () => {
       const at = placeOf(this.storeName, key)
+      checkOptions(verb, options, `${ofVerb[verb]} ${ofWrite}`)
       const op = operation(verb, operand, { ...options, while: undefined })
       const fence = this.heldFences().get(placeId(at))
       const run = (tx: Transaction): unknown => tx.add(tx.key(at, fence).compute(op))
@@ -377,6 +387,7 @@ export class Store<S extends object> {
     options?: CallOptions & WhileOption<S>,
   ): Promise<T> {
     return this.attempt(() => {
+      checkOptions('transact', options, ofWrite)
       const fences = this.heldFences()
       const run = (tx: Transaction) => {
         const list = (prefix: string) => this.list(prefix, true)
@@ -413,24 +424,29 @@ export class Store<S extends object> {
         name === storeName ? store : new Store(core, locks, name, undefined, guards)
       return work({ ...lock, store, storeNamed } as FencedLock<S>)
     }
-    return this.attempt(() => locks.use(this.toLock(key, work), run, options, false))
+    return this.attempt(() =>
+      locks.use(this.toLock('fenced', key, work, options), run, options, false).then(refuseGenerator),
+    )
   }
 
   /**
    * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
-   * those of unrelated code, and writes of other keys do not.
+   * those of unrelated code, and writes of other keys do not. It also rejects with `stale_fence` if the lock is lost.
    */
   lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
-    return this.attempt(() => this.locks.use(this.toLock(key, work), lock => work(lock), options, true))
+    return this.attempt(() =>
+      this.locks.use(this.toLock('lock', key, work, options), lock => work(lock), options, true).then(refuseGenerator),
+    )
   }
 
   /**
    * Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. With the
    * `fence` of a holder from `lockOf`, it ends only that grant, so a late call does not hit the next holder.
-   * Check first that there is a holder, because a `fence` of `undefined` ends any grant.
+   * A `fence` of `undefined` is refused, so check first that there is a holder.
    */
-  breakLock(key: LockOf<S>, options?: { fence?: number }): Promise<boolean> {
+  breakLock(key: LockOf<S>, options?: { fence: number }): Promise<boolean> {
     return this.attempt(async () => {
+      checkOptions('breakLock', options, 'fence')
       if (this.guards) throw badRequest('the handle of a lock cannot break locks; use the room')
       try {
         const at = placeOf(this.storeName, key)
@@ -443,7 +459,8 @@ export class Store<S extends object> {
     })
   }
 
-  private toLock(key: string, work: object): Place {
+  private toLock(call: string, key: string, work: object, options: LockOptions): Place {
+    checkOptions(call, options, 'wait signal')
     refuseGenerator(work)
     const at = this.at(key)
     const isHeld = this.guards?.some(g => placeId(g.at) === placeId(at))
@@ -459,7 +476,7 @@ export class Store<S extends object> {
 
 /** The body of a generator would run only after the lock or the transaction has ended. */
 function refuseGenerator<F>(work: F): F {
-  if (/Generator/.test(Object(work)[Symbol.toStringTag])) throw badRequest('the function must not be a generator')
+  if (/Generator/.test(Object(work)[Symbol.toStringTag])) throw badRequest('the function must not be a generator, or return one')
   return work
 }
 

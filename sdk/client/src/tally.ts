@@ -53,7 +53,7 @@ export function watchTally(
       id = undefined
       if (!stops.length || connection.status !== 'connected') return
       if (e.retry !== 'never') return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1000)))
-      core.report(scope.by === 'item' ? core.explain(e, 'app_rules') : e)
+      core.report(e)
       if (isShown && stops.length) show() // the counts of an earlier connection would never be updated
     })
   }

@@ -29,8 +29,6 @@ export interface Base {
   defaultAt(at: Place): unknown
   /** The entries whose keys begin with `at.key`. */
   entriesUnder(at: Place): Entry[]
-  /** What the servers support. */
-  nodeFeatures?: string[]
 }
 
 /** Refuses a write through the arguments of a function that has returned. It would never be sent. */
@@ -181,7 +179,6 @@ export class Transaction {
     const { base, keys } = this
     return {
       defaultAt: at => base.defaultAt(at),
-      nodeFeatures: base.nodeFeatures,
       // What this transaction writes has no revision yet, so a condition on a prefix holds only if it is empty.
       entriesUnder: at => base.entriesUnder(at).map(e => ({ ...e, rev: 0 })),
       entryAt: at => {
@@ -197,17 +194,12 @@ export class Transaction {
     return this.keys.size + this.laterOps.length + this.prefixCount
   }
 
-  /** Whether the servers can leave out the computed values, which nobody needs. */
-  private get sumsOnly() {
-    return this.base.nodeFeatures?.includes('sums_only')
-  }
-
-  /** How many times the atomic operations fit into the servers' limit on work, or else into that on returned values. */
+  /** How many times the atomic operations fit into the servers' limit on work. */
   get headroom() {
-    return (this.sumsOnly ? 4 << 20 : 1 << 20) / [...this.keys.values()].reduce((sum, k) => sum + k.work, 0)
+    return (4 << 20) / [...this.keys.values()].reduce((sum, k) => sum + k.work, 0)
   }
 
-  encode(): { if?: Obj[]; then: Obj[] } {
+  encode(): { if?: Obj[]; then: Obj[]; sums_only: true } {
     const ifs = [...this.listed.values()]
     const then = [...this.cleared.values()]
     const peeks: Obj[] = []
@@ -216,7 +208,7 @@ export class Transaction {
       // The condition on a prefix replaces those on its keys.
       const [ownIfs, ownPeeks] = isUnder(this.listed) ? [[], []] : [ifs, peeks]
       const ops: Obj[] = []
-      k.encode(ownIfs, ops, ownPeeks, this.base.nodeFeatures?.includes('absent_fields') ? maxAbsentTests : 0)
+      k.encode(ownIfs, ops, ownPeeks, maxAbsentTests)
       for (const op of ops) {
         if (isUnder(this.cleared)) {
           // The operation's own condition would be checked after the prefix is deleted.
@@ -227,10 +219,9 @@ export class Transaction {
         then.push(op)
       }
     }
-    // A function may read more keys through the room than a transaction has conditions. It must not fail for that.
     ifs.push(...peeks.splice(0, maxConditions - ifs.length))
     this.unchecked = peeks.length
     then.push(...this.laterOps)
-    return { ...(ifs.length && { if: ifs }), then, ...(this.sumsOnly && { sums_only: true }) }
+    return { ...(ifs.length && { if: ifs }), then, sums_only: true }
   }
 }

@@ -2,8 +2,9 @@ import { operation, type TxOperations, type Verb } from './atomic.js'
 import type { Core } from './core.js'
 import { badRequest } from './errors.js'
 import type { Item, Items } from './items.js'
-import { checkOptions, copy, freeze, has, type Obj } from './json.js'
+import { checkJSON, copy, freeze, has, type Obj } from './json.js'
 import type { SetOptions } from './key-draft.js'
+import { checkOptions, ofVerb } from './known-options.js'
 import type { KeyOf, PrefixOf } from './room-type.js'
 import { placeId, placeOf, refuseLate, type Transaction } from './transaction.js'
 
@@ -60,8 +61,10 @@ export function txArguments(
     tx.dependOnPrefix(under(prefix))
     return freeze(list(prefix))
   }
-  const atomic = (verb: Verb) => (key: string, operand: unknown, options?: object) =>
-    tx.add(toWrite(placeOf(store, key).key).compute(operation(verb, operand, options)))
+  const atomic = (verb: Verb) => (key: string, operand: unknown, options?: object) => {
+    checkOptions(`tx.${verb}`, options, ofVerb[verb])
+    return tx.add(toWrite(placeOf(store, key).key).compute(operation(verb, operand, options)))
+  }
   const state = new Proxy<Obj>(
     {},
     {
@@ -99,11 +102,13 @@ export function txArguments(
       entries: entries as Tx<any>['entries'],
       set(key, value, how) {
         placeOf(store, key)
-        checkOptions(how)
+        checkOptions('tx.set', how, 'ttl bind absent')
+        checkJSON(how)
         if ((how as SetOptions | undefined)?.absent) toRead(key)
         toWrite(key).set(copy(value, key), { ...how })
       },
-      deletePrefix(prefix) {
+      deletePrefix(prefix, options?: unknown) {
+        checkOptions('tx.deletePrefix', options, '')
         refuseLate()
         tx.clear(under(prefix), fences)
       },

@@ -35,7 +35,7 @@ export const matches = (patterns: readonly string[] | undefined, name: string) =
 
 /** What a client watches. The local copy knows nothing about the rest, so it must not answer for it. */
 export class Watch {
-  /** The fields of `hello` that ask for it. Nodes that do not know one of them ignore it, and send more. */
+  /** The fields of `hello` that ask for it. */
   readonly hello: Obj
   readonly isThrottled: boolean
   private readonly patterns?: Record<string, readonly string[]>

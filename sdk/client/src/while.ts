@@ -31,8 +31,3 @@ export function precondition(values: unknown, placeOf: (key: string) => Place, b
     }
   }
 }
-
-/** For the calls that cannot be conditional. Ignoring the option would apply them unchecked. */
-export function refuseWhile(options?: object) {
-  if ((options as WhileOption)?.while) throw badRequest('while: a claim or an ephemeral message cannot have it')
-}

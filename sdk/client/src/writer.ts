@@ -280,6 +280,8 @@ export class Writer {
     const writesTooMuch = body.then.length > maxConditions
     if (writesTooMuch || (body.if ?? []).length > maxConditions)
       throw badRequest(`a transaction can ${writesTooMuch ? 'write' : 'read'} at most ${maxConditions} keys`)
+    if (tx.unchecked && !calls[0]!.thrown)
+      throw badRequest(`a transaction can read at most ${maxConditions} keys; read a list with tx.entries`)
     return this.link.send({ do: 'txn', ...body }).then(answer => {
       if (answer.applied === false) {
         throw guards && !hasRead
@@ -290,8 +292,6 @@ export class Writer {
         const result = c.isAtomic && (answer.results as Obj[])[body.then.indexOf(uses[i]![1] as Obj)]
         if (result && !isRounded(result, 'value', unsafe)) results[i] = result.value
       }
-      if (tx.unchecked && !calls[0]!.thrown)
-        this.link.report(badRequest('a write was applied, but has read too many keys to check all: use tx.entries'))
     })
   }
 

@@ -33,15 +33,14 @@ test('only the keys that a transaction uses are its conditions', async () => {
   expect((await enter())[0].get('sum')).toBe(4)
 })
 
-test('a transaction may read more keys through the room than it can have conditions, with a warning', async () => {
+test('a transaction that reads more keys through the room than it can check is refused', async () => {
   const [ada] = await enter()
-  const warnings: string[] = []
-  ada.onError(e => warnings.push(e.message))
   await Promise.all(Array.from({ length: 300 }, (_, i) => ada.set(`vote/${i}`, 1)))
-  await ada.transact(s => void (s.sum = ada.entries('vote/').reduce((sum, e) => sum + e.value, 0)))
+  const unchecked = ada.transact(s => void (s.sum = ada.entries('vote/').reduce((sum, e) => sum + e.value, 0)))
+  await expect(unchecked).rejects.toThrow('read a list with tx.entries')
+  expect(ada.get('sum')).toBeUndefined()
+  await ada.transact((s, tx) => void (s.sum = tx.entries('vote/').reduce((sum, e) => sum + ada.get(e.key), 0)))
   expect(ada.get('sum')).toBe(300)
-  await ada.transact((s, tx) => void (s.again = tx.entries('vote/').reduce((sum, e) => sum + ada.get(e.key), 0)))
-  expect(warnings).toEqual([expect.stringContaining('use tx.entries')])
 })
 
 test('everybody sees entries in the order of the calls, and fields in the order of the last write', async () => {

@@ -30,7 +30,7 @@ const looks: Step[] = [
   (o, k) => o[k] instanceof Object,
   (o, k) => k in o,
   (o, k) => has(o, k),
-  (o, k) => o[k]?.length,
+  (o, k) => sorted(o[k]?.length), // an object may have a field of that name
   (o, k) => sorted(o[k]),
   (o, k) => sorted({ ...o[k] }),
   (o, k) => Object.keys(o[k] ?? {}).sort(),
@@ -96,12 +96,11 @@ function store(state: State, key: string, value: unknown, rev = 9) {
 const under = (state: State, prefix: string) => [...state.values()].filter(e => e.key.startsWith(prefix))
 
 /** Returns the request and the results of functions that go in one transaction, or nothing if they cannot. */
-function run(functions: Fn[], state: State, defaults: Obj, nodeFeatures: string[]) {
+function run(functions: Fn[], state: State, defaults: Obj) {
   const tx = new Transaction({
     entryAt: at => state.get(at.key),
     defaultAt: at => defaults[at.key],
     entriesUnder: at => under(state, at.key),
-    nodeFeatures,
   })
   const core = { watch: { checkKey: () => undefined } } as unknown as Core
   const exists = (key: string) => tx.valueNow({ store: 'default', key }) !== undefined
@@ -162,10 +161,9 @@ test.each(seeds([1, 2]))('a request of seed %i passes only where its functions w
   for (let round = 0; round < rounds; round++) {
     const functions = Array.from({ length: random.pick([1, 1, 2]) }, () => randomFunction(random))
     const defaults = random.chance(0.2) ? { k: randomValue(random) } : {}
-    const features = random.chance(0.8) ? ['absent_fields'] : []
     const first: State = new Map()
     for (const key of keys) if (random.chance(0.9)) store(first, key, randomValue(random, 3), 1)
-    const sent = run(functions, first, defaults, features)
+    const sent = run(functions, first, defaults)
     if (!sent) continue
     const fail = (second: State, what: string) => {
       const example = JSON.stringify({ defaults, first: [...first], second: [...second], sent })
@@ -176,7 +174,7 @@ test.each(seeds([1, 2]))('a request of seed %i passes only where its functions w
       const second = new Map(first)
       store(second, key, altered(random, first.get(key)?.value), 2)
       const effect = apply(sent.body, second)
-      const again = effect && run(functions, second, defaults, features)
+      const again = effect && run(functions, second, defaults)
       if (!again) continue
       passed++
       if (again.results !== sent.results) fail(second, `the results there are ${again.results}`)

@@ -46,16 +46,12 @@ test('an absent member is tested by itself, if the servers can do that', () => {
   expect(draftOf({}, vote, 0).tests).toEqual([{ op: 'test', path: '', value: {} }])
 })
 
-test('a key that is only read depends on its revision if the servers cannot test fields', () => {
+test('a key that is only read depends on the fields that were read', () => {
   const at = { store: 'default', key: 'poll' }
-  const conditions = (features: string[]) => {
-    const entry = () => ({ rev: 7, value: { ada: 'yes' } }) as Entry
-    const tx = new Transaction({ entryAt: entry, defaultAt: () => undefined, entriesUnder: () => [], nodeFeatures: features })
-    tx.run(() => ((tx.key(at).get() as Obj).ada ??= 'yes'))
-    return tx.encode().if
-  }
-  expect(conditions([])).toEqual([{ ...at, rev: 7 }])
-  expect(conditions(['absent_fields'])).toEqual([{ ...at, tests: [{ op: 'test', path: '/ada', value: 'yes' }] }])
+  const entry = () => ({ rev: 7, value: { ada: 'yes' } }) as Entry
+  const tx = new Transaction({ entryAt: entry, defaultAt: () => undefined, entriesUnder: () => [] })
+  tx.run(() => ((tx.key(at).get() as Obj).ada ??= 'yes'))
+  expect(tx.encode().if).toEqual([{ ...at, tests: [{ op: 'test', path: '/ada', value: 'yes' }] }])
 })
 
 test('writes of different members do not depend on each other', () => {

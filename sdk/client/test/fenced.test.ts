@@ -78,7 +78,7 @@ test('a long wait for a lock that the room itself holds causes a warning, and ke
   warn.mockRestore()
 })
 
-test('a generator, which would run without the lock, is refused, but a function may return an iterator', async () => {
+test('a generator, which would run without the lock, is refused', async () => {
   const [room] = await enter()
   const refused = { code: 'bad_request', message: expect.stringContaining('generator') }
   for (const work of [function* () {}, async function* () {}, async function* () {}.bind(null)] as (() => unknown)[]) {
@@ -89,5 +89,6 @@ test('a generator, which would run without the lock, is refused, but a function 
   function* items() {
     yield 1
   }
-  expect([...(await room.fenced('order', () => items()))]).toEqual([1])
+  await expect(room.fenced('order', () => items())).rejects.toMatchObject(refused)
+  await expect(room.lock('order', async () => items())).rejects.toMatchObject(refused)
 })

@@ -73,7 +73,7 @@ test('a write after end is not applied, and a write after a refused call is', as
 
 test('the error for a misspelled option of removePeer names bar', async () => {
   const [[host], [ada]] = [await as('eve', 'host'), await as('ada')]
-  await expect(host.removePeer(ada.self!.peer, { ban: false } as object)).rejects.toThrow(/^ban: .*\bbar\b/)
+  await expect(host.removePeer(ada.self!.peer, { ban: false } as object)).rejects.toThrow(/"ban".*: bar$/)
 })
 
 test('a client that counts peers is told when it lacks the right to', async () => {

@@ -222,14 +222,6 @@ test("behind a proxy that drops Upgrade, the error has the server's answer", asy
   await new Promise(done => proxy.close(done))
 })
 
-test('a misspelt option of a room gets a warning', async () => {
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
-  const options = { servers: cluster.servers, WebSocket: new Network().WebSocket, lastng: true }
-  await openRoom('misspelt', options).leave()
-  expect(warn.mock.calls).toEqual([[expect.stringMatching(/"lastng".*lasting/)]])
-  warn.mockRestore()
-})
-
 test('a transaction with too many keys is refused with its limit, and its neighbors are applied', async () => {
   const a = await join()
   const keys = (n: number) => Array.from({ length: n }, (_, i) => `k${i}`)

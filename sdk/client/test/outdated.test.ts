@@ -186,10 +186,10 @@ describe('while', () => {
     ])
   })
 
-  test('is checked however many other keys the function reads', async () => {
+  test('is checked beside as many other keys as a transaction can read', async () => {
     const [[room, proxy], [host]] = [await enter(), await enter()]
     overtake(proxy, () => host.set('round', 2))
-    const readMany = () => Array.from({ length: 200 }, (_, i) => room.get(`k${i}`)).length
+    const readMany = () => Array.from({ length: 126 }, (_, i) => room.get(`k${i}`)).length
     await expect(room.change('n', readMany, { while: { round: null } })).rejects.toMatchObject(mismatch)
   })
 

@@ -19,7 +19,8 @@ class Socket implements WebSocketLike {
   send(text: string) {
     const frame = JSON.parse(text)
     this.sent.push(frame)
-    queueMicrotask(() => this.onmessage?.({ data: JSON.stringify({ id: frame.id, ok: { session: 's1' } }) }))
+    const ok = { session: 's1', features: ['socket_floors'] }
+    queueMicrotask(() => this.onmessage?.({ data: JSON.stringify({ id: frame.id, ok }) }))
   }
   close() {}
 }

@@ -24,10 +24,10 @@ afterAll(() => cluster.stop())
 let rooms = 0
 const newRoom = () => `room-${++rooms}`
 
-const join = (room: string, options: BaseOptions & { network?: Network } = {}) =>
+const join = (room: string, { network, ...options }: BaseOptions & { network?: Network } = {}) =>
   joinRoom<State>(room, {
     servers: cluster.servers,
-    WebSocket: (options.network ?? new Network()).WebSocket,
+    WebSocket: (network ?? new Network()).WebSocket,
     defaults: { votes: {}, count: 0, list: [] },
     ...options,
   })
@@ -233,7 +233,7 @@ test('a client that was away for too long is told that it is another peer, and l
     network.down = false
     return held.signal.reason
   })
-  await expect(lock).resolves.toMatchObject({ code: 'stale_fence' })
+  await expect(lock).rejects.toMatchObject({ code: 'stale_fence' })
   await until(() => a.status === 'connected')
   await a.set('count', 1)
   expect(a.self!.peer).not.toBe(id)

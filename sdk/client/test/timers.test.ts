@@ -40,7 +40,8 @@ class Socket implements WebSocketLike {
       return this.say({ id, error: { code: 'unauthenticated', retry: 'never', details } })
     }
     const now = new Date().toISOString()
-    this.say({ id, ok: { session: 's1', peer: 'p1', resume_key: 'k', ping_ms: 20_000, grace_ms: 15_000, now } })
+    const features = ['socket_floors']
+    this.say({ id, ok: { features, session: 's1', peer: 'p1', resume_key: 'k', ping_ms: 20_000, grace_ms: 15_000, now } })
     this.say({ snapshot: { session: 's1', stores: {}, peers: [], locks: [] }, rev: 1, more: false })
   }
   close() {}
@@ -137,7 +138,7 @@ test('a write on a silent node is sent to the next after 0.8 s, and after twice 
     void room.set('k', 1).then(written)
     await pass(seconds - 0.01)
     expect(written).not.toHaveBeenCalled()
-    await pass(0.02)
+    await pass(0.04) // the bytes of the write count too
     expect(written).toHaveBeenCalled()
   }
   expect(tried.map((url, i) => url === tried[i - 1])).toEqual([false, false, false]) // each is a random other one

@@ -112,7 +112,7 @@ test('a rate-limited write is not retried after a later one was applied', async 
   expect([await Promise.all(writes), sent]).toEqual([['rate_limited', undefined], 2])
 })
 
-test('without the feature sums_only, a transaction ends before its results get too large', async () => {
+test('a transaction ends before its atomic operations exceed the limit on work', async () => {
   const entry = { rev: 1, value: ['é'.repeat(16_000)] } as Entry
   const sent: Obj[] = []
   const writer = new Writer(
@@ -128,6 +128,6 @@ test('without the feature sums_only, a transaction ends before its results get t
   const at = { store: 'default', key: 'k' }
   const append = (tx: Transaction) => tx.add(tx.key(at).compute({ do: 'append', values: [1] }))
   await Promise.all(Array.from({ length: 100 }, () => writer.call(append)))
-  expect(sent.map(body => Object.keys(body).join())).toEqual(Array(4).fill('do,then'))
-  expect(Math.max(...sent.map(body => (body.then as Obj[]).length)) * 32_000).toBeLessThan(1 << 20)
+  expect(sent.map(body => Object.keys(body).join())).toEqual(Array(2).fill('do,then,sums_only'))
+  expect(Math.max(...sent.map(body => (body.then as Obj[]).length)) * 32_000).toBeLessThan(4 << 20)
 })

@@ -1,4 +1,4 @@
-import { openRoom, type Room, type WebSocketClass } from '@conclave/client'
+import { ConclaveError, openRoom, type Room, type WebSocketClass } from '@conclave/client'
 
 /** Where the shared state of all calls is. */
 export interface Options {
@@ -25,6 +25,12 @@ export const openRooms = new Set<Room>()
 
 /** Says where the shared state is. Call it once, before everything else of this package. */
 export function configure(o: Options) {
+  const known = ['servers', 'token', 'room', 'profile', 'WebSocket']
+  const unknown = Object.keys(o).find(name => !known.includes(name))
+  if (unknown || typeof o !== 'object') {
+    const why = typeof o === 'object' ? `there is no option "${unknown}"` : 'the options must be an object'
+    throw new ConclaveError('bad_request', `configure: ${why}; its options are: ${known.join(', ')}`)
+  }
   options = o
 }
 

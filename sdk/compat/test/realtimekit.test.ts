@@ -1,7 +1,7 @@
 // The samples follow Cloudflare's page "Collaborative Stores". A meeting needs their servers, so `join` makes an object
 // with the members of a `RealtimeKitClient` that are used here.
 import { EventEmitter } from 'node:events'
-import { type Meeting, roomOf, type Store, type StoreManager, withStores } from '@conclave/compat/realtimekit'
+import { configure, type Meeting, roomOf, type Store, type StoreManager, withStores } from '@conclave/compat/realtimekit'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { until } from './until.js'
 
@@ -192,4 +192,8 @@ test('a store with any name can be written as JSON', async () => {
   await store.set('bid', 5)
   expect(JSON.stringify(store)).toBe('{"bid":5}')
   expect(JSON.stringify(roomOf(meeting).store('a~9~28~c3~a4~f0~9f~8e~89~ef~bf~bd'))).toBe('{"bid":5}')
+})
+
+test('configure refuses an option that it does not have', () => {
+  expect(() => configure({ servers: 'http://n1', roomName: 'r' } as never)).toThrow('there is no option "roomName"')
 })

@@ -116,6 +116,7 @@ export class Editor {
       try {
         await this.store.lock(this.key, lock => this.edit(lock), { wait: lockWait })
       } catch (e) {
+        if ((e as ConclaveError).code === 'stale_fence') continue // the lock was lost, and the draft needs it again
         if (this.isFinal(e as ConclaveError)) {
           this.active = false
           this.reject()

@@ -3,6 +3,7 @@ import type { ConclaveError, Room } from '@conclave/client'
 /** The methods that the client's rooms have for this package. They are described in the client's `room.ts`. */
 interface Internals {
   addSuccessor(next: Room): void
+  checkOptions(call: string, options: unknown, known: string): void
   countDraft(change: number): void
   endWrites(error?: ConclaveError): void
   expectUser(user: string): void
@@ -13,4 +14,4 @@ interface Internals {
   setGate(check: () => ConclaveError | undefined): void
 }
 
-export const internals = (room: Room): Internals => room as Room & Internals
+export const internals = (room: Room<any>): Internals => room as Room & Internals

@@ -3,6 +3,7 @@ import { ConclaveError } from '@conclave/client'
 import { type ChangeEvent, useCallback, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
 import { asText, Editor } from './editor.js'
 import type { StoreOption } from './hooks.js'
+import { internals } from './internals.js'
 import { storeOf, usePeers, useWatched } from './watch.js'
 
 /** What `useLock` returns. */
@@ -59,14 +60,15 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
 
   /** The lock of a key. It is released when the component is unmounted. */
   function useLock(key: LockOf<S>, options?: UseLockOptions): LockState<S> & LockAccess<S> {
-    const room = storeOf(useRoom(), options)
+    const wholeRoom = useRoom()
+    const room = storeOf(wholeRoom, options, 'fenced')
     const method = options?.fenced ? 'fenced' : 'lock'
     const [taken, setTaken] = useState<{ room: Store<S>; key: string; state: 'waiting' | 'mine'; handle?: Store<S> }>()
     // The effect that releases the lock of an earlier room or key runs only after this render.
     const state = taken?.room === room && taken.key === key ? taken.state : 'free'
     const current = useRef<Turn<S>>(undefined)
     const emptyHandle = useRef<'read' | 'reported'>(undefined)
-    const holder = useHolder(useRoom(), room, key)
+    const holder = useHolder(wholeRoom, room, key)
 
     const release = useCallback(() => {
       current.current?.release()
@@ -76,7 +78,8 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
     }, [])
 
     const take = useCallback(
-      ({ wait }: { wait?: number } = {}): Promise<boolean> => {
+      (how?: { wait?: number }): Promise<boolean> => {
+        internals(wholeRoom).checkOptions('take', how, 'wait')
         if (current.current) return current.current.granted
         if (method === 'fenced' && emptyHandle.current === 'read') {
           emptyHandle.current = 'reported'
@@ -100,7 +103,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
             await Promise.race([released, lost])
             forget() // `room.lock` still waits for the release, which takes seconds on a dead connection
           }
-          room[method](key, hold, { wait, signal: controller.signal })
+          room[method](key, hold, { wait: how?.wait, signal: controller.signal })
             .catch(e => {
               if (e.code === 'locked' || e.code === 'lock_timeout') resolve(false)
               else reject(e)
@@ -111,7 +114,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
         const mine: Turn<S> = (current.current = { room, key, controller, release: free, granted })
         return granted
       },
-      [room, key, method],
+      [wholeRoom, room, key, method],
     )
 
     const latest = useCallback(

@@ -1,6 +1,5 @@
 import { ManagedRoom } from './managed-room.js'
 import { awaitsToken, type RoomRequest, sameRoom, sameSettings } from './request.js'
-import { warnBeforeUnload } from './unload-warning.js'
 
 /** How long a room stays open without a provider. React may mount one again, or the next page may have its own. */
 const leaveDelay = 1_000
@@ -43,12 +42,9 @@ function leaveWhenSaved(managed: ManagedRoom) {
     leaveIfSaved()
   }, leaveDelay)
   const stopListening = room.onSaving(leaveIfSaved)
-  // No component sees this room any more, so the app cannot warn about its writes.
-  const stopWarning = warnBeforeUnload(room)
   idle.set(managed, () => {
     clearTimeout(timer)
     stopListening()
-    stopWarning()
   })
 }
 

@@ -14,14 +14,15 @@ export type SetValue<V> = (value: V | undefined | Changer<V>) => Promise<void>
 export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   /** A shared value and how to change it, like `useState`. */
   function useValue<K extends KeyOf<S>>(key: K, options?: SetterOptions<S> & StoreOption): [S[K], SetValue<S[K]>] {
-    const room = storeOf(useRoom(), options)
+    const room = storeOf(useRoom(), options, 'while optimistic deadline')
     const value = useWatched(
       room,
       changed => room.subscribe(key, changed),
       () => room.get(key),
       key,
     )
-    const how = { while: options?.while, optimistic: options?.optimistic, defaultDeadline: options?.deadline }
+    const condition = options?.while && { while: options.while }
+    const how = { ...condition, optimistic: options?.optimistic, defaultDeadline: options?.deadline }
     // A setter keeps the values of its own render, which are what the user saw, even if it is called much later.
     const seen = JSON.stringify(how, (_, field) => field ?? null)
     // biome-ignore lint/correctness/useExhaustiveDependencies: `seen` stands for `how`, which is new in each render

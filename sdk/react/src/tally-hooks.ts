@@ -35,7 +35,7 @@ export function createTallyHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   function useTally(prefix: PrefixOf<S>, options: TallyOptions & StoreOption = {}): Tally | undefined {
-    const store = storeOf(useRoom(), options)
+    const store = storeOf(useRoom(), options, 'by')
     const name = nameOf(prefix, options.by)
     return useWatched(
       store,

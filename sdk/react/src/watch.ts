@@ -1,10 +1,17 @@
 import type { ConclaveError, Room, Store } from '@conclave/client'
 import { useCallback, useEffect, useSyncExternalStore } from 'react'
 import type { StoreOption } from './hooks.js'
+import { internals } from './internals.js'
 
-/** Returns the store that the options of a hook name. The room itself is its default store, and has the defaults. */
-export const storeOf = <S extends object>(room: Room<S>, { store = 'default' }: StoreOption = {}): Store<S> =>
-  store === 'default' ? room : room.store<S>(store)
+/**
+ * Checks the options of a hook, which has `store` and those in `more`. Returns the store that they name. The room
+ * itself is its default store, and has the defaults.
+ */
+export function storeOf<S extends object>(room: Room<S>, options?: StoreOption, more = ''): Store<S> {
+  internals(room).checkOptions('a hook', options, `store ${more}`)
+  const { store = 'default' } = options ?? {}
+  return store === 'default' ? room : room.store<S>(store)
+}
 
 /** Returns something of a room or of one of its stores, and renders again when it changes. */
 export function useWatched<S extends object, T>(

@@ -203,13 +203,6 @@ test("a reloaded page whose function returns no token does not resume another us
   expect(room.error?.message).toContain('not a token')
 })
 
-test('a prop named user is ignored', async () => {
-  const spread = { room: 'spread', token, user: 'bob' }
-  render(app(spread))
-  await until(() => page() === 'connected: ')
-  expect(room.self?.user).toBe('ada')
-})
-
 test('servers without tokens work', async () => {
   const open = await Cluster.start()
   onTestFinished(() => open.stop())

@@ -41,7 +41,7 @@ test.each([false, true])('going back offline shows the waiting items (optional: 
   rerender(app({ ...props, room: 'next' }))
   await outlastLeaveDelay()
   rerender(app(props))
-  expect([page(), room === old, warns()]).toEqual(['reconnecting: milk,tea', true, false])
+  expect([page(), room === old, warns()]).toEqual(['reconnecting: milk,tea', true, true])
   await goOnline(old)
   expect(await outcomes).toBe('fulfilled,fulfilled')
 })
@@ -62,8 +62,8 @@ test.each(['logout', 'another user'])('%s also leaves a room that was kept for i
   const { rerender, outcomes } = await addOffline({ room: what, token })
   rerender(app({ room: 'next', token }))
   rerender(app({ room: 'next', token: what === 'logout' ? undefined : host('bob') }))
-  expect(warns()).toBe(false)
   expect(await act(() => outcomes)).toBe('rejected,rejected')
+  expect(warns()).toBe(false)
 })
 
 test('a kept room leaves after a test environment has removed its window', async () => {

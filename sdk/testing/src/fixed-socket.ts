@@ -69,7 +69,7 @@ function describe(fixture: Fixture) {
 }
 
 function respond(request: Request, room: ReturnType<typeof describe>, onWrite: Fixture['onWrite']): object[] {
-  const { id, ...operation } = request
+  const { id, floor, wait_floor, ...operation } = request
   const { rev, peers, entries, kept, presence } = room
   const now = new Date().toISOString()
   const inStore = (store = 'default') => entries.filter(e => e.store === store)
@@ -77,7 +77,7 @@ function respond(request: Request, room: ReturnType<typeof describe>, onWrite: F
   switch (request.do) {
     case 'hello': {
       const self = request.observe ? {} : { peer: peers[0]!.peer, resume_key: session, grace_ms: pingInterval }
-      const features = ['presence', 'prefix_conditions', 'kept_messages', 'app_rules', 'message_pages']
+      const features = ['socket_floors'] // the client refuses a server without it
       const stores = Object.fromEntries([...new Set(entries.map(e => e.store))].map(store => [store, inStore(store)]))
       const messages = [...new Set(kept.map(m => m.topic))].flatMap(t => inTopic(t).slice(-(request.kept_last ?? 0)))
       const snapshot = { session, stores, peers, locks: [], messages }

@@ -5,6 +5,7 @@
  */
 import type { KeyOf, MessageOf, PeerDataOf, PresenceOf, RoleOf, TopicOf, WebSocketClass } from '@conclave/client'
 import { socketClass } from './fixed-socket.js'
+import { checkOptions } from './options.js'
 
 /** A person in a fixed room. */
 export interface FixedPeer<S> {
@@ -44,6 +45,7 @@ let rooms = 0
 export function fixedRoom<S extends object = Record<string, any>>(
   fixture: Fixture<S> = {},
 ): { servers: string; WebSocket: WebSocketClass } {
+  checkOptions('fixedRoom', fixture, ['state', 'stores', 'self', 'others', 'claims', 'messages', 'onWrite'])
   // Providers with the same servers share a connection, so each fixture has its own address. Nothing is sent there.
   return { servers: `http://fixed-${++rooms}.invalid`, WebSocket: socketClass(fixture as Fixture) }
 }

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import timers from 'node:timers'
+import { checkOptions } from './options.js'
 
 /** The options of `link`. */
 export interface LinkOptions {
@@ -26,7 +27,9 @@ export interface Link {
 const realTimeout = timers.setTimeout
 
 /** Opens a TCP proxy on loopback for each node. */
-export async function openLink(nodes: string[], { delay = 0 }: LinkOptions = {}): Promise<Link> {
+export async function openLink(nodes: string[], given: LinkOptions = {}): Promise<Link> {
+  checkOptions('link', given, ['delay'])
+  const { delay = 0 } = given
   if (!(Number.isFinite(delay) && delay >= 0)) throw new RangeError(`delay: ${delay} is not a number of milliseconds`)
   let state: 'up' | 'cut' | 'losing' = 'up'
   const sockets = new Set<Socket>()

@@ -36,9 +36,8 @@ export function launch({ binary, args, cwd, env, timeout, log }: Launch) {
     let output: string[] | undefined = [] // kept only until the cluster is ready
     const fail = (what: string) => {
       const text = output?.join('\n') ?? ''
-      const hint = text.includes('unknown flag: --ready-json') ? `\n${binary} is older than this package.` : ''
       clearTimeout(timer)
-      reject(new Error(`conclave dev ${what}:\n${text}${hint}`))
+      reject(new Error(`conclave dev ${what}:\n${text}`))
     }
     const timer = setTimeout(() => {
       fail(`was not ready within ${timeout} ms`)

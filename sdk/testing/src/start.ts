@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { findBinary } from './binary.js'
 import { type Link, type LinkOptions, openLink } from './link.js'
+import { checkOptions } from './options.js'
 import { launch } from './process.js'
 
 /** The options of {@link startConclave}. */
@@ -59,6 +60,8 @@ export interface TestConclave {
  * empty cluster, so test files can run in parallel.
  */
 export async function startConclave(options: StartOptions = {}): Promise<TestConclave> {
+  const known = ['auth', 'policy', 'nodes', 'webhook', 'root', 'binary', 'flags', 'log', 'timeout']
+  checkOptions('startConclave', options, known)
   const { auth = true, nodes = 1, policy, webhook, flags = [], timeout = 60_000, log } = options
   const cwd = resolve(options.root ?? '.')
   const binary = options.binary ?? findBinary(cwd)
@@ -80,7 +83,9 @@ export async function startConclave(options: StartOptions = {}): Promise<TestCon
         servers: ready.servers,
         nodes: ready.nodes,
         key,
-        tokenFor(user, role, { room = '*', name = user, vars } = {}) {
+        tokenFor(user, role, claims = {}) {
+          checkOptions('tokenFor', claims, ['room', 'name', 'vars'])
+          const { room = '*', name = user, vars } = claims
           const id = (role === 'operator' && ready.auth?.operator_key) || key.id
           return sign({ id, secret }, { sub: user, role, room, name, vars })
         },

@@ -71,3 +71,7 @@ test('the binary is found above the app or in the PATH, and otherwise the error 
   vi.stubEnv('CONCLAVE', directory)
   expect(() => findBinary(app)).toThrow('is not a file')
 })
+
+test('a misspelt option is refused', async () => {
+  await expect(start({ polcy: 'policy.yaml' } as StartOptions)).rejects.toThrow('there is no option "polcy"')
+})
