@@ -19,6 +19,15 @@ class _FakeRoom implements ConclaveRoom {
 }
 
 Future<void> testChange(Node node) async {
+  await test('tryChange stores null only as a nullable type', () async {
+    final room = await node.join('forgotten-return');
+    await room.set('n', 10);
+    await expectError(() => room.tryChange<int>('n', (_) => null), 'bad_request', 'ConclaveChange.keep');
+    expect(room['n'], 10);
+    await room.tryChange<int?>('n', (_) => null);
+    expect(room.entry('n')!.value, null);
+  });
+
   await test('tryChange can decline and delete', () async {
     final room = await node.join('sentinels');
     Object take(int? seats) => switch (seats) {

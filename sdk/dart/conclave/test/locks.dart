@@ -66,18 +66,13 @@ Future<void> testLocks(Node node) async {
     await room.fenced('k', (_) {}, wait: patience);
   });
 
-  await test('a generator as the function of a lock causes one warning', () async {
-    final generators = <String, Object Function(Object)>{'async': (_) async* {}, 'sync': (_) sync* {}};
-    for (final MapEntry(:key, value: generator) in generators.entries) {
-      final room = await node.join('lazy-$key');
-      final warnings = <String>[];
-      room.errors.listen((e) => warnings.add(e.message));
-      await room.fenced('list', (_) => [1].map((n) => n));
-      await room.fenced('first', generator);
-      await room.lock('second', generator);
-      await room.set('done', true);
-      expect(warnings.length, 1);
-      expect(warnings.single.contains('"first"'), true);
+  await test('a generator as the function of a lock or a transaction is refused', () async {
+    final room = await node.join('lazy');
+    expect((await room.fenced('list', (_) => [1].map((n) => n))).single, 1);
+    for (final generator in <Object Function(Object)>[(_) async* {}, (_) sync* {}]) {
+      await expectError(() => room.fenced('k', generator), 'bad_request', 'would run without it');
+      await expectError(() => room.lock('k', generator), 'bad_request', 'would run without it');
+      await expectError(() => room.transact(generator), 'bad_request', 'generator');
     }
   });
 

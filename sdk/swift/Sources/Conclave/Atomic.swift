@@ -41,3 +41,11 @@ extension StoreTransaction {
     try compute("update", key, "value", value, AtomicOptions())
   }
 }
+
+extension JSONValue {
+  /// Refuses an update with `null`, which would replace the whole value.
+  func asUpdate(of key: String) throws -> JSONValue {
+    guard self == .null else { return self }
+    throw ConclaveError(.badRequest, "update would replace the value of \(key) with null; use set for that")
+  }
+}

@@ -57,20 +57,17 @@ struct Batch {
     self.replica = Replica()  // Otherwise the next event would copy a whole store.
   }
 
-  func request(features: [JSONValue]) -> JSONValue {
-    var request = combinedBodies(features: features)
-    if let unbound, features.contains("write_session") { request["session"] = unbound }
+  func request() -> JSONValue {
+    var request = combinedBodies()
+    if let unbound { request["session"] = unbound }
     return request
   }
 
-  private func combinedBodies(features: [JSONValue]) -> JSONValue {
+  private func combinedBodies() -> JSONValue {
     if bodies.count == 1 { return bodies[0] }
     var items = bodies
-    let stop = features.contains("stop_unless_bound") ? "stop_unless_bound" : "stop_on_conflict"
-    for index in items.indices where writes[index].traits.retriesConflicts { items[index][stop] = true }
-    var request: JSONValue = ["do": "writes", "writes": JSONValue(items)]
-    if features.contains("sums_only") { request["sums_only"] = true }
-    return request
+    for index in items.indices where writes[index].traits.retriesConflicts { items[index]["stop_unless_bound"] = true }
+    return ["do": "writes", "writes": JSONValue(items), "sums_only": true]
   }
 
   /// Returns the operations so far that may write a key.

@@ -39,7 +39,7 @@ public struct ConclaveError: Error, Equatable, Sendable {
     public static let unavailable = Code(rawValue: "unavailable")
     /// The write may or may not have been applied.
     public static let unknownOutcome = Code(rawValue: "unknown_outcome")
-    /// The `add` was applied, but its response was lost, and the servers are too old to remember the sum.
+    /// The `add` was applied, but its response was lost, and the servers no longer have the sum.
     public static let unknownResult = Code(rawValue: "unknown_result")
     /// The server has failed.
     public static let `internal` = Code(rawValue: "internal")

@@ -121,11 +121,13 @@ public class ConclaveStore: @unchecked Sendable {
 
   /// Merges fields into an object, or appends an array to an array. Any other value is replaced.
   /// The servers compute the result, so concurrent updates lose nothing.
+  ///
+  /// A property that is `nil` is not encoded, so the stored field stays. A value that is `nil` throws `badRequest`.
   public func update(
     _ key: String, _ value: some Encodable, timeout: TimeInterval? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    try await write("update", key, [("value", coders.encode(value))], timeout, isolation)
+    try await write("update", key, [("value", coders.encode(value).asUpdate(of: key))], timeout, isolation)
   }
 
   /// Appends items to an array. With `unique`, it appends only those that the array does not have, as `remove` sees it.
@@ -156,9 +158,6 @@ public class ConclaveStore: @unchecked Sendable {
   }
 
   /// Adds to a number, and returns the sum, or `null` if this client may not read the key. An absent key counts as 0.
-  ///
-  /// Servers before 0.5.0 may not know the sum after a lost response. Then the call throws `unknownResult`, although
-  /// the amount was added.
   @discardableResult
   public func add<Number: Numeric & Codable>(
     _ key: String, _ amount: Number, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation

@@ -26,6 +26,7 @@ final class Connection {
 
   private var socket: Socket?
   private var race: Race?
+  private var wasWelcomed = false
   /// Grows whenever an attempt or a socket is given up, so that its late events are ignored.
   private var attempt = 0
   private var server: Int
@@ -237,9 +238,12 @@ final class Connection {
       ("session", welcome["session"]), ("peer", welcome["peer"]), ("key", welcome["resume_key"] ?? resume?["key"]),
     ])
     if core.options.observe { observe(session: welcome["session"]) }
-    if welcome["ignored"]?.array?.contains("lasting") == true {
-      return core.close(ConclaveError(.badRequest, "the servers are too old for lasting"))
+    // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
+    if !wasWelcomed && welcome["features"]?.array?.contains("socket_floors") != true {
+      let message = "the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"
+      return core.close(ConclaveError(.badRequest, message))
     }
+    wasWelcomed = true
     delay = min(Self.bystanderDelay, (welcome["grace_ms"]?.double ?? 0) / 1000 / 50)
     liveness.start(pingInterval: (welcome["ping_ms"]?.double ?? 20_000) / 1000)
     core.connected(welcome, helloSentAt: helloSentAt)

@@ -27,9 +27,6 @@ final class Core: Monitor, @unchecked Sendable {
   private var partialSnapshot = Replica()
   /// The number of peers, if the node sends it instead of their list.
   private(set) var peerCount: Int?
-  private(set) var features: [JSONValue] = []
-  /// To how many messages the node cuts each topic of a snapshot.
-  private var keptLast: Int?
   private var isNewSession = false
 
   private var joining: (call: Call<Void>, timer: Timer)?
@@ -103,9 +100,6 @@ final class Core: Monitor, @unchecked Sendable {
     let isNewPeer = !peerID.isEmpty && welcome["peer_resumed"] != true
     peerID = welcome["peer"]?.string ?? peerID
     writer.maxWrites = max(1, welcome["max_writes"]?.int ?? 1)
-    features = welcome["features"]?.array ?? []
-    keptLast = welcome["ignored"]?.array?.contains("kept_last") == true ? nil : options.watch.messages
-    if welcome["options"]?.array?.contains("peer_count") != true { peerCount = nil }
     if isNewPeer {
       lease.end(forGood: false)
       requests.fail(.ofPeer, with: .peerReplaced)
@@ -172,7 +166,7 @@ final class Core: Monitor, @unchecked Sendable {
 
   private func showSnapshot(rev: Int) {
     let places = Set(replica.places + partialSnapshot.places)
-    partialSnapshot.noteCuts(to: keptLast)
+    partialSnapshot.noteCuts(to: options.watch.messages)
     (replica, partialSnapshot, self.rev) = (partialSnapshot, Replica(), rev)
     locks.snapshotArrived(rev: rev)
     publish(Array(places), peersChanged: true)
@@ -215,8 +209,6 @@ final class Core: Monitor, @unchecked Sendable {
     if event["peer"]?["peer"]?.string == peerID {
       if event["reason"] == "removed" { connection.announcedEnd = ConclaveError(.forbidden, "this peer was removed") }
       presence.rightsChanged()
-    } else if !features.contains("presence") && (event["state"] == "joined" || event["state"] == "attached") {
-      presence.send()
     }
   }
 

@@ -35,15 +35,10 @@ extension ConclaveRoom {
   }
 
   /// Returns the messages that a topic keeps, oldest first. They include this client's own.
-  /// Throws `badRequest` if the topic is not watched, or if the servers are too old.
+  /// Throws `badRequest` if the topic is not watched.
   public func kept(_ topic: String) throws -> [KeptMessage] {
     try core.options.watch.check(topic: topic)
-    return try core.sync {
-      guard core.features.contains("kept_messages") else {
-        throw ConclaveError(.badRequest, "the servers are too old for kept messages")
-      }
-      return core.replica.kept[Name(topic)] ?? []
-    }
+    return core.sync { core.replica.kept[Name(topic)] ?? [] }
   }
 
   /// Returns the current result of ``kept(_:)``, and then each change.

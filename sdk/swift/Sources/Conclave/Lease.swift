@@ -178,7 +178,7 @@ final class Lease {
     if let place = claims.first { probe(place.request("locks"), sentAt) }
   }
 
-  /// Sends a linearizable read. Earlier servers validate only for readers of the key, so others ask with a renewal.
+  /// Sends a linearizable read. A peer that has lost its rights to the key asks with a renewal instead.
   private func probe(_ request: JSONValue, _ sentAt: TimeInterval, onInvalid: (() -> Void)? = nil) {
     core.requests.send(request, .once) { [self] result in
       switch result {

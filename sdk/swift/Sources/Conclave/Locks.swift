@@ -17,8 +17,6 @@ final class Locks {
     fileprivate var shortestWait: TimeInterval = 0
     fileprivate var timer: Monitor.Timer?
     fileprivate var acquire: Requests.Request?
-    /// False if earlier servers neither show nor validate the lock, because this peer may not read the key.
-    fileprivate var isVisible = true
     /// The newest grant of the lock that has ended since the acquire was sent.
     fileprivate var endedFence = 0
     fileprivate(set) var isInScope = false
@@ -111,7 +109,7 @@ final class Locks {
 
   /// A fence is the revision of its grant, so an older snapshot cannot have the lock.
   private func isMissing(_ place: Place, fence: Int) -> Bool {
-    queues[place]?.first?.isVisible == true && fence <= snapshotRev && core.replica.holders[place]?[fence] == nil
+    fence <= snapshotRev && core.replica.holders[place]?[fence] == nil
   }
 
   private func limit(_ turn: Turn, slack: TimeInterval) {
@@ -176,14 +174,10 @@ final class Locks {
 
   private func validate(_ turn: Turn, fence: Int) {
     let sentAt = now()
-    let verb = turn.isVisible ? "validate" : "renew"
-    core.requests.send(turn.place.request(verb, [("fence", JSONValue(fence))]), .ofPeer) { [self] result in
+    core.requests.send(turn.place.request("validate", [("fence", JSONValue(fence))]), .ofPeer) { [self] result in
       switch result {
       case .success(let result): if result["valid"] == false { return acquire(turn) }
       case .failure(let error) where turn.outlasts(error) || error.code == .notHolder: return acquire(turn)
-      case .failure(let error) where error.code == .forbidden && turn.isVisible:
-        turn.isVisible = false
-        return validate(turn, fence: fence)
       case .failure(let error): turn.grant.fail(error)
       }
       granted(turn, fence: fence, confirmedAt: sentAt)
@@ -202,9 +196,7 @@ final class Locks {
     held[turn.place] = nil
     turn.isReleasing = true
     core.writer.addInternal(turn.place.request("release", [("fence", JSONValue(fence))])) { [self] result in
-      if case .failure(let error as ConclaveError) = result, error.code == .notHolder || core.isShutOut,
-        !turn.lendsFence
-      {
+      if case .failure(let error as ConclaveError) = result, error.code == .notHolder || core.isShutOut {
         turn.loss = turn.loss ?? ConclaveError(.staleFence, "the lock \(turn.place.key.text) was lost")
       }
       turn.isReleasing = false

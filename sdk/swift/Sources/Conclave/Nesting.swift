@@ -5,11 +5,8 @@ struct Nesting: Sendable {
   private struct Scope: Sendable {
     let core: Core
     let turn: Locks.Turn
-    /// The task that the closure certainly waits for, together with its child tasks. Swift does not tell whether it
-    /// waits for an unstructured one.
+    /// The task that the closure certainly waits for. Swift does not tell whether it waits for another one.
     var task: Int?
-    /// Reports whether the current task is the closure's own, or a child of it.
-    var isFamily: @Sendable () -> Bool = { false }
   }
 
   /// How long a task that a lock's closure has started may wait for the same lock without a warning.
@@ -21,7 +18,7 @@ struct Nesting: Sendable {
 
   /// Call it in the task that asks for the lock.
   init(_ turn: Locks.Turn, in core: Core) {
-    own = Scope(core: core, turn: turn, task: Self.scopes.last { $0.isFamily() }?.task ?? Self.currentTask)
+    own = Scope(core: core, turn: turn, task: Self.currentTask)
   }
 
   /// Throws if the wait could never end. If it only may not, returns the timers of a warning and of a limit for it.
@@ -34,7 +31,7 @@ struct Nesting: Sendable {
     let error = ConclaveError(.badRequest, message)
     if outer.task == own.task { throw wait.isFinite ? ConclaveError(.lockTimeout, message) : error }
     let warning = core.after(Self.patience) { if outer.turn.isInScope { core.report(error) } }
-    // Programs of release 0.4.0, which has only the lending form, may rely on queueing without a limit.
+    // The form without a handle queues without a limit, like any mutex.
     if wait.isFinite || turn.lendsFence && outer.turn.lendsFence { return [warning] }
     let limit = core.after(core.options.writeTimeout) { if outer.turn.isInScope { core.locks.abandon(turn, error) } }
     return [warning, limit]
@@ -44,26 +41,6 @@ struct Nesting: Sendable {
   func enter<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
     var scopes = Self.scopes.filter { scope in scope.core.sync { scope.turn.isInScope } } + [own]
     for index in scopes.indices where scopes[index].task == own.task { scopes[index].task = Self.currentTask }
-    guard #available(macOS 15, iOS 18, tvOS 18, watchOS 11, visionOS 2, *) else {
-      return try await Self.$scopes.withValue(scopes) { try await body() }
-    }
-    let family = FamilyExecutor()
-    scopes[scopes.count - 1].isFamily = { @Sendable in family.isCurrent }
-    return try await Self.$scopes.withValue(scopes) {
-      try await withTaskExecutorPreference(family) { try await body() }
-    }
-  }
-}
-
-/// Tells child tasks from unstructured ones. Both inherit task-local values, but only children inherit an executor.
-@available(macOS 15, iOS 18, tvOS 18, watchOS 11, visionOS 2, *)
-private final class FamilyExecutor: TaskExecutor {
-  var isCurrent: Bool { withUnsafeCurrentTask { $0?.unownedTaskExecutor == asUnownedTaskExecutor() } }
-
-  func enqueue(_ job: consuming ExecutorJob) {
-    let priority = TaskPriority(job.priority) ?? .medium
-    let qos: DispatchQoS.QoSClass = priority > .medium ? .userInitiated : priority < .medium ? .utility : .default
-    let job = UnownedJob(job)
-    DispatchQueue.global(qos: qos).async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    return try await Self.$scopes.withValue(scopes) { try await body() }
   }
 }

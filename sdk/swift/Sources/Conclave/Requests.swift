@@ -125,7 +125,7 @@ final class Requests {
     var body = request.body
     body["id"] = JSONValue(id)
     var text = body.description
-    if request.kind != .once && core.features.contains("socket_floors") {
+    if request.kind != .once {
       let fields = floors(for: id)
       if text.utf8.count + fields.utf8.count <= Self.maxBytes {
         text.unicodeScalars.removeLast()

@@ -18,7 +18,7 @@ extension ConclaveRoom {
     /// client starts the session, and needs the right `open`.
     public var grace: TimeInterval?
     /// After how many seconds of silence the node treats the connection as broken, so that the grace period begins.
-    /// The node clamps it to between 6 and its own limit, which is the default. Older nodes ignore it.
+    /// The node clamps it to between 6 and its own limit, which is the default.
     public var heartbeatTimeout: TimeInterval?
     /// For how many seconds `join` tries to connect.
     public var joinTimeout: TimeInterval

@@ -17,6 +17,10 @@ public struct HeldLock: Sendable {
   public func store(named name: String) -> any SharedStore { otherStores(name) }
 }
 
+/// A result that stands for work which goes on after its closure has returned.
+private protocol UnawaitedWork {}
+extension Task: UnawaitedWork {}
+
 extension ConclaveStore {
   /// A lock that is held.
   public struct Lock: Sendable {
@@ -38,8 +42,9 @@ extension ConclaveStore {
   ///
   /// `body` runs on the caller's actor. It gets a store whose writes to any key succeed only while the lock is held.
   /// Nothing else can write the locked key, not even this room. If the lock is lost, `body` is cancelled and the call
-  /// throws `staleFence`. Locks are not reentrant: awaiting one inside its own `body` throws. A `Task` that `body`
-  /// starts may queue for it, but without `wait`, only for the room's `writeTimeout`.
+  /// throws `staleFence`. Locks are not reentrant: awaiting one inside its own `body` throws. A task that `body`
+  /// starts, also a child task, may queue for it, but without `wait`, only for the room's `writeTimeout`. A `body` that
+  /// returns a `Task` is refused with `badRequest`, because that would run without the lock.
   ///
   /// `wait` limits the wait for the lock, in seconds. The call then throws `lockTimeout`, or `locked` if `wait` is 0.
   /// Cancelling the task also ends the wait.
@@ -57,7 +62,7 @@ extension ConclaveStore {
 
   /// Like ``withFencedLock(_:wait:isolation:_:)``, which you should prefer. Here, all writes of the locked key through
   /// this room carry the fence, even those of unrelated tasks, and writes of other keys do not. `body` must not await a
-  /// `Task` that calls this function for the same key, because that queues without a limit.
+  /// task that calls this function for the same key, because that queues without a limit.
   public func withLock<Value: Sendable>(
     _ key: String, wait: TimeInterval = .infinity, isolation: isolated (any Actor)? = #isolation,
     @_inheritActorContext _ body: @escaping @Sendable (Lock) async throws -> Value
@@ -71,6 +76,9 @@ extension ConclaveStore {
     _ body: @escaping @Sendable (Int) async throws -> Value
   ) async throws -> Value {
     guard !core.options.observe else { throw ConclaveError(.badRequest, "an observer cannot hold a lock") }
+    if Value.self is any UnawaitedWork.Type {
+      throw ConclaveError(.badRequest, "the returned Task would run without the lock; await its value in the closure")
+    }
     let nesting = Nesting(turn, in: core)
     var timers: [Monitor.Timer] = []
     let fence = try await core.perform(isolation: isolation) { (grant: Call<Int>) in

@@ -124,8 +124,9 @@ public struct StoreTransaction {
     _ verb: String, _ key: String, _ field: String, _ operand: some Encodable, _ more: AtomicOptions
   ) throws {
     let at = place(Name(key))
+    let encoded = try options.coders.encode(operand)
     let fields: [(String, JSONValue?)] = [
-      (field, try options.coders.encode(operand)), ("fence", fences[at].map { JSONValue($0) }),
+      (field, verb == "update" ? try encoded.asUpdate(of: key) : encoded), ("fence", fences[at].map { JSONValue($0) }),
     ]
     atomics.append((at.key, at.request(verb, fields + more.fields)))
   }

@@ -182,7 +182,7 @@ final class Writer {
     let sentAt = now()
     lastSentAt = sentAt
     weak var sent: Requests.Request?
-    let request = Requests.Request(batch.request(features: core.features), .write) { [self] result in
+    let request = Requests.Request(batch.request(), .write) { [self] result in
       switch result {
       case .success(let response):
         core.lease.confirm(sentAt: sentAt)

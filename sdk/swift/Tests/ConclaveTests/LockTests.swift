@@ -43,37 +43,35 @@ final class LockTests: XCTestCase, @unchecked Sendable {
       let queued = Task { try await room.withFencedLock("k") { try await $0.store.set("k", 1) } }
       let warning = try await errors.next()
       XCTAssert(warning.message.contains("not reentrant"), warning.message)
-      return queued
+      return [queued]
     }
-    try await queued.value
+    try await queued[0].value
     XCTAssertEqual(room["k"], 1)
     await room.leave()
   }
 
-  @MainActor
-  func testANestedLockFailsInAChildTask() async throws {
-    guard #available(macOS 15, iOS 18, *) else { throw XCTSkip("older runtimes cannot tell a child task") }
-    let room = try await join()
-    let queued = try await room.withFencedLock("k") { _ in
+  func testANestedLockInAChildTaskGivesUpAfterTheWriteTimeout() async throws {
+    let room = try await join(UUID().uuidString) { $0.writeTimeout = 1 }
+    try await room.withFencedLock("k") { _ in
       await assertThrows(.badRequest, "not reentrant") { @Sendable in
         async let child: Void = room.withFencedLock("k") { _ in }
         try await child
       }
-      await assertThrows(.badRequest, "not reentrant") { @Sendable in
-        try await withThrowingTaskGroup(of: Void.self) { group in
-          group.addTask { try await room.withLock("other") { _ in try await room.withLock("k") { _ in } } }
-          try await group.waitForAll()
-        }
-      }
-      // The child of an unstructured task is none of the closure.
-      let queued = Task {
-        async let child: Void = room.withFencedLock("k") { try await $0.store.set("k", 1) }
-        try await child
-      }
-      _ = try await room.errors().next()
-      return queued
     }
-    try await queued.value
+    await room.leave()
+  }
+
+  func testAClosureThatReturnsATaskIsRefused() async throws {
+    let room = try await join()
+    await assertThrows(.badRequest, "without the lock") { _ = try await room.withFencedLock("k") { _ in Task { 1 } } }
+    await assertThrows(.badRequest, "without the lock") { _ = try await room.withLock("k") { _ in Task { 1 } } }
+    await room.leave()
+  }
+
+  func testAnUpdateWithNilIsRefused() async throws {
+    let room = try await join()
+    try await room.set("k", 1)
+    await assertThrows(.badRequest, "use set") { try await room.update("k", [String: Int]?.none) }
     XCTAssertEqual(room["k"], 1)
     await room.leave()
   }
@@ -92,7 +90,7 @@ final class LockTests: XCTestCase, @unchecked Sendable {
     await room.leave()
   }
 
-  func testANestedLockQueuesForLongerWithItsOwnLimitOrInTheFormOfRelease040() async throws {
+  func testANestedLockQueuesForLongerWithItsOwnLimitOrWithoutAHandle() async throws {
     let room = try await join(UUID().uuidString) { $0.writeTimeout = 1 }
     let errors = room.errors()
     let queued = try await room.withLock("k") { _ in

@@ -123,19 +123,17 @@ final class Batch {
   }
 
   /// Returns the request, or null if there is nothing to send.
-  String? request(bool Function(String) hasFeature) {
-    final request = _request(hasFeature);
-    if (request == null || !_isUnbound || !hasFeature('write_session')) return request;
+  String? request() {
+    final request = _bodies.length < 2 ? _bodies.firstOrNull : _combined();
+    if (request == null || !_isUnbound) return request;
     return '{"session":${encodeJson(_session)},${request.substring(1)}';
   }
 
-  String? _request(bool Function(String) hasFeature) {
-    if (_bodies.length < 2) return _bodies.firstOrNull;
-    final stop = hasFeature('stop_unless_bound') ? 'stop_unless_bound' : 'stop_on_conflict';
+  String _combined() {
     final items = [
-      for (final (i, body) in _bodies.indexed) writes[i].conditional ? '{"$stop":true,${body.substring(1)}' : body,
+      for (final (i, body) in _bodies.indexed)
+        writes[i].conditional ? '{"stop_unless_bound":true,${body.substring(1)}' : body,
     ];
-    final options = hasFeature('sums_only') ? '"sums_only":true,' : '';
-    return '{"do":"writes",$options"writes":[${items.join(',')}]}';
+    return '{"do":"writes","sums_only":true,"writes":[${items.join(',')}]}';
   }
 }

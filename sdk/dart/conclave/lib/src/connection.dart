@@ -118,10 +118,6 @@ final class Connection {
   /// Whether the client can resume without a token. An observer cannot.
   bool get _hasKey => _resume?['key'] != null;
 
-  bool hasFeature(String name) => _lists('features', name);
-
-  bool _lists(String field, String name) => (welcome[field] as List<Object?>? ?? const []).contains(name);
-
   void start() {
     _ticker = Timer.periodic(const Duration(seconds: 1), (_) => _check());
     _dial();
@@ -244,6 +240,12 @@ final class Connection {
   }
 
   void _greeted(Json ok) {
+    // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
+    if (welcome.isEmpty && !(ok['features'] as List<Object?>? ?? const []).contains('socket_floors')) {
+      return close(
+        badRequest('the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade'),
+      );
+    }
     final newPeer = peer != null && ok['peer_resumed'] != true;
     final newSession = _newSession;
     final key = ok['resume_key'] ?? _resume?['key'];
@@ -253,7 +255,6 @@ final class Connection {
     _replica.self = peer;
     // An observer has made its waiting writes while its local copy still showed the old session.
     if (newSession && peer == null) onSessionLost?.call(sessionEnded);
-    if (!_lists('options', 'peer_count')) _replica.peerCount = null;
     _hello = lastError = null;
     _needsToken = _tokenRefused = _newSession = false;
     _failures = 0;
@@ -263,7 +264,6 @@ final class Connection {
     if (ok['stream_resumed'] != true) _replica.reset();
     status = ConclaveStatus.connected;
     _liveness.start(ok['ping_ms'] as int? ?? 20000);
-    requests.sendsFloors = hasFeature('socket_floors');
     requests.connected(_send, newPeer: newPeer);
     clock.samples = 0;
     if (clock.sample(ok['now'] as String, helloSentAt)) _askForTime();

@@ -1,20 +1,7 @@
 import 'dart:async';
 
 /// What listeners can wait for, apart from single keys, stores and message topics.
-enum Topic {
-  status,
-  peers,
-  locks,
-  snapshot,
-  presence,
-  lease,
-  errors,
-  peerArrived,
-  peerCount,
-  tally,
-  unkeptMessage,
-  closing,
-}
+enum Topic { status, peers, locks, snapshot, presence, lease, errors, peerCount, tally, unkeptMessage, closing }
 
 /// Passes notifications between the parts of a room, and to the application's streams.
 ///

@@ -114,15 +114,14 @@ final class Lease {
     }
   }
 
-  /// Sends a probe, and returns false if its grant is over. It calls [unreadable] if the servers hide the lock.
-  Future<bool> isValid(Json probe, Delivery delivery, [void Function()? unreadable]) async {
+  /// Sends a probe, and returns false if its grant is over.
+  Future<bool> isValid(Json probe, Delivery delivery) async {
     try {
       return (await _connection.requests.add(encodeJson(probe), delivery).response)['valid'] != false;
     } on ConclaveException catch (e) {
       if (e.code == 'not_holder') return false;
       if (e.code != 'forbidden' || probe['do'] != 'validate') rethrow;
-      // Earlier servers validate a grant only for those who may read its key.
-      unreadable?.call();
+      // This peer has lost its rights to the key, but may still hold the lock.
       return isValid({...probe, 'do': 'renew'}, delivery);
     }
   }

@@ -1,5 +1,4 @@
 import 'dart:async';
-import 'dart:developer' as developer;
 import 'dart:math';
 
 import 'batch.dart';
@@ -67,8 +66,6 @@ final class Locks {
 
   /// The callers with `wait: Duration.zero` that are queued behind another caller. They fail if that one gets the lock.
   final _tries = <_Waiter>{};
-
-  var _hasWarnedOfLazyResult = false;
 
   /// Runs [body] under a lock. If it is [fenced], no other caller gets its fence, and a loss fails the call.
   Future<T> run<T>(
@@ -155,8 +152,7 @@ final class Locks {
       check(null);
       if (lock._ended) throw await lock.lost;
       result = await awaitLockFunction(lock, () => body(lock));
-      _warnIfLazy(at, result);
-      if (fenced) check(null);
+      check(null);
     } finally {
       lock.isRunning = false;
       _inUse.remove(at);
@@ -167,18 +163,14 @@ final class Locks {
       await _core.whileConnected(release().whenComplete(endTurn));
     }
     if (_core.isShutOut) lock.loss ??= _gone; // its release has got no response
-    if (lock.loss case final loss? when fenced) throw loss;
+    if (lock.loss case final loss?) throw loss;
+    if (isLazy(result)) {
+      throw badRequest(
+        'the function of the lock "${at.key}" has returned a stream or generator, which would run without it; '
+        'consume it inside the function',
+      );
+    }
     return result;
-  }
-
-  /// A generator's body runs only after the release. It cannot be refused, because a plain function may return the same.
-  void _warnIfLazy(Place at, Object? result) {
-    final isLazy = result is Stream ? !result.isBroadcast : '${result.runtimeType}'.contains('SyncStar');
-    if (!isLazy || _hasWarnedOfLazyResult) return;
-    _hasWarnedOfLazyResult = true;
-    final warning = 'the function of the lock "${at.key}" has returned a stream or generator, which runs without it';
-    developer.log(warning, name: 'conclave', level: 900);
-    _core.hub.emit(Topic.errors, badRequest(warning));
   }
 
   /// Releases a grant after the writes that were made under it. Returns false if the servers had already ended it.
@@ -191,6 +183,9 @@ final class Locks {
     if (_core.replica.fenceOf(at, _core.connection.peer) case final fence?) await _release(at, fence);
   }
 }
+
+/// Reports whether a function's result runs code only when somebody listens to it or iterates over it.
+bool isLazy(Object? result) => result is Stream ? !result.isBroadcast : '${result.runtimeType}'.contains('SyncStar');
 
 const _locked = ConclaveException('locked', 'another caller holds the lock');
 
@@ -211,9 +206,6 @@ final class _Waiter {
   Timer? _turnTimer;
   Request? _acquire;
 
-  /// False if earlier servers neither show nor validate the lock, because this peer may not read the key.
-  bool _isVisible = true;
-
   /// Fails when the caller stops waiting.
   Future<int> get abandoned => _abandoned.future;
 
@@ -230,7 +222,7 @@ final class _Waiter {
 
   /// Reports whether the local copy shows that a grant has ended. A fence is the revision of its grant, so an older
   /// copy cannot have the lock.
-  bool hasEnded(int fence) => _isVisible && (_core.replica.rev ?? 0) >= fence && !_core.replica.hasGrant(_at, fence);
+  bool hasEnded(int fence) => (_core.replica.rev ?? 0) >= fence && !_core.replica.hasGrant(_at, fence);
 
   /// Returns the fence of a grant, which can arrive after the wait was abandoned.
   Future<int> acquire(Future<void>? turn, {required bool isTry}) async {
@@ -269,7 +261,7 @@ final class _Waiter {
       if (_abandoned.isCompleted) return true; // it is released in any case
       confirmedAt = now();
       final probe = _request('validate', _at, fence);
-      if (!await _core.lease.isValid(probe, Delivery.peer, () => _isVisible = false)) return false;
+      if (!await _core.lease.isValid(probe, Delivery.peer)) return false;
     }
     _core.lease.confirm(confirmedAt);
     return !hasEnded(fence); // its end can arrive before the response that confirms it

@@ -30,10 +30,6 @@ final class Presence {
     });
     hub.on(Topic.status, (_) => connection.isConnected ? _schedule() : _timer?.cancel());
     hub.on(Topic.snapshot, (_) => _refused ? _schedule() : null); // a new role or policy comes with a snapshot
-    hub.on(Topic.peerArrived, (_) {
-      // Older nodes remember no values, so peers tell a newcomer themselves while they are few.
-      if (!connection.hasFeature('presence') && replica.peers.length <= 100) _schedule();
-    });
   }
 
   final Core _core;

@@ -196,7 +196,6 @@ final class Replica {
       case {'type': 'peer', 'state': final String state, 'peer': final Json peer}:
         state == 'left' ? peers.remove(peer['peer']) : _state.putPeer(peer);
         changed.add(Topic.peers);
-        if (state == 'joined' || state == 'attached') notices.add((Topic.peerArrived, peer['peer'] as String));
       case {'type': 'session', 'state': 'ended'} when self == null: // an observer stays for the next session
         changed.addAll([..._state.places, for (final topic in _state.kept.keys) (kept: topic), Topic.peers]);
         _state = _State();

@@ -67,7 +67,6 @@ final class Requests {
   ConclaveException? _ended;
   int _lastId = 0;
   Uplink uplink = Uplink();
-  bool sendsFloors = false;
 
   /// The last id that was sent before the server was unavailable.
   int? _unavailableUpTo;
@@ -163,7 +162,7 @@ final class Requests {
 
   /// The fields with which a new request acknowledges the responses so far (W14).
   String _floorsOf(Request request) {
-    if (!sendsFloors || request._delivery == Delivery.once || request._body.length > _maxLengthWithFloors) return '';
+    if (request._delivery == Delivery.once || request._body.length > _maxLengthWithFloors) return '';
     var floor = request._id!;
     var oldest = floor;
     for (final other in _open) {

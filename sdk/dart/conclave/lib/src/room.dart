@@ -49,7 +49,7 @@ interface class ConclaveRoom extends ConclaveStore {
   /// [roundFractions], every fraction is read as the nearest double, and never as an `ExactNumber`.
   ///
   /// After [heartbeatTimeout] of silence, the node treats the connection as broken, and the grace period begins. The
-  /// node clamps it to between 6 s and its own limit, which is the default. Older nodes ignore it.
+  /// node clamps it to between 6 s and its own limit, which is the default.
   ///
   /// [timeout] limits the join, and is the default for each write. [connector] replaces the platform's WebSocket.
   static Future<ConclaveRoom> join(
@@ -117,12 +117,6 @@ interface class ConclaveRoom extends ConclaveStore {
     await settled.future;
     timer.cancel();
     if (status == ConclaveStatus.closed) throw connection.lastError!;
-    // An older node ignores `lasting`, and going on without it would lose the room's data.
-    final ignored = connection.welcome['ignored'] as List<Object?>? ?? const [];
-    if (ignored.contains('lasting')) {
-      await leave();
-      throw badRequest('node ${connection.welcome['node']} is too old for persistent rooms');
-    }
   }
 
   /// The state of the connection.
@@ -190,14 +184,17 @@ interface class ConclaveRoom extends ConclaveStore {
   Stream<ConclaveMessage> messages(String topic) => _core.early.andLater(_core.selection.checkTopic(topic));
 
   /// The messages that [topic] keeps, oldest first. They include this client's own.
-  List<ConclaveKeptMessage> kept(String topic) => _core.replica.kept(_checkKept(topic));
+  List<ConclaveKeptMessage> kept(String topic) => _core.replica.kept(_core.selection.checkTopic(topic));
 
   /// The current result of [kept], and then every change.
-  Stream<List<ConclaveKeptMessage>> watchKept(String topic) =>
-      _core.hub.state((kept: _checkKept(topic)), [(kept: topic), Topic.snapshot], () => _core.replica.kept(topic));
+  Stream<List<ConclaveKeptMessage>> watchKept(String topic) => _core.hub.state(
+    (kept: _core.selection.checkTopic(topic)),
+    [(kept: topic), Topic.snapshot],
+    () => _core.replica.kept(topic),
+  );
 
   /// Whether the servers may keep older messages than [kept] has, because of [ConclaveWatch.messages].
-  bool hasOlder(String topic) => _core.connection.hasFeature('message_pages') && _core.replica.hasOlder(topic);
+  bool hasOlder(String topic) => _core.replica.hasOlder(topic);
 
   /// Adds up to [limit] older messages, at most 1,000, to the start of [kept].
   ///
@@ -206,11 +203,6 @@ interface class ConclaveRoom extends ConclaveStore {
     if (!hasOlder(topic)) return;
     final request = {'do': 'messages', 'topic': topic, 'limit': min(limit, 1000)};
     await _core.replica.loadOlder(topic, (before) => _call({...request, 'before': before}));
-  }
-
-  String _checkKept(String topic) {
-    if (!_core.connection.hasFeature('kept_messages')) throw badRequest('the servers are too old for kept messages');
-    return _core.selection.checkTopic(topic);
   }
 
   /// Deletes a kept message for everybody, if it exists.

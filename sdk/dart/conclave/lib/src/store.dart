@@ -125,10 +125,15 @@ class ConclaveStore {
 
   /// Like [change], but [compute] may also return [ConclaveChange.delete] or [ConclaveChange.keep].
   ///
-  /// It returns the value that the key has afterwards, or null if the key is absent.
+  /// It returns the value that the key has afterwards, or null if the key is absent. Unless [T] is nullable, a [compute]
+  /// that returns null or nothing is refused with `bad_request`.
   Future<T?> tryChange<T>(String key, Object? Function(T? current) compute, {Duration? ttl, Duration? timeout}) async {
     Object? checked(T? current) => switch (compute(current)) {
       final ConclaveChange action => action,
+      null when null is! T => throw badRequest(
+        'the function of tryChange has returned null for "$key"; return the new value, ConclaveChange.keep or '
+        'ConclaveChange.delete. To store null, use set or a nullable type',
+      ),
       final value => castValue<T>(key, value),
     };
     return await _change<T>(key, checked, ttl, timeout) as T?;
@@ -173,6 +178,7 @@ class ConclaveStore {
         future.ignore();
         throw badRequest('the function of transact must not be async');
       }
+      if (isLazy(result)) throw badRequest('the function of transact must not be a generator');
     }, timeout);
     return result;
   }
@@ -181,7 +187,7 @@ class ConclaveStore {
   ///
   /// If the lock is lost, the handle's writes and this call fail with `stale_fence`. Dart cannot interrupt [body], so
   /// long work should watch [ConclaveLock.lost]. Locks are not reentrant. A stream or iterable that [body] returns, as
-  /// with `async*` or `sync*`, runs without the lock and causes a warning, so consume it inside [body].
+  /// with `async*` or `sync*`, would run without the lock and is refused, so consume it inside [body].
   ///
   /// The wait ends with `lock_timeout` after [wait], or when [cancel] completes. If [wait] is zero, a lock that is
   /// taken fails with `locked`.
@@ -197,7 +203,7 @@ class ConclaveStore {
   }
 
   /// Like [fenced], but without a handle: all of this room's writes of [key] carry the fence, and no other key is
-  /// protected. It returns the result of [body] even if the lock was lost.
+  /// protected. It also fails with `stale_fence` if the lock is lost.
   Future<T> lock<T>(
     String key,
     FutureOr<T> Function(ConclaveLock lock) body, {

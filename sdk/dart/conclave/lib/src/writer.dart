@@ -114,7 +114,7 @@ final class Writer {
     } catch (error, trace) {
       return first.finish(error: error, trace: trace); // its function has thrown, or has made too large a request
     }
-    final request = batch.request(_connection.hasFeature);
+    final request = batch.request();
     if (request == null) return first.finish();
     final (earlier, conflictsBefore) = ([...flight, ..._waiting], _conflicts);
     int? pause;

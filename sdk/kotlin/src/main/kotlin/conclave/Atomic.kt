@@ -2,6 +2,7 @@ package conclave
 
 import kotlinx.serialization.KSerializer
 import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.json.JsonNull
 import kotlinx.serialization.serializer
 
 /**
@@ -73,8 +74,15 @@ internal fun <T> Transaction.compute(
     operand: T,
     options: Map<String, Any?>,
 ) {
-    val field = if (verb == "update") "value" else "values"
-    draft.compute(verb, key, field to draft.values.encode(key, serializer, operand), *options.toList().toTypedArray())
+    val encoded = draft.values.encode(key, serializer, operand)
+    val field = if (verb == "update") "value" to checkUpdate(key, encoded) else "values" to encoded
+    draft.compute(verb, key, field, *options.toList().toTypedArray())
+}
+
+/** Refuses an update with `null`, which would replace the whole value. */
+internal fun checkUpdate(key: String, value: JsonElement): JsonElement {
+    if (value is JsonNull) throw badRequest("update would replace the value of \"$key\" with null; use set for that")
+    return value
 }
 
 private val Transaction.draft: Draft

@@ -55,17 +55,15 @@ internal class Batch(val state: State, private var lengthLeft: Long, private val
         return true
     }
 
-    fun request(welcome: JsonObject): JsonObject {
-        val stop = if (welcome.lists("features", "stop_unless_bound")) "stop_unless_bound" else "stop_on_conflict"
+    fun request(): JsonObject {
         val request = bodies.singleOrNull() ?: fields(
             "do" to "writes",
-            "sums_only" to true.takeIf { welcome.lists("features", "sums_only") },
+            "sums_only" to true,
             "writes" to bodies.zip(writes) { body, write ->
-                if (write.isConditional) JsonObject(body + fields(stop to true)) else body
+                if (write.isConditional) JsonObject(body + fields("stop_unless_bound" to true)) else body
             },
         )
-        if (!isUnbound || !welcome.lists("features", "write_session")) return request
-        return JsonObject(request + fields("session" to session))
+        return if (isUnbound) JsonObject(request + fields("session" to session)) else request
     }
 
     fun isWritten(place: Place): Boolean = operations.any { it.affects(place) }

@@ -174,7 +174,8 @@ public sealed class BlockingStore(private val store: ConclaveStore, internal val
      *
      * If the lock is lost, the thread is interrupted, and once [work] has ended, this throws [LockLost] instead of what
      * [work] has returned or thrown. It also does so if [work] throws after [BlockingRoom.close] has interrupted it.
-     * These interrupts do not outlast the call, but one that was already set does. Locks are not reentrant.
+     * These interrupts do not outlast the call, but one that was already set does. Locks are not reentrant. If [work]
+     * returns a `Future` that is not done, this throws `bad_request`.
      *
      * @param wait how long to wait before this throws `lock_timeout`. With 0, a lock that is held throws `locked`, and
      *   no response from the servers throws `unavailable`. `Long.MAX_VALUE` waits without a limit.
@@ -187,7 +188,7 @@ public sealed class BlockingStore(private val store: ConclaveStore, internal val
         val outcome = worker.run(holding) {
             if (lock.isLost) throw holding.guard.lost()
             if (holding.isStopped) throw roomLeft()
-            work.run(lock)
+            checkFinished(key, work.run(lock))
         }
         val failure = outcome.exceptionOrNull()
         try {

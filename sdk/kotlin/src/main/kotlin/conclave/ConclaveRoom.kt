@@ -9,7 +9,6 @@ import kotlinx.coroutines.launch
 import kotlinx.serialization.KSerializer
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.serializer
-import kotlin.coroutines.Continuation
 import kotlin.time.Duration
 
 /**
@@ -147,7 +146,6 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
     /** Like the other `kept`, with an explicit serializer. */
     override fun <T> kept(topic: String, serializer: KSerializer<T>): StateFlow<List<KeptMessage<T>>> {
         core.watch.checkTopic(topic)
-        if (!core.keepsMessages) throw badRequest("the servers are too old for kept messages")
         return View(core.state, listOf("kept", topic, serializer.descriptor), { it.kept[topic] }) { messages ->
             messages.orEmpty().mapNotNull {
                 orReport { KeptMessage(it.id, core.values.decodeValue(topic, serializer, it.data), it.from, it.name) }
@@ -210,50 +208,4 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
      * The client leaves even if the caller is cancelled. Calling this again does nothing.
      */
     override suspend fun leave(): Unit = core.leave()
-
-    /** See Released.kt. */
-    @Suppress("UNUSED_PARAMETER")
-    internal companion object {
-        @JvmStatic
-        @JvmSynthetic
-        @JvmName("removePeer\$default")
-        fun removePeerByMask(
-            room: ConclaveRoom,
-            id: String,
-            bar: Boolean,
-            caller: Continuation<Unit>,
-            mask: Int,
-            marker: Any?,
-        ): Any? = caller.call { room.removePeer(id, mask.argument(1, bar, true)) }
-
-        @JvmStatic
-        @JvmSynthetic
-        @JvmName("send\$default")
-        fun <T> sendByMask(
-            room: ConclaveRoom,
-            topic: String,
-            serializer: KSerializer<T>,
-            data: T,
-            to: Recipients?,
-            echo: Boolean,
-            caller: Continuation<Unit>,
-            mask: Int,
-            marker: Any?,
-        ): Any? = caller.call {
-            room.send(topic, serializer, data, mask.argument(3, to, null), mask.argument(4, echo, false))
-        }
-
-        @JvmStatic
-        @JvmSynthetic
-        @JvmName("sendEphemeral\$default")
-        fun <T> sendEphemeralByMask(
-            room: ConclaveRoom,
-            topic: String,
-            serializer: KSerializer<T>,
-            data: T,
-            to: Recipients?,
-            mask: Int,
-            marker: Any?,
-        ) = room.sendEphemeral(topic, serializer, data, mask.argument(3, to, null))
-    }
 }

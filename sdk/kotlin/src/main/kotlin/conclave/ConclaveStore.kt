@@ -7,7 +7,6 @@ import kotlinx.serialization.KSerializer
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.serializer
-import kotlin.coroutines.Continuation
 import kotlin.time.Duration
 
 private const val MAX_CONFLICTS = 30
@@ -104,16 +103,21 @@ public open class ConclaveStore internal constructor(
     /**
      * Merges the fields of an object into an object, or appends an array to an array. Anything else is replaced. An
      * instance of a class has all its fields, including those with defaults: use [updateFields] to set only some.
+     * So a field that is `null` clears the stored one. A value that is `null` itself throws `bad_request`.
      */
     public suspend inline fun <reified T> update(key: String, value: T): Unit = update(key, serializer<T>(), value)
 
     /** Like the other `update`, with an explicit serializer. */
     override suspend fun <T> update(key: String, serializer: KSerializer<T>, value: T): Unit =
-        core.perform(write("update", key, "value" to core.values.encode(key, serializer, value)))
+        core.perform(write("update", key, "value" to checkUpdate(key, core.values.encode(key, serializer, value))))
 
     /** Appends items to an array. Concurrent calls lose nothing, because the servers compute the result. */
     public suspend inline fun <reified T> append(key: String, vararg items: T): Unit =
         append(key, serializer<T>(), items.asList())
+
+    /** Keeps a collection from being taken for one item. */
+    @Deprecated(LONE_COLLECTION, level = DeprecationLevel.ERROR)
+    public fun append(key: String, items: Collection<*>): Unit = refuseLoneCollection()
 
     /** Like the other `append`, with an explicit serializer. */
     override suspend fun <T> append(key: String, serializer: KSerializer<T>, items: List<T>): Unit =
@@ -125,6 +129,10 @@ public open class ConclaveStore internal constructor(
      */
     public suspend inline fun <reified T> remove(key: String, vararg items: T): Unit =
         remove(key, serializer<T>(), items.asList())
+
+    /** Keeps a collection from being taken for one item. */
+    @Deprecated(LONE_COLLECTION, level = DeprecationLevel.ERROR)
+    public fun remove(key: String, items: Collection<*>): Unit = refuseLoneCollection()
 
     /** Like the other `remove`, with an explicit serializer. */
     override suspend fun <T> remove(key: String, serializer: KSerializer<T>, items: List<T>) {
@@ -233,7 +241,8 @@ public open class ConclaveStore internal constructor(
     /**
      * Runs [block] while it holds the key's lock, and releases the lock afterwards. The block gets a handle whose
      * writes to any key are applied only while the lock is held. Nothing else can write the locked key, not even this
-     * room. If the lock is lost, the block is cancelled and this function throws [LockLost].
+     * room. If the lock is lost, the block is cancelled and this function throws [LockLost]. A block that returns a cold
+     * `Flow`, or a `Job` or `Future` that has not ended, throws `bad_request`, because that work would be unprotected.
      *
      * Locks are not reentrant: asking for one inside its own block throws. A coroutine that the block starts with a
      * job of its own may queue for it, but without a [wait], only for the write timeout.
@@ -272,43 +281,6 @@ public open class ConclaveStore internal constructor(
         val place = Place(store, key)
         val body = place.request(verb, "fence" to fences()[place], *more)
         return Write(writeTimeout, guards, mayShare = true) { body }
-    }
-
-    /** The inline functions of 0.4.0 have left calls of this and the next function in compiled programs. */
-    @PublishedApi
-    internal suspend fun <T> compute(verb: String, key: String, serializer: KSerializer<T>, value: T): Unit =
-        core.perform(write(verb, key, "value" to core.values.encode(key, serializer, value)))
-
-    @PublishedApi
-    internal suspend fun <T> computeItems(verb: String, key: String, serializer: KSerializer<T>, items: Array<out T>) {
-        if (verb == "append") append(key, serializer, items.asList()) else remove(key, serializer, items.asList())
-    }
-
-    /** See Released.kt. */
-    @Suppress("UNUSED_PARAMETER")
-    internal companion object {
-        @JvmStatic
-        @JvmSynthetic
-        @JvmName("changes\$default")
-        fun changesByMask(store: ConclaveStore, prefix: String?, mask: Int, marker: Any?): Flow<Change> =
-            store.changes(mask.argument(0, prefix, "").orEmpty())
-
-        @JvmStatic
-        @JvmSynthetic
-        @JvmName("set-FHKeTTw\$default")
-        fun <T> setByMask(
-            store: ConclaveStore,
-            key: String,
-            serializer: KSerializer<T>,
-            value: T,
-            ttl: Duration?,
-            bind: Boolean,
-            caller: Continuation<Unit>,
-            mask: Int,
-            marker: Any?,
-        ): Any? = caller.call {
-            store.set(key, serializer, value, mask.argument(3, ttl, null), mask.argument(4, bind, false))
-        }
     }
 }
 

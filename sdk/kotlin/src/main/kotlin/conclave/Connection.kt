@@ -134,9 +134,12 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         val key = welcome.string("resume_key") ?: resume?.string("key")
         resume =
             welcome.string("session")?.let { fields("session" to it, "peer" to welcome.string("peer"), "key" to key) }
-        if (welcome.lists("ignored", "lasting")) {
+        // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
+        if (!core.joined.isCompleted && !welcome.lists("features", "socket_floors")) {
             socket.leave()
-            throw badRequest("the servers are too old for lasting")
+            throw badRequest(
+                "the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade",
+            )
         }
         helloId = null
         failures = 0

@@ -51,8 +51,6 @@ internal class Core(private val room: String, options: RoomOptions) {
     /** Called on the room's dispatcher for each change, after its whole revision is visible. */
     val observers = CopyOnWriteArrayList<(Change) -> Unit>()
 
-    @Volatile var keepsMessages = false
-
     /** The application has called `end`. */
     @Volatile var endsSession = false
 
@@ -127,16 +125,12 @@ internal class Core(private val room: String, options: RoomOptions) {
             lease.end()
         }
         if (!welcome.flag("stream_resumed")) replica.reset()
-        val peerCount = state.value.peerCount.takeIf { welcome.lists("options", "peer_count") }
-        state.value = state.value.copy(self = welcome.string("peer"), peerCount = peerCount)
-        writer.welcome = welcome
-        keepsMessages = welcome.lists("features", "kept_messages")
-        older.keptLast = watch.messages.takeUnless { welcome.lists("ignored", "kept_last") }
-        requests.sendsFloors = welcome.lists("features", "socket_floors")
+        state.value = state.value.copy(self = welcome.string("peer"))
+        writer.maxWrites = welcome.long("max_writes")?.toInt() ?: 1
+        older.keptLast = watch.messages
         requests.connected(socket)
         lease.connected(helloSentAt, welcome.long("grace_ms"))
         clock.connected(welcome, helloSentAt)
-        presence.nodesRemember = welcome.lists("features", "presence")
         presence.resend()
         setStatus(Status.Connected(isNewPeer, isNewSession))
         tallies.connected(isNewSession)

@@ -60,9 +60,6 @@ internal class Grant(val core: Core, val place: Place, val wait: Duration, val l
     var fence: Long? = null
     var isHeld = false
 
-    /** False if earlier servers neither show nor validate the lock, because this peer may not read the key. */
-    var isVisible = true
-
     val waitLeft get() = maxOf(0, wait.inWholeMilliseconds.coerceIn(0, Long.MAX_VALUE / 4) - (Clock.now() - begun))
 
     fun lose(reason: String) = lost.complete(LockLost(place.key, reason))
@@ -79,7 +76,7 @@ internal class Grant(val core: Core, val place: Place, val wait: Duration, val l
         } catch (e: ConclaveException) {
             if (e.code != "forbidden") throw e
         }
-        isVisible = false
+        // This peer has lost its rights to the key, but may still hold the lock.
         try {
             send(place.request("renew", "fence" to fence))
         } catch (e: ConclaveException) {
@@ -151,7 +148,7 @@ internal class Locks(private val core: Core) {
             leaveRoomThread()
             if (lends) fences[place] = guard.fence
             val result = try {
-                runUntilLost(grant) { block(guard) }
+                checkFinished(place.key, runUntilLost(grant) { block(guard) })
             } finally {
                 fences.remove(place)
                 grant.finished.complete()
@@ -161,7 +158,7 @@ internal class Locks(private val core: Core) {
             val closedWith = (core.status.value as? Status.Closed)?.error?.code
             val end = if (core.sessionsLost != grant.sessionsLost) "session_ended" else closedWith
             val isShutOut = !grant.isReleased && (end == "forbidden" || (end == "session_ended" && !core.endsSession))
-            if (!lends && (grant.wasGone || isShutOut)) throw LockLost(place.key, GONE)
+            if (grant.wasGone || isShutOut) throw LockLost(place.key, GONE)
             return result
         } finally {
             grant.granted.cancel()
@@ -313,7 +310,7 @@ internal class Locks(private val core: Core) {
 
     /** A fence is the revision of its grant, so only a snapshot of that revision or a later one must have the lock. */
     private fun isMissing(grant: Grant) =
-        grant.isVisible && (grant.fence ?: 0) <= snapshotRev && core.replica.grants[grant.place] != grant.fence
+        (grant.fence ?: 0) <= snapshotRev && core.replica.grants[grant.place] != grant.fence
 }
 
 private suspend fun either(vararg jobs: Job) = select<Unit> { for (job in jobs) job.onJoin {} }

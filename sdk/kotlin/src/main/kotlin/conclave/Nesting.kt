@@ -48,7 +48,7 @@ internal suspend fun checkNesting(grant: Grant, limit: Duration) {
         grant.granted.invokeOnCompletion { timer.cancel() }
     }
     ifStillHeld(NESTING_PATIENCE, core::report)
-    // Programs of release 0.4.0, which has only the lending form, may rely on queueing without a limit.
+    // The form without a handle queues without a limit, like any mutex.
     if (grant.wait.isInfinite() && !(grant.lends && outer.lends)) {
         ifStillHeld(limit.inWholeMilliseconds) { grant.granted.completeExceptionally(it) }
     }

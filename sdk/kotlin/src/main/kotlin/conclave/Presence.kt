@@ -20,9 +20,6 @@ internal class Presence(private val core: Core) {
 
     val others = MutableStateFlow(emptyMap<String, JsonElement>())
 
-    /** Nodes without the feature `presence` do not give the last values to newcomers, so the peers must. */
-    var nodesRemember = false
-
     fun set(value: JsonElement) {
         if (value == own) return
         own = value
@@ -60,8 +57,7 @@ internal class Presence(private val core: Core) {
 
     fun peerChanged(peer: String?, state: String?) {
         if (state == "left" && peer != null) others.value -= peer
-        val isNewcomer = state == "joined" || state == "attached"
-        if ((isNewcomer && !nodesRemember) || (isRefused && peer == core.state.value.self)) resend()
+        if (isRefused && peer == core.state.value.self) resend()
     }
 
     /** A snapshot has replaced the peers, and may have come with a new policy. */

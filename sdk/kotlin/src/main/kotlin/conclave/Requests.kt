@@ -33,7 +33,6 @@ internal class Requests(private val onSent: () -> Unit) {
     private var lastId = 0L
     private val open = LinkedHashMap<Long, Request>()
     private var socket: Socket? = null
-    var sendsFloors = false
     var uplink = Uplink()
         private set
 
@@ -49,7 +48,7 @@ internal class Requests(private val onSent: () -> Unit) {
         val id = nextId()
         lastId += ids - 1 // It takes one for each write.
         val text = JsonObject(mapOf("id" to JsonPrimitive(id)) + body).toText()
-        val hasFloors = sendsFloors && lifetime != Lifetime.SOCKET && text.length <= MAX_LENGTH_WITH_FLOORS
+        val hasFloors = lifetime != Lifetime.SOCKET && text.length <= MAX_LENGTH_WITH_FLOORS
         val request = Request(id, if (hasFloors) text.dropLast(1) + floors(id) + "}" else text, lifetime)
         val size = request.text.utf8Size()
         if (size > MAX_REQUEST_BYTES) {

@@ -28,16 +28,6 @@ public class Watch(
     private val interval: Duration? = null,
     internal val messages: Int? = null,
 ) {
-    @Deprecated("Programs that were compiled against 0.4.0 call it.", level = DeprecationLevel.HIDDEN)
-    public constructor(
-        keys: List<String>? = null,
-        stores: Map<String, List<String>>? = null,
-        topics: List<String>? = null,
-        peerCount: Boolean = false,
-        ownLocks: Boolean = false,
-        interval: Duration? = null,
-    ) : this(keys, stores, topics, peerCount, ownLocks, interval, null)
-
     private val topicPatterns = topics?.toList()
 
     /** The patterns by store, or `null` if all keys are watched. */

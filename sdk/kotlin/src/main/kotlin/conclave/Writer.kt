@@ -79,8 +79,7 @@ internal class Writer(private val core: Core) {
     private var allConflicts = 0L
 
     /** The response to the last `hello`, which says what the server supports. */
-    var welcome = fields()
-    private val maxWrites get() = welcome.long("max_writes")?.toInt() ?: 1
+    var maxWrites = 1
 
     /** Why no more writes are accepted. */
     var ended: ConclaveException? = null
@@ -215,7 +214,7 @@ internal class Writer(private val core: Core) {
         val earlier = queue.toList()
         val conflictsBefore = allConflicts
         try {
-            val request = core.requests.start(batch.request(welcome), Lifetime.SESSION, ids = writes.size)
+            val request = core.requests.start(batch.request(), Lifetime.SESSION, ids = writes.size)
             writes.forEach { it.isSent = true }
             val response = request.response.await()
             core.lease.confirm(sentAt)

@@ -118,7 +118,7 @@ class LockTest {
     }
 
     @Test
-    fun `a nested lock queues for longer with its own limit, or in the form of release 0_4`() = roomTest {
+    fun `a nested lock queues for longer with its own limit, or in the form without a handle`() = roomTest {
         val room = join()
         val hasty = room.store("default", 100.milliseconds)
         val errors = room.errors.record()

@@ -164,8 +164,8 @@ class OlderTypeTest {
     fun `remove ignores the order of a set, but not that of a list`() = roomTest {
         val room = join()
         room.put("[[1,2],[3,4]]")
-        room.remove("k", setOf(2, 1))
-        room.remove("k", listOf(4, 3))
+        room.remove<Set<Int>>("k", setOf(2, 1))
+        room.remove<List<Int>>("k", listOf(4, 3))
         room.assertHas("[[3,4]]")
     }
 

@@ -64,7 +64,8 @@ private class ScriptedNode : WebSocket.Factory {
 
     suspend fun welcome(fields: String): JsonObject = next().also {
         assertEquals("hello", it.string("do"))
-        say("""{"id":${it["id"]},"ok":{$fields,"rev":1,"now":"2026-07-01T12:00:00.000Z"}}""")
+        val common = """"features":["socket_floors"],"rev":1,"now":"2026-07-01T12:00:00.000Z""""
+        say("""{"id":${it["id"]},"ok":{$fields,$common}}""")
         say("""{"snapshot":{$fields},"more":false,"rev":1}""")
     }
 
@@ -157,7 +158,7 @@ class ScriptedNodeTest {
                 observe = true
             }
         }
-        node.welcome(""""session":"s1","features":["write_session"]""")
+        node.welcome(""""session":"s1"""")
         val room = joining.await()
         val writing = launchNow {
             room.transact { transaction ->
