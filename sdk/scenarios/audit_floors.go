@@ -4,16 +4,12 @@ package scenarios
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 )
 
-const featureFloors = "socket_floors"
-
 // floorAudit is what a client has acknowledged so far (W14).
 type floorAudit struct {
-	offered          bool // a welcome has listed the feature
 	floor, waitFloor int
 	writes           []int        // the ids of the writes that are not acknowledged
 	waited           map[int]bool // the acquires that have got `waiting`
@@ -26,8 +22,6 @@ func (a *audit) checkFloors(frame object, kind string, entry map[string]any) {
 		a.violations = append(a.violations, fmt.Errorf("%s (W14): %.200s", what, encode(frame)))
 	}
 	switch {
-	case frame.has("floor") && !f.offered:
-		violation("a floor was sent before a welcome had listed the feature")
 	case kind != "write" && kind != "acquire" && kind != "release":
 	case id < f.waitFloor, id < f.floor && !f.waited[id]:
 		violation("a request was sent after a floor had acknowledged it")
@@ -46,17 +40,4 @@ func (f *floorAudit) noteWait(id int) {
 		f.waited = map[int]bool{}
 	}
 	f.waited[id] = true
-}
-
-// noteWelcome looks for the feature in a welcome. For an older node, it removes the feature instead.
-func (f *floorAudit) noteWelcome(welcome object, older bool) {
-	var features []string
-	if json.Unmarshal(welcome["features"], &features) != nil {
-		return
-	}
-	if older {
-		welcome["features"] = encode(slices.DeleteFunc(features, func(name string) bool { return name == featureFloors }))
-	} else if slices.Contains(features, featureFloors) {
-		f.offered = true
-	}
 }

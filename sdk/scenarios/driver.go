@@ -29,7 +29,6 @@ type driverSpec struct {
 	Commit string
 	Like   string            // the driver whose differences apply
 	Passes []string          // the scenarios that it must pass
-	Fails  map[string]string // the scenarios that must detect its known bugs, with a part of the failure's message
 
 	out string
 }
@@ -47,9 +46,9 @@ func (d *driverSpec) language() string { return cmp.Or(d.Like, d.Name) }
 // runs reports whether the scenario is meant for this driver. The scenario may still skip it.
 func (d *driverSpec) runs(s *scenario) bool {
 	if d.Commit != "" {
-		return slices.Contains(d.Passes, s.Name) || d.Fails[s.Name] != ""
+		return slices.Contains(d.Passes, s.Name)
 	}
-	return !s.Released && s.HTTP == d.HTTP
+	return s.HTTP == d.HTTP
 }
 
 func (d *driverSpec) shell(command string) *exec.Cmd {

@@ -41,7 +41,7 @@ type proxy struct {
 	toHang  int                // how many of the next sockets get no response, whatever their node
 	hanging int                // how many such connections the client has open
 	pingMs  int                // replaces ping_ms in the responses to hellos, unless it is 0
-	older   bool               // new sockets act like those of a node without the request `writes`
+	older   bool               // new sockets act like those of a node from before 0.15.0
 	garbled string             // frames of the stream with this text become unreadable, unless it is ""
 	stopped bool
 	peer    string // from the last response to a hello

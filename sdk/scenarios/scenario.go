@@ -32,7 +32,6 @@ type scenario struct {
 	Crowd    int               // how many clients "crowd" stands for
 	Mixed    bool              // it runs once, and the crowd is dealt out to all drivers
 	HTTP     bool              // it is for the drivers of HTTP clients
-	Released bool              // it is only for the released clients that list it
 	Differs  map[string]string // by driver: why some steps have "only" or "except", or what the driver adds
 	Skip     map[string]string // by driver: why the scenario does not apply to it
 	Distant  bool              // it always runs at phoneRoundTrip

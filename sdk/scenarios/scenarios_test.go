@@ -5,7 +5,6 @@ package scenarios
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -209,11 +208,7 @@ func (s *suite) runScenario(t *testing.T, sc *scenario, drivers []*driver) {
 	begun := time.Now()
 	err = execute(t.Context(), sc, c, drivers)
 	t.Logf("%s (%.1f s)", sc.Title, time.Since(begun).Seconds())
-	if want := spec.Fails[sc.Name]; want == "" {
-		must(t, err)
-	} else if f, ok := errors.AsType[*failure](err); !ok || !strings.Contains(f.cause.Error(), want) {
-		t.Errorf("the scenario should detect a known bug of this client, with %q in the message; got %v", want, err)
-	}
+	must(t, err)
 }
 
 func must(t *testing.T, err error) {

@@ -126,9 +126,6 @@ func (s *socket) request(data []byte) {
 		return
 	}
 	f := s.p.nextFault(kind)
-	if s.older && frame.text("do") == "writes" {
-		f = fault{Refuse: "bad_request", Details: object{"field": encode("do")}}
-	}
 	s.pending[id] = pendingRequest{kind, f}
 	if f.name == "withhold" {
 		s.withheld = id
@@ -175,11 +172,8 @@ func (s *socket) response(frame object, data []byte) {
 	if request.kind == "hello" && ok.has("peer") {
 		s.p.peer = ok.text("peer")
 	}
-	if request.kind == "hello" {
-		s.p.audit.floors.noteWelcome(ok, s.older)
-	}
-	if s.older && ok.has("max_writes") {
-		delete(ok, "max_writes")
+	if request.kind == "hello" && s.older {
+		ok["features"] = encode([]string{"lasting", "presence"})
 		frame["ok"] = encode(ok)
 		data = encode(frame)
 	}

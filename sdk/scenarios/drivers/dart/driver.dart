@@ -111,6 +111,8 @@ class Client {
           final String field => store.change<Json>(key, (old) => {...?old, field: (old?[field] as int? ?? 0) + plus}),
           _ => store.change<int>(key, (old) => (old ?? 0) + plus, timeout: timeout),
         });
+      case 'change_to_nothing':
+        await store.tryChange<Json>(key, (_) => null);
       case 'scale':
         return written(store.change<double>(key, (old) => old! * (call['factor'] as num)));
       case 'buy':
@@ -161,6 +163,8 @@ class Client {
         return {if (room.presence.containsKey(id)) 'value': encodeJson(room.presence[id])};
       case 'lock':
         return lock(key, duration('wait_ms'), call['fenced'] == true);
+      case 'work':
+        await room.lock<Object?>(key, call['lazy'] == true ? (_) async* {} : (_) => null);
       case 'unlock':
         await unlocks.remove(key)?.call();
       case 'cancel':

@@ -91,6 +91,10 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		return room.countAndClear(ctx, c)
 	case "lock":
 		return h.lock(ctx, room, c, ok)
+	case "work":
+		return room.WithLock(ctx, c.Key, func(context.Context, *client.Lock) error { return nil })
+	case "change_to_nothing":
+		_, err = room.Update(ctx, c.Key, map[string]any(nil))
 	case "unlock":
 		if l, held := h.locks.LoadAndDelete(c.Key); held {
 			_ = l.(*client.Lock).Unlock(ctx) // a loss is reported as a notification

@@ -28,6 +28,7 @@ import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.flow.flowOf
 import kotlinx.coroutines.launch
 import kotlinx.serialization.json.Json
 import kotlinx.serialization.json.JsonArray
@@ -149,6 +150,8 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
                 return fields("fence" to lock(key, wait, call.flag("fenced")))
             }
 
+            "work" -> room.lock(key) { flowOf(1).takeIf { call.flag("lazy") } }
+
             "unlock" -> held.remove(key)?.apply { unlock.cancel() }?.call?.join()
 
             "cancel" -> newestLocks[key]?.cancel()
@@ -191,6 +194,7 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
             "remove" -> store.remove(key, *call.value.jsonArray.toTypedArray())
             "add" -> store.add(key, call.text("value").toBigDecimal())
             "change" -> store.change<JsonElement>(key) { increased(it, call.string("field"), call.long("plus")!!) }
+            "change_to_nothing" -> store.update<Map<String, Int>?>(key, null)
             "scale" -> store.change<Double>(key) { it!! * call.getValue("factor").jsonPrimitive.content.toDouble() }
             else -> error("unknown call $verb")
         }

@@ -172,6 +172,9 @@ class Client:
             await self.room.change(c["key"], lambda old: old + c["plus"], 0, timeout=timeout)
         return await self.read(c)
 
+    async def change_to_nothing(self, c: Fields) -> None:
+        await self.room.change(c["key"], lambda _: None)
+
     async def scale(self, c: Fields) -> Fields:
         await self.room.change(c["key"], lambda old: old * c["factor"])
         return await self.read(c)
@@ -267,6 +270,10 @@ class Client:
         scope = self._waits[key] = spawn(hold())
         scope.add_done_callback(ended)
         return await granted
+
+    async def work(self, c: Fields) -> None:
+        async with self.room.lock(c["key"]):
+            pass
 
     async def unlock(self, c: Fields) -> None:
         unlock, scope = self._held.pop(c["key"])

@@ -118,6 +118,9 @@ final class Client {
     case "set_presence": try room.setPresence(value(of: call))
     case "presence":
       return result(room.peers.first { $0.name == call["name"]?.string }.flatMap { room.presence[$0.id] })
+    case "work" where call["lazy"] == true: _ = try await room.withLock(key) { _ in Task { 1 } }
+    case "work": try await room.withLock(key) { _ in }
+    case "change_to_nothing": try await room.update(key, [String: Int]?.none)
     case "unlock":
       guard let scope = scopes[key]?.first(where: \.isHeld) else { break }
       scope.unlock.finish()

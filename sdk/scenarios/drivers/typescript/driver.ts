@@ -36,6 +36,7 @@ interface Call {
   wait_ms?: number
   ttl_ms?: number
   fenced?: boolean
+  lazy?: boolean
   factor: number
   under?: string
 }
@@ -68,7 +69,7 @@ class Client {
   }
 
   private store(c: Call) {
-    return c.store ? this.room.store(c.store) : (this.handles.get(c.under ?? '') ?? this.room)
+    return c.store !== undefined ? this.room.store(c.store) : (this.handles.get(c.under ?? '') ?? this.room)
   }
 
   /** Runs a write, and reads its key as soon as it has returned. */
@@ -77,11 +78,8 @@ class Client {
     return { value: text(this.store(c).get(c.key)) }
   }
 
-  /** Released clients have no atomic operations, and get a function with the same effect. */
-  private compute(c: Call, verb: 'update' | 'append' | 'remove', otherwise: (old: any) => unknown) {
-    const store = this.store(c)
-    if (!store[verb]) return this.change(c, otherwise)
-    return this.written(c, options => (store as any)[verb](c.key, parse(c.value), options))
+  private compute(c: Call, verb: 'update' | 'append' | 'remove') {
+    return this.written(c, options => this.store(c)[verb](c.key, parse(c.value), options))
   }
 
   private change(c: Call, change: (old: any) => unknown) {
@@ -207,15 +205,15 @@ class Client {
       }),
     read_float: c => ({ value: text(this.store(c).get(c.key)) }),
     scale: c => this.change(c, old => old * c.factor),
-    update: c => this.compute(c, 'update', old => Object.assign(old ?? {}, parse(c.value))),
-    append: c => this.compute(c, 'append', old => [...(old ?? []), ...parse(c.value)]),
-    remove: c => this.compute(c, 'remove', old => old.filter((item: unknown) => !parse(c.value).includes(item))),
+    update: c => this.compute(c, 'update'),
+    append: c => this.compute(c, 'append'),
+    remove: c => this.compute(c, 'remove'),
     add: async c => {
       const store = this.store(c)
-      if (!store.add) return this.change(c, old => (old ?? 0) + parse(c.value)) // a released client
       const sum = await store.add(c.key, parse(c.value), { deadline: c.deadline_ms ?? 120_000 })
       return { value: text(store.get(c.key)), sum: Number.isNaN(sum) ? undefined : sum }
     },
+    change_to_nothing: c => this.change(c, () => undefined),
     buy: async c => {
       await this.room.add(c.key, 1, { path: ['tries'], max: 4, deadline: 120_000 })
       await this.room.transact(
@@ -271,6 +269,7 @@ class Client {
     presence: c => ({ value: text(this.room.presence.get(this.room.peers.find(p => p.name === c.name)?.peer ?? '')) }),
 
     lock: c => this.lock(c),
+    work: async c => void (await this.room.lock(c.key, () => c.lazy && (function* () {})())),
     unlock: async c => void (await this.held.get(c.key)?.()),
     cancel: c => this.waits.get(c.key)?.abort(),
     claim: async c => {
