@@ -1,7 +1,7 @@
 // @vitest-environment jsdom
 import { act, cleanup, fireEvent, render } from '@testing-library/react'
 import type { ReactNode } from 'react'
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, test, vi } from 'vitest'
 import { Cluster } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
 import { createRoomHooks } from '../src/index.js'
@@ -31,7 +31,7 @@ function show(children: ReactNode, props: object = {}) {
   )
 }
 
-const Value = ({ options }: { options?: object }) => useValue('k', options)[0]
+const Value = ({ options = {} }: { options?: object }) => useValue('k', options)[0]
 
 test.each([
   ['there is no option "persistent"', { persistent: true }, undefined],

@@ -77,13 +77,14 @@ Future<void> testRoom(Node node) async {
   await test('a lock is released when its function throws, and is lost when the room is left', () async {
     final room = await node.join('lock');
     await expectError(() => room.lock('k', (_) => throw const ConclaveException('own', '')), 'own');
-    await room.lock('k', wait: Duration.zero, (lock) async {
+    final held = room.lock('k', wait: Duration.zero, (lock) async {
       await expectError(() => room.lock('k', (_) {}, wait: Duration.zero), 'locked');
       await expectError(() => room.lock('k', (_) {}, wait: const Duration(milliseconds: 10)), 'lock_timeout');
       expect(lock.isHeld, true);
       await room.leave();
       expect([(await lock.lost).code, lock.isHeld], ['stale_fence', false]);
     });
+    await expectError(() => held, 'stale_fence');
   });
 
   await test('peers, claims, presence and direct messages reach their streams', () async {

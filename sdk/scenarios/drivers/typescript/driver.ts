@@ -79,7 +79,7 @@ class Client {
   }
 
   private compute(c: Call, verb: 'update' | 'append' | 'remove') {
-    return this.written(c, options => this.store(c)[verb](c.key, parse(c.value), options))
+    return this.written(c, options => (this.store(c) as any)[verb](c.key, parse(c.value), options))
   }
 
   private change(c: Call, change: (old: any) => unknown) {

@@ -64,8 +64,7 @@ private class ScriptedNode : WebSocket.Factory {
 
     suspend fun welcome(fields: String): JsonObject = next().also {
         assertEquals("hello", it.string("do"))
-        val common = """"features":["socket_floors"],"rev":1,"now":"2026-07-01T12:00:00.000Z""""
-        say("""{"id":${it["id"]},"ok":{$fields,$common}}""")
+        say("""{"id":${it["id"]},"ok":{$fields,$WELCOME}}""")
         say("""{"snapshot":{$fields},"more":false,"rev":1}""")
     }
 
@@ -75,6 +74,7 @@ private class ScriptedNode : WebSocket.Factory {
     }
 }
 
+private const val WELCOME = """"features":["socket_floors"],"rev":1,"now":"2026-07-01T12:00:00.000Z""""
 private const val PEER = """"session":"s1","peer":"p1","resume_key":"k""""
 
 private fun CoroutineScope.launchNow(block: suspend CoroutineScope.() -> Unit) =
@@ -112,7 +112,7 @@ class ScriptedNodeTest {
             val greeting = async(busy) { join { webSocketFactory = node }.messages<String>("hello").first().data }
             val hello = node.next()
             launch(busy) { Thread.sleep(MESSAGES_HELD_FOR + 300) }
-            node.say("""{"id":${hello["id"]},"ok":{$PEER,"rev":1,"now":"2026-07-01T12:00:00.000Z"}}""")
+            node.say("""{"id":${hello["id"]},"ok":{$PEER,$WELCOME}}""")
             node.say("""{"snapshot":{$PEER},"more":false,"rev":1}""")
             node.say("""{"ephemeral":[{"topic":"hello","data":"early"}]}""")
             assertEquals("early", greeting.await())

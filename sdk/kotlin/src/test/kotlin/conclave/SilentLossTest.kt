@@ -44,8 +44,8 @@ class SilentLossTest {
     fun `work that would outlive its lock is refused`() = roomTest {
         val room = join()
         for (result in listOf(flowOf(1), CompletableDeferred<Int>(), CompletableFuture<Int>())) {
-            assertRefused("bad_request", "would run without the lock") { room.withLock("k") { result } }
-            assertRefused("bad_request", "would run without the lock") { room.lock("k") { result } }
+            assertRefused("bad_request", "would run without the lock") { room.withLock<Any>("k") { result } }
+            assertRefused("bad_request", "would run without the lock") { room.lock<Any>("k") { result } }
         }
         assertEquals(1, room.withLock("k") { async { 1 } }.await())
         assertEquals(null, room.withLock("k") { room.value<Int>("k") }.value)
