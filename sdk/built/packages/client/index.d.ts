@@ -309,7 +309,7 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
     /**
      * After how many milliseconds of silence the node treats this client's connection as broken, so that the grace period
      * begins. The node clamps it to between 6,000 and its own limit, which is the default: a minute, unless the operator
-     * has changed it. Set it to free a service's locks sooner if its machine dies. Older nodes ignore it.
+     * has changed it. Set it to free a service's locks sooner if its machine dies.
      */
     heartbeatTimeout?: number;
     /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
@@ -677,16 +677,16 @@ declare class Store<S extends object> {
     fenced<T>(key: LockOf<S>, work: (lock: FencedLock<S>) => T | Promise<T>, options?: LockOptions): Promise<T>;
     /**
      * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
-     * those of unrelated code, and writes of other keys do not.
+     * those of unrelated code, and writes of other keys do not. It also rejects with `stale_fence` if the lock is lost.
      */
     lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T>;
     /**
      * Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. With the
      * `fence` of a holder from `lockOf`, it ends only that grant, so a late call does not hit the next holder.
-     * Check first that there is a holder, because a `fence` of `undefined` ends any grant.
+     * A `fence` of `undefined` is refused, so check first that there is a holder.
      */
     breakLock(key: LockOf<S>, options?: {
-        fence?: number;
+        fence: number;
     }): Promise<boolean>;
     /** Who holds the lock of a key, and how many wait. */
     lockOf(key: LockOf<S>): Lock | undefined;

@@ -1,7 +1,6 @@
 function fromWire({code, message = code, retry, details}) {
   return "limit_exceeded" === code && details?.max && (message += ` (${details.actual ? `${details.actual}, ` : ""}at most ${details.max})`), 
   "forbidden" === code && details?.key && (message += ` (key ${JSON.stringify(details.key)})`), 
-  message.startsWith("do: unknown verb") && (message = `the node is too old; upgrade the cluster (${message})`), 
   new ConclaveError(code, message, retry, details);
 }
 
@@ -14,7 +13,7 @@ function byteLength(text) {
   return bytes;
 }
 
-function checkOptions(options) {
+function checkJSON(options) {
   try {
     JSON.stringify(options);
   } catch (e) {
@@ -153,7 +152,7 @@ async function probe(url, options, signal) {
   } catch (e) {
     const code = e?.cause?.code;
     return {
-      os: url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code),
+      ns: url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code),
       error: unreachable(options, await isDenied())
     };
   }
@@ -164,7 +163,7 @@ async function probe(url, options, signal) {
     ...problem,
     message: problem.detail
   })), {
-    os: answer.status < 500,
+    ns: answer.status < 500,
     error
   };
 }
@@ -176,7 +175,7 @@ async function ask(core, body) {
   advise(error, core.t.options);
   try {
     return await core.t.request(body, {
-      We: {
+      Ke: {
         signal: stop.signal,
         error
       }
@@ -187,15 +186,15 @@ async function ask(core, body) {
 }
 
 async function askInOrder(core, body) {
-  return checkOptions(body), await core.n.call(() => {}, {}, {
-    me: !0
+  return checkJSON(body), await core.n.call(() => {}, {}, {
+    pe: !0
   }), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
-  checkOptions(body), await core.n.call(() => {}, {}, {
-    as: () => (response = ask(core, body)).catch(() => {})
+  checkJSON(body), await core.n.call(() => {}, {}, {
+    rs: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -206,10 +205,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Hi - (steady - last.Gi) : 0;
+  const gap = last ? wall - last.Dr - (steady - last.Nr) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Hi: wall,
-    Gi: steady
+    Dr: wall,
+    Nr: steady
   }, steady + slept;
 }
 
@@ -356,22 +355,22 @@ function placeOf(store2, key) {
 }
 
 function refuseLate() {
-  if (!Transaction.C) throw badRequest("the transaction is over; use it only inside its function");
+  if (!Transaction.P) throw badRequest("the transaction is over; use it only inside its function");
 }
 
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.as || call.Lr;
-  const end = waiting.findIndex((c, i) => i > 0 && (c.R !== first.R || staysApart(c) || staysApart(first)));
+  const staysApart = call => call.rs || call._i;
+  const end = waiting.findIndex((c, i) => i > 0 && (c.E !== first.E || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
-    const {z: tx} = flight;
-    const body = tx.Te();
+    const {U: tx} = flight;
+    const body = tx.Ce();
     calls = flight.g;
-    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Bs + (first?.R?.length ?? 0);
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Ds + (first?.E?.length ?? 0);
     const length = 2 * body.then.length > calls.length && packing.Ve || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.qr);
+    const fits = Math.min(length / JSON.stringify(body).length, tx.Ri);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -380,31 +379,31 @@ function pack(waiting, packing) {
 function runAll(calls, packing) {
   const flight = {
     g: [],
-    z: new Transaction(packing.c),
+    U: new Transaction(packing.c),
     results: [],
     Vt: []
   };
   for (const call of calls) {
     const {length} = flight.g;
-    const mayBeFinal = packing.Wr && call.tt > 0 && (!length || flight.Bt);
-    if (flight.z.size >= 100 || flight.Bt && !mayBeFinal) break;
-    const tx = flight.Bt ? new Transaction(packing.c) : flight.z;
+    const mayBeFinal = packing.Mi && call.tt > 0 && (!length || flight.Bt);
+    if (flight.U.size >= 100 || flight.Bt && !mayBeFinal) break;
+    const tx = flight.Bt ? new Transaction(packing.c) : flight.U;
     const before2 = tx.D.length;
-    const run = call.U ? {} : packing.i(tx, call);
-    const isFinal = mayBeFinal && !tx.Te().then.length;
+    const run = call.H ? {} : packing.r(tx, call);
+    const isFinal = mayBeFinal && !tx.Ce().then.length;
     if (flight.Bt && !isFinal) break;
-    const mustSplit = tx.Mr || tx.oi && packing.Hs();
-    const mustWait = !isFinal && call.tt > (packing.Kr ? 0 : 1) && tx.$r;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ir(), runAll(flight.g, packing);
-    if (packing.st(tx, call, run), flight.g.push(call), flight.results.push(run.P), 
-    flight.Vt.push(call.U ? [] : [ ...tx.F, ...tx.D.slice(before2) ]), isFinal && (flight.Bt = !0, 
-    flight.z = new Transaction(packing.c)), mustSplit) break;
+    const mustSplit = tx.Ci || tx.tr && packing.zs();
+    const mustWait = !isFinal && call.tt > (packing.$i ? 0 : 1) && tx.Ti;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ai(), runAll(flight.g, packing);
+    if (packing.st(tx, call, run), flight.g.push(call), flight.results.push(run.S), 
+    flight.Vt.push(call.H ? [] : [ ...tx.F, ...tx.D.slice(before2) ]), isFinal && (flight.Bt = !0, 
+    flight.U = new Transaction(packing.c)), mustSplit) break;
   }
   return flight;
 }
 
 function judge(flight, e, pace, contention = 0) {
-  const open = flight.g.filter(c => !c.U);
+  const open = flight.g.filter(c => !c.H);
   const isFinal = isAtomicRefusal(flight, e);
   return isOutdated(e) && !isFinal ? afterConflict(flight, open, pace, contention) : "safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.V < 3 ? {
     M: [],
@@ -423,15 +422,15 @@ function judge(flight, e, pace, contention = 0) {
 
 function afterConflict(flight, open, pace, contention) {
   const {g: calls, Vt: uses} = flight;
-  const spent = open.filter(c => c.tt > 1 && c.di <= contention);
-  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Gs(c) ]))).size < 2 ? spent : [];
+  const spent = open.filter(c => c.tt > 1 && c.ir <= contention);
+  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Js(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
   return {
     M: bad.length ? [ [ bad, contentionError() ] ] : [],
     zt: repeated,
     cause: "conflict",
-    ui: without(spent, bad),
+    or: without(spent, bad),
     q: {
       V: bad.length ? 0 : pace.V + 1,
       nt: blind > 0 ? blind : pace.nt
@@ -450,8 +449,8 @@ function afterRefusalOfOne(flight, open, e, {V: retries, nt: company}) {
     M: bad.length ? [ [ bad, e ] ] : [],
     zt: repeated,
     cause: "neighbour",
-    ui: bad.length || isTooLarge ? [] : repeated,
-    Fr: repeated.filter(c => c.ye && "step" === e.details.reason),
+    or: bad.length || isTooLarge ? [] : repeated,
+    qi: repeated.filter(c => c.me && "step" === e.details.reason),
     q: {
       V: retries,
       nt: company
@@ -465,29 +464,40 @@ function without(calls, others) {
 }
 
 function condemned(flight, e) {
-  const {g: calls, Vt: uses, fi: operations} = flight;
+  const {g: calls, Vt: uses, ar: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].ye && calls[end]?.ye && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].me && calls[end]?.me && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists|step)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.ye ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.Pn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.kn);
+}
+
+function checkOptions(call, options, known) {
+  if (void 0 === options || isEvent(options)) return;
+  const names = known.split(" ").filter(Boolean);
+  const refuse = why => badRequest(`${call}: ${why}; its options are: ${names.join(", ") || "none"}`);
+  if ("[object Object]" !== Object.prototype.toString.call(options)) throw refuse("the options must be an object");
+  for (const [name, value] of Object.entries(options)) if ("defaultDeadline" !== name) {
+    if (!names.includes(name)) throw refuse(`there is no option ${JSON.stringify(name)}`);
+    if (null == value && /^(while|fence|store)$/.test(name)) throw badRequest(`${name}: it is ${value}; give it a value, or leave out the option if you mean none`);
+  }
 }
 
 async function loadOlder(core, topic, limit = core.watch.Ae.messages) {
-  const older = core.s.de.get(topic);
-  older && await (older.Wi ?? (older.Wi = loadPage(core, topic, older, limit)));
+  const older = core.s.le.get(topic);
+  older && await (older.Rr ?? (older.Rr = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Ms = /* @__PURE__ */ new Set;
+  const deleted = older.Es = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -495,19 +505,14 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.Wi = older.Ms = void 0, e;
+    throw older.Rr = older.Es = void 0, e;
   });
-  older.Wi = older.Ms = void 0;
+  older.Rr = older.Es = void 0;
   const {s: replica} = core;
-  if (replica.de.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.ee.set(topic, [ ...page, ...replica.Rt(topic) ]), next ? older.before = next : replica.de.delete(topic), 
+  replica.Z.set(topic, [ ...page, ...replica._t(topic) ]), next ? older.before = next : replica.le.delete(topic), 
   core.h(`kept ${topic}`);
-}
-
-function warnOfUnknown(options) {
-  const known = "servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, deadline, heartbeatTimeout, WebSocket";
-  for (const option of Object.keys(options)) known.split(", ").includes(option) || console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`);
 }
 
 function checkName(name) {
@@ -565,6 +570,14 @@ function recall(room, self) {
   };
 }
 
+function warnBeforeUnload(core, signal) {
+  addEventListener("beforeunload", e => {
+    !core.n.ot || core.$e && !core.t.ri || (e.preventDefault(), e.returnValue = !0);
+  }, {
+    signal
+  });
+}
+
 function watchPage(room, core, self, putBack) {
   const {t: connection, n: writer} = core;
   if (void 0 === globalThis.document || !globalThis.addEventListener) return () => {};
@@ -579,57 +592,37 @@ function watchPage(room, core, self, putBack) {
       self,
       joinedAs,
       user
-    }, !writer.E);
+    }, !writer.C);
   };
   const stop = new AbortController;
   const {signal} = stop;
-  return /Gecko\//.test(globalThis.navigator?.userAgent) && addEventListener("beforeunload", () => {
-    writer.ot(!0), setTimeout(() => writer.ot(!1));
+  return warnBeforeUnload(core, signal), /Gecko\//.test(globalThis.navigator?.userAgent) && addEventListener("beforeunload", () => {
+    writer.ht(!0), setTimeout(() => writer.ht(!1));
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    core.cn = !1, writer.ot(!0), connection.options.Cs && putBack(), save();
+    core.rn = !1, writer.ht(!0), connection.options.xs && putBack(), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.ot(!1), takeStored(room), connection.wake();
+    writer.ht(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.pr, {
+  }), addEventListener("offline", connection.ci, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("freeze", () => core.h("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.Ln = !1);
+    "connect-src" === e.effectiveDirective && (connection._n = !1);
   }, {
     signal
   }), () => {
     stop.abort(), save();
   };
-}
-
-function precondition(values, placeOf2, base) {
-  if (void 0 === values) return;
-  if (!isObject(copy(values, "while"))) throw badRequest("while: must be an object");
-  const wanted = Object.entries(values).map(([key, value]) => [ placeOf2(key), copy(value ?? null) ]);
-  return tx => {
-    for (const [at, value] of wanted) {
-      const {key} = at;
-      const found = tx.zs(at);
-      if (tx.key(at).qt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Dt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
-        key,
-        reason: "while"
-      });
-    }
-  };
-}
-
-function refuseWhile(options) {
-  if (options?.while) throw badRequest("while: a claim or an ephemeral message cannot have it");
 }
 
 function can(core, store2, action, name, isPrefix) {
@@ -655,7 +648,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Hr: warned2} = core;
+  const {Vi: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -678,13 +671,13 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      nr: given => id = given
+      Xr: given => id = given
     };
     connection.request({
       ...scope,
       do: "tally"
     }, options).catch(e => {
-      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.x("item" === scope.by ? core.Zt(e, "app_rules") : e), 
+      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core._(e), 
       isShown && stops.length && show()) : timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
     });
   };
@@ -725,7 +718,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.wn(draft.u), draft;
+    return core.watch.yn(draft.u), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -734,8 +727,9 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx._r(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).ni(operation(verb, operand, options)));
+  const entries = prefix => (tx.Pi(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => (checkOptions(`tx.${verb}`, options, ofVerb[verb]), 
+  tx.add(toWrite(placeOf(store2, key).key).Yn(operation(verb, operand, options))));
   return [ new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -762,18 +756,35 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     update: atomic("update"),
     entries,
     set(key, value, how) {
-      placeOf(store2, key), checkOptions(how), how?.absent && toRead(key), toWrite(key).set(copy(value, key), {
+      placeOf(store2, key), checkOptions("tx.set", how, "ttl bind absent"), checkJSON(how), 
+      how?.absent && toRead(key), toWrite(key).set(copy(value, key), {
         ...how
       });
     },
-    deletePrefix(prefix) {
-      refuseLate(), tx.clear(under(prefix), fences);
+    deletePrefix(prefix, options) {
+      checkOptions("tx.deletePrefix", options, ""), refuseLate(), tx.clear(under(prefix), fences);
     }
   } ];
 }
 
+function precondition(values, placeOf2, base) {
+  if (void 0 === values) return;
+  if (!isObject(copy(values, "while"))) throw badRequest("while: must be an object");
+  const wanted = Object.entries(values).map(([key, value]) => [ placeOf2(key), copy(value ?? null) ]);
+  return tx => {
+    for (const [at, value] of wanted) {
+      const {key} = at;
+      const found = tx.Ns(at);
+      if (tx.key(at).qt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Dt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+        key,
+        reason: "while"
+      });
+    }
+  };
+}
+
 function refuseGenerator(work) {
-  if (/Generator/.test(Object(work)[Symbol.toStringTag])) throw badRequest("the function must not be a generator");
+  if (/Generator/.test(Object(work)[Symbol.toStringTag])) throw badRequest("the function must not be a generator, or return one");
   return work;
 }
 
@@ -785,7 +796,7 @@ function refusePromise(returned) {
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const {timeout: timeout2 = 1e4} = options;
-  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.oo(), timeout2);
+  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Zi(), timeout2);
   try {
     return await room.ready;
   } finally {
@@ -842,7 +853,7 @@ var unavailable = message => new ConclaveError("unavailable", message, "safe");
 
 var isLocal = host => /(^|\.)localhost$|^127\.|^\[::1]$/.test(host);
 
-var isBlind = call => !(!call.Pn && !call.ye || call.hs);
+var isBlind = call => !(!call.kn && !call.me || call.is);
 
 var slept = 0;
 
@@ -850,137 +861,140 @@ var last;
 
 var Liveness = class {
   constructor(watched) {
-    this.pt = watched, this.cs = 0, this.ls = 0, this.G = 1 / 0, this.ge = 1 / 0, this.Ke = -1 / 0, 
-    this.Cn = 0, this.jn = -1 / 0;
+    this.pt = watched, this.os = 0, this.as = 0, this.B = 1 / 0, this.ye = 1 / 0, this.We = -1 / 0, 
+    this.On = 0, this.xn = -1 / 0;
   }
-  get us() {
-    return now() - this.ls < 1.25 * this.cs;
+  get cs() {
+    return now() - this.as < 1.25 * this.os;
   }
-  get Tn() {
-    return now() < this.jn + 6e4 ? this.Cn : 0;
+  get Vr() {
+    return this.B < 1 / 0;
   }
-  get fs() {
-    return Math.min(3e3, Math.max(400, 4 * this.pt.Q()) * 2 ** this.Tn);
+  get Sn() {
+    return now() < this.xn + 6e4 ? this.On : 0;
   }
-  ps(pingEvery) {
-    this.cs = pingEvery, this.Ke = 1 / 0, this.En();
+  get ls() {
+    return Math.min(3e3, Math.max(400, 4 * this.pt.Q()) * 2 ** this.Sn);
   }
-  ms() {
-    this._n(), this.Ke = -1 / 0, clearTimeout(this.b);
+  ds(pingEvery) {
+    this.os = pingEvery, this.We = 1 / 0, this.Pn();
   }
-  _n() {
-    this.ls = now(), this.G = this.ge = 1 / 0, this.ds?.(), this.ds = void 0;
+  us() {
+    this.jn(), this.We = -1 / 0, clearTimeout(this.b);
   }
-  En() {
-    this.mt(now() + this.fs);
+  jn() {
+    this.as = now(), this.B = this.ye = 1 / 0, this.hs?.(), this.hs = void 0;
+  }
+  Pn() {
+    this.mt(now() + this.ls);
   }
   Ie(timeout2) {
-    const leavesAt = now() + this.pt.ys();
-    this.G === 1 / 0 && (this.ge = leavesAt + this.fs, this.pt.Qi()), this.G = Math.min(this.G, leavesAt + timeout2), 
-    this.mt(Math.min(this.ge, this.G));
+    const leavesAt = now() + this.pt.fs();
+    this.B === 1 / 0 && (this.ye = leavesAt + this.ls, this.pt.Br()), this.B = Math.min(this.B, leavesAt + timeout2), 
+    this.mt(Math.min(this.ye, this.B));
   }
-  Xi() {
-    this.Cn = this.Tn + 1, this.jn = now();
+  zr() {
+    this.On = this.Sn + 1, this.xn = now();
   }
   mt(time) {
-    time >= this.Ke || (clearTimeout(this.b), this.Ke = time, this.b = setTimeout(() => this.T(), Math.ceil(time - now())));
+    time >= this.We || (clearTimeout(this.b), this.We = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
   }
-  T() {
-    const {ls: heardAt, pt: watched} = this;
+  j() {
+    const {as: heardAt, pt: watched} = this;
     const time = now();
-    if (this.Ke = 1 / 0, time >= this.G) return watched.Yi();
-    if (time >= this.ge && (this.ge = 1 / 0, this.ds = watched.Zi()), this.G < 1 / 0) return this.mt(Math.min(this.ge, this.G));
-    const pingAt = Math.min(Math.max(heardAt, watched.gs()) + this.fs, heardAt + this.cs + 1e3);
+    if (this.We = 1 / 0, time >= this.B) return watched.Jr();
+    if (time >= this.ye && (this.ye = 1 / 0, this.hs = watched.Ur()), this.B < 1 / 0) return this.mt(Math.min(this.ye, this.B));
+    const pingAt = Math.min(Math.max(heardAt, watched.ps()) + this.ls, heardAt + this.os + 1e3);
     time >= pingAt ? this.Ie(5e3) : this.mt(pingAt);
   }
 };
 
 var Requests = class {
   constructor(line) {
-    this.L = line, this.vs = 0, this.yt = 8, this.O = /* @__PURE__ */ new Set;
+    this.L = line, this.ms = 0, this.yt = 8, this.O = /* @__PURE__ */ new Set;
   }
-  bs() {
-    return ++this.vs;
+  ys() {
+    return ++this.ms;
   }
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
       const r = {
         ...options,
         X: body,
-        S: 0,
+        x: 0,
         resolve,
         reject
       };
-      const {We: stop} = options;
+      const {Ke: stop} = options;
       this.O.add(r), this.L.vt() && this.Fe(r), stop?.signal.addEventListener("abort", () => {
         this.O.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.a.id
         }, {
-          Mn: !0
+          Cn: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  er() {
+  Hr() {
     for (const r of this.O) r.a && "acquire" === r.X.do && this.bt({
       do: "cancel",
       request: r.a.id
     });
   }
   bt(body) {
-    this.L.vt() && this.W(stringify({
-      id: this.bs(),
+    this.L.vt() && this.K(stringify({
+      id: this.ys(),
       ...body
-    }), e => this.L.x(e));
+    }), e => this.L._(e));
   }
-  tr(features) {
-    this.Rn = features?.includes("socket_floors"), this.gt = void 0, this.yt = 8;
-    const order = r => r.a?.id ?? this.vs + 1;
+  Gr() {
+    this.gt = void 0, this.yt = 8;
+    const order = r => r.a?.id ?? this.ms + 1;
     for (const r of [ ...this.O ].sort((a, b) => order(a) - order(b))) this.Fe(r);
   }
   Fe(r) {
-    if (r.a) r.a.$n++; else {
-      const id = this.bs();
+    if (r.a) r.a.Tn++; else {
+      const id = this.ys();
       let text = stringify({
         id,
         ...r.X
       });
-      this.Rn && !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.sr(id)}}`), 
+      !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.Qr(id)}}`), 
       r.a = {
         id,
-        ws: text,
-        $n: 0
-      }, r.nr?.(id);
+        gs: text,
+        Tn: 0
+      }, r.Xr?.(id);
     }
-    r.S = now(), this.W(r.a.ws, e => this.O.delete(r) && r.reject(e));
+    r.x = now(), this.K(r.a.gs, e => this.O.delete(r) && r.reject(e));
   }
-  sr(id) {
+  Qr(id) {
     let floor = id;
     let oldest = id;
-    for (const r of this.O) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.S < 1 / 0 && (floor = Math.min(floor, r.a.id)));
+    for (const r of this.O) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.x < 1 / 0 && (floor = Math.min(floor, r.a.id)));
     return `,"floor":${floor}${oldest < floor ? `,"wait_floor":${oldest}` : ""}`;
   }
-  W(text, refuse) {
+  K(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  ir(frame) {
+  Yr(frame) {
     const r = [ ...this.O ].find(r2 => r2.a?.id === frame.id);
-    if (r) if (frame.waiting) r.S = 1 / 0, r.waiting?.(); else if (frame.error) {
+    if (r) if (frame.waiting) r.x = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
       if (this.De(r, e), "unavailable" !== e.code || r.once || !this.L.vt()) return;
-      this.gt ?? (this.gt = this.vs), frame.id > this.gt && this.L.An(e, 0);
-    } else r.once || (this.gt = void 0), "txn" === r.X.do && (this.yt = Math.min(512, Math.max(8, r.a.ws.length / (now() - r.S + 1)))), 
-    this.O.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L.x(fromWire(frame.error));
+      this.gt ?? (this.gt = this.ms), frame.id > this.gt && this.L.En(e, 0);
+    } else r.once || (this.gt = void 0), "txn" === r.X.do && (this.yt = Math.min(512, Math.max(8, r.a.gs.length / (now() - r.x + 1)))), 
+    this.O.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L._(fromWire(frame.error));
   }
   De(r, e) {
-    const {$n: repeats} = r.a;
+    const {Tn: repeats} = r.a;
     const wait = Number(e.details.retry_after_ms ?? 0);
-    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.An(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.En(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.X.do) {
-      r.a = void 0, r.S = 1 / 0;
+      r.a = void 0, r.x = 1 / 0;
       const again = () => this.L.vt() && this.O.has(r) && !r.a && this.Fe(r);
       return this.L.Ne(again, (50 + wait) * (1 + Math.random()));
     }
@@ -988,14 +1002,14 @@ var Requests = class {
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
     repeats && "txn" === r.X.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  gs() {
-    return [ ...this.O ].reduce((oldest, r) => Math.min(oldest, r.S), 1 / 0);
+  ps() {
+    return [ ...this.O ].reduce((oldest, r) => Math.min(oldest, r.x), 1 / 0);
   }
   Ve() {
     return 2e3 * this.yt;
   }
-  ys() {
-    const length = [ ...this.O ].reduce((sum, r) => sum + (r.a && r.S < 1 / 0 ? r.a.ws.length : 0), 0);
+  fs() {
+    const length = [ ...this.O ].reduce((sum, r) => sum + (r.a && r.x < 1 / 0 ? r.a.gs.length : 0), 0);
     return Math.min(3e4, Math.floor(length / Math.max(8, this.yt / 2)));
   }
   f(which, e) {
@@ -1009,10 +1023,10 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.oe = source, this.Be = !0, this.ks = !1, this.qn = !1;
+    this.ie = source, this.Be = !0, this.vs = !1, this.Rn = !1;
   }
   async get(resumes) {
-    const {oe: source} = this;
+    const {ie: source} = this;
     let token = source;
     if ("function" == typeof source) {
       if (resumes && !this.Be) return;
@@ -1023,19 +1037,19 @@ var Tokens = class {
       } finally {
         this.Y = void 0;
       }
-      if (this.qn || (this.qn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.Rn || (this.Rn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
-    return this.ze = tokenUser(token) ?? this.ze, this.Os ?? (this.Os = this.ze), token?.trim();
+    return this.ze = tokenUser(token) ?? this.ze, this.bs ?? (this.bs = this.ze), token?.trim();
   }
-  rr() {
-    const isOtherUser = this.Os !== this.ze;
-    return this.Os = this.ze, this.Be = this.ks = !1, isOtherUser;
+  Zr() {
+    const isOtherUser = this.bs !== this.ze;
+    return this.bs = this.ze, this.Be = this.vs = !1, isOtherUser;
   }
   De(e) {
-    return "function" != typeof this.oe ? e : this.Be && this.qn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+    return "function" != typeof this.ie ? e : this.Be && this.Rn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.ks ? e : (this.ks = this.Be, void (this.Be = !0));
+    }) : this.vs ? e : (this.vs = this.Be, void (this.Be = !0));
   }
 };
 
@@ -1043,67 +1057,67 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.K = handler, this.status = "connecting", this.client = randomId(), 
-    this.Ue = 0, this.ve = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.xs = 0, 
-    this.kt = !1, this.Ss = 0, this.Ot = 0, this.Ln = !0, this.In = now(), this.Ps = /* @__PURE__ */ new Set, 
-    this.St = !1, this.pr = () => {
-      "connected" === this.status && this.be(1006, "the browser is offline");
+    this.options = options, this.W = handler, this.status = "connecting", this.client = randomId(), 
+    this.Ue = 0, this.ge = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.ws = 0, 
+    this.kt = !1, this.ks = 0, this.Ot = 0, this._n = !0, this.An = now(), this.Os = /* @__PURE__ */ new Set, 
+    this.St = !1, this.ci = () => {
+      "connected" === this.status && this.ve(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.Z.Ie(2e3) : ("reconnecting" === status ? this.ae || this.wt : "connecting" !== status || !this.yr) || this.He();
+      "connected" === status ? this.z.Ie(2e3) : ("reconnecting" === status ? this.oe || this.wt : "connecting" !== status || !this.di) || this.He();
     }, this.Je = new Tokens(options.token), this.w = new Requests({
       vt: () => "connected" === this.status,
       send: text => this.send(text),
-      An: (e, pause) => this.St || this.retry(e, pause),
+      En: (e, pause) => this.St || this.retry(e, pause),
       Ne: (f, ms) => this.Ne(f, ms),
-      x: e => handler.x(e)
-    }), this.Z = new Liveness({
+      _: e => handler._(e)
+    }), this.z = new Liveness({
       Q: () => this.Q,
-      gs: () => this.w.gs(),
-      ys: () => this.w.ys(),
-      Qi: () => this.Dn(0),
-      Zi: () => this.race(this.he + 1, socket => this.or(socket)),
-      Yi: () => this.be()
-    }), this.he = Math.floor(Math.random() * options.servers.length), this.Fn = setInterval(() => this.T(), 1e3), 
+      ps: () => this.w.ps(),
+      fs: () => this.w.fs(),
+      Br: () => this.Ln(0),
+      Ur: () => this.race(this.ae + 1, socket => this.ei(socket)),
+      Jr: () => this.ve()
+    }), this.ae = Math.floor(Math.random() * options.servers.length), this.qn = setInterval(() => this.j(), 1e3), 
     queueMicrotask(() => {
       this.Pt();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.ce ?? roomLeft) : (this.Nn(), 
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.he ?? roomLeft) : (this.Kn(), 
     this.w.add(body, options));
   }
-  Nn() {
+  Kn() {
     this.kt && this.after(0, () => this.He()), this.kt = !1;
   }
   bt(body) {
     this.w.bt(body);
   }
-  get us() {
-    return "connected" === this.status && this.Z.us;
+  get cs() {
+    return "connected" === this.status && this.z.cs;
   }
   send(text) {
-    const {ae: socket} = this;
-    this.Z.En();
+    const {oe: socket} = this;
+    this.z.Pn();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.ae === socket && this.be());
+      queueMicrotask(() => this.oe === socket && this.ve());
     }
   }
-  Vn(server) {
-    const {ar: room, servers} = this.options;
+  Wn(server) {
+    const {ti: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   async Pt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
-    opened ? this.Bn(opened) : this.he++;
-    const url = this.Vn(this.he);
-    this.i = new AbortController;
-    const {signal} = this.i;
+    opened ? this.In(opened) : this.ae++;
+    const url = this.Wn(this.ae);
+    this.r = new AbortController;
+    const {signal} = this.r;
     let found = {
-      os: !0,
+      ns: !0,
       error: unreachable(options)
     };
     if (this.Ot >= 3) {
@@ -1113,10 +1127,10 @@ var Connection = class {
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
     const tries = ++this.Ot;
-    if (!found.os && this.Ln && 7 !== tries && tries % 16) return this.retry(found.error);
+    if (!found.ns && this._n && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = e => (this.Ot--, "safe" === e.retry ? this.retry(e) : this.close(e));
-    const noToken = () => this.Kn?.() ?? unavailable("the app's token function has not returned");
+    const noToken = () => this.$n?.() ?? unavailable("the app's token function has not returned");
     this.after(1e4, () => failed2(noToken()));
     try {
       token = await this.Je.get(!!this.resume?.key);
@@ -1124,34 +1138,34 @@ var Connection = class {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.Cs?.(token)), options.Cs = void 0, opened) return this.zn(token);
+    if (this.resume ?? (this.resume = options.xs?.(token)), options.xs = void 0, opened) return this.Fn(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.he, socket => {
-      this.Bn(socket), this.zn(token);
+    const endRace = this.race(this.ae, socket => {
+      this.In(socket), this.Fn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
     signal.aborted || (this.wt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Vn(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.he = first + index, won(socket);
+    return race(servers.length, index => new WebSocket(this.Wn(first + index).replace(/^http/, "ws")), (socket, index) => {
+      this.ae = first + index, won(socket);
     }, failed2, globalThis.location && this.M % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  or(socket) {
+  ei(socket) {
     if (this.St) return socket.close(4e3);
-    this.Z.Xi(), this.f(), this.Pt(socket), this.Jn(unavailable("the server has stopped responding"));
+    this.z.zr(), this.f(), this.Pt(socket), this.Dn(unavailable("the server has stopped responding"));
   }
-  zn(token) {
+  Fn(token) {
     const {options, client, resume} = this;
-    this.after(this.M ? 1e4 : 5e3, () => this.be()), this.Ot = 0;
-    const reason = this.Wn?.();
+    this.after(this.M ? 1e4 : 5e3, () => this.ve()), this.Ot = 0;
+    const reason = this.Mn?.();
     if (reason) return this.retry(reason);
-    const rev = this.Ss < 2 ? this.K.rev() : void 0;
+    const rev = this.ks < 2 ? this.W.rev() : void 0;
     this.hello ?? (this.hello = {
-      id: this.w.bs(),
+      id: this.w.ys(),
       ...resume && {
         resume: {
           ...resume,
@@ -1173,39 +1187,43 @@ var Connection = class {
       token
     }));
   }
-  Bn(socket) {
-    this.ae = socket;
-    const isCurrent = () => this.ae === socket;
+  In(socket) {
+    this.oe = socket;
+    const isCurrent = () => this.oe === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.K.js(), this.Z._n();
+        this.W.Ss(), this.z.jn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.K.hr(frame) : frame.id === this.hello?.id ? this.cr(frame) : this.w.ir(frame), 
-          frame.rev && (this.Ss = 0);
+          void 0 === frame.id ? this.W.si(frame) : frame.id === this.hello?.id ? this.ni(frame) : this.w.Yr(frame), 
+          frame.rev && (this.ks = 0);
         } catch (e2) {
-          this.Ts(e2);
+          this.Ps(e2);
         }
       }
-    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Ts(e.error), 
-    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Ts(e.reason) : this.be(e.code, e.reason));
+    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Ps(e.error), 
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Ps(e.reason) : this.ve(e.code, e.reason));
   }
-  Ts(cause) {
+  get ri() {
+    return this.z.Vr;
+  }
+  Ps(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
-    "connected" === this.status && ++this.Ss > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
+    "connected" === this.status && ++this.ks > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
     clearTimeout(this.xt), this.xt = setTimeout(f, ms);
   }
-  cr(frame) {
-    if (clearTimeout(this.xt), frame.error) return this.lr(fromWire(frame.error));
-    if (this.hello = void 0, this.Je.rr()) {
-      const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.K.dr(e), this.w.f(() => !0, mayBeApplied(e));
-    }
+  ni(frame) {
+    if (clearTimeout(this.xt), frame.error) return this.ii(fromWire(frame.error));
     const ok = frame.ok;
+    if ("connecting" === this.status && !ok.features?.includes("socket_floors")) return this.close(badRequest("the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"));
+    if (this.hello = void 0, this.Je.Zr()) {
+      const e = new ConclaveError("unauthenticated", "the user has changed");
+      this.W.oi(e), this.w.f(() => !0, mayBeApplied(e));
+    }
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.w.f(r => r.Mn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.w.f(r => r.Cn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -1213,81 +1231,81 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.Z.ps(ok.ping_ms ?? 2e4), this.M = 0, this.xs = Math.min(300, (ok.grace_ms ?? 0) / 50), 
-    this.he += Math.floor(Math.random() * (this.options.servers.length - 1)), this.ce = void 0, 
-    this.status = "connected", this.w.tr(ok.features), this.Un(ok.now, this.Ue, 5), 
-    this.K.ur(ok, anew), this.K.status("connected");
+    } : void 0, this.z.ds(ok.ping_ms ?? 2e4), this.M = 0, this.ws = Math.min(300, (ok.grace_ms ?? 0) / 50), 
+    this.ae += Math.floor(Math.random() * (this.options.servers.length - 1)), this.he = void 0, 
+    this.status = "connected", this.w.Gr(), this.Nn(ok.now, this.Ue, 5), this.W.ai(ok, anew), 
+    this.W.status("connected");
   }
-  Un(time, sentAt, more) {
+  Nn(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.ve || most < this.ve || took < this.Q) && (this.Q = took, this.ve = most - took / 2), 
-    more && this.Q > 250 && this.Dn(more - 1);
+    (most - took > this.ge || most < this.ge || took < this.Q) && (this.Q = took, this.ge = most - took / 2), 
+    more && this.Q > 250 && this.Ln(more - 1);
   }
-  Dn(more) {
+  Ln(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Un(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Nn(ok.now, sentAt, more), () => {});
   }
-  lr(e) {
+  ii(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.f(() => !0, sessionEnded), this.K.fr(sessionEnded), this.He();
+    this.w.f(() => !0, sessionEnded), this.W.hi(sessionEnded), this.He();
     const error = "unauthenticated" === e.code ? this.Je.De(e) : e;
     if (!error) return this.He();
     const mayBeBack = "call" === e.details.action && !resume && this.M < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error, Number(e.details.retry_after_ms ?? 0)) : this.close(error);
   }
-  be(code = 1006, reason = "") {
+  ve(code = 1006, reason = "") {
     if ("closed" !== this.status && !this.St) {
       if (4105 === code && this.resume) return this.resume = {
         session: this.resume.session
       }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
       if (code >= 4100 && code < 4200) return this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`));
-      4002 === code && (this.xs = 0), this.retry(unavailable(reason || "the servers could not be reached"));
+      4002 === code && (this.ws = 0), this.retry(unavailable(reason || "the servers could not be reached"));
     }
   }
   retry(e, atLeast = 0) {
     if (this.f(), "closed" === this.status) return;
-    const {K: handler} = this;
-    const delay = "connected" === this.status && this.xs;
-    const pause = this.M++ ? Math.min(handler.Ct() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
+    const {W: handler} = this;
+    const delay = "connected" === this.status && this.ws;
+    const pause = this.M++ ? Math.min(handler.jt() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      !delay || handler.Ct() || handler.mr() || this.w.O.size ? this.Pt() : (this.kt = !0, 
+      !delay || handler.jt() || handler.li() || this.w.O.size ? this.Pt() : (this.kt = !0, 
       this.after(delay, () => this.He()));
-    }), this.Jn(e);
+    }), this.Dn(e);
   }
-  Jn(e) {
-    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.ce?.message;
-    this.ce = e, "connected" === this.status && (this.status = "reconnecting"), this.w.f(r => r.once, unavailable(e.message)), 
-    isNew && this.K.status(this.status, e);
+  Dn(e) {
+    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.he?.message;
+    this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.w.f(r => r.once, unavailable(e.message)), 
+    isNew && this.W.status(this.status, e);
   }
   f(code = 4e3) {
-    const {ae: socket} = this;
-    this.ae = void 0, this.kt = !1, this.Z.ms(), this.wt?.(), this.wt = void 0, this.i?.abort(), 
+    const {oe: socket} = this;
+    this.oe = void 0, this.kt = !1, this.z.us(), this.wt?.(), this.wt = void 0, this.r?.abort(), 
     clearTimeout(this.xt), socket?.close(code);
   }
   He() {
     this.f(), this.Pt();
   }
-  get yr() {
-    return !!this.i?.signal.aborted;
+  get di() {
+    return !!this.r?.signal.aborted;
   }
-  T() {
+  j() {
     const time = now();
-    const slept2 = time > this.In + 3e3;
-    this.In = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.An + 3e3;
+    this.An = time, slept2 && "connected" === this.status && this.wake();
   }
   Ne(f, ms) {
     const timer = setTimeout(() => {
-      this.Ps.delete(timer), f();
+      this.Os.delete(timer), f();
     }, ms);
-    this.Ps.add(timer);
+    this.Os.add(timer);
   }
   async leave() {
     if (this.St = !0, "connected" === this.status) {
@@ -1299,8 +1317,8 @@ var Connection = class {
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Fn), this.Ps.forEach(clearTimeout), 
-    this.f(1e3), this.ce = error, this.w.f(() => !0, error ?? roomLeft), this.K.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.qn), this.Os.forEach(clearTimeout), 
+    this.f(1e3), this.he = error, this.w.f(() => !0, error ?? roomLeft), this.W.status("closed", error));
   }
 };
 
@@ -1316,95 +1334,94 @@ var randomId = () => [ Date.now(), Math.random(), Math.random() ].join("-");
 
 var Emitter = class {
   constructor() {
-    this.we = /* @__PURE__ */ new Map;
+    this.be = /* @__PURE__ */ new Map;
   }
   o(topic, f) {
-    const set = getOrMake(this.we, topic, () => /* @__PURE__ */ new Set);
+    const set = getOrMake(this.be, topic, () => /* @__PURE__ */ new Set);
     return set.add(f), () => {
-      set.delete(f), set.size || this.we.get(topic) !== set || this.we.delete(topic);
+      set.delete(f), set.size || this.be.get(topic) !== set || this.be.delete(topic);
     };
   }
   h(topic, ...args) {
-    for (const f of [ ...this.we.get(topic) ?? [] ]) callListener(f, args);
+    for (const f of [ ...this.be.get(topic) ?? [] ]) callListener(f, args);
   }
 };
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.t = connection, this._ = changed, this.br = isDetached, this.ke = !1, this.grace = 15e3, 
-    this.k = 0, this.jt = -1 / 0, this.Ge = -1 / 0, this.le = 1 / 0, this.B = /* @__PURE__ */ new Map, 
-    this.E = !1;
+    this.t = connection, this.T = changed, this.pi = isDetached, this.we = !1, this.grace = 15e3, 
+    this.k = 0, this.Ct = -1 / 0, this.Ge = -1 / 0, this.ce = 1 / 0, this.J = /* @__PURE__ */ new Map, 
+    this.C = !1;
   }
   get Tt() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get Oe() {
-    return this.ke || now() >= this.k && !this.gr;
+  get ke() {
+    return this.we || now() >= this.k && !this.ui;
   }
-  get Ct() {
-    return this.B.size > 0 && !this.Oe;
+  get jt() {
+    return this.J.size > 0 && !this.ke;
   }
-  get gr() {
-    return this.Ge <= this.jt && this.t.us;
+  get ui() {
+    return this.Ge <= this.Ct && this.t.cs;
   }
-  vr(sentAt) {
+  fi(sentAt) {
     return now() - sentAt < this.Tt / 2;
   }
-  get Es() {
+  get js() {
     return this.Tt / 3;
   }
   Et(name, probe2) {
-    this.B.size || (this.Ge = Math.max(this.Ge, this.jt)), this.B.set(name, probe2), 
-    this.T();
+    this.J.size || (this.Ge = Math.max(this.Ge, this.Ct)), this.J.set(name, probe2), 
+    this.j();
   }
   f(name) {
-    this.B.delete(name) && this.T();
+    this.J.delete(name) && this.j();
   }
-  _t(sentAt) {
-    this.E || sentAt <= this.jt || this.br() || (this.jt = sentAt, this.k = Math.max(this.k, sentAt + this.Tt), 
-    this._s(this.ke && now() >= this.k), this.T());
+  Rt(sentAt) {
+    this.C || sentAt <= this.Ct || this.pi() || (this.Ct = sentAt, this.k = Math.max(this.k, sentAt + this.Tt), 
+    this.Cs(this.we && now() >= this.k), this.j());
   }
-  ps(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.ke && this.B.size || this._t(helloSentAt), this.Hn(), this.T();
+  ds(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.we && this.J.size || this.Rt(helloSentAt), this.Vn(), this.j();
   }
-  ms() {
-    this.k = Math.min(this.k, now() + this.grace), this.T();
+  us() {
+    this.k = Math.min(this.k, now() + this.grace), this.j();
   }
   end(forGood = !1) {
-    this.E || (this.E = forGood), this.k = 0, this._s(!0), this.T();
+    this.C || (this.C = forGood), this.k = 0, this.Cs(!0), this.j();
   }
-  js() {
-    now() >= this.le && this.T();
+  Ss() {
+    now() >= this.ce && this.j();
   }
-  T() {
-    if (clearTimeout(this.b), this.le = 1 / 0, this.E || !this.B.size) return;
+  j() {
+    if (clearTimeout(this.b), this.ce = 1 / 0, this.C || !this.J.size) return;
     const time = now();
-    this.Oe ? this._s(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.Tt));
-    const askAt = () => this.Ge + this.Es;
-    time >= askAt() && this.Hn(), this.le = Math.min(this.ke ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0);
-    for (const probe2 of [ ...this.B.values() ]) {
+    this.ke ? this.Cs(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.Tt));
+    const askAt = () => this.Ge + this.js;
+    time >= askAt() && this.Vn(), this.ce = Math.min(this.we ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0);
+    for (const probe2 of [ ...this.J.values() ]) {
       const left = probe2.Qe?.() ?? 1 / 0;
-      left > 0 ? this.le = Math.min(this.le, time + left) : (probe2.Qe = void 0, this._());
+      left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Qe = void 0, this.T());
     }
-    clearTimeout(this.b), this.le < 1 / 0 && !this.E && (this.b = setTimeout(() => this.T(), this.le - time));
+    clearTimeout(this.b), this.ce < 1 / 0 && !this.C && (this.b = setTimeout(() => this.j(), this.ce - time));
   }
-  Hn() {
-    if ("connected" !== this.t.status || !this.B.size) return;
+  Vn() {
+    if ("connected" !== this.t.status || !this.J.size) return;
     const sentAt = this.Ge = now();
-    for (const probe2 of this.B.values()) this.Ie(probe2.X, {
+    for (const probe2 of this.J.values()) this.Ie(probe2.X, {
       once: !0
     }).then(valid => {
-      valid || probe2.wr?.(), this._t(sentAt);
+      valid || probe2.mi?.(), this.Rt(sentAt);
     }, () => {});
   }
-  async Ie(body, options, unreadable) {
+  async Ie(body, options) {
     try {
       const ok = await this.t.request(body, options);
       return !("valid" in ok) || ok.valid;
     } catch (e) {
       if ("forbidden" !== e.code || "validate" !== body.do) throw e;
     }
-    unreadable?.();
     try {
       return !!await this.t.request({
         ...body,
@@ -1415,8 +1432,8 @@ var Lease = class {
       return !1;
     }
   }
-  _s(lapsed) {
-    lapsed !== this.ke && (this.ke = lapsed, this._());
+  Cs(lapsed) {
+    lapsed !== this.we && (this.we = lapsed, this.T());
   }
 };
 
@@ -1437,8 +1454,8 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.ee = /* @__PURE__ */ new Map, this.de = /* @__PURE__ */ new Map, 
-    this.Gn = (a, b) => {
+    this.locks = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
+    this.Bn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1450,51 +1467,51 @@ var Replica = class {
       store: store2
     }));
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.ee, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.Z, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) this.locks.set(`${l.store}\0${l.key}`, {
       holders: l.holders,
       waiting: l.queue.length,
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  kr(last2) {
-    for (const [topic, list] of this.ee) list.length === last2 && this.de.set(topic, {
+  yi(last2) {
+    for (const [topic, list] of this.Z) list.length === last2 && this.le.set(topic, {
       before: list[0].id
     });
   }
-  Rs(e) {
+  Ts(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.Or(at, e);
+      return this.gi(at, e);
 
      case "message":
-      return void (e.id && this.ee.set(e.topic, [ ...this.Rt(e.topic), keptMessage(e) ]));
+      return void (e.id && this.Z.set(e.topic, [ ...this._t(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.de.get(e.topic)?.Ms?.add(e.id), void this.ee.set(e.topic, this.Rt(e.topic).filter(m => m.id !== e.id));
+      return this.le.get(e.topic)?.Es?.add(e.id), void this.Z.set(e.topic, this._t(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.xr(at, e);
+      return this.vi(at, e);
 
      case "session":
-      return this.ee.clear(), this.de.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.Z.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  Or(at, e) {
+  gi(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
-  Rt(topic) {
-    return this.ee.get(topic) ?? none;
+  _t(topic) {
+    return this.Z.get(topic) ?? none;
   }
-  xr(at, e) {
+  vi(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -1511,13 +1528,13 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.A = own, this.name = name, this.value = copy(own, name), this.$s = this.$ = copy(own, name);
+    this.A = own, this.name = name, this.value = copy(own, name), this.Rs = this.$ = copy(own, name);
   }
   Mt() {
-    this.$s = copy(this.value);
+    this.Rs = copy(this.value);
   }
   $t() {
-    this.value = copy(this.$s), this.A = this.$ = 0;
+    this.value = copy(this.Rs), this.A = this.$ = 0;
   }
   I() {
     const own = copy(this.A, this.name);
@@ -1531,12 +1548,12 @@ var inexactError = () => badRequest("a number with more digits than JavaScript c
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.c = base, this.Ls = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.As = /* @__PURE__ */ new Set, this.Se = /* @__PURE__ */ new Map, this.qs = /* @__PURE__ */ new Map, 
-    this.Xn = !1;
+    this.c = base, this.$s = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this._s = /* @__PURE__ */ new Set, this.xe = /* @__PURE__ */ new Map, this.Ms = /* @__PURE__ */ new Map, 
+    this.Jn = !1;
   }
   get At() {
-    if (this.xe) return this.xe.At;
+    if (this.Oe) return this.Oe.At;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.l.get(k),
       set: (_, k, v) => lent.l.set(k, v),
@@ -1558,60 +1575,60 @@ var Draft = class _Draft {
       At: proxy,
       l: this
     };
-    return this.xe = lent, proxy;
+    return this.Oe = lent, proxy;
   }
   get(k, onlyOwn) {
-    if (this.r.has(k)) return this.r.get(k)?.value;
-    if (!has(this.c, k)) return this.As.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    if (this.i.has(k)) return this.i.get(k)?.value;
+    if (!has(this.c, k)) return this._s.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.c[k];
-    return isObject(v) ? getOrMake(this.Se, k, () => new _Draft(v, this.Ls)).At : (checkRead(this.c, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.qs, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.xe, k, () => new _Draft(v, this.$s)).At : (checkRead(this.c, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.Ms, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.Ls?.(), this.r.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.$s?.(), this.i.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.Ls?.(), has(this.c, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
-    this.As.add(k))), !0;
+    return "symbol" == typeof k || (this.$s?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
+    this._s.add(k))), !0;
   }
   keys() {
-    return this.Xn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.r.keys() ]) ].filter(k => !this.r.has(k) || this.r.get(k));
+    return this.Jn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]) ].filter(k => !this.i.has(k) || this.i.get(k));
   }
-  Ws() {
-    const all = new Map([ ...this.r ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.qs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
+  As() {
+    const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
+    for (const [k, {value}] of this.Ms) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
-  get Ks() {
-    return [ ...this.Se.values(), ...this.qs.values(), ...this.r.values() ];
+  get qs() {
+    return [ ...this.xe.values(), ...this.Ms.values(), ...this.i.values() ];
   }
   Mt() {
-    this.Qn = new Map(this.r);
-    for (const part of this.Ks) part?.Mt();
+    this.zn = new Map(this.i);
+    for (const part of this.qs) part?.Mt();
   }
   $t() {
-    this.r = new Map(this.Qn);
-    for (const part of this.Ks) part?.$t();
+    this.i = new Map(this.zn);
+    for (const part of this.qs) part?.$t();
   }
   I() {
-    for (const part of this.Ks) part?.I();
-    this.xe && (this.xe.l = new _Draft(this.value())), this.xe = void 0;
+    for (const part of this.qs) part?.I();
+    this.Oe && (this.Oe.l = new _Draft(this.value())), this.Oe = void 0;
   }
-  get _() {
-    return this.Ws().size > 0 || [ ...this.Se ].some(([k, d]) => !this.r.has(k) && d._);
+  get T() {
+    return this.As().size > 0 || [ ...this.xe ].some(([k, d]) => !this.i.has(k) && d.T);
   }
   value() {
-    if (!this._) return this.c;
+    if (!this.T) return this.c;
     const result = {
       ...this.c
     };
-    for (const [k, d] of this.Se) put(result, k, d.value());
-    for (const [k, v] of this.Ws()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, d] of this.xe) put(result, k, d.value());
+    for (const [k, v] of this.As()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Yn(patch, path, tested = !1, isReplaced = !1) {
+  Un(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
       tested || (isInexact(value) ? patch.Xe = !0 : patch.tests.push({
         op: "test",
@@ -1619,18 +1636,18 @@ var Draft = class _Draft {
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.Ws() ];
-    const used = [ ...this.read, ...this.Se.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this.As ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Xn || missing.length > patch.Zn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Xe = !0, 
+    const changes = isReplaced ? [] : [ ...this.As() ];
+    const used = [ ...this.read, ...this.xe.keys(), ...changes.map(([k]) => k) ];
+    const missing = [ ...this._s ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Jn || missing.length > patch.Hn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Xe = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Zn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Hn--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.Se) d.Yn(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
-    for (const [k, value] of changes) patch.ei.push({
+    for (const [k, d] of this.xe) d.Un(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
+    for (const [k, value] of changes) patch.Gn.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1651,121 +1668,121 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
-    this.u = place, this.entry = entry, this.Kt = fallback, this.z = tx, this.options = {}, 
-    this.read = !1, this.qt = !1, this.Ye = !1, this.Lt = !1, this.ti = !1, this.ue = [], 
-    this.Ze = 0, this.Pe = !1, this.Wt = !1;
+    this.u = place, this.entry = entry, this.Wt = fallback, this.U = tx, this.options = {}, 
+    this.read = !1, this.qt = !1, this.Ye = !1, this.Lt = !1, this.Qn = !1, this.de = [], 
+    this.Ze = 0, this.Se = !1, this.Kt = !1;
   }
-  Sr() {
-    const {entry, l: draft, value, r: written, Ce: writtenBefore, options, fence} = this;
-    const {te: predicted, Ze: computations, Pe: expectsRefusal} = this;
+  bi() {
+    const {entry, l: draft, value, i: written, Pe: writtenBefore, options, fence} = this;
+    const {ee: predicted, Ze: computations, Se: expectsRefusal} = this;
     return draft?.Mt(), value?.Mt(), () => {
-      this.entry = entry, this.l ?? (this.l = draft), this.value = value, this.r = written, 
-      this.Ce = writtenBefore, this.options = options, this.te = predicted, this.Ze = computations, 
-      this.Pe = expectsRefusal, this.fence = fence, this.ue = [], value?.$t(), this.l?.$t(), 
+      this.entry = entry, this.l ?? (this.l = draft), this.value = value, this.i = written, 
+      this.Pe = writtenBefore, this.options = options, this.ee = predicted, this.Ze = computations, 
+      this.Se = expectsRefusal, this.fence = fence, this.de = [], value?.$t(), this.l?.$t(), 
       this.l?.I();
     };
   }
-  get Is() {
-    return this.entry ? this.entry.value : this.Kt;
+  get Ls() {
+    return this.entry ? this.entry.value : this.Wt;
   }
-  ni(own) {
+  Yn(own) {
     const op = {
-      initial: initialFor(own, this.Kt),
+      initial: initialFor(own, this.Wt),
       ...own,
       ...this.u,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.Is), 1 === this.ue.push(op) && (this.si = this.Fs()), 
+    return "remove" === own.do && checkRemoval(own, this.Ls), 1 === this.de.push(op) && (this.Xn = this.Ks()), 
     this.Ze++, op;
   }
-  get Pr() {
-    return this.Ze && this.Ze * byteLength(JSON.stringify([ this.P() ]));
+  get wi() {
+    return this.Ze && this.Ze * byteLength(JSON.stringify([ this.S() ]));
   }
-  Ds() {
-    if (this.ue.length) throw badRequest(`${this.u.key} cannot be used after an atomic operation on it`);
+  Ws() {
+    if (this.de.length) throw badRequest(`${this.u.key} cannot be used after an atomic operation on it`);
   }
-  se() {
-    if (this.Ds(), !this.te) return;
-    const {value} = this.te;
-    this.te = void 0, this.Wt = !0, void 0 !== value && this.assign(value);
+  te() {
+    if (this.Ws(), !this.ee) return;
+    const {value} = this.ee;
+    this.ee = void 0, this.Kt = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.z.je = !0, this.se(), "deleted" === this.r && "deleted" === this.Ce && void 0 !== this.Kt && (this.r = this.Ce = this.entry = this.l = void 0, 
-    this.Wt = !0);
-    const {entry, Is: old} = this;
-    if (this.read || (this.read = "deleted" === this.r && void 0 !== this.Kt), !this.r) {
+    this.U.je = !0, this.te(), "deleted" === this.i && "deleted" === this.Pe && void 0 !== this.Wt && (this.i = this.Pe = this.entry = this.l = void 0, 
+    this.Kt = !0);
+    const {entry, Ls: old} = this;
+    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.Wt), !this.i) {
       const beforeWrite = () => {
-        refuseLate(), this.Ds();
+        refuseLate(), this.Ws();
       };
       if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite))).At;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.u.key)));
     }
     return this.value?.value;
   }
-  Cr() {
-    return this.se(), this.entry && !this.r && (this.Lt = !0), this.exists;
+  ki() {
+    return this.te(), this.entry && !this.i && (this.Lt = !0), this.exists;
   }
   set(value, options) {
-    if (this.se(), options.absent) {
+    if (this.te(), options.absent) {
       if (this.exists) throw keyExists(this.u.key);
       this.read = !0;
     }
-    this.r = "set", this.value = new Assigned(value, this.u.key), this.options = options;
+    this.i = "set", this.value = new Assigned(value, this.u.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
-    this.se(), this.read || (this.read = dependOnAll), "set" !== this.r && (this.r = this.entry && "deleted" !== this.r ? "changed" : "set"), 
+    this.te(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
     this.value = new Assigned(value, this.u.key);
   }
   delete(dependOnAll = !1) {
-    this.se(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
+    this.te(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
     this.options = {};
   }
   I(hasOperations) {
-    this.Wt || (this.Wt = hasOperations && !this.entry && "set" === this.Ce), this.Ce = this.r, 
-    this.ue.length && !equal(this.si, this.Fs()) && this.Ds(), this.l?.I(), this.value?.I(), 
-    this.ue.length && (this.te = {
-      value: this.P()
-    }), this.ue = [];
+    this.Kt || (this.Kt = hasOperations && !this.entry && "set" === this.Pe), this.Pe = this.i, 
+    this.de.length && !equal(this.Xn, this.Ks()) && this.Ws(), this.l?.I(), this.value?.I(), 
+    this.de.length && (this.ee = {
+      value: this.S()
+    }), this.de = [];
   }
   get exists() {
-    return void 0 !== this.P();
+    return void 0 !== this.S();
   }
   et(time) {
     const {ttl} = this.options;
-    return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
+    return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get jr() {
-    if ("set" === this.r) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
+  get Oi() {
+    if ("set" === this.i) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
-  Ns(peer, self = peer) {
-    this.se(), this.read = this.ti = !0;
-    const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
+  Is(peer, self = peer) {
+    this.te(), this.read = this.Qn = !0;
+    const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get ii() {
-    return !this.r && (this.l ? this.l._ : !!this.value && !equal(this.value.value, this.Is));
+  get Zn() {
+    return !this.i && (this.l ? this.l.T : !!this.value && !equal(this.value.value, this.Ls));
   }
-  P() {
-    let value = this.te ? this.te.value : this.Fs();
-    for (const op of this.ue) {
+  S() {
+    let value = this.ee ? this.ee.value : this.Ks();
+    for (const op of this.de) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.Pe || (this.Pe = "remove" !== op.do);
+      void 0 !== next ? value = next : this.Se || (this.Se = "remove" !== op.do);
     }
     return value;
   }
-  Fs() {
-    if (this.l && !this.r) return this.l.value();
-    const value = this.r || this.ii ? this.value?.value : this.entry?.value;
+  Ks() {
+    if (this.l && !this.i) return this.l.value();
+    const value = this.i || this.Zn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  Tr(ifs) {
+  xi(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.qt || this.ti || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.qt || this.Qn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
-  Te(ifs, then, peeks, absentLeft) {
-    const {entry, l: draft, options, fence, r: written, ii: changedInPlace} = this;
+  Ce(ifs, then, peeks, absentLeft) {
+    const {entry, l: draft, options, fence, i: written, Zn: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.Tr(ifs) ? {
+    const unchanged = entry ? this.xi(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1774,11 +1791,11 @@ var KeyDraft = class {
     };
     const patch = {
       tests: [],
-      ei: [],
+      Gn: [],
       Xe: this.read || this.Ye || !(!written || !draft),
-      Zn: absentLeft
+      Hn: absentLeft
     };
-    if (draft?.Yn(patch, "", patch.Xe), this.qt && ifs.push({
+    if (draft?.Un(patch, "", patch.Xe), this.qt && ifs.push({
       ...this.u,
       ...unchanged
     }), !written && !changedInPlace) {
@@ -1809,7 +1826,7 @@ var KeyDraft = class {
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.ei ],
+      ops: [ ...patch.tests, ...patch.Gn ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1840,32 +1857,32 @@ var placeId = p => `${p.store}\0${p.key}`;
 var _Transaction = class _Transaction {
   constructor(base) {
     this.c = base, this.je = !1, this.keys = /* @__PURE__ */ new Map, this.F = /* @__PURE__ */ new Set, 
-    this.D = [], this.It = /* @__PURE__ */ new Map, this.Ee = /* @__PURE__ */ new Map, 
-    this.$ = /* @__PURE__ */ new Map, this.Vs = [], this.ri = 0, this.Er = /* @__PURE__ */ new Map, 
-    this.oi = !1, this.Bs = 0;
+    this.D = [], this.It = /* @__PURE__ */ new Map, this.Te = /* @__PURE__ */ new Map, 
+    this.$ = /* @__PURE__ */ new Map, this.Fs = [], this.er = 0, this.Si = /* @__PURE__ */ new Map, 
+    this.tr = !1, this.Ds = 0;
   }
   key(at, fence) {
     const id = placeId(at);
     const isNew = !this.F.has(id);
     isNew && this.$.set(id, this.Ft(at)), this.F.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.N(at), this.c.Dt(at), this));
-    return isNew && this.Vs.push(k.Sr()), k.fence = fence ?? k.fence, k;
+    return isNew && this.Fs.push(k.bi()), k.fence = fence ?? k.fence, k;
   }
   Ft(at) {
     const id = placeId(at);
-    return this.F.has(id) ? this.$.get(id) : this.ai(at);
+    return this.F.has(id) ? this.$.get(id) : this.sr(at);
   }
-  ai(at) {
+  sr(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.P() : this.c.N(at)?.value;
+    return key ? key.S() : this.c.N(at)?.value;
   }
-  zs(at) {
+  Ns(at) {
     const key = this.key(at);
-    return key.se(), key.Ye = this.je = !0, freeze(this.Ft(at));
+    return key.te(), key.Ye = this.je = !0, freeze(this.Ft(at));
   }
-  _r(at) {
+  Pi(at) {
     this.je = !0;
-    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.se();
+    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.te();
     const entries = this.c.Nt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
     this.It.set(placeId(at), {
@@ -1884,52 +1901,51 @@ var _Transaction = class _Transaction {
     });
     for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.u).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.Ee.set(start, {
+    this.Te.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  Js(call) {
-    this.F.clear(), this.$.clear(), this.Vs = [], this.je = !1;
-    const cleared = new Map(this.Ee);
-    const length = this.ri = this.D.length;
-    _Transaction.C = !0;
+  Vs(call) {
+    this.F.clear(), this.$.clear(), this.Fs = [], this.je = !1;
+    const cleared = new Map(this.Te);
+    const length = this.er = this.D.length;
+    _Transaction.P = !0;
     try {
       const result = call(this);
       for (const id of this.F) this.keys.get(id).I(this.D.length > length);
-      return this.Rr(), result;
+      return this.ji(), result;
     } catch (e) {
-      for (const undo of this.Vs) undo();
-      throw this.D.length = length, this.Ee = cleared, e;
+      for (const undo of this.Fs) undo();
+      throw this.D.length = length, this.Te = cleared, e;
     } finally {
-      _Transaction.C = !1;
+      _Transaction.P = !1;
     }
   }
-  Rr() {
-    const {Er: created} = this;
+  ji() {
+    const {Si: created} = this;
     const keys = [ ...this.F ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
-    this.oi || (this.oi = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
+    this.tr || (this.tr = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
     for (const {u: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
     this.D.push(op);
   }
-  get Us() {
-    return this.It.size + this.Ee.size;
+  get Bs() {
+    return this.It.size + this.Te.size;
   }
-  get Mr() {
-    return [ ...this.keys.values() ].some(k => k.Wt);
+  get Ci() {
+    return [ ...this.keys.values() ].some(k => k.Kt);
   }
-  get $r() {
-    return this.D.length === this.ri && [ ...this.F ].every(id => equal(this.$.get(id), this.keys.get(id).P()));
+  get Ti() {
+    return this.D.length === this.er && [ ...this.F ].every(id => equal(this.$.get(id), this.keys.get(id).S()));
   }
-  Ar() {
+  Ei() {
     const {c: base, keys} = this;
     return {
       Dt: at => base.Dt(at),
-      J: base.J,
       Nt: at => base.Nt(at).map(e => ({
         ...e,
         rev: 0
@@ -1937,7 +1953,7 @@ var _Transaction = class _Transaction {
       N: at => {
         const key = keys.get(placeId(at));
         if (!key) return base.N(at);
-        const value = key.P();
+        const value = key.S();
         return void 0 === value ? void 0 : {
           value
         };
@@ -1945,57 +1961,52 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.D.length + this.Us;
+    return this.keys.size + this.D.length + this.Bs;
   }
-  get hi() {
-    return this.c.J?.includes("sums_only");
+  get Ri() {
+    return (4 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.wi, 0);
   }
-  get qr() {
-    return (this.hi ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Pr, 0);
-  }
-  Te() {
+  Ce() {
     const ifs = [ ...this.It.values() ];
-    const then = [ ...this.Ee.values() ];
+    const then = [ ...this.Te.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
       const [ownIfs, ownPeeks] = isUnder(this.It) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.Te(ownIfs, ops, ownPeeks, this.c.J?.includes("absent_fields") ? 100 : 0);
-      for (const op of ops) isUnder(this.Ee) && (op.if && ownIfs.push({
+      k.Ce(ownIfs, ops, ownPeeks, 100);
+      for (const op of ops) isUnder(this.Te) && (op.if && ownIfs.push({
         ...k.u,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Bs = peeks.length, then.push(...this.D), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Ds = peeks.length, then.push(...this.D), 
     {
       ...ifs.length && {
         if: ifs
       },
       then,
-      ...this.hi && {
-        sums_only: !0
-      }
+      sums_only: !0
     };
   }
 };
 
-_Transaction.C = !1;
+_Transaction.P = !1;
 
 var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.ci = 0;
+    this.refs = /* @__PURE__ */ new Map, this.nr = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.ci) {
+    if (refs.size > this.nr) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.ci = 2 * refs.size;
+      this.nr = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -2005,23 +2016,23 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.li = !1;
+    super(...arguments), this.rr = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.li = !0, super.then(ok, failed2);
+    return this.rr = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.li || report(e));
+      setTimeout(() => answer.rr || report(e));
     }), answer;
   }
 };
 
-var mustPrecede = (earlier, {z: tx, g: calls}) => earlier.D.length + earlier.Us + tx.Us > 0 || [ ...earlier.F ].some(id => tx.keys.has(id)) || calls.some(c => c.as || c.me);
+var mustPrecede = (earlier, {U: tx, g: calls}) => earlier.D.length + earlier.Bs + tx.Bs > 0 || [ ...earlier.F ].some(id => tx.keys.has(id)) || calls.some(c => c.rs || c.pe);
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
@@ -2029,178 +2040,178 @@ var contentionError = () => new ConclaveError("conflict", "others keep changing 
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({fi: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({ar: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.c = base, this.j = link, this.d = [], this._e = [], this.Re = !1, this.fe = !1, 
+    this.c = base, this.R = link, this.d = [], this.Ee = [], this.Re = !1, this.ue = !1, 
     this.q = {
       V: 0
-    }, this.Qs = 0, this.rt = 0, this.pi = [], this.Jt = 0, this.mi = /* @__PURE__ */ new Set, 
-    this.Gs = call => {
+    }, this.Us = 0, this.it = 0, this.hr = [], this.ot = 0, this.cr = /* @__PURE__ */ new Set, 
+    this.Js = call => {
       const tx = new Transaction(this.c);
-      this.i(tx, call);
-      const body = tx.Te();
+      this.r(tx, call);
+      const body = tx.Ce();
       const isTest = step => /^(test|absent)$/.test(step.op);
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get yi() {
-    return this.fe;
+  get lr() {
+    return this.ue;
   }
   get Y() {
-    return this.fe || this.d.length > 0;
+    return this.ue || this.d.length > 0;
   }
   get a() {
-    return this._e.flatMap(f => f.g);
+    return this.Ee.flatMap(f => f.g);
   }
-  Xs(place) {
+  Hs(place) {
     return this.p.keys.get(place);
   }
   call(run, options = {}, traits) {
     const {defaultDeadline, deadline = defaultDeadline ?? 1e4, optimistic = !0} = options;
     const hasDefault = void 0 !== defaultDeadline && void 0 === options.deadline;
     return Answer.of((resolve, reject) => {
-      if (Transaction.C) throw badRequest("the function that changes the state must not be async, or write elsewhere");
-      if (this.E) throw this.E;
-      if (checkDeadline(defaultDeadline), hasDefault && this.Jt >= 1e4) throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", {
+      if (Transaction.P) throw badRequest("the function that changes the state must not be async, or write elsewhere");
+      if (this.C) throw this.C;
+      if (checkDeadline(defaultDeadline), hasDefault && this.ot >= 1e4) throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", {
         limit: "waiting_writes",
         max: 1e4
       });
       const call = {
         ...traits,
-        Js: run,
-        Ut: this.Ut,
+        Vs: run,
+        Jt: this.Jt,
         tt: 0,
-        di: hasDefault ? this.Qs + 1e4 : void 0,
+        ir: hasDefault ? this.Us + 1e4 : void 0,
         optimistic,
-        U: !1,
+        H: !1,
         k: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Ys(), deadline)), this.Y || (this.rt = 0, 
-      this.it = void 0), this.d.push(call), this.j.Dr?.(), call.me || this.Zs(1), optimistic && this.en(call), 
-      call.U || this.pe();
-    }, e => this.j.x(e));
+      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Gs(), deadline)), this.Y || (this.it = 0, 
+      this.rt = void 0), this.d.push(call), this.R.Li?.(), call.pe || this.Qs(1), optimistic && this.Xs(call), 
+      call.H || this.fe();
+    }, e => this.R._(e));
   }
-  Zs(change) {
-    this.Jt += change, this.j.Nr?.();
+  Qs(change) {
+    this.ot += change, this.R.Ki?.();
   }
-  i(tx, call) {
-    this.C = tx;
-    const run = part => tx.Js(() => {
+  r(tx, call) {
+    this.P = tx;
+    const run = part => tx.Vs(() => {
       const result = part(tx);
-      if (call.gi?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.dr?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
       return run(() => {
-        for (const {$e: loss} of call.R ?? []) if (loss) throw loss;
-        call.hs?.(tx);
+        for (const {Me: loss} of call.E ?? []) if (loss) throw loss;
+        call.is?.(tx);
       }), {
-        P: run(call.Js)
+        S: run(call.Vs)
       };
     } catch (e) {
       return {
-        ne: [ e ]
+        se: [ e ]
       };
     } finally {
-      this.C = void 0;
+      this.P = void 0;
     }
   }
-  st(tx, call, {ne: thrown}) {
-    if (call.ne = thrown, !thrown) return;
+  st(tx, call, {se: thrown}) {
+    if (call.se = thrown, !thrown) return;
     const [e] = thrown;
-    call.optimistic = !1, (!tx.je || e instanceof ConclaveError && "bad_request" === e.code) && this.H([ call ], e);
+    call.optimistic = !1, (!tx.je || e instanceof ConclaveError && "bad_request" === e.code) && this.G([ call ], e);
   }
-  en(call) {
-    this.st(this.p, call, this.i(this.p, call)), call.ne || this.j._(this.p.F);
+  Xs(call) {
+    this.st(this.p, call, this.r(this.p, call)), call.se || this.R.T(this.p.F);
   }
-  tn() {
+  Ys() {
     const before2 = this.p;
     const tx = new Transaction(this.c);
-    for (const call of this.a) call.optimistic && this.i(tx, call);
-    for (const call of this.d) call.optimistic && this.st(tx, call, this.i(tx, call));
-    this.p = tx, this.j._(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
+    for (const call of this.a) call.optimistic && this.r(tx, call);
+    for (const call of this.d) call.optimistic && this.st(tx, call, this.r(tx, call));
+    this.p = tx, this.R.T(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
-  pe() {
-    const isReady = this.j.sn();
-    if (isReady || (this.it = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.ot(this.Re)) : void (this.fe || this.Me || (this.fe = !0, 
+  fe() {
+    const isReady = this.R.$e();
+    if (isReady || (this.rt = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.ht(this.Re)) : void (this.ue || this._e || (this.ue = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.Vr || this.q.nt && this.Pe(call);
-      for (;this._e.length < 32 && isWary(this.d[0]); ) this.nn(!0);
-      this._e.length || this.nn();
+      const isWary = call => call?.Wi || this.q.nt && this.Se(call);
+      for (;this.Ee.length < 32 && isWary(this.d[0]); ) this.Zs(!0);
+      this.Ee.length || this.Zs();
     })));
   }
-  Pe(call) {
+  Se(call) {
     const tx = new Transaction(this.c);
-    return !(!call || this.i(tx, call).ne) && [ ...tx.keys.values() ].some(k => k.Pe);
+    return !(!call || this.r(tx, call).se) && [ ...tx.keys.values() ].some(k => k.Se);
   }
-  ot(on) {
-    for (this.Re = on; on && this.j.sn() && this.d.length; ) this.nn();
-    this.Ht(), this.pe();
+  ht(on) {
+    for (this.Re = on; on && this.R.$e() && this.d.length; ) this.Zs();
+    this.Ut(), this.fe();
   }
-  async nn(expectsRefusal) {
-    const {_e: flights, q: pace} = this;
+  async Zs(expectsRefusal) {
+    const {Ee: flights, q: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.nt), {
-      c: !expectsRefusal && flights[flights.length - 1]?.z.Ar() || this.c,
-      Wr: !flights.length,
-      Kr: pace.V > 0,
-      Ve: this.Re ? void 0 : this.j.Ve?.(),
-      i: (tx, call) => this.i(tx, call),
+      c: !expectsRefusal && flights[flights.length - 1]?.U.Ei() || this.c,
+      Mi: !flights.length,
+      $i: pace.V > 0,
+      Ve: this.Re ? void 0 : this.R.Ve?.(),
+      r: (tx, call) => this.r(tx, call),
       st: (tx, call, run) => this.st(tx, call, run),
-      Hs: () => this.Hs(),
-      Ir: () => {
-        this.rt++;
+      zs: () => this.zs(),
+      Ai: () => {
+        this.it++;
       }
     });
-    this.fe = !0, this.it ?? (this.it = performance.now()), flights.push(flight), this.d = without(this.d, flight.g);
+    this.ue = !0, this.rt ?? (this.rt = performance.now()), flights.push(flight), this.d = without(this.d, flight.g);
     try {
-      const response = flight.g[0]?.as?.() ?? this.send(flight);
+      const response = flight.g[0]?.rs?.() ?? this.send(flight);
       response && await response;
     } catch (e) {
       flight.error = e;
     }
-    flight.rn = !0, flights.every(f => f.rn) && this.Br();
+    flight.en = !0, flights.every(f => f.en) && this.Ii();
   }
-  Hs() {
-    const {rt: splits, d: unsent} = this;
+  zs() {
+    const {it: splits, d: unsent} = this;
     const hasTime = call => call.k > performance.now() + 5e3;
     const isEndless = !unsent[0].b && !this.Re;
-    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.mi ].every(writer => writer.d.every(hasTime)))();
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.cr ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
-    const {g: calls, z: tx, Vt: uses, results} = flight;
-    const body = tx.Te();
-    const guards = calls[0]?.R;
+    const {g: calls, U: tx, Vt: uses, results} = flight;
+    const body = tx.Ce();
+    const guards = calls[0]?.E;
     const hasRead = body.if;
-    if (flight.fi = body.then, calls.every(c => c.U) || !(body.then.length || hasRead || guards)) return;
+    if (flight.ar = body.then, calls.every(c => c.H) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    return this.j.send({
+    if (tx.Ds && !calls[0].se) throw badRequest("a transaction can read at most 128 keys; read a list with tx.entries");
+    return this.R.send({
       do: "txn",
       ...body
     }).then(answer => {
       if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", changedByOthers);
       for (const [i, c] of calls.entries()) {
-        const result = c.ye && answer.results[body.then.indexOf(uses[i][1])];
+        const result = c.me && answer.results[body.then.indexOf(uses[i][1])];
         result && !isRounded(result, "value", unsafe) && (results[i] = result.value);
       }
-      tx.Bs && !calls[0].ne && this.j.x(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
     });
   }
-  Br() {
-    const flights = this._e.splice(0);
+  Ii() {
+    const flights = this.Ee.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
-    isContended && (this.Qs += time - (this.it ?? time)), this.it = isContended ? time : void 0;
+    isContended && (this.Us += time - (this.rt ?? time)), this.rt = isContended ? time : void 0;
     for (const {g: calls, results} of flights.filter(f => !f.error)) {
       this.q = {
         V: 0
@@ -2212,84 +2223,84 @@ var Writer = class {
       const {error} = flight;
       error && this.De(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
     }
-    this.fe = !1;
+    this.ue = !1;
     const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
-    this.j.rn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.vi) && this.Ys(), 
-    this.pe(), this.Ht();
+    this.R.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.ur) && this.Gs(), 
+    this.fe(), this.Ut();
   }
   De(flight, e, later) {
-    if (later.length && "safe" === e.retry) return this.H(flight.g, e);
+    if (later.length && "safe" === e.retry) return this.G(flight.g, e);
     const verdict = judge({
       ...flight,
-      Gs: this.Gs
-    }, e, this.q, this.Qs);
+      Js: this.Js
+    }, e, this.q, this.Us);
     const {zt: repeated, cause} = verdict;
     this.q = verdict.q, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.gi = later.concat(c.gi ?? []);
-    for (const [calls, error] of verdict.M) this.H(calls, error);
-    flight.bi && this.H(repeated, flight.bi);
-    for (const c of verdict.ui ?? []) c.Lr = !0;
-    for (const c of verdict.Fr ?? []) c.Vr = !0;
+    for (const c of repeated) c.dr = later.concat(c.dr ?? []);
+    for (const [calls, error] of verdict.M) this.G(calls, error);
+    flight.fr && this.G(repeated, flight.fr);
+    for (const c of verdict.or ?? []) c._i = !0;
+    for (const c of verdict.qi ?? []) c.Wi = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.tt++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.vi = !0;
-    "neighbour" === cause ? this.rt = Math.max(this.rt, 10) : cause && this.zr("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    if (cause && "retry" !== cause) for (const c of this.d) c.ur = !0;
+    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Fi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  zr(wait) {
+  Fi(wait) {
     const {V: retries} = this.q;
-    !wait && retries <= 3 || (clearTimeout(this.Me), this.Me = setTimeout(() => {
-      this.Me = void 0, this.pe();
+    !wait && retries <= 3 || (clearTimeout(this._e), this._e = setTimeout(() => {
+      this._e = void 0, this.fe();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
   I(call, how) {
-    call.U || (call.U = !0, clearTimeout(call.b), call.me || this.Zs(-1), call.ne ? call.reject(call.ne[0]) : how());
+    call.H || (call.H = !0, clearTimeout(call.b), call.pe || this.Qs(-1), call.se ? call.reject(call.se[0]) : how());
   }
-  H(calls, e) {
-    for (const c of calls) c.hs && "forbidden" === e?.code && (c.ne = void 0), this.I(c, () => c.reject(e));
-    this.d = this.d.filter(c => !c.U), this.Ht();
+  G(calls, e) {
+    for (const c of calls) c.is && "forbidden" === e?.code && (c.se = void 0), this.I(c, () => c.reject(e));
+    this.d = this.d.filter(c => !c.H), this.Ut();
   }
-  Ys() {
+  Gs() {
     const due = c => performance.now() + 5 >= c.k;
-    const isHealthy = this.j.sn();
-    const advise2 = e => this.j.Jr?.(e) ?? e;
-    this.H(this.a.filter(due).filter(c => {
+    const isHealthy = this.R.$e();
+    const advise2 = e => this.R.Di?.(e) ?? e;
+    this.G(this.a.filter(due).filter(c => {
       const left = c.k + 2e3 - performance.now();
-      return !(!c.U && c.vi && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Ys(), left), 
+      return !(!c.H && c.ur && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Gs(), left), 
       1));
     }), advise2(new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")));
     const waiting = this.d.filter(due);
-    waiting.length && (this.H(waiting.filter(c => c.tt > (isHealthy ? 0 : 3)), contentionError()), 
-    this.H(waiting, advise2(notApplied())), this.tn());
+    waiting.length && (this.G(waiting.filter(c => c.tt > (isHealthy ? 0 : 3)), contentionError()), 
+    this.G(waiting, advise2(notApplied())), this.Ys());
   }
   f(e, matches2) {
-    for (const flight of this._e) flight.bi = e;
-    this.on(e, matches2);
+    for (const flight of this.Ee) flight.fr = e;
+    this.tn(e, matches2);
   }
-  on(e, matches2 = () => !0) {
-    this.H(this.d.filter(matches2), e), this.tn();
+  tn(e, matches2 = () => !0) {
+    this.G(this.d.filter(matches2), e), this.Ys();
   }
   end(e) {
-    this.E = e, clearTimeout(this.Me), this.Me = void 0, this.H(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.on(e);
+    this.C = e, clearTimeout(this._e), this._e = void 0, this.G(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.tn(e);
   }
-  Ur() {
+  Ni() {
     return new Promise(done => {
-      this.pi.push(done), this.Ht();
+      this.hr.push(done), this.Ut();
     });
   }
-  Ht() {
-    !this.Re && this.fe || this.d.length || this.pi.splice(0).forEach(done => done());
+  Ut() {
+    !this.Re && this.ue || this.d.length || this.hr.splice(0).forEach(done => done());
   }
 };
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
     super(), this.watch = watch, this.Dt = defaultAt, this.defaultDeadline = defaultDeadline, 
-    this.s = new Replica, this.ie = /* @__PURE__ */ new Map, this.hn = new WeakCache, 
-    this.versions = /* @__PURE__ */ new Map, this.wi = new WeakCache, this.ki = /* @__PURE__ */ new WeakSet, 
-    this.Oi = /* @__PURE__ */ new Set, this.Gt = /* @__PURE__ */ new Set, this.Qt = !1, 
-    this.node = "", this.J = [], this.Hr = /* @__PURE__ */ new Set, this.Xt = 0, this.p = /* @__PURE__ */ new Map, 
-    this.ht = /* @__PURE__ */ new Map, this.Si = 0, this.ct = [], this.Yt = !1, this.re = !1, 
-    this.lt = {}, this.n = new Writer(this, {
+    this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.nn = new WeakCache, 
+    this.versions = /* @__PURE__ */ new Map, this.pr = new WeakCache, this.mr = /* @__PURE__ */ new WeakSet, 
+    this.yr = /* @__PURE__ */ new Set, this.Ht = /* @__PURE__ */ new Set, this.Gt = !1, 
+    this.node = "", this.Vi = /* @__PURE__ */ new Set, this.Qt = 0, this.p = /* @__PURE__ */ new Map, 
+    this.ct = /* @__PURE__ */ new Map, this.gr = 0, this.lt = [], this.Xt = !1, this.re = !1, 
+    this.dt = {}, this.n = new Writer(this, {
       Ve: () => this.t.w.Ve(),
       send: async body => {
         try {
@@ -2298,35 +2309,34 @@ var Core = class extends Emitter {
           const conditions = body.if ?? [];
           session && !this.self && (conditions.length < 128 ? body.if = [ ...conditions, {
             session
-          } ] : this.J.includes("write_session") && (body.session = session));
+          } ] : body.session = session);
           const ok = await this.t.request(body);
-          return this.m._t(sentAt), ok;
-        } catch (e) {
-          const lists = body.if?.some(condition => "prefix" in condition);
-          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Zt(e, "bounds");
-          throw lists ? this.Zt(e, "prefix_conditions") : e;
+          return this.m.Rt(sentAt), ok;
         } finally {
           this.re || await new Promise(done => {
             const stop = this.o("complete", () => done(stop()));
           });
         }
       },
-      sn: () => "connected" === this.t?.status && this.re && !this.cn,
-      Dr: () => this.t.Nn(),
-      Jr: e => advise(e, this.t.options),
-      x: e => this.x(e),
-      Nr: () => queueMicrotask(() => {
-        this.Qt !== this.n.Jt > 0 && (this.Qt = !this.Qt, this.h("saving", this.Qt));
+      $e: () => this.$e,
+      Li: () => this.t.Kn(),
+      Di: e => advise(e, this.t.options),
+      _: e => this._(e),
+      Ki: () => queueMicrotask(() => {
+        this.Gt !== this.n.ot > 0 && (this.Gt = !this.Gt, this.h("saving", this.Gt));
       }),
-      _: places => this.update(() => {
-        for (const p of places) this.en(p);
+      T: places => this.update(() => {
+        for (const p of places) this.Xs(p);
       }),
-      rn: keepsShown => this.update(() => {
-        this.Yt = !1;
-        const ignoresOwn = keepsShown && !!this.self && !this.watch.dn;
-        this.Pi(!ignoresOwn, ignoresOwn);
+      en: keepsShown => this.update(() => {
+        this.Xt = !1;
+        const ignoresOwn = keepsShown && !!this.self && !this.watch.an;
+        this.vr(!ignoresOwn, ignoresOwn);
       })
     }), this.t = new Connection(options, this), this.m = new Lease(this.t, () => this.h("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
+  }
+  get $e() {
+    return "connected" === this.t?.status && this.re && !this.rn;
   }
   N(at) {
     return this.s.entries.get(placeId(at));
@@ -2337,109 +2347,100 @@ var Core = class extends Emitter {
   value(place) {
     return this.p.has(place) ? this.p.get(place) : this.s.entries.get(place)?.value;
   }
-  Ci(peer) {
+  br(peer) {
     const self = this.s.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  en(place) {
-    this.un(place);
-    const written = this.n.Xs(place);
-    written ? this.p.set(place, written.P()) : this.p.delete(place);
+  Xs(place) {
+    this.hn(place);
+    const written = this.n.Hs(place);
+    written ? this.p.set(place, written.S()) : this.p.delete(place);
   }
-  un(place) {
-    this.ht.has(place) || this.ht.set(place, [ this.value(place), this.s.entries.get(place) ]), 
-    this.ji(place);
+  hn(place) {
+    this.ct.has(place) || this.ct.set(place, [ this.value(place), this.s.entries.get(place) ]), 
+    this.wr(place);
   }
-  ji(place) {
+  wr(place) {
     const store2 = storeOf(place);
     this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
-    for (const length of this.Oi) this.ki.delete(this.wi.get(place.slice(0, length)));
+    for (const length of this.yr) this.mr.delete(this.pr.get(place.slice(0, length)));
   }
   update(change) {
-    this.Si++;
+    this.gr++;
     try {
       change();
     } finally {
-      --this.Si || this.Gr();
+      --this.gr || this.Bi();
     }
   }
-  Gr() {
+  Bi() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.ht) {
+    for (const [place, [old, entry]] of this.ct) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.s.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.s.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.ji(place);
+      this.wr(place);
     }
-    const touched = [ ...this.ht.keys() ];
-    this.ht.clear();
+    const touched = [ ...this.ct.keys() ];
+    this.ct.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.hn.get(p)?.es();
+    for (const p of touched) this.nn.get(p)?.Yt();
     for (const p of changed) this.h(`key ${p}`);
     for (const p of touched) this.h(`entry ${p}`);
     for (const s of stores) this.h(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.h(`metadata ${s}`);
   }
-  Ct() {
-    return this.m.Ct;
+  jt() {
+    return this.m.jt;
   }
-  mr() {
+  li() {
     return this.n.Y;
   }
-  Ti(what) {
+  kr(what) {
     if ("connected" !== this.t.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
-  Zt(e, feature) {
-    return "bad_request" !== e.code || this.J.includes(feature) ? e : this.ts(feature);
-  }
-  ts(feature) {
-    return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
-  }
-  x(e) {
-    this.we.has("error") ? this.h("error", e) : console.error(e);
+  _(e) {
+    this.be.has("error") ? this.h("error", e) : console.error(e);
   }
   rev() {
-    return !this.re || this.self && !this.t.resume?.peer ? void 0 : this.ln;
+    return !this.re || this.self && !this.t.resume?.peer ? void 0 : this.on;
   }
-  ur(ok, anew) {
+  ai(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.J = ok.features ?? [], this.xi = ok.ignored?.includes("kept_last") ? void 0 : this.watch.Ae.messages, 
-    this.Xt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.x(this.ts("kept_messages")), 
-    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.x(this.ts("lasting, grace and linger")), 
-    anew && before2 && (this.lt.newPeer = !0, this.Qr(before2), this.h("locks lost")), 
-    !before2 && ok.peer || !this.lt.newSession || this.n.f(sessionEnded, c => c.di), 
-    ok.stream_resumed || (this.re = !1, this.ct.push({
+    this.self = ok.peer, this.node = ok.node, this.Qt++, anew && before2 && (this.dt.newPeer = !0, 
+    this.zi(before2), this.h("locks lost")), !before2 && ok.peer || !this.dt.newSession || this.n.f(sessionEnded, c => c.ir), 
+    ok.stream_resumed || (this.re = !1, this.lt.push({
       reset: "reconnected"
-    })), this.Yt = this.n.yi, this.m.ps(this.t.Ue, ok.grace_ms), this.Ei(ok.rights);
+    })), this.Xt = this.n.lr, this.m.ds(this.t.Ue, ok.grace_ms), this.Or(ok.rights);
   }
-  Qr(before2) {
+  zi(before2) {
     const {peers} = this.s;
     const old = peers.get(before2);
-    old && this.self && (this.an = before2, peers.delete(before2), peers.set(this.self, {
+    old && this.self && (this.sn = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
       peer: this.self,
       state: "attached"
     }), this.h("peers"));
   }
-  Ei(rights) {
+  Or(rights) {
     this.rights = rights, this.h("rights");
   }
-  js() {
-    this.m.js();
+  Ss() {
+    this.m.Ss();
   }
-  fr(e) {
-    this.lt.newSession = !0, this.m.end(), this.n.f(e), this.re = !1, this.ct = [], 
-    this.Yt = !1;
+  hi(e) {
+    this.dt.newSession = !0, this.m.end(), this.n.f(e), this.re = !1, this.lt = [], 
+    this.Xt = !1;
   }
-  dr(e) {
+  oi(e) {
     this.n.f(e);
   }
-  _i() {
+  xr() {
     if (this.self) return;
     const {session} = this.s;
     const before2 = this.t.resume?.session;
@@ -2448,44 +2449,44 @@ var Core = class extends Emitter {
     } : void 0, before2 && before2 !== session && this.n.f(sessionEnded);
   }
   status(status, error) {
-    "closed" !== status && this.t.resume?.peer ? "reconnecting" === status && this.m.ms() : this.m.end("closed" === status), 
+    "closed" !== status && this.t.resume?.peer ? "reconnecting" === status && this.m.us() : this.m.end("closed" === status), 
     "closed" === status && this.n.end(error ?? roomLeft);
-    const detail = this.lt;
-    "connecting" !== status && (this.lt = {}), this.h("status", status, {
+    const detail = this.dt;
+    "connecting" !== status && (this.dt = {}), this.h("status", status, {
       ...detail,
       ...error && {
         error
       }
-    }), this.n.pe();
+    }), this.n.fe();
   }
-  hr(frame) {
-    if (frame.rights) return this.Ei(frame.rights);
+  si(frame) {
+    if (frame.rights) return this.Or(frame.rights);
     if (frame.tally) return this.h("tally", frame);
-    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.x(new ConclaveError("forbidden", "peerCount needs the right peers")), 
+    if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this._(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.h("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
-    this.ct.push(frame), frame.reset && (this.re = !1), "number" != typeof frame.rev || frame.more || (this.ln = frame.rev, 
-    frame.snapshot && (this.re = !0)), this.update(() => this.Pi()), frame.snapshot && this.re && (this.h("complete"), 
-    this.n.pe());
+    this.lt.push(frame), frame.reset && (this.re = !1), "number" != typeof frame.rev || frame.more || (this.on = frame.rev, 
+    frame.snapshot && (this.re = !0)), this.update(() => this.vr()), frame.snapshot && this.re && (this.h("complete"), 
+    this.n.fe());
   }
-  Xr(frame) {
-    return !!this.n.yi && (this.Yt || this.watch.dn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Ji(frame) {
+    return !!this.n.lr && (this.Xt || this.watch.an || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  Pi(below, ignoresOwn) {
+  vr(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.ct[0]) && !this.Xr(frame); ) this.ct.shift(), below = this.Rs(frame, ignoresOwn) || below;
-    below && this.n.tn();
+    for (;(frame = this.lt[0]) && !this.Ji(frame); ) this.lt.shift(), below = this.Ts(frame, ignoresOwn) || below;
+    below && this.n.Ys();
   }
-  Rs(frame, ignoresOwn) {
+  Ts(frame, ignoresOwn) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.un(at);
+        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.hn(at);
         const own = this.s.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.s = next, 
-        this.an = void 0, next.kr(this.xi), this.Xt++, this._i(), this.h("replaced", frame.rev), 
+        this.sn = void 0, next.yi(this.watch.Ae.messages), this.Qt++, this.xr(), this.h("replaced", frame.rev), 
         this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2496,13 +2497,13 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.s.entries.get(at), this.un(at), below || (below = !(!this.n.Xs(at) || ignoresOwn && e.by?.peer === this.self));
+        before2 = this.s.entries.get(at), this.hn(at), below || (below = !(!this.n.Hs(at) || ignoresOwn && e.by?.peer === this.self));
       }
-      return "peer" === e.type && this.Xt++, "peer" === e.type && (e.peer.peer === this.an || "left" === e.state && e.peer.peer === this.self) || this.s.Rs(e), 
+      return "peer" === e.type && this.Qt++, "peer" === e.type && (e.peer.peer === this.sn || "left" === e.state && e.peer.peer === this.self) || this.s.Ts(e), 
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this._i(), 
+    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.xr(), 
     this.h("session")), "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
     "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
     return below;
@@ -2516,8 +2517,8 @@ var Core = class extends Emitter {
         data: peer.data
       }
     };
-    const early = this.Gt;
-    if (early && !m.id && !this.we.has(`message ${m.topic}`)) {
+    const early = this.Ht;
+    if (early && !m.id && !this.be.has(`message ${m.topic}`)) {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
     }
@@ -2526,6 +2527,17 @@ var Core = class extends Emitter {
 };
 
 var storeOf = place => place.slice(0, place.indexOf("\0"));
+
+var ofWrite = "deadline optimistic while";
+
+var ofVerb = {
+  add: "path min max",
+  append: "path unique maxLength",
+  remove: "path",
+  update: ""
+};
+
+var isEvent = value => "function" == typeof Object(value).preventDefault;
 
 var notInRoom = "this peer is not in the room any more";
 
@@ -2538,35 +2550,35 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 var Locks = class {
   constructor(core) {
     this.e = core, this.qe = /* @__PURE__ */ new Map, this.Le = /* @__PURE__ */ new Map, 
-    this.Ri = 0, this.fn = 0, core.o("locks lost", () => this.Mi(notInRoom)), core.o("freeze", () => {
-      this.qe.size && (this.fn++, core.t.w.er(), core.t.be());
+    this.Sr = 0, this.cn = 0, core.o("locks lost", () => this.Pr(notInRoom)), core.o("freeze", () => {
+      this.qe.size && (this.cn++, core.t.w.Hr(), core.t.ve());
     }), core.o("lease", () => {
       const {status} = core.t;
-      core.m.Oe && this.Mi("closed" === status || core.n.E ? notInRoom : unconfirmed);
+      core.m.ke && this.Pr("closed" === status || core.n.C ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
       const held = this.Le.get(placeId(e));
-      endsGrant(e) && held?.fence === e.fence && held.pn(`the lock was ${e.state}`);
+      endsGrant(e) && held?.fence === e.fence && held.ln(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this.Ri = rev;
-      for (const [place, held] of this.Le) this.$i(place, held) && held.pn(gone);
-      for (const place of core.s.locks.keys()) this.mn(place);
-    }), core.o("locks", e => e && this.mn(placeId(e)));
+      this.Sr = rev;
+      for (const [place, held] of this.Le) this.jr(place, held.fence) && held.ln(gone);
+      for (const place of core.s.locks.keys()) this.dn(place);
+    }), core.o("locks", e => e && this.dn(placeId(e)));
   }
-  Ai(place, fence) {
+  Cr(place, fence) {
     return !!this.e.s.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  $i(place, grant) {
-    return grant.Yr && grant.fence <= this.Ri && !this.Ai(place, grant.fence);
+  jr(place, fence) {
+    return fence <= this.Sr && !this.Cr(place, fence);
   }
-  Mi(why) {
-    for (const h of this.Le.values()) h.pn(why);
+  Pr(why) {
+    for (const h of this.Le.values()) h.ln(why);
   }
-  mn(place) {
+  dn(place) {
     const {s: replica, self} = this.e;
     const stray = !this.qe.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.qi(place, this.release(place, stray.fence));
+    stray && this.Tr(place, this.release(place, stray.fence));
   }
-  async qi(place, turn) {
+  async Tr(place, turn) {
     this.qe.set(place, turn), await turn, this.qe.get(place) === turn && this.qe.delete(place);
   }
   release(place, fence, wasLost) {
@@ -2580,18 +2592,18 @@ var Locks = class {
     }), {
       deadline: 1 / 0
     }, {
-      me: !0
+      pe: !0
     }).catch(e => {
-      ("not_holder" === e.code || writer.E && e !== roomLeft) && wasLost?.();
+      ("not_holder" === e.code || writer.C && e !== roomLeft) && wasLost?.();
     });
   }
-  async Li(at, work, {wait = 1 / 0, signal}, lends) {
+  async Er(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.qe.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.qi(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.Tr(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2599,7 +2611,7 @@ var Locks = class {
     let timer = abortIn(wait);
     const aborted = new Promise(done => stop.signal.addEventListener("abort", () => done()));
     const {t: connection, n: writer} = this.e;
-    let grant;
+    let fence;
     let endedFence = 0;
     const stopListening = this.e.o("lock received", e => {
       endsGrant(e) && placeId(e) === place && (endedFence = Math.max(endedFence, e.fence));
@@ -2607,51 +2619,50 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Ne(() => queued && this.Zr(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Ne(() => queued && this.Ui(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.Y && !signal?.aborted) {
         const written = writer.call(() => {}, {
           deadline: wait + 1e3
         }, {
-          me: !0
+          pe: !0
         });
         await Promise.race([ written.catch(() => {}), aborted ]);
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.s && this.$i(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !fence || endedFence >= fence || replica !== this.e.s && this.jr(place, fence); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.s;
         const askedAt = now();
-        const {fn: freezes} = this;
-        grant = await this.acquire(at, left(), stop.signal).catch(e => {
+        const {cn: freezes} = this;
+        fence = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.fn || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.cn || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.mn(place)), e;
+      throw release(), turnOver.then(() => this.dn(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.Et(at, grant, stop, work, release, lends);
+    return this.Et(at, fence, stop, work, release, lends);
   }
-  Zr(at) {
+  Ui(at) {
     this.Le.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {t: connection, m: lease} = this.e;
     const options = {
-      Mn: !0,
-      We: {
+      Cn: !0,
+      Ke: {
         signal,
         error: timeout
       }
     };
     let sentAt = now();
-    let visible = !0;
     let probes;
     let aliveAt = sentAt;
     const {Ue: helloSentAt} = connection;
@@ -2665,7 +2676,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Es));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.js));
     let fence;
     try {
       fence = (await connection.request({
@@ -2680,62 +2691,58 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.Ue || now() - sentAt > lease.Es) || !this.Ai(placeId(at), fence);
-    for (;unsure || !lease.vr(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.Ue || now() - sentAt > lease.js) || !this.Cr(placeId(at), fence);
+    for (;unsure || !lease.fi(sentAt); ) {
       if (signal.aborted) throw timeout;
       if (sentAt = now(), !await lease.Ie({
         do: "validate",
         ...at,
         fence
-      }, options, () => visible = !1)) return;
+      }, options)) return;
       unsure = !1;
     }
-    return lease._t(sentAt), {
-      fence,
-      Yr: visible
-    };
+    return lease.Rt(sentAt), fence;
   }
-  async Et(at, grant, stop, work, endTurn, lends) {
+  async Et(at, fence, stop, work, endTurn, lends) {
     const {e: core} = this;
-    const {fence} = grant;
     const place = placeId(at);
     const guard = {
       at,
       fence
     };
     let released;
-    const release = () => (this.Le.delete(place), core.m.f(place), released ?? (released = this.release(place, fence, () => guard.$e ?? (guard.$e = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Le.delete(place), core.m.f(place), released ?? (released = this.release(place, fence, () => guard.Me ?? (guard.Me = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.$e = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.Me = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
     this.Le.set(place, {
-      ...grant,
-      pn: lose
-    }), lends && core.ie.set(place, fence), core.m.Et(place, {
+      fence,
+      ln: lose
+    }), lends && core.ne.set(place, fence), core.m.Et(place, {
       X: {
         do: "validate",
         ...at,
         fence
       },
-      wr: () => lose(gone)
-    }), core.m.Oe && lose(unconfirmed);
+      mi: () => lose(gone)
+    }), core.m.ke && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), !lends && core.m.Oe && lose(unconfirmed);
+      }, guard), core.m.ke && lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.$e || e;
+      throw guard.Me ?? e;
     } finally {
-      guard.eo = !0, core.ie.delete(place), await core.Ti(release().then(endTurn));
+      guard.Hi = !0, core.ne.delete(place), await core.kr(release().then(endTurn));
     }
-    if (!lends && guard.$e) throw guard.$e;
+    if (guard.Me) throw guard.Me;
     return result;
   }
 };
@@ -2748,63 +2755,58 @@ var before = /* @__PURE__ */ new Map;
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.S = -1 / 0, this.dt = [], 
-    this.ss = !1, core.o("message ~presence", (data, {peer}) => {
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.x = -1 / 0, this.Zt = !1, 
+    core.o("message ~presence", (data, {peer}) => {
       peer && core.s.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this._());
+      this.T());
     }), core.o("peers", () => {
       for (const peer of this.values.keys()) core.s.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
       const shown = this.p();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this._();
-    }), core.o("status", status => "connected" === status ? this.send("all") : "closed" === status && this.We()), 
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.T();
+    }), core.o("status", status => "connected" === status ? this.send() : "closed" === status && this.Ke()), 
     core.o("snapshot", () => this.retry()), core.o("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.J.includes("presence") && core.s.peers.size <= 100 && this.send([ e.peer.peer ]));
+      "peer" === e.type && e.peer.peer === core.self && this.retry();
     });
   }
   get others() {
     return this.list ?? (this.list = this.p());
   }
   p() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.Ci(this.e.s.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.br(this.e.s.peers.get(peer))));
   }
-  _() {
+  T() {
     this.list = void 0, this.e.h("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    equal(own, this.A) || (this.A = own, this.send("all"));
+    equal(own, this.A) || (this.A = own, this.send());
   }
   retry() {
-    this.ss && this.send("all");
+    this.Zt && this.send();
   }
-  send(to, pause = this.S + 50 - now()) {
-    void 0 !== this.A && "connected" === this.e.t.status && (this.dt = "all" === to || "all" === this.dt ? "all" : [ ...this.dt, ...to ], 
-    this.b ?? (this.b = setTimeout(() => this.Fe(), Math.max(0, pause))));
+  send(pause = this.x + 50 - now()) {
+    void 0 !== this.A && "connected" === this.e.t.status && (this.b ?? (this.b = setTimeout(() => this.Fe(), Math.max(0, pause))));
   }
   Fe() {
-    const {dt: audience, e: core} = this;
-    this.We(), this.S = now();
-    const to = "all" === audience ? void 0 : {
-      peers: audience
-    };
+    const {e: core} = this;
+    this.Ke(), this.x = now();
     const body = {
       do: "send",
       topic: "~presence",
       data: this.A,
-      to,
       ephemeral: !0
     };
     core.t.request(body, {
       once: !0
-    }).then(() => this.ss = !1, e => {
-      if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.t.status && ("forbidden" === e.code && this.ss || core.x(e), 
-      this.ss || (this.ss = "forbidden" === e.code));
+    }).then(() => this.Zt = !1, e => {
+      if ("safe" === e.retry) return this.send(Number(e.details.retry_after_ms ?? 500));
+      "connected" === core.t.status && ("forbidden" === e.code && this.Zt || core._(e), 
+      this.Zt || (this.Zt = "forbidden" === e.code));
     });
   }
-  We() {
-    clearTimeout(this.b), this.b = void 0, this.dt = [];
+  Ke() {
+    clearTimeout(this.b), this.b = void 0;
   }
 };
 
@@ -2817,7 +2819,7 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.i = attempt, this.yn = free, this.Ki = !1, this.es = () => {
+    this.e = core, this.at = at, this.r = attempt, this.un = free, this._r = !1, this.Yt = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
@@ -2827,28 +2829,28 @@ var Claim = class {
           ...at
         },
         Qe: () => this.Qe,
-        ao: this
+        eo: this
       }) : core.m.f(name);
     }, this.getState = () => {
-      const holder = this.Ii(this.e.N(this.at));
+      const holder = this.Mr(this.e.N(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.m.Oe || this.Qe <= 0) ? free : {
+      const now2 = mine && (this.e.m.ke || this.Qe <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.yn) || (this.yn = now2), this.yn;
-    }, this.take = (value, options) => this.i(async () => {
-      const own = void 0 === value || "function" == typeof value?.preventDefault ? void 0 : copy(value, this.at.key);
-      refuseWhile(options);
+      return equal(now2, this.un) || (this.un = now2), this.un;
+    }, this.take = (value, options) => this.r(async () => {
+      const own = void 0 === value || isEvent(value) ? void 0 : copy(value, this.at.key);
+      isEvent(value) || checkOptions("take", options, "ttl");
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
-      const taken = await this.W((key, sending) => {
+      const taken = await this.K((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Ns(self.peer);
-        const holder = this.Ii(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.vn) && sending(this.bind(key, key.exists ? key.P() : self.user ?? !0, ttl)), 
+        const mine = key.Is(self.peer);
+        const holder = this.Mr(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.pn) && sending(this.bind(key, key.exists ? key.S() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2864,52 +2866,52 @@ var Claim = class {
         };
       });
       return taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.i(() => this.W((key, sending) => {
-      key.Ns(this.e.self) && (key.delete(), sending(0));
+    }), this.release = () => this.r(() => this.K((key, sending) => {
+      key.Is(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.io(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Xi(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.o(topic, tell));
       return queueMicrotask(tell), () => {
         for (const stop of stops.splice(0)) stop();
       };
-    }, queueMicrotask(this.es);
+    }, queueMicrotask(this.Yt);
   }
   get Qe() {
     const {a: sent} = this;
-    const unanswered = sent ? sent.S + .999 * (sent.ns - sent.S) - now() : 1 / 0;
-    return Math.min(this.gn, unanswered);
+    const unanswered = sent ? sent.x + .999 * (sent.es - sent.x) - now() : 1 / 0;
+    return Math.min(this.fn, unanswered);
   }
-  get gn() {
+  get fn() {
     const expiry = this.e.N(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {ve: ahead, Q: roundTrip} = this.e.t;
+    const {ge: ahead, Q: roundTrip} = this.e.t;
     const counted = this.ut?.et === expiry ? this.ut.k : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, a: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.N(this.at) ?? {};
-    sent && sent.so !== rev && (this.a = void 0, expiry && expiry !== this.ut?.et && by?.peer === core.self && (this.ut = {
+    sent && sent.Gi !== rev && (this.a = void 0, expiry && expiry !== this.ut?.et && by?.peer === core.self && (this.ut = {
       et: expiry,
-      k: sent.S + .999 * (Date.parse(expiry) - Date.parse(at)),
-      ns: sent.ns
+      k: sent.x + .999 * (Date.parse(expiry) - Date.parse(at)),
+      es: sent.es
     }));
   }
-  get vn() {
-    return this.gn < this.e.t.Q + 250;
+  get pn() {
+    return this.fn < this.e.t.Q + 250;
   }
-  get no() {
+  get Qi() {
     const {ut: counted} = this;
-    return counted && counted.et === this.e.N(this.at)?.expires_at ? counted.ns - now() : this.gn;
+    return counted && counted.et === this.e.N(this.at)?.expires_at ? counted.es - now() : this.fn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.jr ?? (key.exists && !this.vn ? this.no : 1 / 0);
+    const kept = key.Oi ?? (key.exists && !this.pn ? this.Qi : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2924,34 +2926,34 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  io() {
-    if (this.Ki || !this.self) return;
-    this.Ki = !0;
+  Xi() {
+    if (this._r || !this.self) return;
+    this._r = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.W(key => key.Ns(holder.peer, this.e.self) && !this.vn && this.bind(key, key.P()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Is(holder.peer, this.e.self) && !this.pn && this.bind(key, key.S()));
   }
-  W(run) {
+  K(run) {
     const {e: core, at} = this;
-    const fence = core.ie.get(placeId(at));
+    const fence = core.ne.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
       key.entry === core.N(at) && (this.a = sent = {
-        so: key.entry?.rev,
-        S: now(),
-        ns: now() + ttl
-      }, queueMicrotask(this.es));
+        Gi: key.entry?.rev,
+        x: now(),
+        es: now() + ttl
+      }, queueMicrotask(this.Yt));
     });
-    return this.i(() => core.n.call(tx => attempt(tx.key(at, fence)), {
+    return this.r(() => core.n.call(tx => attempt(tx.key(at, fence)), {
       optimistic: !1
     }).catch(e => {
       throw this.a === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.a = void 0, 
-      this.es(), core.h("lease")), e;
+      this.Yt(), core.h("lease")), e;
     }));
   }
   get self() {
     return this.e.s.peers.get(this.e.self ?? "");
   }
-  Ii(entry) {
+  Mr(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2987,7 +2989,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.bn = patterns, this.dn = !!interval2, this.hello = {
+    }), this.mn = patterns, this.an = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -2999,21 +3001,21 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.bn || !!matches(this.bn[at.store], at.key);
+    return !this.mn || !!matches(this.mn[at.store], at.key);
   }
-  wn(at) {
+  yn(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  is(topic) {
+  ts(topic) {
     if (!matches(this.Ae.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Fi() {
+  $r() {
     if (this.Ae.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  ro() {
-    this.Fi(), this.is("~presence");
+  Yi() {
+    this.$r(), this.ts("~presence");
   }
 };
 
@@ -3021,15 +3023,15 @@ var DELETE = Symbol.for("conclave.delete");
 
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
-    this.e = core, this.locks = locks, this.y = storeName, this.defaults = defaults, 
-    this.R = guards;
+    if (this.e = core, this.locks = locks, this.y = storeName, this.defaults = defaults, 
+    this.E = guards, !storeName || "string" != typeof storeName) throw badRequest(`${JSON.stringify(storeName)} is not the name of a store; the room itself is the default one`);
   }
   at(key) {
-    return this.e.watch.wn(placeOf(this.y, key));
+    return this.e.watch.yn(placeOf(this.y, key));
   }
   get(key) {
-    const {C: running} = this.e.n;
-    const value = running ? running.zs(this.at(key)) : this.e.value(placeId(this.at(key)));
+    const {P: running} = this.e.n;
+    const value = running ? running.Ns(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value && warnIfHidden(this.e, this.y, key), void 0 === value ? this.defaults?.[key] : value;
   }
   can(action, name) {
@@ -3040,7 +3042,7 @@ var Store = class _Store {
     return () => stops.forEach(stop => stop());
   }
   read(key) {
-    return this.i(async () => {
+    return this.r(async () => {
       const at = placeOf(this.y, key);
       const found = await askInOrder(this.e, {
         do: "get",
@@ -3052,7 +3054,7 @@ var Store = class _Store {
     });
   }
   getState() {
-    const {C: running} = this.e.n;
+    const {P: running} = this.e.n;
     const version = this.e.versions.get(this.y) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
@@ -3060,7 +3062,7 @@ var Store = class _Store {
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Ni(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.qr(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3076,14 +3078,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.C) return this.list(prefix).map(item2 => this.Ni(item2, "value", item2.key));
-    const {wi: lists, ki: freshLists, Oi: prefixLengths} = this.e;
+    if (this.e.n.P) return this.list(prefix).map(item2 => this.qr(item2, "value", item2.key));
+    const {pr: lists, mr: freshLists, yr: prefixLengths} = this.e;
     const start = placeId({
       store: this.y,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Di = !0, freshLists.has(old)) return old;
+    if (this.Ar = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3095,12 +3097,12 @@ var Store = class _Store {
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, y: store2} = this;
-    core.watch.wn({
+    core.watch.yn({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Gn: byAge} = core.s;
-    const {C: running} = core.n;
+    const {entries, Bn: byAge} = core.s;
+    const {P: running} = core.n;
     const start = placeId({
       store: store2,
       key: prefix
@@ -3115,9 +3117,9 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.n.Xs(place);
-      const expires_at = draft ? draft.et(now() + core.t.ve) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.ai({
+      const draft = running ? running.keys.get(place) : core.n.Hs(place);
+      const expires_at = draft ? draft.et(now() + core.t.ge) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.sr({
         store: store2,
         key
       }) : running?.Ft({
@@ -3135,36 +3137,36 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Ni(holder, field, key) {
+  qr(holder, field, key) {
     const {n: writer} = this.e;
-    const tx = writer.C;
+    const tx = writer.P;
     const at = {
       store: this.y,
       key
     };
     const value = tx.Ft(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.C === tx && tx.zs(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.P === tx && tx.Ns(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Vi(`key ${place}`, () => listener(this.get(key)));
+    return this.Lr(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Vi(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Di && listener()) ];
+    const stops = [ this.Lr(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Ar && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
-    return watchTally(this.e, {
+    return checkOptions("onTally", options, "by"), watchTally(this.e, {
       store: this.y,
       prefix,
       by: options?.by
     }, listener);
   }
-  Vi(topic, listener) {
+  Lr(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3175,66 +3177,69 @@ var Store = class _Store {
     };
   }
   set(key, value, options = {}) {
-    return this.i(async () => {
+    return this.r(async () => {
       const own = copy(value, key);
-      checkOptions(options), options.absent && this.at(key);
+      checkOptions("set", options, `ttl bind absent ${ofWrite}`), checkJSON(options), 
+      options.absent && this.at(key);
       const how = {
         ...options,
         while: void 0
       };
-      if (await this.W(key, tx => options.absent && tx.Cr() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.K(key, tx => options.absent && tx.ki() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.W(key, tx => tx.delete(), options, !0);
+    return this.r(() => (checkOptions("delete", options, ofWrite), this.K(key, tx => tx.delete(), options, !0)));
   }
   change(key, change, options) {
-    return this.W(key, tx => {
+    const run = tx => {
       this.at(key);
-      const before2 = tx.P();
+      const before2 = tx.S();
       const old = tx.get();
       const returned = refusePromise(change(old));
       if (returned === DELETE) return tx.delete(!0);
       if (void 0 !== returned && (returned !== old || exactNumber(tx.entry, "value"))) {
-        if (!equal(before2, tx.P())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
+        if (!equal(before2, tx.S())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (null != old && null !== returned && kind(old) !== kind(returned)) throw badRequest(`the function has returned a value of type ${kind(returned)} for ${key}, which is of type ${kind(old)}; use set`);
         tx.assign(returned, !0);
       }
-    }, options);
+    };
+    return this.r(() => (checkOptions("change", options, ofWrite), this.K(key, run, options)));
   }
   add(key, by, options) {
-    return this.rs("add", key, by, options);
+    return this.ss("add", key, by, options);
   }
   append(key, items, options) {
-    return this.rs("append", key, items, options);
+    return this.ss("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.rs("remove", key, items, options);
+    return this.ss("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.rs("update", key, fields, options);
+    return this.ss("update", key, fields, options);
   }
-  rs(verb, key, operand, options) {
-    return this.i(async () => {
+  ss(verb, key, operand, options) {
+    return this.r(async () => {
       const at = placeOf(this.y, key);
+      checkOptions(verb, options, `${ofVerb[verb]} ${ofWrite}`);
       const op = operation(verb, operand, {
         ...options,
         while: void 0
       });
-      const fence = this.ie().get(placeId(at));
-      const value = await this.ft(tx => tx.add(tx.key(at, fence).ni(op)), options, {
-        ye: !0
+      const fence = this.ne().get(placeId(at));
+      const value = await this.ft(tx => tx.add(tx.key(at, fence).Yn(op)), options, {
+        me: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  W(key, run, options, isBlind2) {
-    return this.i(() => {
+  K(key, run, options, isBlind2) {
+    return this.r(() => {
       const at = placeOf(this.y, key);
       const place = placeId(at);
-      const fence = this.ie().get(place);
+      const fence = this.ne().get(place);
       return this.ft(tx => run(tx.key(at, fence)), options, {
-        Pn: isBlind2 ? place : void 0
+        kn: isBlind2 ? place : void 0
       });
     });
   }
@@ -3245,26 +3250,27 @@ var Store = class _Store {
     };
     return this.e.n.call(run, how, {
       ...traits,
-      R: this.R,
-      hs: precondition(options?.while, key => this.at(key), this.e)
+      E: this.E,
+      is: precondition(options?.while, key => this.at(key), this.e)
     });
   }
-  ie() {
-    const fences = new Map(this.e.ie);
-    for (const {at, fence, $e: loss, eo: hasEnded} of this.R ?? []) {
+  ne() {
+    const fences = new Map(this.e.ne);
+    for (const {at, fence, Me: loss, Hi: hasEnded} of this.E ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
     return fences;
   }
-  i(make) {
+  r(make) {
     return Answer.of((resolve, reject) => {
       make().then(resolve, reject);
-    }, e => this.e.x(e));
+    }, e => this.e._(e));
   }
   transact(change, options) {
-    return this.i(() => {
-      const fences = this.ie();
+    return this.r(() => {
+      checkOptions("transact", options, ofWrite);
+      const fences = this.ne();
       return this.ft(tx => {
         const [state, more] = txArguments(this.e, tx, this.y, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(refuseGenerator(change)(state, more));
@@ -3273,15 +3279,15 @@ var Store = class _Store {
     });
   }
   claim(key) {
-    if (this.R) throw badRequest("the handle of a lock has no claims; use the room");
+    if (this.E) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.hn.get(placeId(at)) ?? core.hn.set(placeId(at), new Claim(core, at, make => this.i(make)));
+    return core.nn.get(placeId(at)) ?? core.nn.set(placeId(at), new Claim(core, at, make => this.r(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, y: storeName, defaults} = this;
     const run = (lock, guard) => {
-      const guards = [ ...this.R ?? [], guard ];
+      const guards = [ ...this.E ?? [], guard ];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       return work({
         ...lock,
@@ -3289,14 +3295,14 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.i(() => locks.Li(this.Bi(key, work), run, options, !1));
+    return this.r(() => locks.Er(this.Kr("fenced", key, work, options), run, options, !1).then(refuseGenerator));
   }
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Li(this.Bi(key, work), lock => work(lock), options, !0));
+    return this.r(() => this.locks.Er(this.Kr("lock", key, work, options), lock => work(lock), options, !0).then(refuseGenerator));
   }
   breakLock(key, options) {
-    return this.i(async () => {
-      if (this.R) throw badRequest("the handle of a lock cannot break locks; use the room");
+    return this.r(async () => {
+      if (checkOptions("breakLock", options, "fence"), this.E) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         const at = placeOf(this.y, key);
         return await askAsWrite(this.e, {
@@ -3311,10 +3317,10 @@ var Store = class _Store {
       }
     });
   }
-  Bi(key, work) {
-    refuseGenerator(work);
+  Kr(call, key, work, options) {
+    checkOptions(call, options, "wait signal"), refuseGenerator(work);
     const at = this.at(key);
-    const isHeld = this.R?.some(g => placeId(g.at) === placeId(at));
+    const isHeld = this.E?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
@@ -3325,10 +3331,11 @@ var Store = class _Store {
 
 var Room = class extends Store {
   constructor(name, options) {
+    checkOptions("a room", options, "servers token name ref data observe profile lasting grace linger keep watch timeout defaults deadline heartbeatTimeout WebSocket");
     const servers = serverList(options.servers ?? globalThis.location?.origin);
     const WebSocket = options.WebSocket ?? globalThis.WebSocket;
     if (!WebSocket) throw badRequest("WebSocket: there is none here; pass the class of the package ws");
-    checkName(name), checkDeadline(options.deadline), warnOfUnknown(options);
+    checkName(name), checkDeadline(options.deadline);
     const {ref, data, observe, profile, lasting, grace, linger, keep} = options;
     const lifetime = copy({
       lasting: lasting || void 0,
@@ -3351,7 +3358,7 @@ var Room = class extends Store {
     });
     const recalled = recall(name, self);
     const core = new Core({
-      ar: name,
+      ti: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3360,61 +3367,64 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      Cs: token => {
+      xs: token => {
         const saved = recalled.peerFor(token);
-        if (!saved?.user || saved.user === (this.zi ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
+        if (!saved?.user || saved.user === (this.Wr ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
         saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.A = self, this.Sn = copy({
+    this.A = self, this.wn = copy({
       name: options.name,
       ref,
       data
-    }), this.On = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.vn = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Gt = void 0)), 
-    this.xn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Ji({
+    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Ht = void 0)), 
+    this.bn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Ir({
       name: "",
       data: null,
-      ...this.Sn
+      ...this.wn
     }).catch(() => {}));
   }
   get status() {
     return this.e.t.status;
   }
   get error() {
-    return this.e.t.ce;
+    return this.e.t.he;
   }
   get saving() {
-    return this.e.n.Jt > 0;
+    return this.e.n.ot > 0;
+  }
+  checkOptions(call, options, known) {
+    checkOptions(call, options, known);
   }
   countDraft(change) {
-    this.e.n.Zs(change);
+    this.e.n.Qs(change);
   }
   setGate(check) {
-    this.e.t.Wn = check;
+    this.e.t.Mn = check;
   }
   explainMissingToken(reason) {
-    this.e.t.Kn = reason;
+    this.e.t.$n = reason;
   }
   holdWrites(on) {
-    this.e.cn = on, this.e.n.pe();
+    this.e.rn = on, this.e.n.fe();
   }
   addSuccessor(next) {
-    this.e.n.mi.add(next.e.n);
+    this.e.n.cr.add(next.e.n);
   }
   expectUser(user) {
-    this.zi = user;
+    this.Wr = user;
   }
   setAuthor(author) {
-    this.e.n.Ut = author;
+    this.e.n.Jt = author;
   }
   failWrites(error, matches2) {
-    this.e.n.on(error, call => !call.me && matches2(call.Ut));
+    this.e.n.tn(error, call => !call.pe && matches2(call.Jt));
   }
   endWrites(error = roomLeft) {
-    this.e.n.E = error;
+    this.e.n.C = error;
   }
   onSaving(listener) {
     return this.e.o("saving", listener);
@@ -3423,10 +3433,10 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.ln ?? 0;
+    return this.e.on ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.t.ve);
+    return Math.round(now() + this.e.t.ge);
   }
   onStatus(listener) {
     return this.e.o("status", listener);
@@ -3441,25 +3451,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Ui().peers;
+    return this.Fr().peers;
   }
   get others() {
-    return this.e.watch.Fi(), this.Ui().others;
+    return this.e.watch.$r(), this.Fr().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.s.peers.size;
   }
-  Ui() {
-    const {Xt: version, s: replica} = this.e;
-    if (this.kn?.version !== version) {
+  Fr() {
+    const {Qt: version, s: replica} = this.e;
+    if (this.gn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.kn = {
+      this.gn = {
         version,
         peers,
-        others: peers.filter(p => this.e.Ci(p))
+        others: peers.filter(p => this.e.br(p))
       };
     }
-    return this.kn;
+    return this.gn;
   }
   get self() {
     return this.e.s.peers.get(this.e.self);
@@ -3474,7 +3484,7 @@ var Room = class extends Store {
     return this.e.s.session;
   }
   allEntries() {
-    const {entries, Gn: byAge} = this.e.s;
+    const {entries, Bn: byAge} = this.e.s;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3484,34 +3494,34 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.i(() => this.Ji(self));
+    return this.r(() => this.Ir(self));
   }
-  async Ji(self) {
+  async Ir(self) {
     const own = copy(self, "self");
-    Object.assign(this.Sn, own), await ask(this.e, {
+    Object.assign(this.wn, own), await ask(this.e, {
       ...own,
       do: "set_self"
     }), Object.assign(this.A, own);
   }
   auth(token) {
-    return this.i(async () => {
+    return this.r(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
       const {Je: tokens2} = this.e.t;
-      const before2 = tokens2.oe;
+      const before2 = tokens2.ie;
       const user = tokenUser(token);
-      "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.oe = token);
+      "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.ie = token);
       const {role} = await ask(this.e, {
         do: "auth",
         token: token.trim()
       }).catch(e => {
-        throw "never" === e.retry && tokens2.oe === token && (tokens2.oe = before2), e;
+        throw "never" === e.retry && tokens2.ie === token && (tokens2.ie = before2), e;
       });
-      return "string" == typeof before2 && (tokens2.oe = token), role;
+      return "string" == typeof before2 && (tokens2.ie = token), role;
     });
   }
-  end() {
-    return this.i(async () => {
-      await askAsWrite(this.e, {
+  end(options) {
+    return this.r(async () => {
+      checkOptions("end", options, ""), await askAsWrite(this.e, {
         do: "end"
       }).catch(e => {
         if ("session_ended" !== e.code) throw e;
@@ -3519,24 +3529,24 @@ var Room = class extends Store {
     });
   }
   removePeer(peer, options = {}) {
-    return this.i(() => askAsWrite(this.e, {
-      bar: !0,
-      ...options,
+    return this.r(() => (checkOptions("removePeer", options, "bar"), askAsWrite(this.e, {
       do: "remove_peer",
-      peer
-    }));
+      peer,
+      bar: options.bar
+    })));
   }
   setRole(peer, role) {
-    return this.i(() => askAsWrite(this.e, {
+    return this.r(() => askAsWrite(this.e, {
       do: "set_role",
       peer,
       role
     }));
   }
   send(topic, data, options = {}) {
-    const {to, echo, ephemeral, ...rest} = options;
-    return this.i(async () => {
-      checkOptions({
+    return this.r(async () => {
+      checkOptions("send", options, `to echo ephemeral ${ofWrite}`);
+      const {to, echo, ephemeral, ...rest} = options;
+      checkJSON({
         topic,
         to,
         echo
@@ -3549,7 +3559,8 @@ var Room = class extends Store {
         echo
       };
       if (!ephemeral) return this.ft(tx => tx.add(op), rest);
-      refuseWhile(rest), this.e.t.bt({
+      if (rest.while) throw badRequest("while: an ephemeral message cannot have it");
+      this.e.t.bt({
         ...op,
         ephemeral
       });
@@ -3557,10 +3568,10 @@ var Room = class extends Store {
   }
   onMessage(topic, listener) {
     const {e: core} = this;
-    core.watch.is(topic);
-    const missed = [ ...core.Gt ?? [] ].filter(m => m[0] === topic);
+    core.watch.ts(topic);
+    const missed = [ ...core.Ht ?? [] ].filter(m => m[0] === topic);
     const catchUp = () => {
-      for (;missed.length; ) core.Gt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
+      for (;missed.length; ) core.Ht?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
     };
     queueMicrotask(catchUp);
     const stops = [ catchUp, listener ].map(f => core.o(`message ${topic}`, f));
@@ -3569,52 +3580,50 @@ var Room = class extends Store {
     };
   }
   messages(topic) {
-    return this.e.watch.is(topic), this.e.s.Rt(topic);
+    return this.e.watch.ts(topic), this.e.s._t(topic);
   }
   keptTopics() {
-    return [ ...this.e.s.ee ].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [ ...this.e.s.Z ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.s.de.has(topic);
+    return this.e.s.le.has(topic);
   }
   loadOlder(topic, limit) {
-    return this.i(() => loadOlder(this.e, topic, limit));
+    return this.r(() => loadOlder(this.e, topic, limit));
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.is(topic);
+    core.watch.ts(topic);
     const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.o(event, listener));
-    return this.ready.then(() => core.J.includes("kept_messages") || core.x(core.ts("kept_messages")), () => {}), 
-    () => stops.forEach(stop => stop());
+    return () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
-    return this.i(async () => {
+    return this.r(async () => {
+      checkOptions("deleteMessage", options, ofWrite);
       const op = copy({
         do: "delete_message",
         topic,
         message: id
       });
-      await this.ft(tx => tx.add(op), options).catch(e => {
-        throw this.e.Zt(e, "kept_messages");
-      });
+      await this.ft(tx => tx.add(op), options);
     });
   }
   setPresence(value) {
-    this.On.set(value);
+    this.vn.set(value);
   }
   get presence() {
-    return this.e.watch.ro(), this.On.others;
+    return this.e.watch.Yi(), this.vn.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
-  oo() {
+  Zi() {
     const {t: connection} = this.e;
-    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.ce ?? unreachable(connection.options)), 
-    this.xn();
+    connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options)), 
+    this.bn();
   }
   async leave() {
-    this.endWrites(), await this.e.Ti(this.e.n.Ur()), this.e.m.end(!0), this.xn(), await this.e.t.leave();
+    this.endWrites(), await this.e.kr(this.e.n.Ni()), this.e.m.end(!0), this.bn(), await this.e.t.leave();
   }
 };
 

@@ -4,7 +4,7 @@ import {
 } from "./chunk-NFCJFYFK.js";
 import {
   wakeWithApp
-} from "./chunk-AC2JPSQ5.js";
+} from "./chunk-4YN35CYD.js";
 import {
   clone,
   configure,
@@ -15,7 +15,7 @@ import {
   needOptions,
   remember,
   roomOf
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 
 // src/100ms-react-native.ts
 import {

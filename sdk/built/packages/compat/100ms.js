@@ -9,7 +9,7 @@ import {
   findRoom,
   needOptions,
   roomOf
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 
 // src/100ms.ts
 function withSessionStore(hms) {

@@ -1,11 +1,11 @@
 import {
   sessionDataRoutes,
   withSessionData
-} from "./chunk-DHIHHZKW.js";
+} from "./chunk-N4HQI23E.js";
 import {
   configure,
   roomOf
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 export {
   configure,
   roomOf,

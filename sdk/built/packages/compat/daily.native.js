@@ -1,14 +1,14 @@
 import {
   sessionDataRoutes,
   withSessionData
-} from "./chunk-DHIHHZKW.js";
+} from "./chunk-N4HQI23E.js";
 import {
   wakeWithApp
-} from "./chunk-AC2JPSQ5.js";
+} from "./chunk-4YN35CYD.js";
 import {
   configure,
   roomOf
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 
 // src/daily.native.ts
 var withSessionData2 = (call) => {

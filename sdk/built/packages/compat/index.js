@@ -1,7 +1,7 @@
 import {
   configure,
   roomOf
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 export {
   configure,
   roomOf

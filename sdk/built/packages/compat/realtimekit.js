@@ -3,11 +3,11 @@ import {
   Store,
   StoreManager,
   withStores
-} from "./chunk-IUJ7JHDW.js";
+} from "./chunk-DE3GVNWX.js";
 import {
   configure,
   roomOf
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 export {
   ClientError,
   Store,

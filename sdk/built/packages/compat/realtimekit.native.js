@@ -1,16 +1,16 @@
 import {
   wakeWithApp
-} from "./chunk-AC2JPSQ5.js";
+} from "./chunk-4YN35CYD.js";
 import {
   ClientError,
   Store,
   StoreManager,
   withStores
-} from "./chunk-IUJ7JHDW.js";
+} from "./chunk-DE3GVNWX.js";
 import {
   configure,
   roomOf
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 
 // src/realtimekit.native.ts
 var withStores2 = (meeting) => {

@@ -307,6 +307,7 @@ var Editor = class {
       try {
         await this.store.lock(this.key, (lock) => this.edit(lock), { wait: lockWait });
       } catch (e) {
+        if (e.code === "stale_fence") continue;
         if (this.isFinal(e)) {
           this.active = false;
           this.reject();
@@ -389,7 +390,11 @@ function connectedOrClosed(room) {
 
 // src/watch.ts
 import { useCallback as useCallback2, useEffect, useSyncExternalStore as useSyncExternalStore2 } from "react";
-var storeOf = (room, { store = "default" } = {}) => store === "default" ? room : room.store(store);
+function storeOf(room, options, more = "") {
+  internals(room).checkOptions("a hook", options, `store ${more}`);
+  const { store = "default" } = options ?? {};
+  return store === "default" ? room : room.store(store);
+}
 function useWatched(room, subscribe, get, by) {
   const start = useCallback2(subscribe, [room, by]);
   return useSyncExternalStore2(start, get, get);
@@ -419,13 +424,14 @@ function createLockHooks(useRoom) {
     return { ...useSyncExternalStore3(subscribe, getState, getState), take, release };
   }
   function useLock(key, options) {
-    const room = storeOf(useRoom(), options);
+    const wholeRoom = useRoom();
+    const room = storeOf(wholeRoom, options, "fenced");
     const method = options?.fenced ? "fenced" : "lock";
     const [taken, setTaken] = useState();
     const state = taken?.room === room && taken.key === key ? taken.state : "free";
     const current = useRef(void 0);
     const emptyHandle = useRef(void 0);
-    const holder = useHolder(useRoom(), room, key);
+    const holder = useHolder(wholeRoom, room, key);
     const release = useCallback3(() => {
       current.current?.release();
       current.current?.controller.abort();
@@ -433,7 +439,8 @@ function createLockHooks(useRoom) {
       setTaken(void 0);
     }, []);
     const take = useCallback3(
-      ({ wait } = {}) => {
+      (how) => {
+        internals(wholeRoom).checkOptions("take", how, "wait");
         if (current.current) return current.current.granted;
         if (method === "fenced" && emptyHandle.current === "read") {
           emptyHandle.current = "reported";
@@ -457,7 +464,7 @@ function createLockHooks(useRoom) {
             await Promise.race([released, lost]);
             forget();
           };
-          room[method](key, hold, { wait, signal: controller.signal }).catch((e) => {
+          room[method](key, hold, { wait: how?.wait, signal: controller.signal }).catch((e) => {
             if (e.code === "locked" || e.code === "lock_timeout") resolve(false);
             else reject(e);
           }).finally(forget);
@@ -466,7 +473,7 @@ function createLockHooks(useRoom) {
         const mine = current.current = { room, key, controller, release: free, granted };
         return granted;
       },
-      [room, key, method]
+      [wholeRoom, room, key, method]
     );
     const latest = useCallback3(
       () => current.current?.room === room && current.current.key === key ? current.current.handle : void 0,
@@ -1066,17 +1073,6 @@ function callWithTimeout(getToken, onToken) {
   });
 }
 
-// src/unload-warning.ts
-function warnBeforeUnload(room) {
-  const warn = (e) => {
-    if (!room.saving) return;
-    e.preventDefault();
-    e.returnValue = true;
-  };
-  if (typeof document !== "undefined") globalThis.addEventListener?.("beforeunload", warn);
-  return () => globalThis.removeEventListener?.("beforeunload", warn);
-}
-
 // src/room-slot.ts
 var leaveDelay = 1e3;
 var commitTimeout = 1e4;
@@ -1110,11 +1106,9 @@ function leaveWhenSaved(managed) {
     leaveIfSaved();
   }, leaveDelay);
   const stopListening = room.onSaving(leaveIfSaved);
-  const stopWarning = warnBeforeUnload(room);
   idle.set(managed, () => {
     clearTimeout(timer);
     stopListening();
-    stopWarning();
   });
 }
 function canTakeOver(managed, request) {
@@ -1239,7 +1233,8 @@ function createProvider() {
   const Context = createContext(null);
   function RoomProvider(props) {
     const { room: name, peerRef, tokenUser: tokenUser4, tokenKey, fallback = null, optional = false, children, ...rest } = props;
-    const request = { room: name, options: { ...rest, ref: peerRef }, tokenKey, optional };
+    const options = Object.fromEntries(Object.entries(rest).filter(([prop]) => !/^(data-|__)/.test(prop)));
+    const request = { room: name, options: { ...options, ref: peerRef }, tokenKey, optional };
     if ("tokenUser" in props) request.user = tokenUser4 == null ? null : String(tokenUser4);
     const [, rerender] = useReducer((renders) => renders + 1, 0);
     const [slot] = useState2(() => new RoomSlot(rerender));
@@ -1313,14 +1308,15 @@ var sameItems = (a, b) => a.length === b.length && a.every((item, i) => Object.i
 // src/state-hooks.ts
 function createStateHooks(useRoom) {
   function useValue(key, options) {
-    const room = storeOf(useRoom(), options);
+    const room = storeOf(useRoom(), options, "while optimistic deadline");
     const value = useWatched(
       room,
       (changed) => room.subscribe(key, changed),
       () => room.get(key),
       key
     );
-    const how = { while: options?.while, optimistic: options?.optimistic, defaultDeadline: options?.deadline };
+    const condition = options?.while && { while: options.while };
+    const how = { ...condition, optimistic: options?.optimistic, defaultDeadline: options?.deadline };
     const seen = JSON.stringify(how, (_, field) => field ?? null);
     const set = useCallback6(
       (next) => {
@@ -1418,7 +1414,7 @@ function createTallyHooks(useRoom) {
     };
   }
   function useTally(prefix, options = {}) {
-    const store = storeOf(useRoom(), options);
+    const store = storeOf(useRoom(), options, "by");
     const name = nameOf(prefix, options.by);
     return useWatched(
       store,

@@ -16,6 +16,8 @@ export interface List<T> {
     /** The revision of the first page. */
     rev: number;
     pages: number;
+    /** The pages had different revisions. */
+    isMixed: boolean;
 }
 /** Which session of a room a handle uses. */
 export interface RoomOptions {
@@ -43,8 +45,9 @@ export declare class RoomApi {
     /** Returns the items of all pages of a list. */
     list<T>(path: string, field: string, query?: Call['query']): Promise<List<T>>;
     entry(store: string, key: string): Promise<Entry | undefined>;
-    /** Lists entries in the order of their creation, as the client does. */
-    entries(store: string, prefix: string): Promise<List<Entry<unknown>>>;
+    /** Lists entries at one revision, in the order of their creation, as the client does. */
+    entries(store: string, prefix: string): Promise<List<Entry>>;
+    private snapshot;
     /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
     commit(operations: Clause[], conditions?: Clause[]): Promise<boolean>;
     /** Like `commit`, but returns the results of the operations if they were applied. */

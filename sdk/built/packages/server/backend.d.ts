@@ -18,10 +18,11 @@ export interface BackendOptions {
 }
 /** Your backend's access to a cluster. */
 export interface Backend {
-    /** Returns a handle for one session of a room, or for a persistent room that opens on first use. */
-    room<S extends object = Record<string, any>>(name: string, options: RoomOptions | undefined): ServerRoom<S>;
-    /** Returns a handle for a room, without sending a request. */
-    room<S extends object = Record<string, any>>(name: string): ServerRoom<S>;
+    /**
+     * Returns a handle for a room, without sending a request. The options limit it to one session, or make it a
+     * persistent room that opens on first use.
+     */
+    room<S extends object = Record<string, any>>(name: string, options?: RoomOptions): ServerRoom<S>;
     /** Lists the rooms that have a live session, sorted by name. A `token` function gets the prefix followed by `*`. */
     rooms(prefix?: string): Promise<ListedRoom[]>;
     /** Signs a user's token with the backend's `key`. */

@@ -6,6 +6,8 @@ export interface FetchResponse {
         get(name: string): string | null;
     };
     text(): Promise<string>;
+    /** The bytes of a stream of events, as an async iterable. Only a long list of entries needs them. */
+    readonly body?: object | null;
 }
 /** The global `fetch`, or a replacement such as `nodeFetch`. */
 export type Fetch = (url: string, init: RequestInit) => Promise<FetchResponse>;

@@ -10,6 +10,7 @@ export { type Backend, type BackendOptions, createBackend } from './backend.js';
 export type { Fetch, FetchResponse } from './fetch.js';
 export type { ListedRoom } from './list-rooms.js';
 export type { LockHolder, LockOptions } from './lock.js';
+export type { Checked } from './options.js';
 export type { OpenOptions, RoomInfo, ServerRoom } from './room.js';
 export type { AcquiredLock, HeldLock, ServerStore } from './store.js';
 export { type Claims, type SigningKey, signToken } from './token.js';

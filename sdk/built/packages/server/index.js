@@ -7,10 +7,12 @@ import {
   direct,
   failedToConnect,
   fetchOptions,
+  isEventStream,
   lacksFiles,
+  readSnapshot,
   senderFor,
   timeoutHint
-} from "./chunk-PWVSLIVV.js";
+} from "./chunk-VWTYOWK2.js";
 
 // src/index.ts
 import { ConclaveError as ConclaveError9, DELETE as DELETE2 } from "../client/index.js";
@@ -66,29 +68,9 @@ function copy(value) {
   if (value === void 0) throw badRequest("the value is undefined; to remove a key, use delete");
   return typeof value === "string" ? value : JSON.parse(toJSON(value));
 }
-function checkOptions(options, known) {
-  const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(", ")}`);
-}
+var isGenerator = (value) => /^(Async)?Generator$/.test(tagOf(value));
 function refuseGenerator(work) {
   if (tagOf(work).endsWith("GeneratorFunction")) throw badRequest("the function must not be a generator");
-}
-function refuseWhile(options) {
-  if (Object(options).while !== void 0) {
-    throw badRequest('there is no option "while"; read the keys of the condition in transact');
-  }
-}
-var warned = /* @__PURE__ */ new Set();
-function warnOnce(message) {
-  if (warned.has(message)) return;
-  warned.add(message);
-  console.warn(`conclave: ${message}`);
-}
-function warnOfIgnored(method, options, known) {
-  if (tagOf(options) !== "Object") return;
-  for (const name of Object.keys(options)) {
-    if (name !== known) warnOnce(`${method} ignores the option "${name}"; it has ${known ? `only ${known}` : "none"}`);
-  }
 }
 
 // src/api.ts
@@ -137,28 +119,38 @@ var RoomApi = class _RoomApi {
     let pages = 0;
     let rev;
     let after;
+    let isMixed = false;
     do {
       const page = await this.read(path, field, { ...query, limit: 1e3, after });
       items.push(...page?.[field] ?? []);
       pages++;
       rev ?? (rev = page?.rev);
+      isMixed || (isMixed = page?.rev !== rev);
       after = page?.next;
     } while (after);
-    return { items, rev: rev ?? 0, pages };
+    return { items, rev: rev ?? 0, pages, isMixed };
   }
   async entry(store, key) {
     const entry = await this.read(`/stores/${segment("store", store)}/keys/${segment("key", key)}`, "value");
     return entry && Object.assign(entry, { store });
   }
-  /** Lists entries in the order of their creation, as the client does. */
+  /** Lists entries at one revision, in the order of their creation, as the client does. */
   async entries(store, prefix) {
     if (prefix?.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: leave out the *`);
-    const list = await this.list(`/stores/${segment("store", store)}`, "entries", {
+    const paged = await this.list(`/stores/${segment("store", store)}`, "entries", {
       prefix: prefix || void 0
     });
+    const list = paged.isMixed ? await this.snapshot(store, prefix) : paged;
     for (const entry of list.items) entry.store = store;
     list.items.sort((a, b) => a.created_rev - b.created_rev);
     return list;
+  }
+  async snapshot(store, prefix = "") {
+    const query = { store, key: `${prefix}*`, type: "put" };
+    const call = { method: "GET", path: "/events", query, returns: "frames", isLarge: true };
+    const { frames } = await this.call(call);
+    const items = frames.flatMap((frame) => Object.values(frame.snapshot.stores).flat());
+    return { items, rev: frames[0].rev, pages: 1, isMixed: false };
   }
   /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
   async commit(operations, conditions = []) {
@@ -166,10 +158,10 @@ var RoomApi = class _RoomApi {
   }
   /** Like `commit`, but returns the results of the operations if they were applied. */
   async apply(operations, conditions = []) {
-    const guards = this.held?.guards ?? [];
-    const results = await this.txn(operations, [...guards, ...conditions]);
+    const guards2 = this.held?.guards ?? [];
+    const results = await this.txn(operations, [...guards2, ...conditions]);
     if (results) return results;
-    if (guards.length && !(conditions.length && await this.txn([], guards)))
+    if (guards2.length && !(conditions.length && await this.txn([], guards2)))
       throw new ConclaveError2("stale_fence", "the lock is no longer held, so nothing was written", "never");
     return void 0;
   }
@@ -202,6 +194,29 @@ async function listRooms(transport, prefix) {
     after = page.next;
   } while (after);
   return rooms2;
+}
+
+// src/options.ts
+var guards = {
+  ifRev: "pass 0 for an absent key, as in `entry?.rev ?? 0`, or leave out the option to write without a condition",
+  session: "leave out the option to use whichever session is live",
+  fence: "pass the fence of a holder, or leave out the option to break the lock for all holders"
+};
+function checkOptions(call, options, known) {
+  if (options === void 0) return;
+  const has = () => known.length ? `its options are: ${known.join(", ")}` : "it has none";
+  if (tagOf(options) !== "Object") {
+    throw badRequest(`${call}: the options must be an object, not ${tagOf(options).toLowerCase()}; ${has()}`);
+  }
+  for (const [name, value] of Object.entries(options)) {
+    if (!known.includes(name)) {
+      const hint = name === "while" ? ". For a condition on other keys, read them in transact" : "";
+      throw badRequest(`${call}: there is no option ${JSON.stringify(name)}; ${has()}${hint}`);
+    }
+    if ((value ?? "") === "" && name in guards) {
+      throw badRequest(`${name}: it is ${JSON.stringify(value)}; ${guards[name]}`);
+    }
+  }
 }
 
 // src/store.ts
@@ -643,7 +658,7 @@ var Transport = class {
       }
       if (!result) {
         const most = Math.max(1, timeout + wait - age());
-        const patience2 = { usual: Math.min(most, responseTimeout + asked), most };
+        const patience2 = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most };
         const attempt = this.exchange(node, { method, path, headers, body, mayWait: wait > 0 }, patience2, call, open);
         result = await this.follow(attempt, node, call, left > asked).catch((error) => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
@@ -742,7 +757,8 @@ var Transport = class {
       const session = call.sawSession && response.headers?.get("Conclave-Session");
       if (session) call.sawSession?.(session);
       if (response.ok) this.servedAt[node] = performance.now();
-      return interpret(server, response, await response.text(), call.returns ?? "rev");
+      const text = await (isEventStream(response.headers?.get("Content-Type")) ? readSnapshot(response) : response.text());
+      return interpret(server, response, text, call.returns ?? "rev");
     } catch (error) {
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? "safe" : "unknown";
       if (gaveUp === "silent") {
@@ -804,12 +820,13 @@ async function withLock(api, target, work, options) {
     await holding.release();
   }
   holding.signal.throwIfAborted();
+  if (isGenerator(result)) throw badRequest("the function has returned a generator, which would run without the lock");
   return result;
 }
 async function hold(api, { store, key, guardsAll }, options) {
-  checkOptions(options, ["ttl", "wait", "shared", "permits", "data", "delay", "signal"]);
+  checkOptions("a lock", options, ["ttl", "wait", "shared", "permits", "data", "delay", "signal"]);
   const { ttl = 15e3, wait = 3e4, shared, permits, data, delay, signal } = options;
-  const { owner = crypto.randomUUID(), fences = {}, guards = [] } = api.held ?? {};
+  const { owner = crypto.randomUUID(), fences = {}, guards: guards2 = [] } = api.held ?? {};
   if (Object.hasOwn(fences[store] ?? {}, key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
   const terms = { mode: shared ? "shared" : void 0, permits, data: data && copy(data), delay_ms: delay };
@@ -832,13 +849,13 @@ async function hold(api, { store, key, guardsAll }, options) {
   const held = {
     owner,
     fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
-    guards: guardsAll ? [...guards, { store, key, fence }] : guards
+    guards: guardsAll ? [...guards2, { store, key, fence }] : guards2
   };
   return { api: api.holding(held), fence, signal: lease.signal, release };
 }
 async function acquire(api, path, owner, { ttl, wait, signal }, terms) {
   const until = performance.now() + wait;
-  let instance = api.held && crypto.randomUUID();
+  const instance = api.held && crypto.randomUUID();
   const ask = async (left, limits) => {
     const age = stopwatch();
     const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) };
@@ -859,10 +876,8 @@ async function acquire(api, path, owner, { ttl, wait, signal }, terms) {
         throw signal.reason;
       }
       await grant?.release();
-      const isOlderCluster = !!instance && hasCode(error, "bad_request") && error.details.field === "instance";
-      if (isOlderCluster) instance = void 0;
       const waitsLonger = hasCode(error, "lock_timeout") && performance.now() + 1 < until;
-      const again = isOlderCluster || waitsLonger || hasCode(error, "not_holder") || left > 0 && isSilence(error);
+      const again = waitsLonger || hasCode(error, "not_holder") || left > 0 && isSilence(error);
       if (!again || grant && performance.now() >= until) throw error;
     }
     if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()));
@@ -939,22 +954,14 @@ var Lease = class {
 import {
   ConclaveError as ConclaveError7
 } from "../client/index.js";
-function revCondition(options) {
-  const { ifRev, absent } = Object(options);
-  if (ifRev === void 0) {
-    if (absent || !("ifRev" in Object(options))) return void 0;
-    warnOnce(
-      "ifRev is undefined, so this write has no condition. For an absent key, pass 0, as in `entry?.rev ?? 0`. To write without a condition and without this warning, leave out the option."
-    );
-    return void 0;
-  }
+function revCondition({ ifRev } = {}) {
+  if (ifRev === void 0) return void 0;
   if (!Number.isSafeInteger(ifRev) || ifRev < 0) {
     throw badRequest(`ifRev: must be the rev of an entry, or 0 for an absent key, not the ${typeof ifRev} ${ifRev}`);
   }
   return ifRev ? { rev: ifRev } : { absent: true };
 }
-function putOperation(store, key, value, options) {
-  checkOptions(options, ["ttl", "absent", "ifRev"]);
+function putOperation(store, key, value, options = {}) {
   const condition = options.absent ? { ...revCondition(options), absent: true } : revCondition(options);
   return { do: "put", store, key, value: copy(value), ttl_ms: options.ttl, if: condition };
 }
@@ -964,11 +971,12 @@ var atomics = {
   remove: ["values", "path"],
   update: ["value"]
 };
-function atomicOperation(verb, store, key, operand, options = {}) {
+function atomicOperation(verb, store, key, operand, options = {}, moreOptions = []) {
   const [field, ...known] = atomics[verb];
-  checkOptions(options, [...known, "initial"]);
-  const { maxLength, ttl, ...rest } = copy(options);
-  const operation = { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ttl_ms: ttl, ...rest };
+  checkOptions(verb, options, [...known, "initial", ...moreOptions]);
+  const { maxLength, ttl, ifRev: _, ...rest } = copy(options);
+  const fields = { max_length: maxLength, ttl_ms: ttl, if: revCondition(options), ...rest };
+  const operation = { do: verb, store, key, [field]: copy(operand), ...fields };
   return verb === "remove" ? { ...operation, values: exactCopy(operand) } : operation;
 }
 function refuseComputed(op) {
@@ -1008,15 +1016,15 @@ var Attempt = class {
     return structuredClone(Array.from(values, ([key, value]) => ({ key, value })));
   }
   set(key, value, options = {}) {
-    checkOptions(options, ["ttl"]);
+    checkOptions("tx.set", options, ["ttl"]);
     this.push(putOperation(this.store, key, value, options));
   }
   delete(key, options) {
-    warnOfIgnored("tx.delete", options);
+    checkOptions("tx.delete", options, []);
     this.push({ do: "delete", store: this.store, key });
   }
   deletePrefix(prefix, options) {
-    warnOfIgnored("tx.deletePrefix", options);
+    checkOptions("tx.deletePrefix", options, []);
     this.push({ do: "delete", store: this.store, prefix });
   }
   add(key, by, options) {
@@ -1031,9 +1039,9 @@ var Attempt = class {
   update(key, fields, options) {
     this.push(atomicOperation("update", this.store, key, fields, options));
   }
-  send(topic, data, options) {
-    warnOfIgnored("tx.send", options);
-    this.push({ do: "send", topic, data: copy(data) });
+  send(topic, data, options = {}) {
+    checkOptions("tx.send", options, ["to"]);
+    this.push({ do: "send", topic, data: copy(data), to: structuredClone(options.to) });
   }
   /** Adds an operation in the format of the protocol. */
   push(operation) {
@@ -1112,17 +1120,18 @@ var _ServerStore = class _ServerStore {
   entry(key) {
     return __privateGet(this, _api).entry(__privateGet(this, _name), key);
   }
-  /** Lists the entries with a prefix, oldest first. A long list may span revisions; `transact` reads a single one. */
+  /** Lists the entries with a prefix, oldest first. They are all of one revision. */
   async entries(prefix) {
     return (await __privateGet(this, _api).entries(__privateGet(this, _name), prefix)).items;
   }
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
-  async set(key, value, options = {}) {
+  async set(key, value, options) {
+    checkOptions("set", options, ["ttl", "absent", "ifRev"]);
     await __privateGet(this, _api).commit([putOperation(__privateGet(this, _name), key, value, options)]);
   }
+  /** Deletes a key, if it exists. With `ifRev`, it must have that revision. */
   async delete(key, options) {
-    refuseWhile(options);
-    warnOfIgnored("delete", options, "ifRev");
+    checkOptions("delete", options, ["ifRev"]);
     await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key, if: revCondition(options) }]);
   }
   /**
@@ -1146,10 +1155,13 @@ var _ServerStore = class _ServerStore {
   async update(key, fields, options) {
     await __privateMethod(this, _ServerStore_instances, compute_fn).call(this, "update", key, fields, options);
   }
+  /**
+   * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
+   * faster. It returns `DELETE` to delete the key. An existing entry keeps its binding, and its TTL unless `ttl`
+   * sets a new one.
+   */
   async change(key, change, options) {
-    refuseWhile(options);
-    if (Object(options).ifRev !== void 0) throw badRequest("ifRev: change sets its own condition");
-    warnOfIgnored("change", options);
+    checkOptions("change", options, ["ttl"]);
     return transact(__privateGet(this, _api), __privateGet(this, _name), async (tx) => {
       const entry = await tx.stored(key);
       if (entry && hasRoundedInteger(entry)) {
@@ -1161,18 +1173,17 @@ var _ServerStore = class _ServerStore {
       const value = change(watched.holder.value);
       if (value === void 0) throw badRequest("the function of change must return the new value, or DELETE");
       if (value === DELETE) return void tx.delete(key);
-      if (!entry) tx.set(key, value);
+      if (!entry) tx.set(key, value, options);
       else {
         const ops = [{ op: "replace", path: "", value: watched.encode(value) }];
-        tx.push({ do: "patch", store: __privateGet(this, _name), key, ops });
+        tx.push({ do: "patch", store: __privateGet(this, _name), key, ops, ttl_ms: options?.ttl });
       }
       return value;
     });
   }
   async transact(work, options) {
-    refuseWhile(options);
+    checkOptions("transact", options, []);
     refuseGenerator(work);
-    warnOfIgnored("transact", options);
     return transact(__privateGet(this, _api), __privateGet(this, _name), (tx) => work(tx));
   }
   /**
@@ -1207,15 +1218,14 @@ var _ServerStore = class _ServerStore {
     const lock = await __privateGet(this, _api).read(lockPath(__privateGet(this, _name), key), "holders");
     return (lock?.holders ?? []).map(({ fence, since, data }) => ({ fence, since, data }));
   }
-  async breakLock(key, given, ...more) {
-    const isIndex = more.length > 0;
-    if (!isIndex && (typeof given === "number" || typeof given === "string")) {
-      throw badRequest("breakLock takes the fence as an option: { fence }");
-    }
-    const options = { ...given };
-    checkOptions(options, ["fence"]);
-    const { fence } = options;
-    if ("fence" in options && !(Number.isSafeInteger(fence) && fence > 0)) {
+  /**
+   * Takes a lock away from its holders, so that the next waiter gets it, and reports whether anybody held it. With the
+   * `fence` of a holder from `lockHolders`, it ends only that grant, so a late call does not hit the next holder.
+   */
+  async breakLock(key, options) {
+    checkOptions("breakLock", options, ["fence"]);
+    const fence = options?.fence;
+    if (fence !== void 0 && !(Number.isSafeInteger(fence) && fence > 0)) {
       throw badRequest(`fence: ${JSON.stringify(fence)} is not the fencing token of a holder`);
     }
     if (__privateGet(this, _api).held) throw badRequest("the handle of a lock cannot break locks; use the room");
@@ -1236,9 +1246,8 @@ hold_fn = async function(key, guardsAll, work, options) {
   refuseGenerator(work);
   return withLock(__privateGet(this, _api), { store: __privateGet(this, _name), key, guardsAll }, (holding) => work(__privateMethod(this, _ServerStore_instances, handle_fn).call(this, holding)), options);
 };
-compute_fn = function(verb, key, operand, options = {}) {
-  const { ifRev: _, ...rest } = options;
-  return __privateGet(this, _api).apply([{ ...atomicOperation(verb, __privateGet(this, _name), key, operand, rest), if: revCondition(options) }]);
+compute_fn = function(verb, key, operand, options) {
+  return __privateGet(this, _api).apply([atomicOperation(verb, __privateGet(this, _name), key, operand, options, ["ifRev"])]);
 };
 handle_fn = function({ api, fence, signal }) {
   return { fence, signal, store: new _ServerStore(api, __privateGet(this, _name)) };
@@ -1258,11 +1267,12 @@ var ServerRoom = class extends ServerStore {
   }
   /** Returns another store of the room. */
   store(name) {
+    segment("store", name);
     return new ServerStore(__privateGet(this, _api2), name);
   }
   /** Starts a session unless the room has one, and returns its id. Writes to a room without one fail (`no_session`). */
   async open(options = {}) {
-    checkOptions(options, ["state", "lasting", "silence", "linger", "grace", "idleTimeout", "profile", "keep"]);
+    checkOptions("open", options, ["state", "lasting", "silence", "linger", "grace", "idleTimeout", "profile", "keep"]);
     const { state, silence, linger, grace, idleTimeout, ...rest } = options;
     const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout };
     const body = { ...rest, ...times, stores: state && { default: state } };
@@ -1277,10 +1287,10 @@ var ServerRoom = class extends ServerStore {
    * Ends the session, which disconnects its peers and deletes its data. Reports whether there was one. With `session`,
    * it ends only that session and never a later one.
    */
-  async end(options = {}) {
-    checkOptions(options, ["session"]);
+  async end(options) {
+    checkOptions("end", options, ["session"]);
     try {
-      await __privateGet(this, _api2).call({ method: "DELETE", session: options.session });
+      await __privateGet(this, _api2).call({ method: "DELETE", session: options?.session });
       for (const grant of __privateGet(this, _api2).transport.grants) grant.endedHere || (grant.endedHere = grant.room === this.name);
       return true;
     } catch (error) {
@@ -1290,7 +1300,7 @@ var ServerRoom = class extends ServerStore {
   }
   /** Sends a message to everybody in the room, or with `to` to some of them. */
   async send(topic, data, options = {}) {
-    checkOptions(options, ["to"]);
+    checkOptions("send", options, ["to"]);
     await __privateGet(this, _api2).commit([{ do: "send", topic, data: copy(data), to: options.to }]);
   }
   /** Lists the messages that a topic keeps, oldest first. */
@@ -1312,7 +1322,7 @@ var ServerRoom = class extends ServerStore {
   }
   /** Removes a peer, and bans its user unless `bar` is false. */
   async removePeer(peer, options = {}) {
-    checkOptions(options, ["bar"]);
+    checkOptions("removePeer", options, ["bar"]);
     await __privateGet(this, _api2).call({ method: "DELETE", path: `/peers/${segment("peer", peer)}`, query: options });
   }
 };
@@ -1333,7 +1343,7 @@ function secretOf(key) {
 }
 async function signToken(key, claims) {
   const secret = secretOf(key);
-  checkOptions(claims, ["user", "room", "role", "name", "ref", "vars", "profile", "audience", "ttl"]);
+  checkOptions("signToken", claims, ["user", "room", "role", "name", "ref", "vars", "profile", "audience", "ttl"]);
   const { user, audience, ttl = 6e5, ...rest } = claims;
   const rooms2 = [claims.room].flat();
   for (const [name, values] of Object.entries({ user: [user], role: [claims.role], room: rooms2 })) {
@@ -1364,7 +1374,9 @@ function backendTokens(key) {
 
 // src/webhook.ts
 import { ConclaveError as ConclaveError8, parseJSON as parseJSON2 } from "../client/index.js";
-async function verifyWebhook(delivery, { secret, tolerance = 3e5 }) {
+async function verifyWebhook(delivery, options) {
+  checkOptions("verifyWebhook", options, ["secret", "tolerance"]);
+  const { secret, tolerance = 3e5 } = options;
   const keys = await Promise.all([secret].flat().map(webhookKey));
   const body = await rawBody(delivery);
   const id = header(delivery, "webhook-id");
@@ -1415,7 +1427,7 @@ function header({ headers }, name) {
 
 // src/backend.ts
 function createBackend(options) {
-  checkOptions(options, ["servers", "key", "token", "timeout", "fetch"]);
+  checkOptions("createBackend", options, ["servers", "key", "token", "timeout", "fetch"]);
   const { servers, key, token, timeout = 15e3 } = options;
   if (key) secretOf(key);
   const ownToken = key && backendTokens(key);
@@ -1429,11 +1441,10 @@ function createBackend(options) {
     }
   });
   return {
-    room(name, given) {
-      const options2 = { ...given };
-      checkOptions(options2, ["session", "lasting"]);
+    room(name, options2 = {}) {
+      checkOptions("room", options2, ["session", "lasting"]);
       if (options2.session !== void 0) segment("session", options2.session);
-      return new ServerRoom(new RoomApi(transport, name, options2));
+      return new ServerRoom(new RoomApi(transport, name, { ...options2 }));
     },
     rooms: (prefix = "") => listRooms(transport, prefix),
     async signToken(claims) {

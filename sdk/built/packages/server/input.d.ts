@@ -5,14 +5,10 @@ export declare const hasCode: (error: unknown, ...codes: string[]) => error is C
 export declare function segment(what: string, name: string): string;
 /** Like `JSON.stringify`, but rejects the values that it would silently turn into `null` or `{}`. */
 export declare function toJSON(value: unknown): string;
+export declare const tagOf: (value: unknown) => string;
 /** Returns a deep copy of a value as the servers will store it. */
 export declare function copy<T>(value: T): T;
-/** Rejects a misspelt option, which would otherwise be ignored. */
-export declare function checkOptions(options: object, known: string[]): void;
-/** Rejects a generator, whose body would run only after the lock or the transaction has ended. */
+/** Reports whether a value is a generator, whose body runs only when somebody iterates over it. */
+export declare const isGenerator: (value: unknown) => boolean;
+/** Rejects a generator function, whose body would run only after the lock or the transaction has ended. */
 export declare function refuseGenerator(work: unknown): void;
-/** Rejects the client's option `while` in a call without options, which would otherwise write regardless. */
-export declare function refuseWhile(options: unknown): void;
-export declare function warnOnce(message: string): void;
-/** Warns of the options that a method ignores. Refusing them would break programs that work today. */
-export declare function warnOfIgnored(method: string, options: unknown, known?: string): void;

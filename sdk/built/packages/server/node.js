@@ -1,7 +1,8 @@
 import {
   __publicField,
-  direct
-} from "./chunk-PWVSLIVV.js";
+  direct,
+  isEventStream
+} from "./chunk-VWTYOWK2.js";
 
 // src/node.ts
 import http from "node:http";
@@ -126,6 +127,10 @@ var NodeAttempt = class {
       request.on("response", (response) => {
         const chunks = [];
         response.on("error", reject);
+        if (isEventStream(response.headers["content-type"])) {
+          resolve({ ...received(response, ""), body: response });
+          return;
+        }
         response.on("data", (chunk) => chunks.push(chunk));
         response.on("end", () => {
           resolve(received(response, (chunks.length === 1 ? chunks[0] : Buffer.concat(chunks))?.toString() ?? ""));

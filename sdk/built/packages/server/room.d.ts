@@ -1,4 +1,5 @@
 import type { By, MessageOf, PeerOf, RoleOf, SendOptions, TopicOf } from '../client/index.js';
+import { type Checked } from './options.js';
 import { ServerStore } from './store.js';
 /** The settings of a new session. Durations are in milliseconds. */
 export interface OpenOptions<S> {
@@ -55,9 +56,9 @@ export declare class ServerRoom<S extends object = Record<string, any>> extends 
      * Ends the session, which disconnects its peers and deletes its data. Reports whether there was one. With `session`,
      * it ends only that session and never a later one.
      */
-    end(options?: {
+    end<O = unknown>(options?: Checked<{
         session?: string;
-    }): Promise<boolean>;
+    }, O>): Promise<boolean>;
     /** Sends a message to everybody in the room, or with `to` to some of them. */
     send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to'>): Promise<void>;
     /** Lists the messages that a topic keeps, oldest first. */

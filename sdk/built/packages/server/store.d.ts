@@ -1,5 +1,6 @@
 import { type AddOptions, type AmountFor, type AppendOptions, DELETE, type Entry, type FieldAt, type ItemsFor, type KeyOf, type LockOf, type Path, type PathOption, type PrefixOf, type TxOperations, type UpdateFor } from '../client/index.js';
 import { type LockHolder, type LockOptions } from './lock.js';
+import { type Checked } from './options.js';
 import { type RevOption, type ServerTx, type SetOptions, type Under } from './transaction.js';
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
 export interface HeldLock<S extends object> {
@@ -26,38 +27,37 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     get<K extends KeyOf<S>>(key: K): Promise<S[K] | undefined>;
     /** Like `get`, with the entry's version, author and time. */
     entry<K extends KeyOf<S>>(key: K): Promise<Entry<S[K]> | undefined>;
-    /** Lists the entries with a prefix, oldest first. A long list may span revisions; `transact` reads a single one. */
+    /** Lists the entries with a prefix, oldest first. They are all of one revision. */
     entries<P extends PrefixOf<S>>(prefix: P): Promise<Entry<S[Under<S, P>]>[]>;
     /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
-    set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions): Promise<void>;
+    set<K extends KeyOf<S>, O = unknown>(key: K, value: S[K], options?: Checked<SetOptions, O>): Promise<void>;
     /** Deletes a key, if it exists. With `ifRev`, it must have that revision. */
-    delete(key: KeyOf<S>, options: RevOption | undefined): Promise<void>;
-    /** Deletes a key, if it exists. */
-    delete(key: KeyOf<S>): Promise<void>;
+    delete<O = unknown>(key: KeyOf<S>, options?: Checked<RevOption, O>): Promise<void>;
     /**
      * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
      * or for an integer that JavaScript would round. With `ttl`, each call restarts the entry's TTL.
      */
-    add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & {
+    add<K extends KeyOf<S>, P extends Path = [], O = unknown>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: Checked<AddOptions<P> & {
         initial?: S[K];
-    } & Pick<SetOptions, 'ttl' | 'ifRev'>): Promise<number>;
+    } & Pick<SetOptions, 'ttl' | 'ifRev'>, O>): Promise<number>;
     /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
-    append<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: AppendOptions<P> & {
+    append<K extends KeyOf<S>, P extends Path = [], O = unknown>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: Checked<AppendOptions<P> & {
         initial?: S[K];
-    } & RevOption): Promise<void>;
+    } & RevOption, O>): Promise<void>;
     /** Removes all items from a list that equal one of these. */
-    remove<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: PathOption<P> & {
+    remove<K extends KeyOf<S>, P extends Path = [], O = unknown>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: Checked<PathOption<P> & {
         initial?: S[K];
-    } & RevOption): Promise<void>;
+    } & RevOption, O>): Promise<void>;
     /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
-    update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: {
+    update<K extends KeyOf<S>, O = unknown>(key: K, fields: UpdateFor<S[K]>, options?: Checked<{
         initial?: S[K];
-    } & RevOption): Promise<void>;
+    } & RevOption, O>): Promise<void>;
     /**
      * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
-     * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
+     * faster. It returns `DELETE` to delete the key. An existing entry keeps its binding, and its TTL unless `ttl`
+     * sets a new one.
      */
-    change<K extends KeyOf<S>>(key: K, change: (value: S[K] | undefined) => S[K] | typeof DELETE): Promise<S[K] | undefined>;
+    change<K extends KeyOf<S>>(key: K, change: (value: S[K] | undefined) => S[K] | typeof DELETE, options?: Pick<SetOptions, 'ttl'>): Promise<S[K] | undefined>;
     /**
      * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
      * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
@@ -81,13 +81,11 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     /** Lists who holds a lock, in the order of their grants. The list is empty if nobody does. */
     lockHolders(key: LockOf<S>): Promise<LockHolder[]>;
     /**
-     * With the `fence` of a holder from `lockHolders`, ends only that grant, so a late call does not hit the next holder.
-     * Reports whether it was still held. A `fence` of 0 or `undefined` rejects with `bad_request`.
+     * Takes a lock away from its holders, so that the next waiter gets it, and reports whether anybody held it. With the
+     * `fence` of a holder from `lockHolders`, it ends only that grant, so a late call does not hit the next holder.
      */
-    breakLock(key: LockOf<S>, options: {
+    breakLock<O = unknown>(key: LockOf<S>, options?: Checked<{
         fence?: number;
-    } | undefined): Promise<boolean>;
-    /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
-    breakLock(key: LockOf<S>): Promise<boolean>;
+    }, O>): Promise<boolean>;
 }
 export {};

@@ -1,10 +1,10 @@
-import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type TopicOf, type TxOperations } from '../client/index.js';
+import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type SendOptions, type TopicOf, type TxOperations } from '../client/index.js';
 import type { Clause, RoomApi } from './api.js';
 /** The condition of a write to one key. */
 export interface RevOption {
     /**
      * Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise reject with `conflict`.
-     * Pass `entry?.rev ?? 0`, because `undefined` sets no condition.
+     * Pass `entry?.rev ?? 0`, because `undefined` is refused.
      */
     ifRev?: number;
 }
@@ -32,19 +32,19 @@ export interface ServerTx<S> {
     delete(key: KeyOf<S>): void;
     /** Deletes all keys that have the prefix when the transaction commits. */
     deletePrefix(prefix: PrefixOf<S>): void;
-    /** Sends a message to everybody if the transaction commits. */
-    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>): void;
+    /** Sends a message if the transaction commits: to everybody, or with `to` to some of them. */
+    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to'>): void;
 }
 /** Returns the condition for the option `ifRev`, if there is one. */
-export declare function revCondition(options: unknown): Clause | undefined;
-export declare function putOperation(store: string, key: string, value: unknown, options: SetOptions): Clause;
+export declare function revCondition({ ifRev }?: RevOption): Clause | undefined;
+export declare function putOperation(store: string, key: string, value: unknown, options?: SetOptions): Clause;
 declare const atomics: {
     readonly add: readonly ["by", "path", "min", "max", "ttl"];
     readonly append: readonly ["values", "path", "unique", "maxLength"];
     readonly remove: readonly ["values", "path"];
     readonly update: readonly ["value"];
 };
-export declare function atomicOperation(verb: keyof typeof atomics, store: string, key: string, operand: unknown, options?: object): Clause;
+export declare function atomicOperation(verb: keyof typeof atomics, store: string, key: string, operand: unknown, options?: RevOption, moreOptions?: string[]): Clause;
 /** One run of a transaction's function: what it has read, and what it wants to write. */
 export declare class Attempt implements ServerTx<Record<string, any>>, TxOperations<Record<string, any>> {
     private readonly api;
@@ -65,7 +65,7 @@ export declare class Attempt implements ServerTx<Record<string, any>>, TxOperati
     append(key: string, items: unknown, options?: object): void;
     remove(key: string, items: unknown, options?: object): void;
     update(key: string, fields: unknown, options?: object): void;
-    send(topic: string, data: unknown, options?: unknown): void;
+    send(topic: string, data: unknown, options?: Pick<SendOptions, 'to'>): void;
     /** Adds an operation in the format of the protocol. */
     push(operation: Clause): void;
     /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */

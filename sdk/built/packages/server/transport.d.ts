@@ -14,6 +14,8 @@ export interface Call {
     repeatable?: boolean;
     /** How long an acquire waits. The transport sets the `wait_ms` of each request. */
     wait?: number;
+    /** The response may be so large that one attempt needs the whole timeout. */
+    isLarge?: boolean;
     /** Replaces the backend's timeout. */
     timeout?: number;
     /** If this many milliseconds pass without a response, later requests go to the next node. This one keeps waiting. */

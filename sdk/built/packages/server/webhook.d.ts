@@ -79,5 +79,5 @@ export interface VerifyOptions {
  * Verifies a delivery by the rules of Standard Webhooks, and returns its event. Rejects with the code `unauthenticated`
  * if the delivery is not genuine or is too old.
  */
-export declare function verifyWebhook<S = Record<string, any>>(delivery: Delivery, { secret, tolerance }: VerifyOptions): Promise<WebhookEvent<S>>;
+export declare function verifyWebhook<S = Record<string, any>>(delivery: Delivery, options: VerifyOptions): Promise<WebhookEvent<S>>;
 export {};

@@ -1,7 +1,7 @@
 import {
   fixedRoom
-} from "./chunk-RPFX5H22.js";
-import "./chunk-V6TY7KAL.js";
+} from "./chunk-5C6W6I3F.js";
+import "./chunk-ESZ4NR74.js";
 export {
   fixedRoom
 };

@@ -1,4 +1,6 @@
-import "./chunk-V6TY7KAL.js";
+import {
+  checkOptions
+} from "./chunk-ESZ4NR74.js";
 
 // src/binary.ts
 import { statSync } from "node:fs";
@@ -55,7 +57,9 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import timers from "node:timers";
 var realTimeout = timers.setTimeout;
-async function openLink(nodes, { delay = 0 } = {}) {
+async function openLink(nodes, given = {}) {
+  checkOptions("link", given, ["delay"]);
+  const { delay = 0 } = given;
   if (!(Number.isFinite(delay) && delay >= 0)) throw new RangeError(`delay: ${delay} is not a number of milliseconds`);
   let state = "up";
   const sockets = /* @__PURE__ */ new Set();
@@ -128,11 +132,9 @@ function launch({ binary, args, cwd, env, timeout, log }) {
     let output = [];
     const fail = (what) => {
       const text = output?.join("\n") ?? "";
-      const hint = text.includes("unknown flag: --ready-json") ? `
-${binary} is older than this package.` : "";
       clearTimeout(timer);
       reject(new Error(`conclave dev ${what}:
-${text}${hint}`));
+${text}`));
     };
     const timer = setTimeout(() => {
       fail(`was not ready within ${timeout} ms`);
@@ -157,6 +159,8 @@ ${text}${hint}`));
 
 // src/start.ts
 async function startConclave(options = {}) {
+  const known = ["auth", "policy", "nodes", "webhook", "root", "binary", "flags", "log", "timeout"];
+  checkOptions("startConclave", options, known);
   const { auth = true, nodes = 1, policy, webhook, flags = [], timeout = 6e4, log } = options;
   const cwd = resolve2(options.root ?? ".");
   const binary = options.binary ?? findBinary(cwd);
@@ -176,7 +180,9 @@ async function startConclave(options = {}) {
         servers: ready.servers,
         nodes: ready.nodes,
         key,
-        tokenFor(user, role, { room = "*", name = user, vars } = {}) {
+        tokenFor(user, role, claims = {}) {
+          checkOptions("tokenFor", claims, ["room", "name", "vars"]);
+          const { room = "*", name = user, vars } = claims;
           const id = role === "operator" && ready.auth?.operator_key || key.id;
           return sign({ id, secret }, { sub: user, role, room, name, vars });
         },

@@ -17,4 +17,4 @@ export interface Link {
     close(): Promise<void>;
 }
 /** Opens a TCP proxy on loopback for each node. */
-export declare function openLink(nodes: string[], { delay }?: LinkOptions): Promise<Link>;
+export declare function openLink(nodes: string[], given?: LinkOptions): Promise<Link>;

@@ -6,7 +6,7 @@ import {
   findRoom,
   left,
   needOptions
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 
 // src/daily-data.ts
 var maxData = 102400;

@@ -41,6 +41,29 @@ function failedToConnect(error) {
   });
 }
 
+// src/snapshot.ts
+var isEventStream = (contentType) => !!contentType?.startsWith("text/event-stream");
+async function readSnapshot({ body }) {
+  if (!body) throw new Error("the response of the option fetch has no body to read a snapshot from");
+  const decoder = new TextDecoder();
+  let frames = [];
+  let rest = "";
+  let isLast = false;
+  for await (const chunk of body) {
+    const lines = decoder.decode(chunk, { stream: true }).split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop();
+    for (const line of lines) {
+      isLast || (isLast = line.startsWith("id:"));
+      if (line.startsWith('data: {"reset"')) frames = [];
+      if (!line.startsWith('data: {"snapshot"')) continue;
+      frames.push(line.slice("data: ".length));
+      if (isLast) return `{"frames":[${frames.join(",")}]}`;
+    }
+  }
+  throw new Error("the stream has ended before its snapshot");
+}
+
 export {
   __publicField,
   __privateGet,
@@ -52,5 +75,7 @@ export {
   senderFor,
   timeoutHint,
   lacksFiles,
-  failedToConnect
+  failedToConnect,
+  isEventStream,
+  readSnapshot
 };

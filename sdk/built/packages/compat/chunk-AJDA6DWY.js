@@ -3,11 +3,17 @@ var __defNormalProp = (obj, key, value) => key in obj ? __defProp(obj, key, { en
 var __publicField = (obj, key, value) => __defNormalProp(obj, typeof key !== "symbol" ? key + "" : key, value);
 
 // src/room.ts
-import { openRoom } from "../client/index.js";
+import { ConclaveError, openRoom } from "../client/index.js";
 var options;
 var rooms = /* @__PURE__ */ new WeakMap();
 var openRooms = /* @__PURE__ */ new Set();
 function configure(o) {
+  const known = ["servers", "token", "room", "profile", "WebSocket"];
+  const unknown = Object.keys(o).find((name) => !known.includes(name));
+  if (unknown || typeof o !== "object") {
+    const why = typeof o === "object" ? `there is no option "${unknown}"` : "the options must be an object";
+    throw new ConclaveError("bad_request", `configure: ${why}; its options are: ${known.join(", ")}`);
+  }
   options = o;
 }
 function roomOf(call) {

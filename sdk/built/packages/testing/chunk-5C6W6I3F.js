@@ -1,6 +1,7 @@
 import {
-  __publicField
-} from "./chunk-V6TY7KAL.js";
+  __publicField,
+  checkOptions
+} from "./chunk-ESZ4NR74.js";
 
 // src/fixed-tally.ts
 var bytes = (text) => new TextEncoder().encode(text).length;
@@ -76,7 +77,7 @@ function describe(fixture) {
   return { peers, entries, kept, presence, rev: peers.length + entries.length + kept.length };
 }
 function respond(request, room, onWrite) {
-  const { id, ...operation } = request;
+  const { id, floor, wait_floor, ...operation } = request;
   const { rev, peers, entries, kept, presence } = room;
   const now = (/* @__PURE__ */ new Date()).toISOString();
   const inStore = (store = "default") => entries.filter((e) => e.store === store);
@@ -84,7 +85,7 @@ function respond(request, room, onWrite) {
   switch (request.do) {
     case "hello": {
       const self = request.observe ? {} : { peer: peers[0].peer, resume_key: session, grace_ms: pingInterval };
-      const features = ["presence", "prefix_conditions", "kept_messages", "app_rules", "message_pages"];
+      const features = ["socket_floors"];
       const stores = Object.fromEntries([...new Set(entries.map((e) => e.store))].map((store) => [store, inStore(store)]));
       const messages = [...new Set(kept.map((m) => m.topic))].flatMap((t) => inTopic(t).slice(-(request.kept_last ?? 0)));
       const snapshot = { session, stores, peers, locks: [], messages };
@@ -127,6 +128,7 @@ function respond(request, room, onWrite) {
 // src/fixed.ts
 var rooms = 0;
 function fixedRoom(fixture = {}) {
+  checkOptions("fixedRoom", fixture, ["state", "stores", "self", "others", "claims", "messages", "onWrite"]);
   return { servers: `http://fixed-${++rooms}.invalid`, WebSocket: socketClass(fixture) };
 }
 

@@ -5,7 +5,7 @@ import {
   exit,
   findRoom,
   needOptions
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 
 // src/realtimekit.ts
 var ClientError = class extends Error {

@@ -1,6 +1,6 @@
 import {
   openRooms
-} from "./chunk-JCOA7OY4.js";
+} from "./chunk-AJDA6DWY.js";
 
 // src/app-state.ts
 import { AppState } from "react-native";
