@@ -74,7 +74,9 @@ test('a removal offers what applies to the role and the room, and its cause come
   await sees(part(page, 'Banned'), /bobuntil \w{3} \w{3} \d\d/)
   await expectAccessible(page)
 
+  await timeline.getByRole('group').evaluate(list => list.scrollTo(0, 0)) // scrolling with Tab has paused it
   await stage.join('office', 'Cy')
+  await sees(timeline, 'Cy joined')
   await stage.api('PUT', '/v1/policy?rooms=office', { roles: { host: { all: true } } })
   await sees(timeline, 'Cy was disconnected, because the policy no longer lets this role join')
   await stage.api('DELETE', '/v1/policy?rooms=office')
