@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -205,7 +204,7 @@ func (s *Stream) readFrame(ctx context.Context, frame any) (id string, _ error) 
 	if err != nil {
 		return "", wire.Errorf(wire.Unavailable, "stream broke: %v", cmp.Or(context.Cause(s.own), err))
 	}
-	if err := json.Unmarshal(data, frame); err != nil {
+	if err := decodeStreamed(data, frame); err != nil {
 		return "", fmt.Errorf("%w: %w", errUnreadable, wire.Errorf(wire.Unavailable, "stream is garbled: %v", err))
 	}
 	s.opened = true
@@ -268,7 +267,7 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 	}
 	quiet.Reset(streamSilence)
 	s.body, s.own, s.cancel, s.quiet = resp.Body, own, cancel, quiet
-	s.lines = bufio.NewReader(resp.Body)
+	s.lines = bufio.NewReaderSize(resp.Body, 32<<10)
 	return nil
 }
 

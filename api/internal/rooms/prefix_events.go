@@ -1,12 +1,14 @@
 package rooms
 
 import (
+	"iter"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
 
+	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/api/internal/watch"
@@ -81,7 +83,7 @@ func (s *Handlers) follow(r *http.Request, e *prefixEventStream, stream *watch.P
 	for {
 		e.work.Start()
 		more, err := stream.Step()
-		if err != nil || e.bookmarkIsDue() && stream.Bookmark() != nil || e.flush() != nil {
+		if err != nil || e.bookmarkIsDue() && stream.Bookmark() != nil || e.writeGathered() != nil || e.flush() != nil {
 			return // the reader reconnects, and learns then if it may not
 		}
 		woken := e.wakeups
@@ -106,7 +108,42 @@ func (s *Handlers) follow(r *http.Request, e *prefixEventStream, stream *watch.P
 // is the name of no room.
 type prefixEventStream struct {
 	*eventStream
-	expires time.Time // of the token; zero without one
+	expires  time.Time // of the token; zero without one
+	gathered *[]byte   // frames that are not written yet; nil if there are none
+}
+
+// Event gathers small frames, because net/http would make a system call for every 4 KiB of a first copy.
+func (e *prefixEventStream) Event(id []byte, size int, parts iter.Seq[[]byte]) error {
+	if size > limit.OutboxBytes {
+		if err := e.writeGathered(); err != nil {
+			return err
+		}
+		return e.eventStream.Event(id, size, parts)
+	}
+	if e.gathered == nil {
+		e.gathered = limit.TakeBuffer(2 * limit.OutboxBytes)
+	}
+	b := appendEventHead(*e.gathered, id)
+	for part := range parts {
+		b = append(b, part...)
+	}
+	*e.gathered = append(b, "\n\n"...)
+	if len(b) < limit.OutboxBytes {
+		return nil
+	}
+	return e.writeGathered()
+}
+
+func (e *prefixEventStream) writeGathered() error {
+	buf := e.gathered
+	if buf == nil {
+		return nil
+	}
+	e.gathered = nil
+	defer limit.GiveBuffer(buf, *buf)
+	defer e.work.Wrote(time.Now(), len(*buf))
+	e.postponeBookmark()
+	return e.write(*buf)
 }
 
 // Tick also ends the stream when its token has expired, because it gives access to rooms that are yet to start.

@@ -276,11 +276,7 @@ func (e *eventStream) FrameInParts(rev uint64, size int, parts iter.Seq[[]byte])
 // Event writes one event, with an id unless that is nil.
 func (e *eventStream) Event(id []byte, size int, parts iter.Seq[[]byte]) error {
 	defer e.work.Wrote(time.Now(), size)
-	head := make([]byte, 0, len("id: \ndata: ")+len(id))
-	if id != nil {
-		head = append(append(append(head, "id: "...), id...), '\n')
-	}
-	if err := e.write(append(head, "data: "...)); err != nil {
+	if err := e.write(appendEventHead(make([]byte, 0, len("id: \ndata: ")+len(id)), id)); err != nil {
 		return err
 	}
 	for part := range parts {
@@ -292,11 +288,22 @@ func (e *eventStream) Event(id []byte, size int, parts iter.Seq[[]byte]) error {
 		return err
 	}
 	if id != nil { // ephemeral messages do not delay a bookmark
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		e.lastWrite = time.Now().UnixMilli()
+		e.postponeBookmark()
 	}
 	return nil
+}
+
+func appendEventHead(b, id []byte) []byte {
+	if id != nil {
+		b = append(append(append(b, "id: "...), id...), '\n')
+	}
+	return append(b, "data: "...)
+}
+
+func (e *eventStream) postponeBookmark() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.lastWrite = time.Now().UnixMilli()
 }
 
 // write writes in pieces, so that drain ends a long event.
