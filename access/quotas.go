@@ -17,6 +17,8 @@ type Numbers interface {
 	State
 	// Value returns the compact JSON that a key had before the request, nil if it was absent.
 	Value(store, key string) []byte
+	// AllowsTies reports whether every line with "step" allows writing the number that a key has. Old log entries do.
+	AllowsTies() bool
 }
 
 // QuotaRule returns the first line that needs the feature "quota_rules", "" if there is none. Older releases refuse it.
@@ -41,10 +43,13 @@ func (p *Policy) allowsStep(r *rule, who *Who, store, key string, given *lazyVal
 	if !given.stepKnown {
 		given.stepKnown = true
 		if numbers, knows := state.(Numbers); knows && given.data != nil && p.May(*who, Read, store, key, nil) {
-			given.step = difference(numbers.Value(store, key), given.value())
+			before := numbers.Value(store, key)
+			given.step = difference(before, given.value())
+			// To create a key with 0, as an app's defaults do, takes nothing from an earlier author.
+			given.isFreeStep = given.step != nil && given.step.text == "0" && (before == nil || numbers.AllowsTies())
 		}
 	}
-	return given.step != nil && (given.step.text == "0" || r.step.violated(who, given.step) == "")
+	return given.step != nil && (given.isFreeStep || r.step.violated(who, given.step) == "")
 }
 
 // HasSteps reports whether any line has the member "step".

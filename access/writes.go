@@ -132,8 +132,9 @@ type lazyValue struct {
 	data []byte
 	read *value
 
-	step      *value // its difference from the old value; nil if it has none
-	stepKnown bool
+	step       *value // its difference from the old value; nil if it has none
+	stepKnown  bool
+	isFreeStep bool // every line with "step" allows it
 }
 
 func (v *lazyValue) value() *value {

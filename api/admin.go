@@ -6,7 +6,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"conclave/api/internal/admin"
 	"conclave/api/internal/limit"
 	"conclave/api/internal/web"
 )
@@ -44,12 +43,4 @@ func (s *Server) ClientWarnings() (all []string) {
 			"raise --address-share")
 	}
 	return all
-}
-
-// PolicyWarning returns a warning while the server checks tokens and the cluster has no policy, and otherwise "".
-func (s *Server) PolicyWarning() string {
-	if s.admin.LacksPolicy() {
-		return admin.NoPolicy
-	}
-	return ""
 }

@@ -10,7 +10,7 @@ import (
 	"conclave/internal/memnet"
 )
 
-func TestHTTP_ABackendsRoomHasNoTimeout(t *testing.T) {
+func TestHTTP_APersistentRoomHasNoTimeoutUnlessOneIsChosen(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		keys := newKeyFile(t)
 		cfg := unhurried()
@@ -20,7 +20,7 @@ func TestHTTP_ABackendsRoomHasNoTimeout(t *testing.T) {
 		named.Silence = 90 * 24 * time.Hour
 		cfg.Auth, cfg.Profiles["always"], cfg.Profiles["named"] = keys.Verifier, always, named
 		s := newTestServer(t, cfg)
-		const key, content, days90 = "/stores/default/keys/k", `"stores":{"default":{"k":1}}`, protocol.DefaultSilence
+		const key, content, days90 = "/stores/default/keys/k", `"stores":{"default":{"k":1}}`, 90 * 24 * 3_600_000
 		for _, tc := range []struct {
 			role, method, path, body string
 			want                     int64
@@ -32,9 +32,9 @@ func TestHTTP_ABackendsRoomHasNoTimeout(t *testing.T) {
 			{"server", "PUT", "", `{"profile":"named",` + content + `}`, days90},
 			{"server", "PUT", "", `{"lasting":true,"silence_ms":5000,` + content + `}`, 5000},
 			{"server", "PUT", "", `{"lasting":true,"profile":"large","raise":true}`, 0},
-			{"server", "PUT", "", `{"lasting":true}`, days90},
-			{"server", "POST", "/peers?lasting=true", `{"ttl_ms":1000}`, days90},
-			{"host", "PUT", key + "?lasting=true", "1", days90},
+			{"server", "PUT", "", `{"lasting":true}`, 0},
+			{"server", "POST", "/peers?lasting=true", `{"ttl_ms":1000}`, 0},
+			{"host", "PUT", key + "?lasting=true", "1", 0},
 		} {
 			s.do(tc.method, "/v1/rooms/r"+tc.path, tc.body, keys.as("eve", tc.role)...)
 			if got := s.sockets().session("r"); got == nil || !got.Lasting || got.Idle != tc.want {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -32,8 +33,12 @@ func (s *Server) getServer(c *gin.Context, in *web.Input) error {
 	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wire.ServerInfo{
 		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: features, Cluster: v.Cluster(),
+		Former: slices.DeleteFunc(slices.Clone(v.Former()), isMember),
 	}))
 }
+
+// isMember tells the server ids in View.Former from the ids of clusters.
+func isMember(former string) bool { return strings.Contains(former, ".") }
 
 // catchUpWait is how long GET /v1 waits for a node that has just started.
 const catchUpWait = time.Second

@@ -68,7 +68,7 @@ func testG13_OnlyHostsChooseHowLongARoomLasts(t *testing.T) {
 	}
 	sockets.join("r", `"lasting":true,`+eve.resume(1)) // the host's page is loaded again, with the option
 	sockets.join("r", `"lasting":true,`+guest)
-	if got := sockets.session("r"); !got.Lasting || got.Idle != protocol.DefaultSilence {
+	if got := sockets.session("r"); !got.Lasting || got.Idle != 0 {
 		t.Errorf("the session does not last: %+v", got)
 	}
 }

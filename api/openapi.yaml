@@ -1362,7 +1362,7 @@ paths:
     get:
       operationId: getDefaultPolicy
       tags: [policy]
-      summary: Get the default policy, which applies when no pattern matches
+      summary: Get the built-in roles, which development nodes use when no pattern matches
       responses: &ofThisNode
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -2249,6 +2249,7 @@ components:
             (LiveKit's `DeleteRoom` and shutdown), `webhook_conditions`. Backends: `raise`, `lock_instances`, `request_floors`.
             The features `batch` and `prefix_events` belong to this node, so during an upgrade other nodes may lack them.
         cluster: {type: string, description: "The id of the node's cluster, once it is in one."}
+        former: {type: array, items: {type: string}, description: The ids of the clusters from which it was restored or recovered.}
       required: [v, version, node, features]
     Ready:
       type: object
@@ -2440,8 +2441,7 @@ components:
           maximum: 315360000000
           description: >-
             The inactivity timeout of a persistent room (`lasting`), which only servers may set. It is at least 1000, or
-            0 for no timeout. The default is the profile's, otherwise 90 days, or none if a server opens the session with
-            `stores` or `raise`.
+            0 for no timeout. The default is the profile's, and otherwise none.
         stores: {type: object, propertyNames: {$ref: "#/components/schemas/Store"}, additionalProperties: {$ref: "#/components/schemas/Values"}}
         keep: {$ref: "#/components/schemas/Keep"}
       additionalProperties: false

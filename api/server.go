@@ -86,7 +86,6 @@ func New(cfg Config, node Node) *Server {
 	s.admin = admin.New(admin.Config{
 		Version: cfg.Version, URL: cfg.URL, MaxSockets: cfg.MaxSockets, TLS: cfg.TLS, LogLevel: cfg.LogLevel,
 		DebugFiles: cfg.DebugFiles, WebhookSecret: cfg.WebhookSecret, Clock: cfg.clock, Wall: cfg.wall,
-		NeedsPolicy: cfg.NeedsPolicy,
 	}, node, front, hub, svc, m)
 	if cfg.WebhookTransport != nil {
 		s.admin.Sender.Transport = cfg.WebhookTransport

@@ -123,27 +123,32 @@ func TestWebhooks_EndsKeepThePaceOfTheReceiver(t *testing.T) {
 	}
 }
 
-func TestWebhooks_AStuckBacklogHoldsUpEndsOnlyOnce(t *testing.T) {
-	tier.Long(t)
-	const rooms = 400
-	var count atomic.Int64
-	for name, c := range map[string]struct {
-		receive http.HandlerFunc
-		limit   time.Duration
-	}{
-		"a dead receiver": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, 7 * time.Second},
-		"a receiver that falls silent": {func(_ http.ResponseWriter, r *http.Request) {
-			if _, _ = io.Copy(io.Discard, r.Body); count.Add(1) > 50 {
-				<-r.Context().Done()
+func TestWebhooks_EndsAreRefusedForAsLongAsNothingIsDelivered(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		memnet.Run(t, fmt.Sprint("paused ", paused), func(t *testing.T) {
+			var repaired atomic.Bool
+			e := newEndingRooms(t, 200, 1, "", func(w http.ResponseWriter, _ *http.Request) {
+				if !repaired.Load() {
+					w.WriteHeader(http.StatusServiceUnavailable)
+				}
+			})
+			if paused {
+				e.do("POST", "/v1/webhooks/results0/pause", "", e.operator...).want(200)
 			}
-		}, 18 * time.Second},
-	} {
-		memnet.Run(t, name, func(t *testing.T) {
-			e := newEndingRooms(t, rooms, 1, "", c.receive)
-			began := time.Now()
-			if refused := e.endAll(rooms, 4); time.Since(began) < 2*time.Second || time.Since(began) > c.limit {
-				t.Errorf("%d ends were refused, and all took %v", refused, time.Since(began))
+			next := 0
+			for e.endWithKey(next).status == http.StatusOK {
+				next++
 			}
+			time.Sleep(time.Minute)
+			r := e.endWithKey(next)
+			if r.refused(wire.RateLimited); !strings.Contains(r.body, "results0") {
+				t.Errorf("the refusal does not name the webhook: %s", r.body)
+			}
+			repaired.Store(true)
+			e.do("POST", "/v1/webhooks/results0/start", "", e.operator...).want(200)
+			time.Sleep(10 * time.Minute)
+			e.endWithKey(next).want(200)
+			e.wantAllDelivered(next + 1)
 		})
 	}
 }
@@ -175,17 +180,12 @@ func TestWebhooks_EndsWaitOnlyIfThatSavesFinalStates(t *testing.T) {
 	for name, c := range map[string]struct {
 		rooms, ends int
 		more        string
-		paused      bool
 	}{
-		"they fit":                     {130, 130, "", false},
-		"other events fill the outbox": {500, 20, `,"events":["session.started","session.ended"]`, false},
-		"the webhook is paused":        {400, 400, "", true},
+		"they fit":                     {130, 130, ""},
+		"other events fill the outbox": {500, 20, `,"events":["session.started","session.ended"]`},
 	} {
 		memnet.Run(t, name, func(t *testing.T) {
 			e := newEndingRooms(t, c.rooms, 1, c.more, receiverTaking(time.Second))
-			if c.paused {
-				e.do("POST", "/v1/webhooks/"+e.hooks[0]+"/pause", "", e.operator...).want(200)
-			}
 			began := time.Now()
 			if e.endAll(c.ends, 1); time.Since(began) != 0 {
 				t.Errorf("the ends took %v", time.Since(began))

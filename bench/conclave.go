@@ -85,7 +85,7 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 		for i := range s.nodes {
 			id := fmt.Sprintf("n%d", i)
 			p := &process{path: path, log: filepath.Join(dir, id+".log"), data: filepath.Join(dir, id), args: []string{
-				"serve", "--id", id, "--data", filepath.Join(dir, id),
+				"serve", "--id", id, "--data", filepath.Join(dir, id), "--auth", "none", // unless a later flag says jwt
 				"--http", strings.TrimPrefix(r.servers[i], scheme+"://"), "--peer", join[i],
 			}}
 			if !shape.defaults {

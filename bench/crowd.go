@@ -164,11 +164,11 @@ func (b *crowdBench) conclave() (s *system, play playPoll, err error) {
 	if err == nil && b.crowd.Load == "qa" {
 		err = b.prepareQA(keys, sign)
 	}
-	shape := conclaveShape{voters: nodes, flags: []string{"--auth", "jwt", "--keys", keys}}
+	shape := conclaveShape{voters: nodes, flags: []string{"--auth", "jwt", "--keys", keys, "--development"}}
 	shape.token = func(context.Context) (string, error) { return operator, nil }
 	b.crowd.Token = func(person int) (string, error) { return sign(load.UserOf(person), "guest") }
 	return conclaveSystem(b.binary, shape), func(ctx context.Context, r *running) (*load.PollReport, error) {
-		if b.crowd.Load == "tally" && !b.crowd.Plain { // the other loads have the default policy
+		if b.crowd.Load == "tally" && !b.crowd.Plain { // the other loads have the built-in roles
 			if err := setSecretBallot(ctx, client.Config{Servers: r.servers, Token: shape.token}); err != nil {
 				return nil, err
 			}

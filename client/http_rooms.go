@@ -107,9 +107,9 @@ func IdleTimeout(d time.Duration) OpenOption {
 	return duration("IdleTimeout", d, func(o *opening, ms int64) { o.IdleTimeout = ms })
 }
 
-// Lasting makes a session that does not end with its last peer. It ends by EndRoom, or after 90 days
-// without peers and writes, unless its profile has another time, or a backend opens it with Content.
-// A live session lasts from now on. Lasting excludes Linger and IdleTimeout.
+// Lasting makes a session that does not end with its last peer. It ends by EndRoom, or after the
+// inactivity that its profile or LastingFor has set. A live session lasts from now on.
+// Lasting excludes Linger and IdleTimeout.
 func Lasting() OpenOption { return openFunc(func(o *opening) { o.Lasting = true }) }
 
 // LastingFor is Lasting with another time of silence, at most 3650 days. With 0, only EndRoom ends

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"conclave/fsm"
@@ -54,7 +55,8 @@ type batcher struct {
 	settings *settingsExchange
 	upgrader *upgrader
 
-	wake signal
+	wake    signal
+	refusal atomic.Pointer[string] // see Node.RefuseWrites
 
 	mu                sync.Mutex
 	small             []*Lane // lanes whose next command is small; the first is next

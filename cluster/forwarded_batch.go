@@ -31,6 +31,10 @@ func (n *Node) serveForward(from Identity, req []byte, reply func([]byte, error)
 		reply(nil, err)
 		return
 	}
+	if b.Len() > 0 && n.batcher.whyNoWrites() != "" {
+		reply(encode(forwardAnswer{Proposed: false}), nil)
+		return
+	}
 	l.enqueue(b, func(proposed bool) { reply(encode(forwardAnswer{Proposed: proposed}), nil) })
 }
 

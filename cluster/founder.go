@@ -204,12 +204,17 @@ func foundingPromise(stable raft.StableStore) (held promiseRequest, data []byte,
 	return held, data, err
 }
 
-// voteForRestore votes for the candidate unless this node has voted before, and returns the node that has its vote.
 func (f *founder) voteForRestore(candidate string) (string, error) {
 	defer f.lockPromise()()
-	vote, err := f.stable.Get(restoreVoteKey)
+	return VoteForRestore(f.stable, candidate)
+}
+
+// VoteForRestore stores an empty node's vote for the candidate unless it has voted before, and returns the node that has
+// its vote. Calls must not overlap.
+func VoteForRestore(stable raft.StableStore, candidate string) (string, error) {
+	vote, err := stable.Get(restoreVoteKey)
 	if isNotFound(err) || err == nil && len(vote) == 0 {
-		return candidate, f.stable.Set(restoreVoteKey, []byte(candidate))
+		return candidate, stable.Set(restoreVoteKey, []byte(candidate))
 	}
 	return string(vote), err
 }

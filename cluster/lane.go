@@ -62,8 +62,8 @@ func (l *Lane) SubmitGroup(span string, commands []*fsm.Command, done func(int, 
 func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 	b, first := l.b, group[0]
 	now := time.Now()
-	if old := b.upgrader.blockingMembers(); len(old) > 0 {
-		return nil, &UnavailableError{whyNoWrites(old)}
+	if why := b.whyNoWrites(); why != "" {
+		return nil, &UnavailableError{why}
 	}
 	for _, p := range group {
 		p.deadline = now.Add(b.deadline)

@@ -27,7 +27,7 @@ func (up *upgrader) blockingMembers() []string {
 	return old
 }
 
-func whyNoWrites(old []string) string {
+func blockedBy(old []string) string {
 	return fmt.Sprintf("the cluster takes no writes, because %s last ran a version before 0.12.0: upgrade each such "+
 		"member, or run conclave cluster remove NAME", strings.Join(old, ", "))
 }

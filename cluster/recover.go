@@ -105,6 +105,32 @@ func ReadStopped(from Stores) (*Stopped, error) {
 // date. Revisions and times do not: a deposed leader may have many entries that were never committed.
 func (s *Stopped) LastEntry() (term, index uint64) { return s.term, s.index }
 
+// Others returns the other members, with their names, addresses and votes.
+func (s *Stopped) Others() (others []Member) {
+	for _, m := range s.Members {
+		if m.ID != s.ServerID() {
+			others = append(others, Member{ID: nodeOf(m.ID), PeerAddr: string(m.Address), Voter: m.Suffrage == raft.Voter})
+		}
+	}
+	return others
+}
+
+// IsQuorum reports whether some of the members are a majority of the voters.
+func (s *Stopped) IsQuorum(members []Member) bool {
+	votes := 0
+	for _, m := range members {
+		if m.Voter {
+			votes += 2
+		}
+	}
+	for _, m := range s.Members {
+		if m.Suffrage == raft.Voter {
+			votes--
+		}
+	}
+	return votes > 0
+}
+
 // Recover writes the node's state into empty stores, as that of a new cluster whose only voter is this node. random
 // is the source of random ids.
 func (s *Stopped) Recover(to Stores, now time.Time, random io.Reader) (*fsm.View, error) {

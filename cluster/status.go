@@ -193,7 +193,7 @@ func (n *Node) WhyNotReady() []string {
 		reasons = append(reasons, "the node has joined, but does not vote yet")
 	}
 	if old := n.upgrader.blockingMembers(); len(old) > 0 {
-		reasons = append(reasons, whyNoWrites(old))
+		reasons = append(reasons, blockedBy(old))
 	} else if n.progress.caughtUp.Load() && !n.upgrader.takesWrites() {
 		reasons = append(reasons, "the cluster is leaving rules that are too old for writes")
 	}

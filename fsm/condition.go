@@ -11,7 +11,7 @@ func (s *State) nameCondition(no *Refusal, r *Rights, ses *Session) *Refusal {
 	}
 	d := &no.Details
 	for _, do := range actionsBehind(d.Action) {
-		now, failed := asOf{ses}, &failedConditions{state: asOf{ses}, rights: r}
+		now, failed := s.asOf(ses), &failedConditions{state: s.asOf(ses), rights: r}
 		if r.May(do, d.Store, d.Key+d.Topic, now) || !r.May(do, d.Store, d.Key+d.Topic, failed) {
 			continue
 		}

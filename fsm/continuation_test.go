@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"conclave/lock"
 )
@@ -54,7 +55,8 @@ func TestReadBackup_GoesOnAboveAll(t *testing.T) {
 		}
 		for _, info := range before.Stores() {
 			before.Entries(info.Store, "", "", func(e *Entry) bool {
-				if d := cmp.Diff(e, after.Entry(info.Store, e.Key)); d != "" {
+				recomputed := cmpopts.IgnoreFields(Entry{}, "ExpiresAt")
+				if d := cmp.Diff(e, after.Entry(info.Store, e.Key), recomputed); d != "" {
 					t.Errorf("entry %s (-before +after):\n%s", e.Key, d)
 				}
 				return true

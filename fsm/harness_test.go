@@ -23,6 +23,8 @@ type world struct {
 	seq         uint64
 	rules       int // of the next entries
 	log         []logged
+
+	outage int64 // by which the wall clock is ahead of cluster time, in ms
 }
 
 type logged struct {
@@ -56,7 +58,7 @@ func (w *world) propose(p *LogEntry) *Outcome {
 	return w.s.Apply(w.index, w.term, p)
 }
 
-func (w *world) wall() int64 { return 1_700_000_000_000 + w.now }
+func (w *world) wall() int64 { return 1_700_000_000_000 + w.now + w.outage }
 
 // do applies commands as one batch.
 func (w *world) do(cmds ...Command) ([]Result, *Outcome) {

@@ -114,7 +114,7 @@ func (c *change) deny(store, key string, w *lock.Waiter) *Refusal {
 		r, no = c.s.rights(c.room, c.ses, &Caller{User: w.User, Token: unpackToken(w.Token)})
 	}
 	if no == nil {
-		no = c.s.nameCondition(r.allow(access.Lock, store, key, asOf{c.ses}), &r, c.ses)
+		no = c.s.nameCondition(r.allow(access.Lock, store, key, c.s.asOf(c.ses)), &r, c.ses)
 	}
 	if no == nil {
 		no = c.ses.RefuseLease(c.s.now, w.TTL)

@@ -108,10 +108,10 @@ func (v *View) Ephemeral(s *Session, m *Message, caller Caller) (By, *Refusal) {
 	r, no := v.s.rights(s.Room, s, &caller)
 	if no == nil {
 		var pace access.Pace
-		if pace, no = r.maySend(m, s, true, asOf{s}); pace.Every > 0 {
+		if pace, no = r.maySend(m, s, true, v.s.asOf(s)); pace.Every > 0 {
 			no = forbiddenBy(access.BypassEphemeral, access.Send, "", m.Topic)
 		}
-		no = v.s.nameField(v.s.nameCondition(no, &r, s), &r, access.Send, m.Data, asOf{s})
+		no = v.s.nameField(v.s.nameCondition(no, &r, s), &r, access.Send, m.Data, v.s.asOf(s))
 	}
 	if no != nil {
 		return By{}, no

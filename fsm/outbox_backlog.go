@@ -11,13 +11,12 @@ import (
 type Backlog struct {
 	Webhook     string
 	Waiting     int
-	FinalStates int  // the part of Waiting in notices of NoticeEnded
-	OfTenant    int  // what the room's tenant has in the outbox
-	Capacity    int  // how much may wait beside the other outboxes
-	Failing     bool // the last attempt has failed
+	FinalStates int // the part of Waiting in notices of NoticeEnded
+	OfTenant    int // what the room's tenant has in the outbox
+	Capacity    int // how much may wait beside the other outboxes
 }
 
-// Backlogs returns those of the webhooks that would now send the final state of a session, sorted by name. adds
+// Backlogs returns those of the webhooks that would collect the final state of a session, sorted by name. adds
 // estimates the bytes that its end would add to all outboxes together.
 func (v *View) Backlogs(ses *Session) (all []Backlog, adds int) {
 	s := v.s
@@ -30,7 +29,7 @@ func (v *View) Backlogs(ses *Session) (all []Backlog, adds int) {
 				adds += 2*noticeHead + ses.held.Bytes
 			}
 		}
-		if w.Paused || !slices.Contains(w.Settings.Events, NoticeEnded) {
+		if !slices.Contains(w.Settings.Events, NoticeEnded) {
 			return true
 		}
 		o, c := &w.outbox, change{s: s}
@@ -40,7 +39,6 @@ func (v *View) Backlogs(ses *Session) (all []Backlog, adds int) {
 		all = append(all, Backlog{
 			Webhook: w.Name, Waiting: o.waitingBytes(), FinalStates: o.finalBytes, OfTenant: ofTenant,
 			Capacity: min(s.outboxLimit(w), max(shared-others, shared/s.webhooks.len())),
-			Failing:  w.Last.At != 0 && !w.Last.OK(),
 		})
 		return true
 	})

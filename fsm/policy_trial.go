@@ -34,12 +34,12 @@ func (v *View) Try(room string, by *Caller, do access.Action, store, name string
 		verdict = r.tryWrite(ses, do, store, name, value)
 	case access.Send:
 		var pace access.Pace
-		verdict, pace = r.policy.JudgeSend(r.Who, name, value, "", asOf{ses})
+		verdict, pace = r.policy.JudgeSend(r.Who, name, value, "", asOf{Session: ses})
 		if wait := ses.waitToSend(name, r.Who.User, pace, v.s.now); wait > 0 {
 			verdict.Member, detail = access.MemberEvery, fmt.Sprintf(", for up to %d ms", wait)
 		}
 	case access.DeleteMessage:
-		verdict = r.policy.JudgeDeleteMessage(r.Who, name, "", asOf{ses})
+		verdict = r.policy.JudgeDeleteMessage(r.Who, name, "", asOf{Session: ses})
 	}
 	switch {
 	case verdict.OK() && do == access.Claim:
@@ -53,7 +53,7 @@ func (v *View) Try(room string, by *Caller, do access.Action, store, name string
 	case verdict.Member == access.MemberOwn:
 		return Trial{Allowed: true, Line: verdict.Line, Reason: "only for the user's own messages"}
 	case verdict.Member == access.MemberValue:
-		if line, m := r.policy.ExplainValue(r.Who, do, store, name, value, asOf{ses}); line != "" {
+		if line, m := r.policy.ExplainValue(r.Who, do, store, name, value, asOf{Session: ses}); line != "" {
 			verdict.Line, detail = line, ": "+m.String()
 		}
 	}
@@ -62,7 +62,7 @@ func (v *View) Try(room string, by *Caller, do access.Action, store, name string
 
 // tryWrite judges a write that the caller has a line for. ses may be nil.
 func (r *Rights) tryWrite(ses *Session, do access.Action, store, key string, value []byte) access.Verdict {
-	now := asOf{ses}
+	now := asOf{Session: ses}
 	verdict := r.policy.JudgeWrite(r.Who, do, store, key, value, now)
 	if !verdict.OK() && do == access.Claim && r.May(access.Delete, store, key, now) { // as in Why
 		if other := r.tryWrite(ses, access.Create, store, key, value); other.Line != "" {
@@ -110,7 +110,7 @@ func (r *Rights) tryLimits(ses *Session, store, key string, limits []access.KeyL
 
 // holdOf says for how long the caller may hold a claim, "" if it has no limit.
 func (r *Rights) holdOf(ses *Session, store, key string, value []byte) string {
-	if ttl := longestHold(r.policy.ClaimLimits(r.Who, store, key, value, asOf{ses})); ttl > 0 {
+	if ttl := longestHold(r.policy.ClaimLimits(r.Who, store, key, value, asOf{Session: ses})); ttl > 0 {
 		return fmt.Sprintf("for at most %d s", ttl/1000)
 	}
 	return ""

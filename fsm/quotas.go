@@ -29,10 +29,16 @@ func (s asOf) Value(store, key string) []byte {
 
 // Value implements access.Numbers, like Is by the state before the request.
 func (c *change) Value(store, key string) []byte {
-	value := asOf{c.before}.Value(store, key)
+	value := asOf{Session: c.before}.Value(store, key)
 	c.touched += stepCost + len(value)
 	return value
 }
+
+// AllowsTies implements access.Numbers.
+func (asOf) AllowsTies() bool { return false }
+
+// AllowsTies implements access.Numbers.
+func (c *change) AllowsTies() bool { return !c.has(stepsRefuseTies) }
 
 // noteStep leaves a step to resultWithinSteps. Later operations may undo it, and a failed condition comes first: the
 // caller may have computed the value from an older one.

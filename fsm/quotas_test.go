@@ -220,3 +220,33 @@ func TestPolicy_SetsTheGraceOfNewSessions(t *testing.T) {
 		t.Errorf("the session that a guest has started has a grace of %d ms", got)
 	}
 }
+
+func TestStep_ATiedBidIsRefused(t *testing.T) {
+	for _, c := range []struct {
+		rules int
+		step  string
+		want  Code
+	}{
+		{EleventhRules, `{"min":1}`, ""},
+		{NewestRules, `{"min":1}`, CodeForbidden},
+		{NewestRules, `{"min":0}`, ""},
+		{NewestRules, `[0,105]`, ""},
+	} {
+		w := newWorldAt(t, c.rules)
+		w.setPolicy("*", guestPolicy(`"read":true,"write":{"key":"bid","step":`+c.step+`}`))
+		ada, bob := w.joinedAs("r", "ada", "guest"), w.joinedAs("r", "bob", "guest")
+		initial := putOp("bid", "0") // as an app's defaults write it
+		initial.If = &If{Absent: true}
+		w.must(single("r", ada, initial))
+		if got := code(w.one(single("r", bob, initial))); got != CodeConflict {
+			t.Errorf("%+v: the second default got %q", c, got)
+		}
+		w.must(single("r", ada, putOp("bid", "105")))
+		w.must(single("r", bob, Operation{Kind: OpAdd, Key: "bid", Value: []byte("0")})) // it writes nothing
+		got := code(w.one(single("r", bob, putOp("bid", "105.0"))))
+		author := w.s.Publish().Session("r").Entry(DefaultStore, "bid").By.User
+		if got != c.want || (author == "ada") != (c.want != "") {
+			t.Errorf("%+v: got %q, and the bid is %s's", c, got, author)
+		}
+	}
+}

@@ -224,9 +224,11 @@ func (r *recordReader) addEntry(x *entryRecord, p packedEntry) error {
 	if r.in.ses == nil {
 		return errOrder
 	}
-	if expires := r.backup.later(x.Entry.Expires); expires != x.Entry.Expires {
+	if r.backup != nil && x.Entry.Expires != 0 { // it keeps the time that it had left, so its date moves
 		e, _ := p.peek()
-		e.Expires, x.Entry.Expires = expires, expires
+		e.Expires = r.backup.later(e.Expires)
+		e.ExpiresAt = r.backup.Wall + max(e.Expires-r.state.now, 0)
+		x.Entry.Expires = e.Expires
 		p = pack(x.Store, &e)
 	}
 	p = r.hooks.shared(p)

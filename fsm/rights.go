@@ -75,8 +75,8 @@ func (v *View) Why(room string, by *Caller, do access.Action, store, name string
 	if no != nil || !r.bound {
 		return "", no
 	}
-	line, ok := r.policy.Why(r.Who, do, store, name, asOf{v.Session(room)})
-	if now := (asOf{v.Session(room)}); !ok && do == access.Claim && r.May(access.Delete, store, name, now) {
+	line, ok := r.policy.Why(r.Who, do, store, name, v.s.asOf(v.Session(room)))
+	if now := v.s.asOf(v.Session(room)); !ok && do == access.Claim && r.May(access.Delete, store, name, now) {
 		line, ok = r.policy.Why(r.Who, access.Create, store, name, now) // these two rights allow more than a claim
 	}
 	if !ok {
@@ -200,10 +200,24 @@ func forbiddenMessage(action string) string {
 }
 
 // asOf lets a policy look at the entries of a session. The nil Session has none.
-type asOf struct{ *Session }
+type asOf struct {
+	*Session
+	wall int64 // by which keys are overdue, in Unix ms; with 0 none is
+}
+
+// asOf returns a session for the conditions of a policy, at the wall time of the last log entry.
+func (s *State) asOf(ses *Session) asOf {
+	if !s.has(overdueKeysMatchNothing) {
+		return asOf{Session: ses}
+	}
+	return asOf{ses, s.wall}
+}
 
 // Is implements access.State. Conditions have short values, so it does not look at long ones: a long text could be
 // equal only if most of its characters were escaped, and a long number if it had hundreds of zeros.
+//
+// Cluster time stands still without a leader, so a key can outlive its ExpiresAt. It then matches nothing, not even
+// null. So a wrong clock can only refuse.
 func (s asOf) Is(store, key string, value []byte) bool {
 	var e *Entry
 	if s.Session != nil {
@@ -211,6 +225,9 @@ func (s asOf) Is(store, key string, value []byte) bool {
 	}
 	if e == nil {
 		return string(value) == "null"
+	}
+	if e.Expires != 0 && s.wall != 0 && e.ExpiresAt <= s.wall {
+		return false
 	}
 	return len(e.Value) <= 6*len(value)+256 && EqualJSON(value, e.Value)
 }
@@ -223,12 +240,12 @@ func (s asOf) Exists(store, key string) bool {
 // Exists implements access.Keys, like Is by the state before the request.
 func (c *change) Exists(store, key string) bool {
 	c.touched += conditionCost
-	return asOf{c.before}.Exists(store, key)
+	return c.s.asOf(c.before).Exists(store, key)
 }
 
 // Is implements access.State: conditions of the policy are judged by the state before the request.
 func (c *change) Is(store, key string, value []byte) bool {
-	return asOf{c.before}.Is(store, key, value)
+	return c.s.asOf(c.before).Is(store, key, value)
 }
 
 // Answers implements access.Memory. Conditions count as work.

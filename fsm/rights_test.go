@@ -111,7 +111,7 @@ func TestRights_EveryChangeIsAllowed(t *testing.T) {
 				for _, e := range f.Frame.Events {
 					for _, do := range needed(before, exists, e) {
 						who := access.Who{User: "d", Peer: by.Peer, Role: "guest"}
-						if name := e.Key + e.Topic; !policy.May(who, do, e.Store, name, asOf{before.Session("r")}) {
+						if name := e.Key + e.Topic; !policy.May(who, do, e.Store, name, before.s.asOf(before.Session("r"))) {
 							t.Fatalf("%+v: %s %s/%s is not allowed by %s", cmd, do, e.Store, name, policy.JSON())
 						}
 					}

@@ -142,6 +142,9 @@ const (
 	responsesGiveWay  = 11 // see client_reservation.go and surplus.go
 	socketsHaveAFloor = 11 // see socket_floor.go
 	morePeersFit      = 11 // see memoryPerPeer
+
+	stepsRefuseTies         = 12 // writing the number that a key has is a step of 0, which a rule must allow
+	overdueKeysMatchNothing = 12 // see asOf.Is
 )
 
 // has reports whether a rule is in force.

@@ -21,7 +21,7 @@ func (r *Rights) TallyRights(store, prefix string, state access.State) []access.
 }
 
 // AsState returns the session's entries for the conditions of a policy. s may be nil.
-func (s *Session) AsState() access.State { return asOf{s} }
+func (s *Session) AsState() access.State { return asOf{Session: s} }
 
 // ForbiddenTally refuses the tally of a prefix.
 func ForbiddenTally(store, prefix string) *Refusal {

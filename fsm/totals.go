@@ -242,6 +242,26 @@ func (v *View) Excess(cmd *Command) *Refusal {
 	return no
 }
 
+// ValueOver refuses a transaction that would store a value of more than size bytes, in either branch. The refusal names
+// limit, which is that of the room.
+func (t *Txn) ValueOver(size, limit int) *Refusal {
+	for _, ops := range [...][]Operation{t.Then, t.Else} {
+		for i := range ops {
+			op, longest := &ops[i], 0
+			if op.Kind == OpPut || op.Kind == OpUpdate || op.Kind == OpAppend && !op.Unique {
+				longest = len(op.Value)
+			}
+			for _, kv := range op.Set {
+				longest = max(longest, len(kv.Value))
+			}
+			if longest > size {
+				return overLimit("value_bytes", limit, longest)
+			}
+		}
+	}
+	return nil
+}
+
 // growth returns how many bytes of keys and values a transaction adds to the session. It is 0 if the transaction does
 // more than to put values.
 func (s *Session) growth(t *Txn) (bytes int) {

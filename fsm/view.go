@@ -21,7 +21,7 @@ type Entry struct {
 	By         By     `cbor:"6,keyasint"`
 	At         int64  `cbor:"7,keyasint"`           // wall, Unix ms
 	Expires    int64  `cbor:"8,keyasint,omitempty"` // cluster time, ms; 0: never
-	ExpiresAt  int64  `cbor:"9,keyasint,omitempty"` // the same time as wall time, for display
+	ExpiresAt  int64  `cbor:"9,keyasint,omitempty"` // the same time as wall time, for display and for asOf.Is
 	Bound      string `cbor:"10,keyasint,omitempty"`
 	Address    string `cbor:"11,keyasint,omitempty"` // of the caller that wrote it last: see change.charge
 }
@@ -91,7 +91,7 @@ func (v *View) Now() int64    { return v.s.now }
 func (v *View) Cluster() string  { return v.s.cluster }
 func (v *View) Former() []string { return v.s.former }
 
-// Wall is when the last log entry was made, in Unix ms. It is for display only.
+// Wall is when the last log entry was made, in Unix ms. It decides nothing but asOf.Is.
 func (v *View) Wall() int64 { return v.s.wall }
 
 // Totals returns how much all sessions hold, and how much they may hold.

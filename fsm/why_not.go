@@ -17,7 +17,7 @@ func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name str
 	if !r.policy.Has(r.Who.Role) {
 		return fmt.Sprintf("the policy of this room has no role %q", r.Who.Role)
 	}
-	conditions := &unmet{state: asOf{v.Session(room)}}
+	conditions := &unmet{state: v.s.asOf(v.Session(room))}
 	if line, ok := r.policy.Why(r.Who, do, store, name, conditions); ok && conditions.last != "" {
 		return line + " would allow this, but its condition does not hold: " + conditions.last
 	}
@@ -55,7 +55,7 @@ func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name s
 	}
 	for _, do := range actions {
 		for _, member := range members {
-			lines := r.policy.LinesWith(member, r.Who, do, store, name, asOf{v.Session(room)})
+			lines := r.policy.LinesWith(member, r.Who, do, store, name, v.s.asOf(v.Session(room)))
 			if lines == nil {
 				lines = r.policy.LinesWith(member, r.Who, do, store, name, access.Whatever)
 			}
@@ -69,7 +69,7 @@ func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name s
 			return why
 		}
 	}
-	if r.May(actions[0], store, name, asOf{v.Session(room)}) {
+	if r.May(actions[0], store, name, v.s.asOf(v.Session(room))) {
 		return "" // the room has changed since
 	}
 	return fmt.Sprintf("no line of roles.%s allows %s here", r.Who.Role, actions[0]) + r.closestRule(store, name, actions...)
@@ -93,7 +93,7 @@ func (v *View) WhyValue(room string, by *Caller, do access.Action, store, key st
 	if no != nil || !r.bound || builtIn(r.Who.Role) {
 		return "", no == nil
 	}
-	now := asOf{v.Session(room)}
+	now := v.s.asOf(v.Session(room))
 	line := r.policy.LineToStore(r.Who, do, store, key, value, now)
 	if line == "" && do == access.Claim && r.May(access.Delete, store, key, now) { // as in Why
 		line = r.policy.LineToStore(r.Who, access.Create, store, key, value, now)

@@ -103,11 +103,14 @@ func (c *claims) identity(k *key, now time.Time) (*Identity, error) {
 		return nil, refuse(Malformed, `the token's "peer", "name", "ref" and "profile" must have at most %d bytes`,
 			maxText)
 	}
-	// A token that names no room or role gets what the key allows, if that is clear.
+	// A backend's token that names no room gets those of its key, and so does that of a login service, which knows
+	// none. Any other may only have misspelt the claim.
 	if _, ok := c.members["room"]; !ok {
-		id.rooms = k.Rooms
-		if id.Who.Role == access.Operator {
+		switch {
+		case id.Who.Role == access.Operator:
 			id.rooms = k.bounds()
+		case id.Who.Role == access.Server, k.JWKS != "":
+			id.rooms = k.Rooms
 		}
 	}
 	if id.Who.Role == "" {

@@ -105,6 +105,15 @@ func readKeyring(path string, shortSecrets bool) (*keyring, error) {
 	return readKeys(path, shortSecrets, func(*key) bool { return true })
 }
 
+// SecretVariables returns the environment variables that a keys file names. A file that cannot be read names none.
+func SecretVariables(path string) (names []string) {
+	_, _ = readKeys(path, false, func(k *key) bool {
+		names = append(names, k.SecretEnv)
+		return false
+	})
+	return names
+}
+
 // readKeys checks all entries of a keys file, but loads and returns only the wanted ones.
 func readKeys(path string, shortSecrets bool, wanted func(*key) bool) (*keyring, error) {
 	text, err := usertext.ReadFile(path)
@@ -148,19 +157,18 @@ func readKeys(path string, shortSecrets bool, wanted func(*key) bool) (*keyring,
 		}
 		for _, bound := range []string{"rooms", "roles"} {
 			if value, named := written["keys"][i][bound]; named && value == nil {
-				k.warning = bound + " has no value, and so bounds nothing: write a list, or leave the line out"
+				return nil, fmt.Errorf("%s: %s has no value: write a list, or leave the line out to allow all", at, bound)
 			}
 		}
 		if _, named := written["keys"][i]["profile"]; named && k.JWKS != "" && !k.ignores("profile") {
-			k.warning = strings.TrimSuffix(misplacedProfile+"; "+k.warning, "; ")
+			return nil, fmt.Errorf("%s: %s", at, misplacedProfile)
 		}
 		ring.keys, ring.read = append(ring.keys, k), append(ring.read, content)
 	}
 	return ring, nil
 }
 
-// misplacedProfile is only a warning, because earlier releases load such a file.
-const misplacedProfile = `profile: "" has no effect at this indentation, so tokens can still choose their limits ` +
+const misplacedProfile = `profile: "" has no effect at this indentation, so tokens could still choose their limits ` +
 	`profile: indent it below claims, or write claims: {profile: ""}`
 
 // keyMembers are the names that an entry of the keys file can have.

@@ -164,7 +164,7 @@ func TestVerifier_reads_the_audience_from_azp(t *testing.T) {
 	}
 }
 
-func TestOpen_warns_of_a_profile_level_with_claims(t *testing.T) {
+func TestOpen_refuses_a_profile_level_with_claims(t *testing.T) {
 	entry := "keys:\n- issuer: a\n  audience: b\n  jwks: " + serveKeySet(t, "") + "\n  claims:\n"
 	for rest, want := range map[string]bool{
 		`  profile: ""`:                     true,
@@ -173,9 +173,10 @@ func TestOpen_warns_of_a_profile_level_with_claims(t *testing.T) {
 		`    profile: ""`:                   false,
 	} {
 		f := newFolder(t)
-		f.open(entry + rest)
-		if log := f.log.String(); strings.Contains(log, "indentation") != want {
-			t.Errorf("%q: the log has %q", rest, log)
+		f.write("keys.yaml", entry+rest)
+		_, err := token.Open(f.path("keys.yaml"), f.opts())
+		if (err != nil) != want || want && !strings.Contains(err.Error(), "indentation") {
+			t.Errorf("%q: got %v", rest, err)
 		}
 	}
 }

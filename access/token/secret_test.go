@@ -49,10 +49,11 @@ func TestVerifier_ignores_white_space_around_a_token(t *testing.T) {
 	}
 }
 
-func TestOpen_warns_of_bounds_without_a_value(t *testing.T) {
+func TestOpen_refuses_bounds_without_a_value(t *testing.T) {
 	f := newFolder(t)
-	f.open("keys:\n- id: acme\n  secret_file: acme.secret\n  rooms:\n  # - acme:*\n")
-	if log := f.log.String(); !strings.Contains(log, "rooms has no value") {
-		t.Errorf("the log has %q", log)
+	f.write("keys.yaml", "keys:\n- id: acme\n  secret_file: acme.secret\n  rooms:\n  # - acme:*\n")
+	_, err := token.Open(f.path("keys.yaml"), f.opts())
+	if err == nil || !strings.Contains(err.Error(), "rooms has no value") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -110,7 +110,7 @@ func signWith(ring *keyring, keysFile, id, privateFile string, c Claims, opts Op
 	case err != nil:
 		return "", fmt.Errorf("this token would be refused: %w", explain(err))
 	case len(who.rooms) == 0 && who.Who.Role != access.Operator:
-		v.opts.Log.Warn("this token opens no room, because neither it nor its key names one")
+		v.opts.Log.Warn("this token opens no room: name one with --room")
 	case who.Who.Role == "":
 		v.opts.Log.Warn("this token has no role, so it allows nothing until somebody gives its user one")
 	}

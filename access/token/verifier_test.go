@@ -176,21 +176,21 @@ func TestVerifier_a_tenants_key_reaches_that_tenant_only(t *testing.T) {
 // The bound on a token's rooms is not one on its key's.
 func TestVerifier_a_key_may_list_many_rooms(t *testing.T) {
 	v := newFolder(t).open(`keys: [{id: acme, secret_file: acme.secret, rooms: [` + strings.Repeat("other, ", 20) + `demo]}]`)
-	id, err := v.Verify(t.Context(), sign(t, func(m *made) { delete(m.claims, "room") }))
+	id, err := v.Verify(t.Context(), sign(t, func(m *made) { delete(m.claims, "room"); m.claims["role"] = "server" }))
 	if err != nil || !id.Covers("demo") {
 		t.Errorf("%+v, %v", id, err)
 	}
 }
 
-// What a token leaves out comes from its key, if that is clear. It is never all rooms, and never a server.
+// A role that a token leaves out comes from its key, if that is clear. It is never a server, so it inherits no rooms.
 func TestVerifier_a_token_without_room_or_role(t *testing.T) {
 	for keys, want := range map[string]struct {
 		role   string
 		covers bool
 	}{
 		acme: {"", false},
-		`keys: [{id: acme, secret_file: acme.secret, rooms: [demo], roles: [guest]}]`:       {"guest", true},
-		`keys: [{id: acme, secret_file: acme.secret, rooms: ["*"], roles: [guest, host]}]`:  {"", true},
+		`keys: [{id: acme, secret_file: acme.secret, rooms: [demo], roles: [guest]}]`:       {"guest", false},
+		`keys: [{id: acme, secret_file: acme.secret, rooms: ["*"], roles: [guest, host]}]`:  {"", false},
 		`keys: [{id: acme, secret_file: acme.secret, rooms: ["other"], roles: [server]}]`:   {"", false},
 		`keys: [{id: acme, secret_file: acme.secret, rooms: ["other"], roles: [operator]}]`: {"", false},
 	} {

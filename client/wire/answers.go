@@ -12,6 +12,8 @@ type ServerInfo struct {
 	Node     string   `json:"node"`
 	Features []string `json:"features"`
 	Cluster  string   `json:"cluster,omitempty"` // "" until the node is in one
+	// Former are the clusters from which this one was restored or recovered.
+	Former []string `json:"former,omitempty"`
 }
 
 // Ready says whether a node is ready for clients, and if not, why.

@@ -96,6 +96,16 @@ func (a *Authority) Cluster() string { return a.cluster }
 // Expires returns when the authority ends, and with it every certificate that it has issued.
 func (a *Authority) Expires() time.Time { return a.cert.NotAfter }
 
+// IsIn reports whether a PEM file has the authority's certificate.
+func (a *Authority) IsIn(text []byte) bool {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if bytes.Equal(block.Bytes, a.cert.Raw) {
+			return true
+		}
+	}
+	return false
+}
+
 // PEM returns the authority's certificate and its private key.
 func (a *Authority) PEM() ([]byte, error) { return encodePEM(a.cert, a.key) }
 

@@ -57,12 +57,11 @@ func (p *programs) upgraded() bool {
 }
 
 // Upgrades keeps making a request that the last release's rules and the newest ones apply differently: only the newest
-// store the size of the reservation that a joining client gets. Once the last nodes are being upgraded, it also tries
-// to finish the upgrade.
+// refuse a tied bid. Once the last nodes are being upgraded, it also tries to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	for i := 0; !stopped(stop); i++ {
 		if i%4 == 0 {
-			k.visit(fmt.Sprint("annex", i))
+			k.bidTwice(fmt.Sprint("annex", i))
 		}
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -73,19 +72,22 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 	}
 }
 
-// visit joins a room that lingers, and leaves it again.
-func (k *Client) visit(room string) {
-	open := single(room, fsm.Operation{}).Open
-	open.Linger = 60_000
+// bidTwice joins a room whose policy demands higher bids, makes the same bid twice, and leaves.
+func (k *Client) bidTwice(room string) {
+	const auction = `{"roles":{"guest":{"join":true,"read":true,"write":{"key":"bid","step":{"min":1}}}}}`
+	k.perform(&fsm.Command{Kind: fsm.CommandPolicy, Policy: &fsm.SetPolicy{Rooms: "annex*", Text: []byte(auction)}})
+	bid := single(room, fsm.Operation{Kind: fsm.OpPut, Key: "bid", Value: []byte("1")})
 	k.request++
 	_, joined := k.perform(&fsm.Command{
-		Kind: fsm.CommandJoin, Room: room, Caller: fsm.Caller{User: k.Name}, Client: k.Name, Request: k.request,
-		Open: open, Join: &fsm.Join{Key: room, TTL: 60_000},
+		Kind: fsm.CommandJoin, Room: room, Caller: fsm.Caller{User: k.Name, Token: &fsm.Token{Role: "guest"}},
+		Client: k.Name, Request: k.request, Open: bid.Open, Join: &fsm.Join{Key: room, TTL: 60_000},
 	})
-	if joined != nil && joined.Refusal == nil {
-		k.perform(&fsm.Command{
-			Kind: fsm.CommandLeave, Room: room, Target: joined.Peer,
-			Caller: fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, User: k.Name},
-		})
+	if joined == nil || joined.Refusal != nil {
+		return
 	}
+	bid.Open, bid.Caller = nil, fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, Gen: joined.Gen, User: k.Name}
+	for range 2 {
+		k.perform(new(*bid))
+	}
+	k.perform(&fsm.Command{Kind: fsm.CommandLeave, Room: room, Target: joined.Peer, Caller: bid.Caller})
 }

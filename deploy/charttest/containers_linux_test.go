@@ -122,7 +122,8 @@ func (p project) crash() {
 func (p project) drill(steps string) {
 	p.run("(" + steps + ") > drill.log 2>&1 &")
 	eventually(p.t, "the copy has the room", prints(p.t,
-		p.inside("get kept answer --json --server 127.0.0.1:7490 || cat drill.log"), `"value":`))
+		p.inside("get kept answer --json --server 127.0.0.1:7490 --token $(sed -n 's/.*CONCLAVE_TOKEN=//p' drill.log)"),
+		`"value":`))
 }
 
 func (p project) restore(steps string) {

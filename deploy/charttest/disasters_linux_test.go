@@ -33,7 +33,7 @@ func surviveDisasters(t *testing.T) {
 	background(t, withStore+"WEED="+run(t, "command -v weed")+
 		" repo/cmd/conclave/e2e/testdata/production/bin/object-store store 10.244.0.1 9000")
 	write := func(value string) {
-		eventually(t, "a client writes", prints(t, asClient+"put kept answer "+value+withToken, ""))
+		eventually(t, "a client writes", prints(t, asClient+"put kept answer "+value+" --lasting"+withToken, ""))
 	}
 	serves := func(value string) {
 		awaitRollout(t, 3)

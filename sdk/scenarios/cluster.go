@@ -115,7 +115,7 @@ func (c *cluster) start(i int) error {
 		"--auth", "jwt", "--keys", filepath.Join(c.dir, "keys.yaml"), "--timeout", c.timeout.String(),
 		"--profiles", "{tight: {writes_per_s: 40, writes_burst: 4}}",
 		"--address-share", "100", "--log-level", "warn", "--until-stdin-ends")
-	cmd.Env = []string{"SCENARIOS_SECRET=" + c.secret} // without the developer's CONCLAVE_ variables
+	cmd.Env = []string{"SCENARIOS_SECRET=" + c.secret, "CONCLAVE_DEVELOPMENT=true"} // and no variable of the developer
 	node, err := startProcess(cmd, filepath.Join(c.dir, id+".log"))
 	if err == nil {
 		c.nodes[i] = node

@@ -59,7 +59,7 @@ export class Cluster {
     const id = `n${i + 1}`
     const own = ['--id', id, '--data', join(this.dir, id), '--http', `127.0.0.1:${port}`, '--peer', peer]
     this.servers.push(`http://127.0.0.1:${port}`)
-    this.nodes.push({ args: ['serve', ...own, '--log-level', 'error', ...flags] })
+    this.nodes.push({ args: ['serve', ...own, '--auth', 'none', '--development', '--log-level', 'error', ...flags] })
     this.revive(i)
     return i
   }

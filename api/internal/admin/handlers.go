@@ -23,7 +23,6 @@ import (
 type Config struct {
 	Version, URL  string
 	MaxSockets    int
-	NeedsPolicy   bool
 	TLS           *tls.Config
 	LogLevel      *slog.LevelVar
 	DebugFiles    func() map[string][]byte

@@ -61,8 +61,8 @@ func lastingWarning(v *fsm.View, w *fsm.Webhook) string {
 	if !found {
 		return ""
 	}
-	return "it will not get the state of persistent rooms (lasting) until they end, by default after 90 days of " +
-		"inactivity. Add session.changed to its events"
+	return "it will not get the state of persistent rooms (lasting) until somebody ends them. " +
+		"Add session.changed to its events"
 }
 
 // watchWarning warns of a watched key that users may write, "" if there is none.

@@ -1,25 +1,18 @@
 package pacing
 
 import (
-	"time"
+	"cmp"
 
 	"conclave/fsm"
 )
 
-// Waiting is pointless once a backlog has not shrunk for so long.
-const (
-	failingFor = 5 * time.Second  // if the receiver fails; below the clients' timeouts
-	silentFor  = 15 * time.Second // otherwise; the receiver's time for a response
-)
-
 // outbox is what a node knows of one webhook's outbox. Pacer.mu guards all but turn.
 type outbox struct {
+	webhook string
 	turn    chan struct{} // is full while the first request of the queue waits
 	pending int           // the bytes of the ends that have passed, and are not applied yet
 
-	began    int       // the backlog when an end first had to wait
-	head     head      // the backlog shrinks while these notices are delivered
-	shrankAt time.Time // zero if no end has had to wait since one last fitted
+	began int // the backlog when an end first had to wait; 0 if none has since one last fitted
 }
 
 // standing is the position of a request in an outbox's queue.
@@ -34,7 +27,7 @@ const (
 // admits reports whether an end that adds some bytes may pass now. The last eighth of the outbox is for the ends that
 // cannot wait. An overdue end may use half of that, or the space that deliveries have freed since the waiting began. So
 // a batch never takes the whole reserve, and an outbox that was fuller already still admits ends while it drains.
-func (o *outbox) admits(w *fsm.Webhook, b fsm.Backlog, bytes, nodes int, at standing) bool {
+func (o *outbox) admits(b fsm.Backlog, bytes, nodes int, at standing) bool {
 	// Every other node may let as much pass at the same time. A huge state only needs half of the outbox.
 	coming := nodes*o.pending + min(nodes*bytes, b.Capacity/2)
 	free := b.Capacity - b.Waiting - coming
@@ -50,20 +43,9 @@ func (o *outbox) admits(w *fsm.Webhook, b fsm.Backlog, bytes, nodes int, at stan
 	case free >= b.Capacity/8:
 	case b.FinalStates+coming <= b.Capacity/4: // users can fill the rest at will, and then lose their own notices
 	default:
-		return o.isStuck(w, b)
+		o.began = cmp.Or(o.began, b.Waiting)
+		return false
 	}
-	o.began, o.shrankAt = 0, time.Time{}
+	o.began = 0
 	return true
-}
-
-func (o *outbox) isStuck(w *fsm.Webhook, b fsm.Backlog) bool {
-	isNew := o.shrankAt.IsZero()
-	if isNew {
-		o.began = b.Waiting
-	}
-	if hasShrunk := o.head.follow(w, isNew); isNew || hasShrunk {
-		o.shrankAt = time.Now()
-	}
-	since := time.Since(o.shrankAt)
-	return since >= silentFor || b.Failing && since >= failingFor
 }

@@ -1,13 +1,14 @@
 // Package pacing slows down requests that end rooms to the pace of the webhooks' receivers. Otherwise a backend could
 // end rooms faster than their final states are delivered, and a full outbox would drop some.
 //
-// A request waits only while an outbox is nearly full and its backlog shrinks. The package decides from the node's own
-// view, changes no state, and owns no goroutine.
+// A request waits only while an outbox is nearly full, and is refused if it stays so. The package decides from the
+// node's own view, changes no state, and owns no goroutine.
 package pacing
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -19,7 +20,7 @@ const (
 	// keyedWait is well below the timeouts of our clients, which send an idempotency key and repeat a refused request.
 	keyedWait = 2 * time.Second
 	// plainWait is for other callers, such as scripts, which may never repeat. It outlasts the slowest delivery.
-	plainWait  = keyedWait + silentFor
+	plainWait  = keyedWait + 15*time.Second
 	checkEvery = 5 * time.Millisecond
 )
 
@@ -68,7 +69,7 @@ func (p *Pacer) Await(
 	}
 	end.isOverdue = true
 	if done, crowded = p.tryPass(end, nil); crowded != nil {
-		return nil, ErrCrowded
+		return nil, fmt.Errorf("%w: see conclave webhook list for the receiver of %s", ErrCrowded, crowded.webhook)
 	}
 	return done, nil
 }
@@ -118,7 +119,7 @@ func (p *Pacer) tryPass(end request, hasTurn *outbox) (done func(), crowded *out
 		} else if o != hasTurn && len(o.turn) > 0 {
 			at = behind
 		}
-		if !o.admits(v.Webhook(b.Webhook), b, bytes, nodes, at) {
+		if !o.admits(b, bytes, nodes, at) {
 			return nil, o
 		}
 		all = append(all, o)
@@ -143,7 +144,7 @@ func (p *Pacer) outboxOf(v *fsm.View, webhook string) *outbox {
 	}
 	if p.outboxes[webhook] == nil {
 		maps.DeleteFunc(p.outboxes, func(name string, _ *outbox) bool { return v.Webhook(name) == nil })
-		p.outboxes[webhook] = &outbox{turn: make(chan struct{}, 1)}
+		p.outboxes[webhook] = &outbox{webhook: webhook, turn: make(chan struct{}, 1)}
 	}
 	return p.outboxes[webhook]
 }

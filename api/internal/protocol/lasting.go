@@ -1,7 +1,6 @@
 package protocol
 
 import (
-	"cmp"
 	"time"
 
 	"conclave/client/wire"
@@ -10,9 +9,8 @@ import (
 
 // The silence after which a lasting session ends, in ms.
 const (
-	DefaultSilence = 90 * 24 * 3_600_000
-	minSilence     = 1_000 // less is probably meant as days
-	maxSilence     = 3650 * 24 * 3_600_000
+	minSilence = 1_000 // less is probably meant as days
+	maxSilence = 3650 * 24 * 3_600_000
 )
 
 // Never is the Silence of a profile whose lasting sessions end only when somebody ends them.
@@ -20,10 +18,7 @@ const Never time.Duration = -1
 
 // SilenceOf returns the idle timeout of the profile's lasting sessions in ms, 0 for none.
 func SilenceOf(p Profile) int64 {
-	if p.Silence == Never {
-		return 0
-	}
-	return cmp.Or(p.Silence.Milliseconds(), DefaultSilence)
+	return max(0, p.Silence.Milliseconds())
 }
 
 // Lifetime is what a hello or the PUT of a room says about the end of the session and its peers. What is nil is up to

@@ -16,7 +16,7 @@ type Profile struct {
 	Limits        wire.Limits
 	Grace, Linger time.Duration
 	// Lasting makes all sessions last, whoever starts them. Silence is the time without peers and writes after which a
-	// lasting session ends: 0 for 90 days, or Never.
+	// lasting session ends: 0 or Never for none.
 	Lasting bool
 	Silence time.Duration
 }

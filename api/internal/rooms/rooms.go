@@ -74,9 +74,6 @@ func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 	}
 	cmd.Open, open.Keep = open, o.Keep()
 	cmd.Txn = initialStores(o, s.limitsFor(in, open.Limits, open.Lasting))
-	if cmd.Txn != nil || open.Raise {
-		s.svc.KeepData(open, s.front.SenderOf(c.Request))
-	}
 	o.Done()
 	r, err := s.front.Do(in, cmd, "")
 	if err != nil {

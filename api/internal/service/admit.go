@@ -56,6 +56,9 @@ func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket,
 	if size > fsm.MaxCommandBytes {
 		return Ticket{}, protocol.CheckSize(c)
 	}
+	if no := s.checkValues(c, size); no != nil {
+		return Ticket{}, no
+	}
 	t := Ticket{session: a.Session, logWork: max(size-plainBytes, 0) / 2, part: a.Place > 0}
 	if a.Parts > fewParts {
 		t.logWork, t.used = size/2, PlainWork

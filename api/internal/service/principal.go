@@ -145,7 +145,8 @@ func (s *Service) CallerOf(
 // client's address.
 func callerIn(room string, id *token.Identity, from netip.Addr) (fsm.Caller, error) {
 	if id != Anybody && (id == nil || !id.Covers(room)) {
-		return fsm.Caller{}, wire.Errorf(wire.Forbidden, "the token is not for this room").With("action", "room")
+		return fsm.Caller{}, wire.Errorf(wire.Forbidden, `the token is not for this room: its claim "room" must name it`).
+			With("action", "room")
 	}
 	return CallerWith(id, from), nil
 }

@@ -7,6 +7,9 @@ import (
 	"conclave/client/wire"
 )
 
+// NeedsPolicy returns Config.NeedsPolicy.
+func (s *Service) NeedsPolicy() bool { return s.cfg.NeedsPolicy }
+
 // requirePolicy refuses a user while Config.NeedsPolicy is set and no policy covers the room. The default policy would
 // let the user read and write everything in it.
 func (s *Service) requirePolicy(ctx context.Context, who *Principal, room string) error {
@@ -21,7 +24,8 @@ func (s *Service) requirePolicy(ctx context.Context, who *Principal, room string
 		return err
 	}
 	if v.PolicyFor(room).Rooms == "" {
-		return wire.Errorf(wire.Unavailable, "the cluster has no policy yet; conclave cluster status says why")
+		return wire.Errorf(wire.Unavailable, "users are refused while no policy covers this room: "+
+			"an operator sets one with conclave policy set FILE, or with serve --policy FILE")
 	}
 	return nil
 }

@@ -48,6 +48,8 @@ type Service struct {
 	log      *slog.Logger
 	auth     Authenticator
 	profiles map[string]protocol.Profile
+
+	largestValue int // that any of the profiles allows
 }
 
 // New returns the service of a node. The caller must pass the node's publications to Grants.Observe and
@@ -57,6 +59,7 @@ func New(cfg Config, node Node, limits *limit.Limits) *Service {
 		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall),
 		TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
 		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
-		gate: gateOf(node),
+		largestValue: largestValue(cfg.Profiles),
+		gate:         gateOf(node),
 	}
 }

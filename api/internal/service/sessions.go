@@ -29,11 +29,6 @@ func (s *Service) SetLifetime(open *fsm.Open, l protocol.Lifetime, who *Principa
 	return nil
 }
 
-// KeepData removes the default inactivity timeout from a persistent session that a backend opens by writing to it.
-func (s *Service) KeepData(open *fsm.Open, who *Principal) {
-	open.Chosen = open.Lasting && who.IsBackend() && s.profiles[open.Profile].Silence == 0
-}
-
 // NewSession has the settings of a session that a request may open. idle is its idle timeout in ms, 0 for
 // none. ok is false if there is no such profile; "" means the configured default.
 func (s *Service) NewSession(profile string, idle int64) (_ *fsm.Open, ok bool) {

@@ -99,7 +99,7 @@ func (h *Hub) NewStream(room string, out sink, in *Inbox, to limit.Remote, by fs
 		match: new(protocol.Matcher), presence: h.Presence, hub: h, caller: cmp.Or(by.Address, by.User),
 	}
 	if h.svc.ChecksTokens() {
-		st.Rights = &watcherRights{by: by}
+		st.Rights = &watcherRights{by: by, needsPolicy: h.svc.NeedsPolicy()}
 	}
 	return st
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"conclave/access"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
@@ -17,14 +18,15 @@ import (
 //
 // All methods accept nil: on a server without tokens everybody sees everything.
 type watcherRights struct {
-	by      fsm.Caller
-	started bool
-	gone    bool          // the peer has left, so the watcher sees no later event
-	now     service.Sight // as of the latest view
-	at      service.Sight // as of the last frame
-	had     service.Sight // with which the watcher's snapshot was made
-	moved   bool          // some frames were filtered with other rights than those of the snapshot
-	hinted  *fsm.Rights   // the watcher has the hints of these rights; nil if it gets none
+	by          fsm.Caller
+	needsPolicy bool // the built-in roles do not apply when the room's policy is deleted
+	started     bool
+	gone        bool          // the peer has left, so the watcher sees no later event
+	now         service.Sight // as of the latest view
+	at          service.Sight // as of the last frame
+	had         service.Sight // with which the watcher's snapshot was made
+	moved       bool          // some frames were filtered with other rights than those of the snapshot
+	hinted      *fsm.Rights   // the watcher has the hints of these rights; nil if it gets none
 
 	since, policiesRev uint64 // the revision from which now is unchanged; the PoliciesRev of its view
 }
@@ -61,6 +63,9 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	may, no := v.Rights(room, &w.by)
 	if no != nil {
 		return accessLost(no)
+	}
+	if w.needsPolicy && may.Bound() && may.IsUnder(nil) && may.Who.Role != access.Server && may.Who.Role != access.Operator {
+		return accessLost(&fsm.Refusal{Code: fsm.CodeForbidden, Message: "the room's policy was deleted"})
 	}
 	if was := &w.now.May.Who; w.policiesRev != v.PoliciesRev() || was.Role != may.Who.Role ||
 		!maps.Equal(was.Vars, may.Who.Vars) {

@@ -39,9 +39,6 @@ func (s *Front) WithOpen(in *Input, cmd *fsm.Command) *fsm.Command {
 	if opens || life.Lasting {
 		cmd.Open = s.OpenFor(in, "", ms)
 		in.Fault.Err = cmp.Or(in.Fault.Err, s.svc.SetLifetime(cmd.Open, life, s.SenderOf(in.Request())))
-		if cmd.Kind != fsm.CommandJoin {
-			s.svc.KeepData(cmd.Open, s.SenderOf(in.Request()))
-		}
 	}
 	return cmd
 }

@@ -72,7 +72,7 @@ func (in *Input) Done() error {
 		in.Refuse("body", "this request takes none; its parameters are in the query and in headers")
 	}
 	for _, name := range []string{"If-Match", "If-None-Match"} {
-		if in.writes() && in.c.Request.Header.Get(name) != "" && !slices.Contains(in.headers, name) {
+		if in.writes() && in.c.Request.Header.Values(name) != nil && !slices.Contains(in.headers, name) {
 			in.Refuse(name, "is supported only by writes of a single key")
 		}
 	}

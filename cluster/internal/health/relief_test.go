@@ -13,13 +13,15 @@ func TestRelief_WithAFollowerThatOnlySeemsUnable(t *testing.T) {
 	restoring := voter("c", StaysBehind, Report{})
 	restoring.Restoring = true
 	hangs := voter("a", DiskHangs, Report{Pending: 5 * time.Second})
+	wasSlow := voter("c", SlowDisk, Report{Disk: time.Second, Idle: time.Minute})
 	justSlow := voter("c", OK, Report{Disk: 400 * time.Millisecond, Last: 3 * time.Second})
 	for name, test := range map[string]struct {
 		leader, third Verdict
 		want          bool
 	}{
 		"it waits for a stalled leader's snapshot": {voter("a", Stalled, Report{}), restoring, true},
-		"its disk was slow, and is idle":           {hangs, voter("c", SlowDisk, Report{Disk: time.Second, Idle: time.Minute}), true},
+		"its disk was slow, and is idle":           {hangs, wasSlow, true},
+		"the leader loses packets":                 {voter("a", LosesPackets, Report{}), wasSlow, true},
 		"its disk is about as slow":                {hangs, voter("c", SlowDisk, Report{Disk: 3 * time.Second, Idle: time.Minute}), false},
 		"its disk has just become as slow":         {hangs, justSlow, false},
 	} {

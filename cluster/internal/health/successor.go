@@ -68,10 +68,10 @@ func patience(has Condition, yields int, timeout time.Duration) time.Duration {
 	return timeout / 2 << (4 * min(max(yields, 0), 3))
 }
 
-// couldWrite returns the other voters that would write an entry quickly if it reached them. Under a stalled
-// leader, their disk times may be out of date. Then it is enough that their disks are idle. If the leader's disk hangs,
-// they must also have been much faster than it is now. That includes their latest write, because the averages lag when
-// all disks slow down together.
+// couldWrite returns the other voters that would write an entry quickly if it reached them. Under a leader that is
+// stalled or loses packets, their disk times may be out of date. Then it is enough that their disks are idle. If the
+// leader's disk hangs, they must also have been much faster than it is now. That includes their latest write, because
+// the averages lag when all disks slow down together.
 func (all Verdicts) couldWrite(leader string, has Condition, timeout time.Duration) Verdicts {
 	return all.Without(leader).Voters().where(func(v Verdict) bool {
 		reported := v.Report.Addr != "" && v.Condition != Ended
@@ -79,7 +79,7 @@ func (all Verdicts) couldWrite(leader string, has Condition, timeout time.Durati
 		if has == DiskHangs && v.Report.Last > muchFaster {
 			return false
 		}
-		outdated := has == Stalled || has == DiskHangs && takes < muchFaster
+		outdated := has == Stalled || has == LosesPackets || has == DiskHangs && takes < muchFaster
 		fast := takes <= timeout/2 || outdated && v.Report.Idle > timeout
 		return reported && v.Reachable && !v.Restoring && fast
 	})

@@ -204,7 +204,7 @@ func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
 		touch answered
 		`
 	cmd := exec.CommandContext(t.Context(), binary, "lock", "demo", "stage", "--server", n.url(), "--ttl", "2s",
-		"--grace", "1h", "--delay", "0", "--", "sh", "-c", script)
+		"--grace", "1h", "--delay", "0", "--open", "5m", "--", "sh", "-c", script)
 	cmd.Dir = dir
 	var out lockedBuffer
 	cmd.Stdout, cmd.Stderr = &out, &out

@@ -73,8 +73,8 @@ func TestDev_two_single_nodes_run_side_by_side_on_free_ports(t *testing.T) {
 	if len(a.Servers) != 1 || a.Servers[0] == b.Servers[0] {
 		t.Fatalf("the servers are %q and %q", a.Servers, b.Servers)
 	}
-	a.call(t, "put", "demo", "k", "1")
-	b.call(t, "put", "demo", "k", "2")
+	a.call(t, "put", "demo", "k", "1", "--open", "5m")
+	b.call(t, "put", "demo", "k", "2", "--open", "5m")
 	if got := a.call(t, "get", "demo", "k"); !strings.HasPrefix(got, "value    1\n") {
 		t.Errorf("got %q, want 1", got)
 	}
@@ -104,7 +104,7 @@ func TestDev_starts_from_a_copied_data_directory(t *testing.T) {
 	t.Parallel()
 	data, copied := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "copy")
 	original := startReadyDev(t, "--data", data, "--timeout", "500ms")
-	original.call(t, "put", "demo", "k", "7")
+	original.call(t, "put", "demo", "k", "7", "--open", "5m")
 	original.stop()
 	if err := os.CopyFS(copied, os.DirFS(data)); err != nil {
 		t.Fatal(err)
@@ -161,7 +161,7 @@ func TestDev_takes_the_webhook_file_of_production(t *testing.T) {
 
 	d := startReadyDev(t, "--nodes", "1", "--webhook-file", file, "--webhook", receiver.URL)
 	for _, room := range []string{"other", "class-1"} {
-		d.call(t, "put", room, "k", "1")
+		d.call(t, "put", room, "k", "1", "--open", "5m")
 		d.call(t, "room", "end", room)
 	}
 	eventually(t, "the result arrives", func() bool { return strings.Contains(bodies.String(), "class-1") })

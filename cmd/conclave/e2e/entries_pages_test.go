@@ -43,8 +43,8 @@ func TestGet_ARivalActsBetweenTwoPages(t *testing.T) {
 		_, err := h.Put(t.Context(), "r", "k0", 2)
 		return err
 	})
-	if got.Rev != filled.Rev || len(got.Entries) != len(keys) {
-		t.Errorf("got %d entries at the revision %d, want all at %d", len(got.Entries), got.Rev, filled.Rev)
+	if got.Rev <= filled.Rev || len(got.Entries) != len(keys) || string(got.Entries[0].Value) != "2" {
+		t.Errorf("got %d entries at the revision %d, want all after the rival's write", len(got.Entries), got.Rev)
 	}
 	if got := list(func() error { return h.EndRoom(t.Context(), "r") }); len(got.Entries) != 0 {
 		t.Errorf("got %d entries of a room that has ended", len(got.Entries))

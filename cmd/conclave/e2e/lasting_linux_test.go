@@ -100,17 +100,10 @@ func TestTerminal_warnings_and_control_characters(t *testing.T) {
 	p := newPerson(t, conclavetest.Start(t).Servers[0])
 	const escaped = `"\u009b\u202e"`
 	for _, step := range [][2]string{
-		{"add a n 1", "warning: this opened a temporary room"},
-		{"add a n 1", ""},
-		{"update b n 1", "warning: this opened a temporary room"},
-		{"delete c n", "warning: this opened a temporary room"},
-		{"put d n 1 --open 5m", ""},
-		{"put e n 1 --json", ""},
+		{"put a n 1 --open 5m", ""},
 		{"get a --lasting", "warning: the room will be deleted"},
-		{"room open f", "conclave room open f --silence never"},
-		{"room open f --lasting", "conclave room open f --silence never"},
+		{"room open f --lasting", ""},
 		{"put f n 1 --lasting --json", ""},
-		{"room open f --silence never", ""},
 		{"put f n \u009b\u202e --string --lasting", ""},
 		{"get f n --raw", escaped},
 		{"get f n --json", escaped},

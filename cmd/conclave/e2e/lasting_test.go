@@ -42,7 +42,7 @@ func TestLasting_room_survives_a_restart_and_a_restore(t *testing.T) {
 		t.Helper()
 		visit(c, "board", false)
 		run(c, `Friday`, "get", "board", "plan")
-		run(c, `^ROOM.*\nboard +0 +20\S+ +90d .*\nwiki +0 +20\S+ +never .*\n$`, "room", "list", "--lasting")
+		run(c, `^ROOM.*\nboard +0 +20\S+ +never .*\nwiki +0 +20\S+ +never .*\n$`, "room", "list", "--lasting")
 	}
 	run(c, `brief`, "room", "open", "brief", "--silence", "1s")
 	run(c, `silence +never`, "room", "open", "wiki", "--lasting", "--silence", "never")

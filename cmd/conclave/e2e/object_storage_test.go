@@ -88,7 +88,7 @@ func TestObjectStorage_from_the_schedule_to_a_restore(t *testing.T) {
 	if err := server.Signal(sigStop); err != nil {
 		t.Fatal(err)
 	}
-	old.says(0, "", "put", "r", "k", "4242")
+	old.says(0, "", "put", "r", "k", "4242", "--open", "5m")
 	if code := n.stop(); code != 0 || server.Signal(sigCont) != nil {
 		t.Fatalf("exit code %d", code)
 	}
@@ -188,11 +188,16 @@ func TestDrill_cannot_affect_production(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the drill is ready", func() bool { return strings.Contains(out.String(), "/console/") })
-	copied := &testNode{t: t, http: loopbackAddr(port)}
+	_, token, _ := strings.Cut(out.String(), "CONCLAVE_TOKEN=")
+	token = strings.Fields(token)[0]
+	copied := &testNode{t: t, http: loopbackAddr(port), token: client.StaticToken(token)}
 	copied.warns("")
-	(&testCluster{t, []*testNode{copied}}).says(0, "4242", "get", "r", "k")
-	if _, errs, _ := c.conclave([]string{copied.url()}, "cluster", "join", n.id, n.peer, "--patience", "0"); !strings.Contains(
-		errs, "a drill contacts no other node") {
+	(&testCluster{t, []*testNode{copied}}).says(0, "4242", "get", "r", "k", "--token", token)
+	if out, errs, _ := c.conclave([]string{copied.url()}, "get", "r", "k"); !strings.Contains(errs, "unauthenticated") {
+		t.Errorf("without the token: got %s%s", out, errs)
+	}
+	_, errs, _ := c.conclave([]string{copied.url()}, "cluster", "join", n.id, n.peer, "--patience", "0", "--token", token)
+	if !strings.Contains(errs, "a drill contacts no other node") {
 		t.Errorf("cluster join: got %s", errs)
 	}
 
@@ -200,15 +205,15 @@ func TestDrill_cannot_affect_production(t *testing.T) {
 	mixed := []string{n.url(), copied.url()}
 	eventually(t, "a write to two clusters is refused", func() bool {
 		before := n.status().Rev
-		_, errs, code := c.conclave(mixed, "put", "r", "mixed", fmt.Sprint(before))
+		_, errs, code := c.conclave(mixed, "put", "r", "mixed", fmt.Sprint(before), "--token", token)
 		return code == cli.ExitUsage && strings.Contains(errs, "different clusters") && n.status().Rev == before
 	})
 	eventually(t, "the console does not choose a cluster", func() bool {
-		_, errs, code := c.conclave(mixed, "console", "--print")
+		_, errs, code := c.conclave(mixed, "console", "--print", "--token", token)
 		return code == cli.ExitUsage && strings.Contains(errs, "different clusters")
 	})
 	eventually(t, "a read warns", func() bool {
-		_, errs, code := c.conclave(mixed, "room", "list")
+		_, errs, code := c.conclave(mixed, "room", "list", "--token", token)
 		return code == 0 && strings.Contains(errs, "different clusters")
 	})
 	if err := errors.Join(drill.Process.Signal(syscall.SIGTERM), drill.Wait()); err != nil {

@@ -29,7 +29,7 @@ clients() {
   rm -f "$WORK/stop"
   (n=$(cat "$WORK/acknowledged"); until [ -e "$WORK/stop" ]; do
     n=$((n + 1))
-    if conclave put life "n/$n" 1 2>/dev/null >&2; then echo $n >"$WORK/acknowledged"; echo "n/$n" >>"$WORK/keys"; fi
+    if conclave put life "n/$n" 1 --lasting 2>/dev/null >&2; then echo $n >"$WORK/acknowledged"; echo "n/$n" >>"$WORK/keys"; fi
     sleep 0.5
   done) &
   running=($!)
@@ -80,7 +80,7 @@ statusz rooms.example.com 200
 cp node/policy.yaml "$WORK/first-day/node/"
 
 step the server loses its data, and waits beside its backups
-conclave put life first '"day"'
+conclave put life first '"day"' --lasting
 conclave snapshot save /var/lib/conclave-server/backups/conclave-rooms-example-com-20991231T000000Z.backup
 systemctl stop conclave
 rm -r /var/lib/conclave-server/data
@@ -228,7 +228,9 @@ well 3 b.example.com
 (
 `+manualStep(t, "backups", "Practise a restore", 2)+`
 ) >"$WORK/drill.log" 2>&1 &
-await prints '^"day"' conclave get life first --raw --server http://127.0.0.1:7490
+await grep CONCLAVE_TOKEN= "$WORK/drill.log"
+prints '^"day"' conclave get life first --raw --server http://127.0.0.1:7490 \
+  --token "$(sed -n 's/.*CONCLAVE_TOKEN=//p' "$WORK/drill.log")"
 
 step all keys are replaced after that backup
 cp operator.key "$WORK/operator.key"
@@ -264,7 +266,7 @@ mount -t tmpfs -o size=100m tmpfs disk
 export CONCLAVE_SERVER=http://127.0.0.1:7400
 unset CONCLAVE_ACME_URL
 start() {
-  conclave serve --id n1 --data disk/data --bootstrap-expect 1 --timeout 200ms --backup-dir disk/backups \
+  conclave serve --id n1 --data disk/data --bootstrap-expect 1 --timeout 200ms --backup-dir disk/backups --auth none \
     --backup-every 1s >>node.log 2>&1 &
   node=$!
   conclave health --patience 1m

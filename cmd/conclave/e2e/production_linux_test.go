@@ -92,7 +92,7 @@ rm -r /var/lib/conclave-server/data
 await prints '^"forbidden"' conclave get lobby vote/ada --raw
 conclave init update
 
-(n=0; until [ -e "$WORK/grown" ]; do conclave put lobby tick "$((++n))" >/dev/null; sleep 0.5; done) &
+(n=0; until [ -e "$WORK/grown" ]; do conclave put lobby tick "$((++n))" --open 5m >/dev/null; sleep 0.5; done) &
 writer=$!
 `+manualStep(t, "one-server", "Grow to three", 0)+`
 await prints 'may fail +1 more voter' conclave cluster status

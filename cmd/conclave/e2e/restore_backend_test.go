@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -35,7 +36,7 @@ func TestRestore_ReplacesARoomThatHasOutgrownItsProfile(t *testing.T) {
 	c.wantBackendRoom(keys)
 }
 
-func TestRestore_WarnsOnceIfFencesStartOver(t *testing.T) {
+func TestRestore_RefusesTheBackupOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	old, fresh := startCluster(t, 1), startCluster(t, 1)
 	h := old.http(0)
@@ -44,22 +45,18 @@ func TestRestore_WarnsOnceIfFencesStartOver(t *testing.T) {
 		noError(t, err)
 	}
 	backup := old.savedBackup()
-	for _, test := range []struct {
-		name     string
-		into     *testCluster
-		args     []string
-		warnings int
-	}{
-		{"its own cluster, unchanged", old, []string{"--all"}, 0},
-		{"its own cluster", old, []string{"--all", "--replace"}, 0},
-		{"a new cluster", fresh, []string{"--all"}, 1},
-		{"a room that the new cluster has", fresh, []string{"room-1"}, 1},
-		{"replacing that room", fresh, []string{"room-1", "--replace"}, 1},
-	} {
-		out, err := test.into.runWith(binary, append([]string{"snapshot", "restore", backup}, test.args...)...)
-		if err != nil || strings.Count(out, "conclave serve --restore") != test.warnings {
-			t.Errorf("%s: want %d warnings, got %v: %s", test.name, test.warnings, err, out)
-		}
+	out, err := fresh.runWith(binary, "snapshot", "restore", backup, "--all")
+	if err == nil || !strings.Contains(out, "conclave serve --restore") {
+		t.Errorf("into a new cluster: got %v: %s", err, out)
+	}
+	if _, err := fresh.http(0).Room(t.Context(), "room-1"); !errors.Is(err, client.ErrNoSession) {
+		t.Errorf("the refused restore has left a room: %v", err)
+	}
+	if out, err := fresh.runWith(binary, "snapshot", "restore", backup, "--all", "--other-cluster"); err != nil {
+		t.Errorf("on request: got %v: %s", err, out)
+	}
+	if out, err := old.runWith(binary, "snapshot", "restore", backup, "--all", "--replace"); err != nil {
+		t.Errorf("into its own cluster: got %v: %s", err, out)
 	}
 }
 

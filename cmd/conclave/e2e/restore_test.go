@@ -58,21 +58,20 @@ func TestServe_begins_a_new_cluster_with_a_backup(t *testing.T) {
 	}
 	for _, test := range []struct {
 		flags []string
+		code  int
 		x     string
 		says  []string
 	}{
-		{nil, `"mistake"`, []string{"0 rooms", "1 rooms that have a session now"}},
-		{[]string{"--replace"}, `"before"`, []string{
-			"1 rooms with 2 entries, whose versions begin at 1", "1 peers, 1 entries bound to peers, 0 barred users",
-		}},
+		{nil, cli.ExitRefused, `"mistake"`, []string{"--replace"}},
+		{[]string{"--replace"}, 0, `"before"`, []string{"1 rooms with 2 entries", "1 peers, 1 entries bound to peers"}},
 	} {
 		args := append([]string{"snapshot", "restore", kept, "demo"}, test.flags...)
 		out, errs, code := c.conclave(c.urls(0), args...)
-		if code != 0 {
+		if code != test.code {
 			t.Errorf("exit code %d: %s", code, errs)
 		}
 		for _, want := range test.says {
-			if !strings.Contains(out, want) {
+			if !strings.Contains(out+errs, want) {
 				t.Errorf("restored with %v: got %s, want %q", test.flags, out, want)
 			}
 		}

@@ -22,18 +22,14 @@ func TestCommands_ReportARivalBetweenTheirRequests(t *testing.T) {
 	}
 	for _, c := range []struct{ setup, command, method, path, rival, want, then, shows string }{
 		{
-			"room end r", "snapshot restore " + backup + " r", "PUT", "/r", "put r hits 1", "kept",
+			"room end r", "snapshot restore " + backup + " r", "PUT", "/r", "put r hits 1 --open 5m", "--replace",
 			"room show r", "linger",
 		},
+		{"room end r", `room open r --stores {"s":{"a":1}}`, "PUT", "/r", "put r hits 1 --open 5m", "not --stores", "get r hits", "value"},
+		{"put r k 1 --open 5m", "room export r", "GET", "/socket", "room open r --profile large --raise", `"large"`, "get r k", "value"},
+		{"put r k 1 --open 5m", "room export r", "GET", "/socket", "room end r", "no_session", "room show r", "no_session"},
 		{
-			"put r k 1", "snapshot restore " + backup + " r --replace", "PUT", "/r", "room open r --grace 3s", "grace 3s (not",
-			"get r k200", "value",
-		},
-		{"room end r", `room open r --stores {"s":{"a":1}}`, "PUT", "/r", "put r hits 1", "not --stores", "get r hits", "value"},
-		{"put r k 1", "room export r", "GET", "/socket", "room open r --profile large --raise", `"large"`, "get r k", "value"},
-		{"put r k 1", "room export r", "GET", "/socket", "room end r", "no_session", "room show r", "no_session"},
-		{
-			"put r k 1", "apply --yes " + dir, "PUT", "/policy", "policy set " + dir + "/other.yaml", "conflict",
+			"put r k 1 --open 5m", "apply --yes " + dir, "PUT", "/policy", "policy set " + dir + "/other.yaml", "conflict",
 			"apply --dry-run " + dir, "join",
 		},
 	} {

@@ -26,7 +26,8 @@ func nestedValue(depth int, items string) json.RawMessage {
 func copyRoom(t *testing.T, cfg client.Config, from, to string) string {
 	code, text, stderr := runWithInput(t.Context(), "", "room", "export", from, "--server", cfg.Servers[0])
 	if code == 0 {
-		code, _, stderr = runWithInput(t.Context(), text, "room", "import", to, "-", "--prune", "--server", cfg.Servers[0])
+		code, _, stderr = runWithInput(t.Context(), text, "room", "import", to, "-", "--prune", "--open", "5m",
+			"--server", cfg.Servers[0])
 	}
 	want, _, errWant := exportRoom(t.Context(), cfg, from)
 	got, _, errGot := exportRoom(t.Context(), cfg, to)

@@ -39,6 +39,7 @@ var wrongSettings = map[string][]string{
 	"backup-every":       {"5m", "1d", "0 --backup-dir backups"},
 	"backup-keep":        {"5", "0 --backup-dir backups"},
 	"auth":               {"true", "jwt"},
+	"development":        {"true --http 0.0.0.0:0"},
 	"keys":               {"file", "file --auth jwt", "absent --auth jwt --backup-dir backups"},
 	"monitor-secret-file": {
 		"file", "file --auth jwt --keys file", "absent --auth jwt --keys file",
@@ -99,7 +100,7 @@ func runWithInput(ctx context.Context, stdin string, args ...string) (code int, 
 func serveChecks(t *testing.T, args ...string) (code int, stderr string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	base := strings.Fields("serve --id n1 --data data --http 127.0.0.1:0 --peer 127.0.0.1:0")
+	base := strings.Fields("serve --id n1 --data data --http 127.0.0.1:0 --peer 127.0.0.1:0 --auth none")
 	code, _, stderr = runWithInput(ctx, "", append(base, args...)...)
 	return code, stderr
 }
@@ -123,7 +124,7 @@ func TestServe_refuses_each_wrong_setting_and_creates_nothing(t *testing.T) {
 			t.Errorf("--%s needs a row in wrongSettings", f.Name)
 		}
 		// An empty value turns off what is off by default, so that a variable can override the config file.
-		optional := f.DefValue == "" && f.Name != "id" && f.Name != "data" || f.DefValue == "[]" ||
+		optional := f.DefValue == "" && !slices.Contains([]string{"id", "data", "auth"}, f.Name) || f.DefValue == "[]" ||
 			f.Name == "profile"
 		if !optional {
 			values = append(values, "")
@@ -147,9 +148,12 @@ func TestServe_refuses_each_wrong_setting_and_creates_nothing(t *testing.T) {
 func TestServe_starts_and_warns_if_it_has_data(t *testing.T) {
 	t.Chdir(t.TempDir())
 	saveFile(t, "~/n1/raft.db", "")
-	code, errs := serveChecks(t, "--data", "~/n1", "--backup-every", "5m")
-	if code != cli.ExitDone || !strings.Contains(errs, "only a shell replaces ~") || !strings.Contains(errs, "--backup-dir") {
+	code, errs := serveChecks(t, "--data", "~/n1")
+	if code != cli.ExitDone || !strings.Contains(errs, "only a shell replaces ~") {
 		t.Errorf("exit code %d, %s", code, errs)
+	}
+	if code, errs := serveChecks(t, "--data", "~/n1", "--backup-every", "5m"); code != cli.ExitUsage {
+		t.Errorf("without the backups that it was told to write: exit code %d, %s", code, errs)
 	}
 	if code, errs := serveChecks(t, "--data", "~/n2"); code != cli.ExitUsage {
 		t.Errorf("a new node beside it: exit code %d, %s", code, errs)

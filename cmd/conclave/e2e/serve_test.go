@@ -29,7 +29,7 @@ func serveAgain(t *testing.T, args ...string) (int, string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, binary, append([]string{"serve"}, args...)...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, binary, append([]string{"serve", "--auth", "none"}, args...)...).CombinedOutput()
 	if ctx.Err() != nil {
 		t.Fatalf("it went on: %s", out)
 	}

@@ -131,27 +131,32 @@ func TestRun_mistakes_on_the_command_line_are_usage(t *testing.T) {
 	}
 }
 
-// A misspelt variable used to be ignored silently, so that the default was used.
-func TestServe_warns_of_variables_that_are_no_settings(t *testing.T) {
+func TestServe_refuses_misspelt_variables_and_warns_of_unknown_ones(t *testing.T) {
 	root, _ := newRoot()
 	serve, _, err := root.Find([]string{"serve"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for entry, want := range map[string]string{
-		"CONCLAVE_BOOTSTRAP_EXPECTED=3":         "did_you_mean=CONCLAVE_BOOTSTRAP_EXPECT",
-		"CONCLAVE_JION=n1":                      "did_you_mean=CONCLAVE_JOIN",
-		"CONCLAVE_SOMETHING_ELSE_ALTOGETHER=1":  "variable=CONCLAVE_SOMETHING_ELSE_ALTOGETHER\n",
-		"CONCLAVE_JOIN=n1":                      "",
-		"CONCLAVE_SERVICE_HOST=10.0.0.1":        "",
-		"CONCLAVE_PORT=tcp://10.0.0.1:7400":     "",
-		"CONCLAVE_PORT_7400_TCP_ADDR=10.0.0.1":  "",
-		"CONCLAVE_PEERS_SERVICE_PORT_HTTP=7400": "",
-		"CONCLAVE_LOCK_FENCE=7":                 "",
-		"HOME=/root":                            "",
+		"CONCLAVE_BOOTSTRAP_EXPECTED=3":          "did_you_mean=CONCLAVE_BOOTSTRAP_EXPECT",
+		"CONCLAVE_JION=n1":                       "no setting: write CONCLAVE_JOIN",
+		"CONCLAVE_BACKUPS_DIR=/b":                "no setting: write CONCLAVE_BACKUP_DIR",
+		"CONCLAVE_CERTS=a-secret":                "",
+		"CONCLAVE_URL=https://rooms.example.com": "is ignored",
+		"CONCLAVE_SOMETHING_ELSE_ALTOGETHER=1":   "variable=CONCLAVE_SOMETHING_ELSE_ALTOGETHER\n",
+		"CONCLAVE_JOIN=n1":                       "",
+		"CONCLAVE_SERVICE_HOST=10.0.0.1":         "",
+		"CONCLAVE_PORT=tcp://10.0.0.1:7400":      "",
+		"CONCLAVE_PORT_7400_TCP_ADDR=10.0.0.1":   "",
+		"CONCLAVE_PEERS_SERVICE_PORT_HTTP=7400":  "",
+		"CONCLAVE_LOCK_FENCE=7":                  "",
+		"HOME=/root":                             "",
 	} {
 		var log strings.Builder
-		cli.WarnOfVariables(serve, []string{entry}, slog.New(slog.NewTextHandler(&log, nil)))
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		if err := cli.CheckVariables(serve, []string{entry}, []string{"CONCLAVE_CERTS"}, logger); err != nil {
+			log.WriteString(err.Error())
+		}
 		if got := log.String(); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: the log says %q, want %q", entry, got, want)
 		}

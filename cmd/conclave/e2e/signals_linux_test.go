@@ -37,7 +37,8 @@ func startInSession(t *testing.T, output *os.File, terminal bool, args ...string
 }
 
 func (n *testNode) serveArgs() []string {
-	return append([]string{"serve", "--id", n.id, "--data", n.data, "--http", n.http, "--peer", n.peer}, n.args...)
+	args := []string{"serve", "--id", n.id, "--data", n.data, "--http", n.http, "--peer", n.peer, "--auth", "none"}
+	return append(args, n.args...)
 }
 
 func TestServe_survives_SIGHUP_and_a_closed_log_pipe(t *testing.T) {

@@ -30,12 +30,11 @@ func TestServe_refuses_what_nobody_has_said(t *testing.T) {
 	own, other := filepath.Join(certs, "n1.pem"), filepath.Join(certs, "n2.pem")
 	const open = "--http 0.0.0.0:1 --peer 0.0.0.0:2"
 	for _, c := range []struct{ args, want string }{
-		{open, "--auth none (every caller may do everything), --tls off ("},
-		{open, "--peer-tls off (whoever reaches the peer port may pose as a node). With --cert it has TLS"},
-		{open + " --cert " + own, "--auth none (every caller may do everything)\n"},
+		{open + " --auth none", "--peer-tls off (whoever reaches the peer port may pose as a node). With --cert it has TLS"},
+		{open + " --cert " + own, "--auth is missing"},
 		{open + " --auth none --tls off", "what it gives up: --peer-tls off ("},
 		{"--http 0.0.0.0:1 --auth none", "what it gives up: --tls off ("},
-		{"--peer 0.0.0.0:1", "what it gives up: --peer-tls off ("},
+		{"--peer 0.0.0.0:1 --auth none", "what it gives up: --peer-tls off ("},
 		{"--peer-tls on", "--peer-tls on needs a certificate: --cert"},
 		{"--tls optional", "--tls optional needs a certificate: --cert or --tls-cert"},
 		{"--tls yes", "--tls: want on, optional or off"},
@@ -50,6 +49,9 @@ func TestServe_refuses_what_nobody_has_said(t *testing.T) {
 	} {
 		var out, errs strings.Builder
 		args := append([]string{"serve", "--id", "n1", "--data", filepath.Join(t.TempDir(), "n1")}, strings.Fields(c.args)...)
+		if !strings.Contains(c.want, "--auth") {
+			args = append(args, "--auth", "none")
+		}
 		if code := run(t.Context(), args, strings.NewReader(""), &out, &errs); code != cli.ExitUsage || !strings.Contains(errs.String(), c.want) {
 			t.Errorf("%s: exit code %d, %s, want %q", c.args, code, &errs, c.want)
 		}

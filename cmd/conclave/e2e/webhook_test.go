@@ -55,15 +55,14 @@ func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to_Both(t *te
 	}
 	saveFile(t, filepath.Join(dir, "list.yaml"), "url: "+url+"\nkey: results\nrooms: lobby, stage")
 	_, errs, _ := c.conclave(c.urls(0), "webhook", "set", filepath.Join(dir, "list.yaml"))
-	if !strings.Contains(errs, `"lobby, stage" is the name of one room`) {
-		t.Errorf("a list of rooms: got %q, want a warning", errs)
+	if !strings.Contains(errs, `"lobby, stage"`) {
+		t.Errorf("a list of rooms: got %q, want a refusal", errs)
 	}
-	run("webhook delete list", "")
 	run("webhook test results", "200 OK")
 	run("webhook pause results", "paused")
-	run("put class-a votes 1", "")
+	run("put class-a votes 1 --open 5m", "")
 	run("room end class-a", "")
-	run("put class-b votes 2", "")
+	run("put class-b votes 2 --open 5m", "")
 	run("webhook list results", "class-a")
 	run("snapshot save "+backup, "")
 	run("webhook start results", "active")
@@ -118,7 +117,7 @@ func TestDev_sends_webhooks_and_shows_the_answers_Both(t *testing.T) {
 	t.Setenv("WEBHOOK_SECRET", secret)
 	d := startDev(t, "--webhook", url)
 	defer d.stop()
-	for _, line := range []string{"put lunch votes 1", "room end lunch"} { // at once, as a script would
+	for _, line := range []string{"put lunch votes 1 --open 5m", "room end lunch"} { // at once, as a script would
 		if code, _, errs := runWithInput(t.Context(), "", strings.Fields(line+" --server "+d.http[0])...); code != 0 {
 			t.Fatalf("%s: %s", line, errs)
 		}

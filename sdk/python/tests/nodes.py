@@ -64,7 +64,7 @@ class Cluster(contextlib.ExitStack):
         self.servers = [f"{'https' if tls else 'http'}://127.0.0.1:{port}" for port in self.ports]
         peers = [f"127.0.0.1:{reserve_port(self)}" for _ in range(size)]
         flags = ["--bootstrap-expect", str(size), "--join", ",".join(peers), "--address-share", "100"]
-        flags += ["--log-level", "warn", "--until-stdin-ends"]
+        flags += ["--log-level", "warn", "--until-stdin-ends", "--auth", "none", "--development"]
         if auth:
             (directory / "keys.yaml").write_text(KEYS)
             flags += ["--auth", "jwt", "--keys", directory / "keys.yaml"]

@@ -134,6 +134,11 @@ func (c *Connection) token() (client.TokenSource, error) {
 		if given := usertext.Unquote(c.tokenText); given != "" && !strings.Contains(text, given) { // by --token
 			return client.StaticToken(given), nil
 		}
+		_, isSet := os.LookupEnv(TokenVariable)
+		if text == "" && isSet && (c.operatorKey != "" || c.AppKey().ID != "") {
+			return nil, Usagef("%s is empty, so the command would sign a token with all rights: give it a value, or unset it",
+				TokenVariable)
+		}
 		if text == "" && c.operatorKey != "" {
 			return c.operatorToken()
 		}

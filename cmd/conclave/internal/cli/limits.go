@@ -189,7 +189,7 @@ func newProfile(name string, members map[string]any) (api.Profile, error) {
 			p.Grace, err = duration(value)
 		case "lasting":
 			if p.Lasting, ok = value.(bool); !ok {
-				err = fmt.Errorf("want true or false, got %v", value)
+				err = fmt.Errorf("want true or false, got %#v", value)
 			}
 		case "silence":
 			p.Silence, err = ParseSilence(fmt.Sprint(value))
@@ -222,6 +222,8 @@ func setLimit(p *api.Profile, name string, value any) error {
 		n = int(min(value, most))
 	case int64:
 		n = int(max(value, -most))
+	case string:
+		return fmt.Errorf("want an integer without quotes, got %q", value)
 	default:
 		return fmt.Errorf("want an integer, got %v", value)
 	}

@@ -45,7 +45,7 @@ func TestProfileSet_says_what_is_wrong(t *testing.T) {
 		`{webinar: {locks: 0}}`:                 `limit profile "webinar": locks: want 1 to 100000, got 0`,
 		`{webinar: {stores: -1}}`:               `limit profile "webinar": stores: want 1 to 1000, got -1`,
 		`{webinar: {peers: 1.5}}`:               `profile "webinar": peers: want an integer, got 1.5`,
-		`{webinar: {peers: "5"}}`:               `profile "webinar": peers: want an integer, got 5`,
+		`{webinar: {peers: "5"}}`:               `profile "webinar": peers: want an integer without quotes, got "5"`,
 		`{webinar: {peers: 99999999999999999}}`: `want 1 to 20000`,
 		`{webinar: {peers: }}`:                  `profile "webinar": peers: want an integer`,
 		`{webinar: {participants: 5}}`:          `profile "webinar": participants: there is no such limit`,

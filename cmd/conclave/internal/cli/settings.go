@@ -44,7 +44,7 @@ func ApplySettings(cmd *cobra.Command) error {
 				return
 			}
 		}
-		failed = checkText(cmd, f)
+		failed = cmp.Or(checkText(cmd, f), checkMeant(cmd, f))
 	})
 	return failed
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"io"
 	"slices"
 	"strings"
 
@@ -13,17 +12,17 @@ import (
 const sourceNote = "source"
 
 // twoMeanings are flags that change data, and whose names mean something else to another command. A variable that was
-// set for that one reaches these, too. It still counts, because a program may have meant it so.
+// set for that one reaches these, too, so they must be on the command line.
 var twoMeanings = []string{
 	"put --ttl", "update --ttl", "add --ttl", "delete --prefix", "room open --grace",
 	"cluster limits --rooms",
 	"cluster limits --peers", "cluster join --replace", "snapshot restore --replace", "policy revoke --key",
 	"policy revoke --user", "policy unrevoke --key", "policy unrevoke --user", "policy set --yes",
-	"apply --yes",
+	"apply --yes", "policy revoke --force", "policy delete --rooms", "snapshot restore --other-cluster",
 }
 
-// guards are flags that have no effect if they are empty, as they are when a script's variable is not set.
-var guards = []string{"session", "bind", "idempotency-key", "store"}
+// guards are flags that would have no effect if they were empty, as they are when a script's variable is not set.
+var guards = []string{"session", "bind", "idempotency-key", "store", "token", "token-file", "operator-key"}
 
 func settingName(cmd *cobra.Command, f *pflag.Flag) string {
 	return strings.TrimPrefix(cmd.CommandPath(), "conclave ") + " --" + f.Name
@@ -32,32 +31,32 @@ func settingName(cmd *cobra.Command, f *pflag.Flag) string {
 // onCommandLine reports whether a flag was among the arguments.
 func onCommandLine(f *pflag.Flag) bool { return f.Changed && f.Annotations[sourceNote] == nil }
 
-// WarnOfRoomList warns of a pattern of rooms that looks like a list.
-func WarnOfRoomList(stderr io.Writer, pattern string) {
+// CheckRoomPattern refuses a pattern of rooms that looks like a list.
+func CheckRoomPattern(pattern string) error {
 	if strings.Contains(pattern, ",") {
-		PrintLine(stderr, "warning: rooms: %q is the name of one room, not a list; "+
-			"for several rooms, use a prefix followed by *, or repeat the command for each room", pattern)
+		return Usagef("rooms: %q would be the name of one room, not a list: for several rooms, use a prefix followed by *, "+
+			"or name each room by itself", pattern)
 	}
+	return nil
 }
 
-// WarnOfDoubts names the settings that may not have been meant so. It runs after a command has succeeded, because
-// after a refusal stderr must begin with the error's code.
-func WarnOfDoubts(cmd *cobra.Command, _ []string) {
-	if f := cmd.Flags().Lookup("rooms"); f != nil && cmd.Name() == "set" {
-		WarnOfRoomList(cmd.ErrOrStderr(), f.Value.String())
+// checkMeant refuses a setting that was probably not meant for this command, or not meant to be empty.
+func checkMeant(cmd *cobra.Command, f *pflag.Flag) error {
+	source, from := "", ""
+	if !onCommandLine(f) && f.Changed {
+		source = f.Annotations[sourceNote][0]
+		from = " in " + source
 	}
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		switch value := f.Value.String(); {
-		case !f.Changed:
-		case onCommandLine(f):
-			if value == "" && slices.Contains(guards, f.Name) {
-				PrintLine(cmd.ErrOrStderr(), "warning: --%s is empty, so the command ran without it", f.Name)
-			}
-		case slices.Contains(twoMeanings, settingName(cmd, f)):
-			PrintLine(cmd.ErrOrStderr(), "warning: %s has set --%s=%s, which means something else to other commands; "+
-				"if you meant it, write it on the command line", f.Annotations[sourceNote][0], f.Name, value)
-		}
-	})
+	switch value := f.Value.String(); {
+	case !f.Changed:
+	case value == "" && slices.Contains(guards, f.Name) && source != TokenVariable: // see Connection.token
+		return Usagef("--%s is empty%s, so the command would run without it: give it a value, or leave it out",
+			f.Name, from)
+	case !onCommandLine(f) && value != f.DefValue && slices.Contains(twoMeanings, settingName(cmd, f)):
+		return Usagef("%s sets --%s=%s, which means something else to other commands: if you mean it, write it on the "+
+			"command line, and otherwise unset it", source, f.Name, value)
+	}
+	return nil
 }
 
 // CommandLineFlags returns the flags of a command that were among its arguments.

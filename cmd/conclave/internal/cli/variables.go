@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// WarnOfVariables warns of variables that look like settings and are none, and names the one that was probably meant.
-// They cannot be refused: Kubernetes sets CONCLAVE_SERVICE_HOST and others for a service called conclave.
-func WarnOfVariables(serve *cobra.Command, environment []string, logger *slog.Logger) {
+// CheckVariables refuses a variable that is one edit away from a setting of serve, unless it is among the secrets. It
+// only warns of other unknown ones, which may be those of an app.
+func CheckVariables(serve *cobra.Command, environment, secrets []string, logger *slog.Logger) error {
 	// conclave lock sets the first three.
 	known := map[string]bool{
 		"CONCLAVE_LOCK_FENCE": true, "CONCLAVE_LOCK_OWNER": true, HeldVariable: true, TokenVariable: true,
@@ -28,16 +28,30 @@ func WarnOfVariables(serve *cobra.Command, environment []string, logger *slog.Lo
 		name, value, _ := strings.Cut(entry, "=")
 		ofService := strings.Contains(name, "_SERVICE_") || strings.Contains(name, "_PORT") &&
 			(strings.Contains(value, "://") || strings.Contains(name, "_TCP") || strings.Contains(name, "_UDP"))
-		if !strings.HasPrefix(name, "CONCLAVE_") || known[name] || ofService {
+		if !strings.HasPrefix(name, "CONCLAVE_") || known[name] || ofService || slices.Contains(secrets, name) {
 			continue
 		}
 		nearest := slices.MinFunc(names, func(a, b string) int { return distance(name, a) - distance(name, b) })
-		if distance(name, nearest) > 4 {
+		switch edits := distance(name, nearest); {
+		case edits == 1 || isSwapped(name, nearest):
+			return Usagef("%s is no setting: write %s, or unset it", name, nearest)
+		case edits <= 4:
+			logger.Warn("an environment variable is no setting, and is ignored", "variable", name, "did_you_mean", nearest)
+		default:
 			logger.Warn("an environment variable is no setting, and is ignored", "variable", name)
-			continue
 		}
-		logger.Warn("an environment variable is no setting, and is ignored", "variable", name, "did_you_mean", nearest)
 	}
+	return nil
+}
+
+// isSwapped reports whether b is a with two neighbouring letters exchanged.
+func isSwapped(a, b string) bool {
+	for i := 1; i < len(a); i++ {
+		if a[:i-1]+a[i:i+1]+a[i-1:i]+a[i+1:] == b {
+			return true
+		}
+	}
+	return false
 }
 
 // distance is how many letters must be added, removed or changed to make b out of a.

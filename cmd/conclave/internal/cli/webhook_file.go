@@ -64,6 +64,9 @@ func setWebhookMember(s *wire.WebhookSettings, name string, value any) (err erro
 		if *texts[name] = text; text == "" {
 			return errors.New("want one string, not a list or nothing")
 		}
+		if name == "rooms" && CheckRoomPattern(text) != nil {
+			return errors.New("want one room, or a prefix followed by *, not a list")
+		}
 	case lists[name] != nil:
 		*lists[name], err = listOfNames(value)
 	case name == "max_bytes":

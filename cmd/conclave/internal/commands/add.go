@@ -3,11 +3,11 @@ package commands
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/usertext"
 )
@@ -34,11 +34,13 @@ and prints "conflict".`,
 			if err != nil {
 				return err
 			}
-			opts := p.options(cmd, args[0], args[1])
+			op := client.AddOp(args[1], by)
+			var bounds []client.WriteOption
 			for _, bound := range []struct {
 				flag, text string
+				field      *json.RawMessage
 				option     func(any) client.WriteOption
-			}{{"min", least, client.Min}, {"max", most, client.Max}} {
+			}{{"min", least, &op.Min, client.Min}, {"max", most, &op.Max, client.Max}} {
 				if !cmd.Flags().Changed(bound.flag) {
 					continue
 				}
@@ -46,18 +48,19 @@ and prints "conflict".`,
 				if err != nil {
 					return err
 				}
-				opts = append(opts, bound.option(n))
+				*bound.field, bounds = json.RawMessage(n), append(bounds, bound.option(n))
 			}
-			done, err := h.Add(cmd.Context(), args[0], args[1], by, opts...)
+			done, err := p.storeValue(cmd, h, args[0], op, func(opts []client.WriteOption) (*wire.OpResult, error) {
+				return computed(h.Add(cmd.Context(), args[0], args[1], by, append(opts, bounds...)...))
+			})
 			if err != nil {
 				return err
 			}
-			p.warnAfterWrite(cmd, h, args[0], done.Rev)
 			if raw {
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s\n", string(done.Value))
 				return err
 			}
-			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) { printComputed(w, done) })
+			return printWritten(cmd, &conn, done)
 		}),
 	}
 	conn.Flags(cmd)

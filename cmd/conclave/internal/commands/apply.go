@@ -27,7 +27,7 @@ and ask before applying it. DIR defaults to the current directory, or to its sub
 node in a directory that conclave init has written.
 
 The policy is that of all rooms (*). Nothing is deleted: policies of other patterns and
-webhooks without a file stay as they are, and those webhooks are listed. The changes are applied
+webhooks without a file stay as they are, and are listed. The changes are applied
 one at a time, the policy first. If the cluster refuses one, the earlier ones remain: fix the
 file and run apply again.`,
 		Example: `  conclave apply
@@ -46,11 +46,23 @@ file and run apply again.`,
 			if err != nil {
 				return err
 			}
+			overriding := []string{}
+			if files.Policy != nil {
+				if overriding, err = overridingPatterns(cmd.Context(), h, "*"); err != nil {
+					return err
+				}
+			}
 			out := cmd.OutOrStdout()
-			result := map[string]any{"changes": append([]declared.Change{}, changes...), "webhooks_without_file": undeclared}
+			result := map[string]any{
+				"changes": append([]declared.Change{}, changes...), "webhooks_without_file": undeclared,
+				"overridden_by": overriding,
+			}
 			err = conn.Print(out, result, func(w io.Writer) {
 				for _, name := range undeclared {
 					cli.PrintLine(w, "The webhook %s has no file, and stays. To delete it: conclave webhook delete %[1]s", name)
+				}
+				for _, rooms := range overriding {
+					cli.PrintLine(w, "The rooms %s have a policy of their own, so this one does not apply to them.", rooms)
 				}
 				if changes == nil && len(undeclared) == 0 {
 					cli.PrintLine(w, "The cluster already matches the files.")

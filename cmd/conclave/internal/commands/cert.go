@@ -122,6 +122,9 @@ func writeCertificates(
 	if err != nil {
 		return nil, err
 	}
+	if err := checkTrusted(ca, dir, nodes); err != nil {
+		return nil, err
+	}
 	files := make(map[string][]byte, len(nodes))
 	for _, node := range nodes {
 		its := hosts
@@ -168,6 +171,23 @@ func writeCertificates(
 			fmt.Sprintf("%s  for node %s, until %s", path, node, until.Format(time.DateOnly)))
 	}
 	return written, nil
+}
+
+// checkTrusted refuses to replace files that were made with another CA. The nodes and clients that have them would
+// trust no new certificate.
+func checkTrusted(ca *cert.Authority, dir string, nodes []string) error {
+	names := []string{trustedFile}
+	for _, node := range nodes {
+		names = append(names, node+".pem")
+	}
+	for _, name := range names {
+		path := filepath.Join(dir, name)
+		if text, err := usertext.ReadPEM(path); err == nil && !ca.IsIn(text) {
+			return fmt.Errorf("%s belongs to another CA, so nothing was written: put the %s that made it into this "+
+				"directory, or use another directory for a new CA", path, authorityFile)
+		}
+	}
+	return nil
 }
 
 // authority reads an authority, or makes one if there is no file. text is what must be written then. named says that

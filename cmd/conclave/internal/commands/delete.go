@@ -1,9 +1,12 @@
 package commands
 
 import (
+	"cmp"
+	"errors"
 	"io"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cmd/conclave/internal/cli"
 
 	"github.com/spf13/cobra"
@@ -38,18 +41,24 @@ keys is locked.`,
 				// In a script this may be an empty variable.
 				return cli.Usagef("--prefix is empty: that would delete all keys of the store")
 			}
-			var done *client.Deleted
-			var err error
-			if many {
-				done, err = h.DeletePrefix(cmd.Context(), args[0], prefix, withSession[client.WriteOption](p.session,
-					openOption(p.lasting, 0), client.InStore(p.store), client.IdempotencyKey(p.idempotencyKey))...)
-			} else {
-				done, err = h.Delete(cmd.Context(), args[0], args[1], p.options(cmd, args[0], args[1])...)
+			op, del, target := client.DeletePrefixOp(prefix), h.DeletePrefix, prefix
+			if !many {
+				op, del, target = client.DeleteOp(args[1]), h.Delete, args[1]
 			}
+			result, err := p.write(cmd, h, args[0], op, func(opts []client.WriteOption) (*wire.OpResult, error) {
+				done, err := del(cmd.Context(), args[0], target, opts...)
+				if errors.Is(err, client.ErrNoSession) && p.ifRev+p.ifVersion+p.fence == 0 && p.session == "" {
+					done, err = &client.Deleted{}, nil // there is nothing to delete
+				}
+				if err != nil {
+					return nil, err
+				}
+				return &wire.OpResult{Existed: &done.Existed, Rev: done.Rev}, nil
+			})
 			if err != nil {
 				return err
 			}
-			p.warnAfterWrite(cmd, h, args[0], done.Rev)
+			done := client.Deleted{Existed: *cmp.Or(result.Existed, new(bool)), Rev: result.Rev}
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "existed", done.Existed)
 				cli.Row(w, "rev", done.Rev)

@@ -8,7 +8,6 @@ import (
 	"io"
 	"runtime"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -48,12 +47,7 @@ every node, unless you pass --stale.`,
 			}
 			return nil
 		},
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) (err error) {
-			defer func() {
-				if err == nil && lasting {
-					warnOfDeletion(cmd, h, args[0])
-				}
-			}()
+		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			read := []client.ReadOption{client.InStore(store), client.MinRev(minRev)}
 			if stale {
 				read = append(read, client.Stale())
@@ -125,7 +119,7 @@ func author(by *wire.By) string {
 	return by.Kind
 }
 
-// listStore reads a store page by page and prints it. The store may change between two pages.
+// listStore reads a store at one revision, and prints it.
 func listStore(
 	cmd *cobra.Command, h *client.HTTP, conn *cli.Connection, room, prefix string, read []client.ReadOption,
 ) error {
@@ -133,22 +127,20 @@ func listStore(
 	for _, o := range read {
 		page = append(page, o)
 	}
-	all := client.Entries{Entries: []client.Entry{}} // not nil: JSON says [] of an empty store
-	for after := client.After(""); ; {
-		got, err := h.List(cmd.Context(), room, append(page, after)...)
-		if err != nil {
-			return err
+	first, err := h.List(cmd.Context(), room, page...)
+	if err != nil {
+		return err
+	}
+	// A watch from this revision misses no change. Entries is not nil: JSON says [] of an empty store.
+	all := client.Entries{Rev: first.Rev, Entries: append([]client.Entry{}, first.Entries...)}
+	if first.Next != "" {
+		all.Entries = all.Entries[:0]
+		for e, err := range h.AllEntries(cmd.Context(), room, page...) {
+			if err != nil {
+				return err
+			}
+			all.Entries, all.Rev = append(all.Entries, e), max(all.Rev, e.Rev)
 		}
-		if len(all.Entries) == 0 {
-			all.Rev = got.Rev // a watch from a later page's revision would miss changes to the earlier pages
-		} else if got.Rev == 0 { // with --lasting, a room or store that is gone reads as empty
-			all.Entries, all.Rev = all.Entries[:0], 0
-		}
-		all.Entries = append(all.Entries, got.Entries...)
-		if got.Next == "" {
-			break
-		}
-		after = client.After(got.Next)
 	}
 	return conn.Print(cmd.OutOrStdout(), all, func(w io.Writer) {
 		if len(all.Entries) > 0 {
@@ -170,60 +162,6 @@ func shorten(value json.RawMessage) string {
 	return string(runes[:most-1]) + "…"
 }
 
-// writeFlags are the flags of commands that change one key.
-type writeFlags struct {
-	store             string
-	ifRev, ifVersion  uint64
-	ifAbsent, lasting bool
-	fence             uint64
-	owner, session    string
-	idempotencyKey    string
-	open, ttl         time.Duration
-	bind              string
-}
-
-func (p *writeFlags) flags(cmd *cobra.Command) {
-	f := cmd.Flags()
-	f.StringVar(&p.store, "store", "default", "`name` of the store")
-	f.Uint64Var(&p.ifRev, "if-rev", 0,
-		"write only if the key was last changed at this `revision`; 0: only if the key does not exist")
-	f.Uint64Var(&p.ifVersion, "if-version", 0, "write only if the key has this `version`; 0: only if it does not exist")
-	f.BoolVar(&p.ifAbsent, "if-absent", false, "write only if the key does not exist")
-	f.Uint64Var(&p.fence, "fence", 0, "the fencing `token`, if the key is locked; conclave lock supplies it")
-	f.StringVar(&p.owner, "owner", "", "the `name` under which the lock was acquired; conclave lock supplies it")
-	f.StringVar(&p.session, "session", "", "write only if this is the room's current `session`")
-	f.StringVar(&p.idempotencyKey, "idempotency-key", "",
-		"a random `key` that makes retries safe: requests with the same key take effect once")
-	f.DurationVar(&p.open, "open", 5*time.Minute,
-		"open a session with this idle timeout if the room has none; 0: never")
-	lastingFlag(cmd, &p.lasting)
-	cmd.MarkFlagsMutuallyExclusive("if-rev", "if-version", "if-absent")
-}
-
-// options returns the client's options for the flags. --if-rev 0 is a condition too (the key does not exist), so it
-// counts whether that flag was given.
-func (p *writeFlags) options(cmd *cobra.Command, room, key string) []client.WriteOption {
-	fence, owner := p.holder(cmd, room, key)
-	opts := withSession[client.WriteOption](p.session, client.InStore(p.store), client.IdempotencyKey(p.idempotencyKey),
-		client.LockOwner(owner), openOption(p.lasting, p.open))
-	for _, o := range []struct {
-		given  bool
-		option client.WriteOption
-	}{
-		{cmd.Flags().Changed("if-rev"), client.IfRev(p.ifRev)},
-		{cmd.Flags().Changed("if-version"), client.IfVersion(p.ifVersion)},
-		{p.ifAbsent, client.IfAbsent()},
-		{fence != 0, client.Fence(fence)},
-		{p.ttl != 0, client.TTL(p.ttl)},
-		{p.bind != "", client.BoundTo(p.bind)},
-	} {
-		if o.given {
-			opts = append(opts, o.option)
-		}
-	}
-	return opts
-}
-
 // newPut makes `conclave put`.
 func newPut() *cobra.Command {
 	var (
@@ -235,11 +173,11 @@ func newPut() *cobra.Command {
 		Use:   "put ROOM KEY VALUE",
 		Short: "Write a key",
 		Long: `Write a JSON value. If VALUE is -, it is read from standard input. With --string, VALUE
-is a plain string instead of JSON.
+is a plain string instead of JSON. A room without a session needs --lasting or --open.
 
 If several writers use the same --if-rev or --if-version, exactly one succeeds. The
 others exit with 1, and print "conflict" with the current version and revision.`,
-		Example: `  conclave put demo spotlight '"ada"'
+		Example: `  conclave put demo spotlight '"ada"' --lasting
   conclave put demo pinned '{"text":"hello"}' --if-absent
   conclave put demo spotlight '"bob"' --if-rev 1041`,
 		Args: cobra.ExactArgs(3),
@@ -248,15 +186,18 @@ others exit with 1, and print "conflict" with the current version and revision.`
 			if err != nil {
 				return err
 			}
-			done, err := h.Put(cmd.Context(), args[0], args[1], value, p.options(cmd, args[0], args[1])...)
+			put := func(opts []client.WriteOption) (*wire.OpResult, error) {
+				done, err := h.Put(cmd.Context(), args[0], args[1], value, opts...)
+				if err != nil {
+					return nil, err
+				}
+				return &wire.OpResult{Version: &done.Version, Rev: done.Rev}, nil
+			}
+			done, err := p.storeValue(cmd, h, args[0], client.PutOp(args[1], value), put)
 			if err != nil {
 				return err
 			}
-			p.warnAfterWrite(cmd, h, args[0], done.Rev)
-			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
-				cli.Row(w, "version", done.Version)
-				cli.Row(w, "rev", done.Rev)
-			})
+			return printWritten(cmd, &conn, done)
 		}),
 	}
 	conn.Flags(cmd)

@@ -31,6 +31,8 @@ type lockOptions struct {
 	open             time.Duration
 	grace            time.Duration // between SIGTERM and SIGKILL
 	busyCode         int           // negative unless --conflict-exit-code was given
+	opensUnasked     bool          // neither --lasting nor --open was given
+	openedRoom       bool          // see grant; not a flag
 	inherited        uint64        // the fence of an outer command's grant; not a flag
 	instance         string        // tells this process from others with its --owner; not a flag
 }
@@ -46,10 +48,13 @@ func newLock() *cobra.Command {
 		Use:   "lock ROOM KEY [flags] -- COMMAND [ARG...]",
 		Short: "Run a command while holding a lock",
 		Long: `Acquire the lock on a key, run COMMAND, and release the lock. While COMMAND runs, the
-lease is renewed through any node in --server. Inside COMMAND, put, update and delete
-write the key as the lock's holder:
+lease is renewed through any node in --server. Inside COMMAND, put, update, add, delete
+and room import write to the room only while the lock is held:
 
-  conclave lock demo stage -- conclave put demo stage '"me"'
+  conclave lock demo stage --lasting -- conclave put demo stage '"me"'
+
+Without --lasting or --open, a room that has no session is opened only for the lock, and
+COMMAND's writes to it are refused, because they would be deleted with it.
 
 COMMAND does not inherit --server or --ca, so set CONCLAVE_SERVER and CONCLAVE_CA. It
 finds the fencing token in CONCLAVE_LOCK_FENCE and the owner in CONCLAVE_LOCK_OWNER. Two
@@ -86,6 +91,7 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 			} else if o.busyCode < 0 || o.busyCode > 255 {
 				return cli.Usagef("--conflict-exit-code must be from 0 to 255")
 			}
+			o.opensUnasked = !o.lasting && !cmd.Flags().Changed("open")
 			if !cmd.Flags().Changed("delay") { // a job that is cut off gets SIGTERM only when its lease is over
 				o.delay = min(max(o.grace, 0)+time.Second, time.Hour)
 			}
@@ -107,11 +113,7 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 			}
 			child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 			o.asJSON = conn.AsJSON
-			err = underLock(cmd.Context(), h, args[0], args[1], &o, child, cmd.ErrOrStderr())
-			if err == nil && o.lasting {
-				warnOfDeletion(cmd, h, args[0])
-			}
-			return err
+			return underLock(cmd.Context(), h, args[0], args[1], &o, child, cmd.ErrOrStderr())
 		}),
 	}
 	conn.Flags(cmd)
@@ -215,7 +217,7 @@ func (o *lockOptions) runJob(
 	cfg.Left = func() time.Duration { return lock.Status().Left }
 	cfg.OnCancel = func() { lose(context.Cause(held)) }
 	name := lockName(room, o.store, lock.Key())
-	cfg.Command.Env = lockEnvironment(name, grant{lock.Fence(), lock.Owner(), o.instance, o.ttl}, cfg.Mark)
+	cfg.Command.Env = lockEnvironment(room, name, grant{lock.Fence(), lock.Owner(), o.instance, o.ttl, o.openedRoom}, cfg.Mark)
 	result, err := job.Run(held, cfg)
 	if result.Expired { // also if a last renewal has succeeded, of which the watchdog heard too late
 		lose(cmp.Or(context.Cause(held), lock.Err(), client.ErrExpired))

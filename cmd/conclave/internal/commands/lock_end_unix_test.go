@@ -36,7 +36,7 @@ func runLock(t *testing.T, o lockOptions, command string, refuse func(method str
 	}
 	defer h.Close()
 	var out lockedBuffer
-	o.permits, o.busyCode = 1, -1
+	o.store, o.permits, o.busyCode = "default", 1, -1
 	err = underLock(t.Context(), h, "jobs", "a", &o, exec.CommandContext(t.Context(), "sh", "-c", command), &out)
 	return out.String(), err
 }
@@ -68,8 +68,8 @@ func TestLock_a_loss_names_an_expired_token(t *testing.T) {
 }
 
 func TestLock_a_nested_command_that_fails_keeps_the_outer_grant(t *testing.T) {
-	outer := grant{7, "web1", "outer", time.Hour}
-	for _, variable := range lockEnvironment(lockName("jobs", "", "a"), outer, job.NewMark()) {
+	outer := grant{7, "web1", "outer", time.Hour, false}
+	for _, variable := range lockEnvironment("jobs", lockName("jobs", "", "a"), outer, job.NewMark()) {
 		if held, ok := strings.CutPrefix(variable, cli.HeldVariable+"="); ok {
 			t.Setenv(cli.HeldVariable, held)
 		}

@@ -2,17 +2,21 @@ package commands
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"conclave/client"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/job"
+	"conclave/cmd/conclave/internal/roomfile"
 )
 
 // grant is what a nested command inherits of a lock.
@@ -20,15 +24,22 @@ type grant struct {
 	fence           uint64 // 0 without a lock
 	owner, instance string
 	ttl             time.Duration
+	openedRoom      bool // lock has opened a temporary room only to have a place for the lock
 }
 
-// lockEnvironment returns the environment of a command that runs under one more lock.
-func lockEnvironment(name string, g grant, mark job.Mark) []string {
+// lockEnvironment returns the environment of a command that runs under one more lock. The variable of lock's own --ttl
+// would mean another thing to the job's writes, so it is removed.
+func lockEnvironment(room, name string, g grant, mark job.Mark) []string {
 	held := heldLocks()
 	held.Set(name, fmt.Sprintf("%d %s", g.fence, g.owner))
 	held.Set(name+"*lease", fmt.Sprintf("%v %s", g.ttl, g.instance))
 	held.Add("*job", string(mark[:]))
-	return append(os.Environ(),
+	held.Add(room+"*order", name)
+	if g.openedRoom {
+		held.Set(room+"*opened", "true")
+	}
+	isTTL := func(entry string) bool { return strings.HasPrefix(entry, cli.Variable("ttl")+"=") }
+	return append(slices.DeleteFunc(os.Environ(), isTTL),
 		fmt.Sprintf("CONCLAVE_LOCK_FENCE=%d", g.fence), "CONCLAVE_LOCK_OWNER="+g.owner, cli.HeldVariable+"="+held.Encode())
 }
 
@@ -55,6 +66,47 @@ func (p *writeFlags) holder(cmd *cobra.Command, room, key string) (fence uint64,
 		owner = p.owner
 	}
 	return fence, owner
+}
+
+// guardOf returns the conditions for a write to a room: that the locks under which the command runs there are still
+// held. A transaction has one owner, which is the given one or else that of the innermost lock. The locks of other
+// owners can only be checked beforehand.
+func guardOf(ctx context.Context, h *client.HTTP, room, owner string) (guard roomfile.Guard, err error) {
+	guard.Owner = owner
+	for _, name := range slices.Backward(heldLocks()[room+"*order"]) {
+		g := inheritedGrant(name)
+		store, key, _ := strings.Cut(strings.TrimPrefix(name, room+"*"), "*")
+		held := client.Cond{Store: store, Key: key, Fence: &g.fence}
+		guard.Owner = cmp.Or(guard.Owner, g.owner)
+		if g.owner == guard.Owner {
+			guard.Held = append(guard.Held, held)
+			continue
+		}
+		if live, err := h.Validate(ctx, room, key, g.fence, client.InStore(store)); err != nil || !live {
+			return guard, cmp.Or(err, roomfile.LostLock(held))
+		}
+	}
+	return guard, nil
+}
+
+// checkHeld refuses a request that cannot have conditions, if a lock of the room under which the command runs is lost.
+func checkHeld(ctx context.Context, h *client.HTTP, room string) error {
+	guard, err := guardOf(ctx, h, room, "")
+	if err == nil && len(guard.Held) > 0 {
+		_, err = guard.Txn(ctx, h, room, client.Txn{Then: []client.Op{}})
+	}
+	return err
+}
+
+// refuseRoomOfLock refuses a job's write to a temporary room that lock has opened unasked.
+func refuseRoomOfLock(cmd *cobra.Command, h *client.HTTP, room string) error {
+	if !heldLocks().Has(room + "*opened") {
+		return nil
+	}
+	if info := lookUp(cmd, h, room); info != nil && info.Lasting { // the job has made it so
+		return nil
+	}
+	return noSession("conclave lock has opened the room only for its lock, so this write would be lost")
 }
 
 func heldLocks() url.Values {

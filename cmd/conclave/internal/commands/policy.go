@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -109,6 +110,9 @@ command asks before it sets one. In a script, pass --yes.`,
   conclave policy set tenant.yaml --rooms 'acme:*'`,
 		Args: cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+			if err := cli.CheckRoomPattern(rooms); err != nil {
+				return err
+			}
 			document, err := cli.ReadPolicy(args[0], cmd.InOrStdin(), cmd.ErrOrStderr())
 			if err != nil {
 				return &cli.UsageError{Err: err}
@@ -122,15 +126,32 @@ command asks before it sets one. In a script, pass --yes.`,
 			if err != nil {
 				return err
 			}
+			overriding, _ := overridingPatterns(cmd.Context(), h, rooms) // the policy is set, whether or not this fails
 			return conn.Print(cmd.OutOrStdout(), p, func(w io.Writer) {
 				cli.Row(w, "rooms", p.Rooms)
 				cli.Row(w, "rev", p.Rev)
+				if len(overriding) > 0 {
+					cli.Row(w, "overridden by", strings.Join(overriding, " "))
+				}
 			})
 		}),
 	}
-	policyFlags(cmd, &rooms, &ifRev)
+	policyFlags(cmd, &rooms, "*", &ifRev)
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before setting a policy that closes its rooms")
 	return cmd
+}
+
+// overridingPatterns returns the patterns with a policy of their own among the rooms of another pattern.
+func overridingPatterns(ctx context.Context, h *client.HTTP, rooms string) ([]string, error) {
+	all, err := h.Policies(ctx)
+	prefix, isPrefix := strings.CutSuffix(rooms, "*")
+	patterns := []string{}
+	for _, p := range all {
+		if isPrefix && p.Rooms != rooms && strings.HasPrefix(p.Rooms, prefix) {
+			patterns = append(patterns, p.Rooms)
+		}
+	}
+	return patterns, err
 }
 
 // confirmClosing returns an error unless the user agrees to close rooms. It can ask only if the policy has not used up
@@ -155,8 +176,8 @@ func confirm(cmd *cobra.Command, question string) bool {
 }
 
 // policyFlags adds the flags of a change of a policy.
-func policyFlags(cmd *cobra.Command, rooms *string, ifRev *uint64) {
-	cmd.Flags().StringVar(rooms, "rooms", "*",
+func policyFlags(cmd *cobra.Command, rooms *string, usual string, ifRev *uint64) {
+	cmd.Flags().StringVar(rooms, "rooms", usual,
 		"a room name, or a prefix followed by *; only the longest matching `pattern` applies to a room")
 	cmd.Flags().Uint64Var(ifRev, "if-rev", 0,
 		"proceed only if the current policy has this `revision`; 0: only if there is none")
@@ -176,10 +197,13 @@ func newPolicyDelete(conn *cli.Connection) *cobra.Command {
 		ifRev uint64
 	)
 	cmd := &cobra.Command{
-		Use:   "delete",
-		Short: "Delete a policy, so that the next shorter pattern or the default applies",
+		Use:   "delete --rooms PATTERN",
+		Short: "Delete a policy, so that the next shorter pattern applies, or users are refused",
 		Args:  cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
+			if rooms == "" {
+				return cli.Usagef("--rooms is missing: name the pattern whose policy to delete, such as --rooms 'acme/*'")
+			}
 			if err := h.DeletePolicy(cmd.Context(), rooms, givenRev(cmd, &ifRev)); err != nil {
 				return err
 			}
@@ -187,7 +211,7 @@ func newPolicyDelete(conn *cli.Connection) *cobra.Command {
 			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) { cli.Row(w, "deleted", rooms) })
 		}),
 	}
-	policyFlags(cmd, &rooms, &ifRev)
+	policyFlags(cmd, &rooms, "", &ifRev)
 	return cmd
 }
 

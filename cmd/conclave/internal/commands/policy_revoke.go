@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,9 +17,9 @@ import (
 // newPolicyRevoke makes `policy revoke`.
 func newPolicyRevoke(conn *cli.Connection) *cobra.Command {
 	var (
-		user, key string
-		length    time.Duration
-		leaked    bool
+		user, key     string
+		length        time.Duration
+		leaked, force bool
 	)
 	cmd := &cobra.Command{
 		Use:   "revoke --user USER | --key ID",
@@ -45,8 +46,15 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 			}
 			var keys []wire.SigningKey
 			if key != "" { // afterwards, this caller may be locked out
-				if status, err := h.Cluster(cmd.Context()); err == nil {
+				status, err := h.Cluster(cmd.Context())
+				if err != nil && !force {
+					return err
+				} else if err == nil {
 					keys = status.Keys
+				}
+				if !force && !slices.ContainsFunc(keys, func(k wire.SigningKey) bool { return k.ID == key }) {
+					return cli.Usagef("the node's keys file has no key %q, so nothing was revoked: conclave cluster status "+
+						"lists the ids. To revoke a key that has left that file, add --force", key)
 				}
 			}
 			if err := revoke(cmd.Context(), name, length); err != nil {
@@ -63,11 +71,12 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 	f.DurationVar(&length, "for", 24*time.Hour,
 		"how long the revocation lasts; only vendors' tokens can be valid for longer than 24 hours")
 	f.BoolVar(&leaked, "leaked", false, "with --key: also refuse the tokens that it signs later, with no time limit")
+	f.BoolVar(&force, "force", false, "with --key: revoke it although the node's keys file lacks it")
 	cmd.MarkFlagsMutuallyExclusive("for", "leaked")
 	return cmd
 }
 
-// explainRevocation says what the revocation of a key has not done. Nodes of earlier releases list no keys.
+// explainRevocation says what the revocation of a key has not done.
 func explainRevocation(w io.Writer, keys []wire.SigningKey, id string, leaked bool) {
 	var revoked *wire.SigningKey
 	var valid []string
@@ -79,9 +88,7 @@ func explainRevocation(w io.Writer, keys []wire.SigningKey, id string, leaked bo
 			valid, operator = append(valid, k.ID), operator || k.Operator
 		}
 	}
-	if len(keys) > 0 && revoked == nil {
-		cli.PrintLine(w, "warning: the node's keys file has no key %q, so check the id", id)
-	} else if revoked != nil && revoked.Leaked {
+	if revoked != nil && revoked.Leaked {
 		cli.PrintLine(w, "warning: %q was already revoked for good, so check the id", id)
 	}
 	if len(valid) > 0 {

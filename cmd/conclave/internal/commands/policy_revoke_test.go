@@ -10,7 +10,6 @@ import (
 func TestPolicyRevoke_says_what_it_has_not_done(t *testing.T) {
 	keys := []wire.SigningKey{{ID: "app", Leaked: true}, {ID: "app-2"}, {ID: "operator", Operator: true}}
 	for id, want := range map[string]string{
-		"ap":       "no key \"ap\", so check the id\nThese keys remain valid: app-2, operator.",
 		"app":      "already revoked for good, so check the id\nThese keys remain valid: app-2, operator.",
 		"app-2":    "remain valid: operator.",
 		"operator": "the last operator's key. To get back in",

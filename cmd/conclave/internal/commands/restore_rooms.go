@@ -21,24 +21,26 @@ import (
 
 // newSnapshotRestore makes `snapshot restore`.
 func newSnapshotRestore(conn *cli.Connection) *cobra.Command {
-	var all, replace bool
+	var all, replace, otherCluster bool
 	cmd := &cobra.Command{
 		Use:   "restore BACKUP [ROOM…]",
 		Short: "Restore rooms from a backup into a running cluster",
 		Long: `Reopen rooms with the entries that they have in a backup. The whole file is read and
-verified before anything changes. A room that has a live session is left unchanged,
-unless you pass --replace, which ends that session. Nodes from 0.8.0 first check that
-the backup fits. If an app opens the room again first, --replace writes the entries into
-that session, whose other keys stay, and warns of settings that differ from the backup's.
+verified before anything changes. A named room that has a live session is refused, and
+--all leaves such rooms unchanged. With --replace, their entries become those of the
+backup, and their other keys are deleted. The session goes on, so its peers, locks and
+bans stay, and versions keep growing. The command warns of settings that it keeps.
+
+A backup of another cluster is refused, unless this one was restored or recovered from it.
 
 Restored: all stores and their entries, including the time left on each TTL; the room's
 limits profile, grace and linger; and whether the room is persistent.
 
-Not restored: versions, which restart at 1; the revisions, times and authors of entries;
-peers and the entries bound to them; locks; bans, so banned users can join again; and
-roles assigned to users in the room. The response counts what was left out.
+Not restored: versions, which in a new session begin at 1; the revisions, times and
+authors of entries; and the backup's peers, bound entries, locks, bans and assigned
+roles. The response counts what was left out.
 
-A restored room stays open for at least an hour, even if nobody uses it. To bootstrap a
+A reopened room stays open for at least an hour, even if nobody uses it. To bootstrap a
 whole cluster from a backup, which keeps versions, peers and users, and keeps fencing
 tokens increasing, see conclave serve --restore.`,
 		Example: `  conclave snapshot restore rooms.backup demo --replace
@@ -49,13 +51,21 @@ tokens increasing, see conclave serve --restore.`,
 			if all == (len(rooms) > 0) {
 				return cli.Usagef("name the rooms, or say --all")
 			}
-			view, rev, err := readBackup(cmd.Context(), args[0], cmd.ErrOrStderr())
+			view, made, err := readBackup(cmd.Context(), args[0], cmd.ErrOrStderr())
 			if err != nil {
 				return err
+			}
+			if !otherCluster {
+				if err := checkOrigin(cmd.Context(), h, made); err != nil {
+					return err
+				}
 			}
 			for _, room := range rooms {
 				if view.Session(room) == nil {
 					return cli.Usagef("%s does not have the room %q", args[0], room)
+				}
+				if !replace && lookUp(cmd, h, room) != nil {
+					return hasSession(room)
 				}
 			}
 			result := restored{Restored: []string{}, Kept: []string{}}
@@ -76,15 +86,13 @@ tokens increasing, see conclave serve --restore.`,
 					"were not tried", last.Explain(err), len(result.Restored), last.Room, untried)
 			}
 			err = runInterruptibly(cmd, explain, func(ctx context.Context) (err error) {
-				for i, s := range sessions {
+				for _, s := range sessions {
 					last, err = roomfile.Fill(ctx, h, restoreRequest(view, s, replace))
 					if err != nil {
 						return err
 					}
-					if i == 0 && rev > last.Session.Rev { // any caller can read the cluster's revision from a room
-						cli.PrintLine(cmd.ErrOrStderr(), "warning: the backup's revision %d is ahead of the cluster's %d, so "+
-							"a system that checks fencing tokens may refuse new lock holders. To keep the tokens increasing, "+
-							"bootstrap a new cluster with conclave serve --restore", rev, last.Session.Rev)
+					if last.Kept && !all {
+						return hasSession(s.Room)
 					}
 					if warning := last.Warning(); warning != "" {
 						cli.PrintLine(cmd.ErrOrStderr(), "warning: %s", warning)
@@ -96,12 +104,8 @@ tokens increasing, see conclave serve --restore.`,
 			if err != nil {
 				return err
 			}
-			for _, room := range result.wereLasting {
-				warnOfDeletion(cmd, h, room)
-			}
 			return conn.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
-				cli.Row(w, "restored", fmt.Sprintf("%d rooms with %d entries, whose versions begin at 1",
-					len(result.Restored), result.Entries))
+				cli.Row(w, "restored", fmt.Sprintf("%d rooms with %d entries", len(result.Restored), result.Entries))
 				if out := result.LeftOut; out != (leftOut{}) {
 					cli.Row(w, "left out", fmt.Sprintf("%d peers, %d entries bound to peers, %d barred users",
 						out.Peers, out.BoundEntries, out.Barred))
@@ -114,16 +118,34 @@ tokens increasing, see conclave serve --restore.`,
 		}),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "restore all rooms of the backup")
-	cmd.Flags().BoolVar(&replace, "replace", false, "end a room's current session first")
+	cmd.Flags().BoolVar(&replace, "replace", false, "overwrite the entries of a room that has a session")
+	cmd.Flags().BoolVar(&otherCluster, "other-cluster", false,
+		"accept another cluster's backup, although this cluster's fencing tokens may be lower than that one's")
 	return cmd
 }
 
-// readBackup reads a backup into memory. It also returns the backup's revision, because the view has a later one.
-func readBackup(ctx context.Context, path string, stderr io.Writer) (view *fsm.View, rev uint64, err error) {
+func hasSession(room string) error {
+	return wire.Errorf(wire.Conflict, "%s has a live session, so it was not restored; --replace overwrites its entries", room)
+}
+
+// checkOrigin refuses the backup of an unrelated cluster. Systems that have seen that cluster's fencing tokens would
+// refuse this one's holders, or accept a stale one.
+func checkOrigin(ctx context.Context, h *client.HTTP, cluster string) error {
+	info, err := h.Info(ctx)
+	if err != nil || info.Cluster == cluster || slices.Contains(info.Former, cluster) {
+		return err
+	}
+	return cli.Usagef("the backup is of the cluster %s, and this is %s, whose fencing tokens may be lower. To keep them "+
+		"increasing, bootstrap a new cluster with conclave serve --restore. If nothing outside of Conclave checks them, "+
+		"add --other-cluster", cluster, info.Cluster)
+}
+
+// readBackup reads a backup into memory. It also returns the backup's cluster, which the view lacks.
+func readBackup(ctx context.Context, path string, stderr io.Writer) (view *fsm.View, cluster string, err error) {
 	if !backupfile.IsSingle(path) {
 		found, err := backupfile.Find(ctx, path, backupfile.WarnOn(stderr))
 		if err != nil {
-			return nil, 0, err
+			return nil, "", err
 		}
 		path = found.Location
 		cli.PrintLine(stderr, "using %s", path)
@@ -133,11 +155,11 @@ func readBackup(ctx context.Context, path string, stderr io.Writer) (view *fsm.V
 	err = backupfile.Read(ctx, path, func(from io.Reader) (err error) {
 		var head bytes.Buffer                                // a pipe cannot be opened twice
 		info, _ := fsm.BackupHead(io.TeeReader(from, &head)) // ReadBackup reports the error
-		rev = info.Rev
+		cluster = info.Cluster
 		view, err = fsm.ReadBackup(io.MultiReader(&head, from), fsm.Continuation{Wall: time.Now().UnixMilli(), Secret: secret})
 		return err
 	})
-	return view, rev, err
+	return view, cluster, err
 }
 
 // restored are the rooms that were opened again, and those that were left alone.
@@ -146,8 +168,6 @@ type restored struct {
 	Entries  int      `json:"entries"`
 	LeftOut  leftOut  `json:"left_out"`
 	Kept     []string `json:"kept"`
-
-	wereLasting []string // before they were replaced
 }
 
 // leftOut counts what the backup has of the restored rooms, and does not come back. It has no locks.
@@ -183,9 +203,6 @@ func (r *restored) add(s *fsm.Session, done *roomfile.Outcome) {
 	if done.Kept {
 		r.Kept = append(r.Kept, s.Room)
 		return
-	}
-	if done.Ended != nil && done.Ended.Lasting {
-		r.wereLasting = append(r.wereLasting, s.Room)
 	}
 	r.Restored = append(r.Restored, s.Room)
 	r.Entries += done.File.Len()

@@ -47,7 +47,8 @@ it has had no peers, locks or writes for --idle. If the room already has a sessi
 session is shown and left unchanged.
 
 --lasting makes the room persistent: the session survives its last peer, until somebody
-ends it or it has been inactive for --silence. This also works on a live session.
+ends it, or it has been inactive for --silence if you set that. This also works on a live
+session.
 
 --raise gives a live session the limits of --profile, even while peers are connected. It is
 refused if a limit would shrink, or if the room's policy names another profile.`,
@@ -110,8 +111,7 @@ refused if a limit would shrink, or if the room's policy names another profile.`
 		"how long the session lasts after its last peer has left; default: the profile's")
 	f.BoolVar(&lasting, "lasting", false, "make the room persistent: keep the session after its last peer has left")
 	f.StringVar(&silence, "silence", "",
-		"like --lasting, but end the session after this `time` of inactivity: 30d, 12h or never; default: 90d, "+
-			"or never with --stores or --raise")
+		"like --lasting, but end the session after this `time` of inactivity: 30d, 12h or never; default: never")
 	f.StringVar(&stores, "stores", "", "initial content as `JSON`: {store: {key: value}}; -: read it from standard input")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
@@ -194,7 +194,7 @@ func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecon
 // newRoomList makes `room list`.
 func newRoomList(conn *cli.Connection) *cobra.Command {
 	var prefix, order string
-	var lasting bool
+	var lasting, expiring bool
 	var keys client.Filter
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -203,11 +203,13 @@ func newRoomList(conn *cli.Connection) *cobra.Command {
   conclave room list --prefix acme/ --key price --key open`,
 		Args: cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
+			lasting = lasting || expiring
+			wanted := func(r client.RoomSummary) bool { return (r.Lasting || !lasting) && (r.SilenceMs != 0 || !expiring) }
 			if cmd.Flags().Changed("key") || cmd.Flags().Changed("store") {
 				if order != "" {
 					return cli.Usagef("--sort is not possible with --key or --store")
 				}
-				return listRoomEntries(cmd, h, conn, prefix, keys, lasting)
+				return listRoomEntries(cmd, h, conn, prefix, keys, wanted)
 			}
 			if order != "" {
 				if lasting {
@@ -220,7 +222,7 @@ func newRoomList(conn *cli.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if room.Lasting || !lasting {
+				if wanted(room) {
 					all.Rooms = append(all.Rooms, room)
 				}
 			}
@@ -245,6 +247,8 @@ func newRoomList(conn *cli.Connection) *cobra.Command {
 		"show this `key` of each room, or the keys with a prefix followed by *; may be repeated")
 	cmd.Flags().StringVar(&keys.Store, "store", "", "`name` of the store of --key; alone, it shows all keys of that store")
 	cmd.Flags().BoolVar(&lasting, "lasting", false, "list only persistent rooms, with the time of their last use")
+	cmd.Flags().BoolVar(&expiring, "expiring", false,
+		"like --lasting, but only those that inactivity deletes; room open ROOM --silence never keeps one")
 	return cmd
 }
 
@@ -286,6 +290,9 @@ func newRoomEnd(conn *cli.Connection) *cobra.Command {
 		Example: `  conclave room end demo`,
 		Args:    cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+			if err := checkHeld(cmd.Context(), h, args[0]); err != nil {
+				return err
+			}
 			if err := h.EndRoom(cmd.Context(), args[0], withSession[client.RequestOption](session)...); err != nil {
 				return err
 			}

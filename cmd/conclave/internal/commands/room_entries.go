@@ -12,7 +12,8 @@ import (
 
 // listRoomEntries lists rooms with some of their entries, one on each line.
 func listRoomEntries(
-	cmd *cobra.Command, h *client.HTTP, conn *cli.Connection, prefix string, keys client.Filter, onlyLasting bool,
+	cmd *cobra.Command, h *client.HTTP, conn *cli.Connection, prefix string, keys client.Filter,
+	wanted func(client.RoomSummary) bool,
 ) error {
 	rooms := h.AllRoomsWith(cmd.Context(), keys)
 	if cmd.Flags().Changed("prefix") {
@@ -26,7 +27,7 @@ func listRoomEntries(
 		if err != nil {
 			return err
 		}
-		if room.Lasting || !onlyLasting {
+		if wanted(room.RoomSummary) {
 			all.Rooms = append(all.Rooms, room)
 		}
 	}

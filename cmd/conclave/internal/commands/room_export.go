@@ -13,7 +13,8 @@ import (
 	"conclave/cmd/conclave/internal/roomfile"
 )
 
-// defaultSilence is not exported to the file, so that an imported room stays.
+// defaultSilence is what stored rooms may have without anybody's choice. It is not exported, so that an imported room
+// stays.
 const defaultSilence = 90 * 24 * time.Hour
 
 // snapshotLimit bounds the time for a room's snapshot, in addition to --patience.
@@ -26,7 +27,8 @@ func newRoomExport(conn *cli.Connection) *cobra.Command {
 		Short: "Print a room's entries as JSON, for room import",
 		Long: `Print all entries of a room at one revision, sorted by key, with exact numbers and the time
 left on each TTL. The JSON also has the room's profile, whether it is persistent, and a
-chosen --silence. Locks, peers and the entries bound to peers are left out.`,
+chosen --silence. Locks, peers and the entries bound to peers are left out, and so are each
+entry's version, revision, author (by) and time (at).`,
 		Example: `  conclave room export flags > flags.json`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,11 +15,12 @@ import (
 // newRoomImport makes `room import`.
 func newRoomImport(conn *cli.Connection) *cobra.Command {
 	var lasting, prune bool
+	var open time.Duration
 	cmd := &cobra.Command{
 		Use:   "import ROOM FILE",
 		Short: "Write the entries from room export into a room",
-		Long: `Write the entries of FILE into a room, and open the room if it has no session. If FILE is -,
-it is read from standard input. Only "stores" is required:
+		Long: `Write the entries of FILE into a room. A room without a session needs --lasting, --open or a
+file that says "lasting". If FILE is -, it is read from standard input. Only "stores" is required:
 
   {"lasting": true, "stores": {"default": {"checkout": true}}, "ttl_ms": {"default": {"checkout": 60000}}}
 
@@ -35,10 +37,19 @@ stops it, its writes stay: repeat it to finish. Imports that may overlap need co
 				return cli.Usagef("%s: %w", args[1], err)
 			}
 			file.Lasting = file.Lasting || lasting
+			req := roomfile.Request{Room: args[0], File: file, Prune: prune, Idle: open, NeedsSession: !file.Lasting && open == 0}
+			if req.NeedsSession {
+				if err := refuseRoomOfLock(cmd, h, args[0]); err != nil {
+					return err
+				}
+			}
+			if req.Guard, err = guardOf(cmd.Context(), h, args[0], ""); err != nil {
+				return err
+			}
 			var outcome roomfile.Outcome
 			err = runInterruptibly(cmd, outcome.Explain, func(ctx context.Context) (err error) {
-				outcome, err = roomfile.Fill(ctx, h, roomfile.Request{Room: args[0], File: file, Prune: prune})
-				return err
+				outcome, err = roomfile.Fill(ctx, h, req)
+				return explainNoSession(err)
 			})
 			if err != nil {
 				return err
@@ -56,11 +67,6 @@ stops it, its writes stay: repeat it to finish. Imports that may overlap need co
 			if room.Lasting && file.SilenceMs != 0 && file.SilenceMs != room.SilenceMs && isAttended(cmd) {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room keeps its silence; room open --silence changes it")
 			}
-			if !room.Lasting {
-				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room is temporary; add --lasting to keep its entries")
-			} else if file.Lasting {
-				warnOfDeletion(cmd, h, args[0])
-			}
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "entries", done.Entries)
 				cli.Row(w, "deleted", done.Deleted)
@@ -68,6 +74,7 @@ stops it, its writes stay: repeat it to finish. Imports that may overlap need co
 		}),
 	}
 	lastingFlag(cmd, &lasting)
+	openFlag(cmd, &open)
 	cmd.Flags().BoolVar(&prune, "prune", false, "delete the keys that FILE lacks, except those that are bound to peers")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
@@ -77,4 +84,10 @@ stops it, its writes stay: repeat it to finish. Imports that may overlap need co
 type imported struct {
 	Entries int `json:"entries"`
 	Deleted int `json:"deleted"`
+}
+
+// isAttended reports whether a person reads the warnings. Otherwise they would cost scripts a request, and cron a mail.
+func isAttended(cmd *cobra.Command) bool {
+	asJSON, _ := cmd.Flags().GetBool("json")
+	return !asJSON && cli.IsTerminal(cmd.ErrOrStderr())
 }

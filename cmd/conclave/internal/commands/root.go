@@ -71,7 +71,7 @@ Exit codes:
     4  serve: the data directory cannot be used as it is
   124  a wait timed out`,
 		Example: `  conclave dev                                     # three nodes on this machine
-  conclave put demo seat '"ada"' --if-absent       # compare-and-set
+  conclave put demo seat '"ada"' --lasting         # write to a persistent room
   conclave lock jobs report --lasting -- ./report  # run a command under a lock`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -86,7 +86,6 @@ Exit codes:
 			*started = true
 			return nil
 		},
-		PersistentPostRun: cli.WarnOfDoubts,
 	}
 	root.PersistentFlags().String("config", "", "a YAML `file` that sets flags by name")
 	groupHelp(root)

@@ -49,6 +49,9 @@ plain string instead of JSON.`,
 			if ephemeral {
 				opts = append(opts, client.Ephemeral())
 			}
+			if err := checkHeld(cmd.Context(), h, args[0]); err != nil {
+				return err
+			}
 			rev, err := h.Send(cmd.Context(), args[0], args[1], data, opts...)
 			if err != nil {
 				return err

@@ -1,9 +1,8 @@
 package commands
 
 import (
-	"io"
-
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cmd/conclave/internal/cli"
 
 	"github.com/spf13/cobra"
@@ -33,12 +32,14 @@ The server computes the new value, so concurrent updates never overwrite each ot
 			if err != nil {
 				return err
 			}
-			done, err := h.Update(cmd.Context(), args[0], args[1], value, p.options(cmd, args[0], args[1])...)
+			update := func(opts []client.WriteOption) (*wire.OpResult, error) {
+				return computed(h.Update(cmd.Context(), args[0], args[1], value, opts...))
+			}
+			done, err := p.storeValue(cmd, h, args[0], client.UpdateOp(args[1], value), update)
 			if err != nil {
 				return err
 			}
-			p.warnAfterWrite(cmd, h, args[0], done.Rev)
-			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) { printComputed(w, done) })
+			return printWritten(cmd, &conn, done)
 		}),
 	}
 	conn.Flags(cmd)
@@ -48,10 +49,4 @@ The server computes the new value, so concurrent updates never overwrite each ot
 	cmd.Flags().BoolVar(&text, "string", false, "treat VALUE as a plain string instead of JSON")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	return cmd
-}
-
-func printComputed(w io.Writer, done *client.Computed) {
-	cli.Row(w, "value", cli.OneLine(done.Value))
-	cli.Row(w, "version", done.Version)
-	cli.Row(w, "rev", done.Rev)
 }

@@ -90,6 +90,9 @@ settings. FILE is YAML; - reads it from standard input:
 				if settings.Rooms = rooms; rooms == "" {
 					return cli.Usagef("--rooms is empty; * means all rooms")
 				}
+				if err := cli.CheckRoomPattern(rooms); err != nil {
+					return err
+				}
 			}
 			settings.AllowHTTP = settings.AllowHTTP || allowHTTP
 			name = cmp.Or(name, strings.TrimSuffix(filepath.Base(args[0]), filepath.Ext(args[0])))
@@ -104,9 +107,6 @@ settings. FILE is YAML; - reads it from standard input:
 			hook, err := declared.SetWebhook(cmd.Context(), h, name, keepRooms)
 			if err != nil {
 				return err
-			}
-			if !cmd.Flags().Changed("rooms") { // cli.WarnOfDoubts looks at the flag
-				cli.WarnOfRoomList(cmd.ErrOrStderr(), hook.Rooms)
 			}
 			return conn.Print(cmd.OutOrStdout(), hook, func(w io.Writer) { printWebhook(w, hook) })
 		}),

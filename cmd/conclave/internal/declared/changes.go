@@ -28,6 +28,13 @@ type Change struct {
 	Webhook string `json:"-"`
 	// Apply makes the cluster match the file.
 	Apply func(ctx context.Context) error `json:"-"`
+
+	current []byte // the cluster's policy
+}
+
+// Replaces reports whether the change would overwrite exactly this policy.
+func (c Change) Replaces(policy []byte) bool {
+	return policy != nil && c.current != nil && difference(c.current, policy, "") == ""
 }
 
 // Compare returns the changes that would make the cluster match the files.
@@ -83,7 +90,9 @@ func (f Files) comparePolicy(ctx context.Context, h *client.HTTP) ([]Change, err
 		_, err := h.SetPolicy(ctx, "*", f.Policy, &current.Rev)
 		return err
 	}
-	return []Change{{What: "the policy", Path: f.PolicyPath, New: current.Rev == 0, Diff: text, Apply: apply}}, nil
+	return []Change{{
+		What: "the policy", Path: f.PolicyPath, New: current.Rev == 0, Diff: text, Apply: apply, current: current.Policy,
+	}}, nil
 }
 
 func (w Webhook) compare(ctx context.Context, h *client.HTTP) ([]Change, error) {

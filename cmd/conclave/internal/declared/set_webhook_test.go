@@ -56,7 +56,7 @@ func TestSetWebhook_DecidesAgainAfterARivalsChange(t *testing.T) {
 }
 
 func TestApply_KeepsAWebhookThatChangesBeforeAnyOfItsRequests(t *testing.T) {
-	for at := 2; at <= 4; at++ { // the first request compares
+	for at := 2; at <= 3; at++ { // the first request compares
 		memnet.Bubble(t, func(t *testing.T) {
 			rival, cfg := startNode(t)
 			requests := 0

@@ -255,6 +255,7 @@ func (o *options) serveArgs(node *devNode, nodes []*devNode, data string) []stri
 		"--bootstrap-expect", strconv.Itoa(len(nodes)), "--join", strings.Join(peerAddrs(nodes), ","),
 		"--accept-copy=" + strconv.FormatBool(exists(filepath.Join(data, node.id))), // see formerPeers
 		"--timeout", o.timeout.String(), "--log-level", o.logLevel, "--cors-localhost",
+		"--" + cli.Development, "--auth", cli.AuthNone, // the last --auth applies
 		// The environment may have these for one node of another cluster.
 		"--replica=false", "--peer-advertise=", "--admin=", "--cert=",
 	}, o.limits.Args()...)

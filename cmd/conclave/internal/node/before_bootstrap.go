@@ -15,10 +15,9 @@ import (
 	"conclave/cmd/conclave/internal/backupfile"
 	"conclave/cmd/conclave/internal/backups"
 	"conclave/cmd/conclave/internal/cli"
-	"conclave/fsm"
 )
 
-// listenFor is for how many timeouts an empty node of init listens for a leader before it starts a cluster alone.
+// listenFor is for how many timeouts an empty node listens for a leader before it starts a cluster alone.
 const listenFor = 3
 
 // ofInit reports whether `conclave init` has written the node's files, in this release or an earlier one.
@@ -41,12 +40,12 @@ func (o *serveOptions) isEmpty() (empty bool, err error) {
 	return !used, err
 }
 
-// beforeBootstrap looks for signs that an empty node, which is set to start a cluster alone, has had one before: a
-// leader that calls it, or its own backups. If a leader calls, the node joins that cluster. Beside its backups, a node
-// of init waits for an operator. Any other node that may bootstrap a cluster only warns, if it does end up in a new one.
+// beforeBootstrap looks for signs that an empty node, which is set to start a cluster, has had one before: a leader that
+// calls it, or its own backups. If a leader calls, the node joins that cluster. Beside its backups, it waits for an
+// operator. Nodes that bootstrap together ask each other anyway, so without backups they do not listen.
 func (o *serveOptions) beforeBootstrap(ctx context.Context, c certificates, logger *slog.Logger) (err error) {
-	waits := o.ofInit() && (o.bootstrapExpect == 1 || o.restore != "")
-	if !waits && (o.bootstrapExpect == 0 || o.restore != "" || o.backups.dir == "") {
+	alone := o.bootstrapExpect == 1 || o.restore != ""
+	if o.development || !alone && (o.bootstrapExpect == 0 || o.backups.dir == "") {
 		return nil
 	}
 	// A directory that has snapshots is not empty, and opening it twice would read them twice.
@@ -56,8 +55,7 @@ func (o *serveOptions) beforeBootstrap(ctx context.Context, c certificates, logg
 	if empty, err := o.isEmpty(); !empty || err != nil {
 		return err
 	}
-	if !waits {
-		o.backups.noteEarlierCluster(ctx, logger)
+	if !alone && o.whyWait(ctx) == "" {
 		return nil
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.peer)
@@ -70,7 +68,20 @@ func (o *serveOptions) beforeBootstrap(ctx context.Context, c certificates, logg
 	if err != nil {
 		return err
 	}
-	return o.awaitLeaderOrOperator(ctx, asker.Listen(o.id), c, logger)
+	if o.restore != "" { // it is about to be a candidate itself
+		return o.awaitLeaderOrOperator(ctx, asker.Listen(o.id, nil), c, logger)
+	}
+	return o.awaitLeaderOrOperator(ctx, asker.Listen(o.id, o.voteForRestore), c, logger)
+}
+
+// voteForRestore is the vote of a waiting node. The lock of the data directory keeps two from overlapping.
+func (o *serveOptions) voteForRestore(candidate string) (vote string, err error) {
+	dir, err := disk.Open(o.data, disk.Options{DiskLimit: o.diskLimit})
+	if err != nil {
+		return "", err
+	}
+	defer closing(&err, "close data directory", dir.Close)
+	return cluster.VoteForRestore(dir.Stable, candidate)
 }
 
 // awaitLeaderOrOperator returns when a leader has called, or when there is no reason to wait for one any longer.
@@ -120,8 +131,8 @@ func (o *serveOptions) whyWait(ctx context.Context) string {
 	} else if newest == nil {
 		return ""
 	}
-	return fmt.Sprintf(startedEmpty+", so it waits. %s. To start with no rooms, move the backups away",
-		o.backups.dir, o.backups.howToRestore(ctx, newest.Name))
+	return fmt.Sprintf("this node started without data, but %s has backups that it made earlier, so it waits. %s. "+
+		"To start with no rooms, move the backups away", o.backups.dir, o.backups.howToRestore(ctx, newest.Name))
 }
 
 // howToRestore names the node's newest backup, unless there are several clusters: the newest may then be a copy's. It
@@ -144,25 +155,4 @@ func (o *backupOptions) howToRestore(ctx context.Context, newest string) string 
 	}
 	o.restoreAdvice = map[string]string{newest: advice}
 	return advice
-}
-
-const startedEmpty = "this node started without data, but %s has backups that it made earlier"
-
-// noteEarlierCluster notes the cluster of the newest backup that can be read.
-func (o *backupOptions) noteEarlierCluster(ctx context.Context, logger *slog.Logger) {
-	if newest, err := o.newest(ctx); err != nil {
-		logger.Warn("look for earlier backups", "error", err)
-	} else if newest != nil {
-		o.earlier = newest.Cluster
-	}
-}
-
-// lostDataProblem returns a warning if the node started empty beside its backups, and is now in a cluster that is
-// neither theirs nor a restored or recovered one. Otherwise it returns "".
-func (o *backupOptions) lostDataProblem(view *fsm.View) string {
-	if o.earlier == "" || view.Cluster() == "" || view.Cluster() == o.earlier || len(view.Former()) > 0 {
-		return ""
-	}
-	return fmt.Sprintf(startedEmpty+". It is in a new cluster: restore one of them if the data was lost. "+
-		"A restart ends this warning", o.dir)
 }

@@ -45,12 +45,11 @@ func (c *checker) run(ctx context.Context) {
 	c.o.warnings.advise(c.log, "peer", c.o.loopbackName(c.peerBound))
 	files := findDataFiles(c.o.data)
 	for w := &c.o.warnings; ; {
-		w.set(c.log, "data directory", files.problem(isOnlyVoter(c.node.OwnStatus())))
+		c.checkDataFiles(files)
 		w.set(c.log, "settings", c.o.next.problem(c.o), c.keysProblem(), c.monitorProblem())
 		w.set(c.log, "certificate files", c.certificates.problems()...)
 		w.set(c.log, "disk", c.o.backups.DiskProblem(), c.o.backups.Overdue())
 		w.set(c.log, "another cluster", c.node.SplitBrain())
-		w.set(c.log, "lost data", c.o.backups.lostDataProblem(c.node.View()))
 		w.setError(c.log, "join", c.wrongJoinPort(ctx))
 		w.set(c.log, "overload", c.front.OverloadWarning())
 		w.advise(c.log, "clients", c.front.ClientWarnings()...)
@@ -73,6 +72,17 @@ func (c *checker) run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// checkDataFiles refuses writes that only deleted files would hold.
+func (c *checker) checkDataFiles(files dataFiles) {
+	alone := isOnlyVoter(c.node.OwnStatus())
+	problem, refusal := files.problem(alone), ""
+	if problem != "" && alone {
+		refusal = "the only voter's data directory was deleted, so it takes no writes: see conclave cluster status"
+	}
+	c.node.RefuseWrites(refusal)
+	c.o.warnings.set(c.log, "data directory", problem)
 }
 
 func (c *checker) keysProblem() string {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"reflect"
 	"sync/atomic"
@@ -23,22 +24,25 @@ import (
 )
 
 // fileOptions are the flags of serve that name a policy and webhooks. At its start, the node sets those that the
-// cluster lacks. It never overwrites one, because the file of a node that was down may be the outdated side.
+// cluster lacks. It overwrites a policy only if the file alone has changed, because the file of a node that was down
+// may be the outdated side.
 type fileOptions struct {
 	policy, webhooks string
+	data             string      // the node's data directory
+	mayLockOut       atomic.Bool // see checkLockOut
 	starting         atomic.Bool // the node has not yet set what the cluster lacks
 }
 
 func (o *fileOptions) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&o.policy, "policy", "",
-		"set the policy of all rooms from this `file` if the cluster has none; a difference is only reported")
+		"set the policy of all rooms from this `file` at the start, unless somebody has changed the cluster's policy too")
 	f.StringVar(&o.webhooks, "webhooks", "",
 		"create a webhook for each NAME.yaml in this `directory` if the cluster lacks it; a difference is only reported")
 }
 
-// check refuses files that cannot be read. A node that has data starts without its policy file, because release 0.3.0
-// ignored that setting. That opens nothing: users are refused while the cluster has no policy.
+// check refuses files that cannot be read. A node that has data starts without its policy file, which the cluster
+// has stored. That opens nothing: users are refused while the cluster has no policy.
 func (o *fileOptions) check(hasData bool, logger *slog.Logger) error {
 	o.starting.Store(o.policy+o.webhooks != "")
 	warnings := slog.NewLogLogger(logger.Handler(), slog.LevelWarn).Writer()
@@ -56,24 +60,26 @@ func (o *fileOptions) whyNotReady() []string {
 	if o.starting.Load() {
 		return []string{"--policy and --webhooks are not applied yet"}
 	}
+	if o.mayLockOut.Load() {
+		return []string{"the node has not yet found the cluster's policy"}
+	}
 	return nil
 }
 
 // run follows the files and the cluster until ctx ends.
 func (o *fileOptions) run(ctx context.Context, front *api.Server, node *cluster.Node, w *warnings, log *slog.Logger) {
-	var h *client.HTTP
-	if o.starting.Load() {
-		local, closeAll, err := localClient(front)
-		if err != nil {
-			log.Error("apply --policy and --webhooks", "error", err)
-			return
-		}
-		defer closeAll()
-		h = local
+	if !o.starting.Load() {
+		return
 	}
+	h, closeAll, err := localClient(front)
+	if err != nil {
+		log.Error("apply --policy and --webhooks", "error", err)
+		return
+	}
+	defer closeAll()
 	var compared []any // the files and revisions of the last comparison
-	for warned := false; ; {
-		if h != nil && len(node.WhyNotReady()) == 0 {
+	for {
+		if len(node.WhyNotReady()) == 0 {
 			files, found := o.read()
 			if now := []any{files, found, revisions(node)}; !reflect.DeepEqual(now, compared) || o.lacksPolicy(node) {
 				if differing, refused, err := o.reconcile(ctx, files, h, node, log); err == nil {
@@ -90,10 +96,6 @@ func (o *fileOptions) run(ctx context.Context, front *api.Server, node *cluster.
 		pause := time.Second
 		if o.starting.Load() {
 			pause = 20 * time.Millisecond
-		} else if warning := front.PolicyWarning(); warned != (warning != "") {
-			if warned = !warned; warned {
-				log.Warn(warning)
-			}
 		}
 		select {
 		case <-ctx.Done():
@@ -137,7 +139,7 @@ func (o *fileOptions) lacksPolicy(node *cluster.Node) bool {
 // revisions change whenever an operator changes a policy or a webhook.
 func revisions(node *cluster.Node) []uint64 {
 	view := node.View()
-	revs := []uint64{view.PoliciesRev(), uint64(view.Rules())}
+	revs := []uint64{view.PoliciesRev()}
 	for _, w := range view.Webhooks() {
 		revs = append(revs, w.Rev)
 	}
@@ -145,7 +147,8 @@ func revisions(node *cluster.Node) []uint64 {
 }
 
 // reconcile returns a warning for each file that differs from the cluster. It first sets a missing policy, and while
-// the node starts also missing webhooks that nobody has deleted. After an error, it should be called again.
+// the node starts also a changed one, and missing webhooks that nobody has deleted. After an error, it should be called
+// again.
 func (o *fileOptions) reconcile(
 	ctx context.Context, files declared.Files, h *client.HTTP, node *cluster.Node, log *slog.Logger,
 ) (found, refused []string, err error) {
@@ -153,13 +156,16 @@ func (o *fileOptions) reconcile(
 	if err != nil {
 		return nil, nil, err
 	}
+	isInForce, isRefused := files.Policy != nil, false
 	for _, c := range changes {
+		isEdited := c.Webhook == "" && o.starting.Load() && c.Replaces(o.lastPolicy())
+		isInForce = isInForce && c.Webhook != ""
 		if c.New && c.Webhook != "" && node.View().WebhookDeleted(c.Webhook) {
 			found = append(found, fmt.Sprintf("%s was deleted, so this node ignores its %s: remove the file, or run "+
 				"%s on this node to create the webhook again", c.What, c.Path, applyCommand(c)))
 			continue
 		}
-		if !c.New || c.Webhook != "" && !o.starting.Load() {
+		if !c.New && !isEdited || c.Webhook != "" && !o.starting.Load() {
 			found = append(found, fmt.Sprintf("%s in the cluster differs from this node's %s, and stays in force: "+
 				"update the file, or run %s on this node to overwrite it with the file", c.What, c.Path, applyCommand(c)))
 			continue
@@ -171,9 +177,25 @@ func (o *fileOptions) reconcile(
 			return nil, nil, err // another node was faster, or there is no leader
 		default:
 			refused = append(refused, fmt.Sprintf("%s was refused (%v): fix it, and run %s", c.Path, err, applyCommand(c)))
+			isRefused = isRefused || c.Webhook == ""
+		}
+	}
+	if isInForce || files.Policy != nil && o.starting.Load() && !isRefused {
+		if err := cli.ReplaceFile(filepath.Join(o.data, lastPolicyFile), files.Policy, 0o600); err != nil {
+			refused = append(refused, "a later change of --policy will not be applied: "+err.Error())
 		}
 	}
 	return found, refused, nil
+}
+
+// lastPolicyFile is in the data directory. It has the policy of --policy as it was at the node's last start, or later
+// when it was last equal to the cluster's.
+const lastPolicyFile = "last-policy.json"
+
+// lastPolicy returns nil if the node has not started with --policy before.
+func (o *fileOptions) lastPolicy() []byte {
+	text, _ := os.ReadFile(filepath.Join(o.data, lastPolicyFile)) // without it, the cluster's policy stays
+	return text
 }
 
 // applyCommand returns the command that applies a change's file. conclave apply finds only files with the usual names.

@@ -55,8 +55,7 @@ func (f dataFiles) problem(alone bool) string {
 	next := "Then stop the node once conclave cluster can-stop allows it, empty the directory, and start it to join " +
 		"again. If the cluster has only two voters, add a third first"
 	if alone {
-		next = "Later writes are not in that file, so stop your clients first. " +
-			"Then stop the node, empty the directory, and start it with --restore FILE"
+		next = "It takes no more writes. Stop the node, empty the directory, and start it with --restore FILE"
 	}
 	return fmt.Sprintf("files in the data directory %s were deleted or replaced (%s), so this node loses its data when "+
 		"it stops. Save the data while it runs: conclave snapshot save FILE. %s", f.dir, strings.Join(gone, ", "), next)

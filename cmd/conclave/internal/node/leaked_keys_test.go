@@ -17,7 +17,7 @@ func TestLeakedKeys_are_never_misread_in_silence(t *testing.T) {
 		{"\ufeffa \r\n\r\n\"b c\" # in May\r\n", "a|b c", false},
 		{"\xff\xfea\x00\r\x00\n\x00b\x00", "a|b", false},
 		{"a\rb\r", "a|b", false},
-		{"operator\nb\x00\r\x00\n\x00", "operator", true}, // PowerShell's >>
+		{"operator\nb\x00\r\x00\n\x00", "", true}, // PowerShell's >>
 		{"a, b\nc", "c", true},
 		{"- a\n", "", true},
 	} {

@@ -48,7 +48,8 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		defer verifier.Close()
 	}
 
-	if err := o.files.check(hasNode(o.data), logger); err != nil {
+	hadNode := hasNode(o.data)
+	if err := o.files.check(hadNode, logger); err != nil {
 		return err
 	}
 
@@ -68,7 +69,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	if err := o.backups.check(o.id, o.data); err != nil {
 		return err
 	}
-	if hasNode(o.data) && o.restore == "" {
+	if hadNode && o.restore == "" {
 		o.backups.beforeStart(ctx, logger)
 	}
 	if err := o.beforeBootstrap(ctx, certificates, logger); err != nil || ctx.Err() != nil {
@@ -128,7 +129,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	config := api.Config{
 		Pace:    api.Pace{Ping: o.proxies.pingInterval},
 		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr},
-		TrustedProxies: o.proxies.trusted, NotReady: o.files.whyNotReady, NeedsPolicy: o.files.policy != "",
+		TrustedProxies: o.proxies.trusted, NotReady: o.files.whyNotReady, NeedsPolicy: o.needsPolicy(),
 		Admin: o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,
 		Exposed: node.Exposed, MonitorSecrets: o.monitorSecrets, LogRefusals: o.logRefusals,
 		DebugFiles: func() map[string][]byte {
@@ -157,10 +158,13 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	}
 	o.limits.Apply(&config)
 	config.MaxConnections = withinFileLimit(config.MaxConnections, logger)
+	o.files.data = o.data
+	o.files.mayLockOut.Store(hadNode && config.NeedsPolicy && o.files.policy == "")
 	front := api.New(config, api.NodeOf(node))
 	server := o.newHTTPServer(front, front.Handler(), logger)
 	closeUnusedOnShutdown(server)
 	served := make(chan error, 2)
+	lockedOut := make(chan error, 1)
 	clients := front.WrappedListener(ports.http, func(l net.Listener) net.Listener { return o.proxies.listener(l, logger) })
 	go func() { served <- server.Serve(clients) }()
 	if issued != nil {
@@ -182,6 +186,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		o.id, ports.httpAddr, o.tls.http, ports.peerAddr, o.tls.peer, admin, o.joinHint(ports.peerAddr))
 	go o.announce(ctx, node, stdout)
 	defer InBackground(func(ctx context.Context) { o.files.run(ctx, front, node, &o.warnings, logger) })()
+	defer InBackground(func(ctx context.Context) { o.files.checkLockOut(ctx, node, lockedOut) })()
 	defer InBackground(func(ctx context.Context) { tellSystemd(ctx, node, &o.warnings) })()
 	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, &o.warnings, logger) })()
 	if o.drill == nil {
@@ -213,6 +218,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 			break
 		}
 		fmt.Fprintf(stdout, "conclave %s was removed from the cluster and stops\n", o.id)
+	case err = <-lockedOut:
 	case err = <-served:
 		err = fmt.Errorf("serve HTTP: %w", err)
 	}
@@ -283,7 +289,7 @@ func stop(within, forClients time.Duration, front *api.Server, server *http.Serv
 func (o *serveOptions) announce(ctx context.Context, node *cluster.Node, stdout io.Writer) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for len(node.WhyNotReady()) > 0 || o.files.starting.Load() {
+	for len(node.WhyNotReady()) > 0 || len(o.files.whyNotReady()) > 0 {
 		select {
 		case <-ctx.Done():
 			return

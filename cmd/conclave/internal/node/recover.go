@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -32,7 +33,8 @@ func RecoverCommand() *cobra.Command {
 		Short: "Restart the cluster from one node after permanently losing the majority",
 		Long: `Make a stopped node the only voter of a new cluster, with all of its data. Use this for
 disaster recovery, when the majority is permanently lost. If the majority can come back,
-wait for it instead, and nothing is lost.
+wait for it instead, and nothing is lost. The command refuses while most voters respond
+at their peer addresses.
 
 Without --yes, the command only reports what the node has and what may be lost. Run it
 on every surviving node, and recover the one whose last log entry has the highest term.
@@ -75,7 +77,12 @@ func recoverNode(ctx context.Context, data string, do bool, out io.Writer) error
 	if err != nil {
 		return fmt.Errorf("read %s: %w", data, err)
 	}
-	describeStopped(ctx, out, node)
+	responding := respondingMembers(ctx, node)
+	describeStopped(out, node, responding)
+	if node.IsQuorum(responding) {
+		return cli.Usagef("nothing was changed, because most voters respond, and two clusters would grant the same locks. "+
+			"Start %s to join them again. If they have lost their data, stop them first", node.Node)
+	}
 	if !do {
 		return cli.Usagef("nothing was changed: add --yes to recover %s", node.Node)
 	}
@@ -104,7 +111,7 @@ func recoverNode(ctx context.Context, data string, do bool, out io.Writer) error
 }
 
 // describeStopped tells what a node has, and what may be lost.
-func describeStopped(ctx context.Context, out io.Writer, node *cluster.Stopped) {
+func describeStopped(out io.Writer, node *cluster.Stopped, responding []cluster.Member) {
 	rooms, peers, entries := countAll(node.View)
 	fmt.Fprintf(out, "%s was in the cluster %s.\n", node.Node, node.View.Cluster())
 	fmt.Fprintf(out, "It has %d rooms with %d peers and %d entries, up to revision %d.\n",
@@ -122,35 +129,35 @@ func describeStopped(ctx context.Context, out io.Writer, node *cluster.Stopped) 
 		fmt.Fprintf(out, "Its state may be wrong. Recover another node if you can: %s.\n", node.Diverged)
 	}
 	var others []string
-	var asking sync.WaitGroup
-	answers := make([]bool, len(node.Members))
-	for i, m := range node.Members {
-		if m.ID == node.ServerID() {
-			continue
-		}
-		name, _, _ := strings.Cut(string(m.ID), ".")
-		others = append(others, name)
-		asking.Go(func() {
-			d := dialer.Dialer{Names: dialer.System, Connect: (&net.Dialer{Timeout: 2 * time.Second}).DialContext}
-			if conn, _, err := d.Dial(ctx, "tcp", string(m.Address)); err == nil {
-				conn.Close()
-				answers[i] = true
-			}
-		})
+	for _, m := range node.Others() {
+		others = append(others, m.ID)
 	}
-	asking.Wait()
 	if len(others) == 0 {
 		return
 	}
 	fmt.Fprintf(out, "\nChanges after that are lost if only %s had them. All locks end.\n", strings.Join(others, " and "))
-	for i, m := range node.Members {
-		if answers[i] {
-			name, _, _ := strings.Cut(string(m.ID), ".")
-			fmt.Fprintf(out, "Something responds at the address of %s (%s). "+
-				"If %s still has its directory, start %s instead of recovering it.\n",
-				name, m.Address, name, node.Node)
-		}
+	for _, m := range responding {
+		fmt.Fprintf(out, "Something responds at the address of %s (%s). "+
+			"If %[1]s still has its directory, start %[3]s instead of recovering it.\n", m.ID, m.PeerAddr, node.Node)
 	}
+}
+
+// respondingMembers returns the other members whose peer port accepts a connection. Without the node's certificate,
+// nothing more can be asked.
+func respondingMembers(ctx context.Context, node *cluster.Stopped) []cluster.Member {
+	var asking sync.WaitGroup
+	others := node.Others()
+	for i, m := range others {
+		asking.Go(func() {
+			d := dialer.Dialer{Names: dialer.System, Connect: (&net.Dialer{Timeout: 2 * time.Second}).DialContext}
+			if conn, _, err := d.Dial(ctx, "tcp", m.PeerAddr); err == nil {
+				conn.Close()
+				others[i].Healthy = true
+			}
+		})
+	}
+	asking.Wait()
+	return slices.DeleteFunc(others, func(m cluster.Member) bool { return !m.Healthy })
 }
 
 // countAll counts what a state holds.

@@ -68,8 +68,8 @@ func TestRestoreProbes_extend_the_start_timeout_of_systemd(t *testing.T) {
 
 func TestBackupOptions_a_URL_without_slashes_is_no_directory(t *testing.T) {
 	for dir, refused := range map[string]bool{"s3:bucket/path": true, "/srv/S3:bucket": true, "/srv/s3/backups": false} {
-		if got := (&backupOptions{dir: dir}).mistakenURL(); (got != "") != refused {
-			t.Errorf("%s: got %q", dir, got)
+		if got := (&backupOptions{dir: dir}).checkSchedule(); strings.Contains(got.Error(), "looks like a URL") != refused {
+			t.Errorf("%s: got %v", dir, got)
 		}
 	}
 }

@@ -19,8 +19,7 @@ import (
 // backupOptions are the flags of serve about scheduled backups. The schedule has no store without --backup-dir.
 type backupOptions struct {
 	backups.Schedule
-	dir     string
-	earlier string // the cluster of the backups beside which the node started without data
+	dir string
 
 	restoreAdvice map[string]string // the last result of howToRestore, by its argument
 }
@@ -54,6 +53,9 @@ func (o *backupOptions) checkSchedule() (err error) {
 	switch {
 	case o.dir == "":
 		return nil
+	case !backupfile.IsURL(o.dir) && urlInPath.MatchString(o.dir): // backups that should leave the machine would stay
+		return cli.Usagef("--backup-dir looks like a URL, but names a local directory: for object storage, write " +
+			"s3://BUCKET/PREFIX, with ?endpoint=URL for another store than Amazon's")
 	case o.Every < time.Second:
 		return cli.Usagef("--backup-every: want 1s or more, got %v", o.Every)
 	case o.Keep.Latest < 1:
@@ -73,24 +75,12 @@ func (o *backupOptions) checkPath() error {
 	if backupfile.IsURL(o.dir) {
 		return nil
 	}
-	if mistake := o.mistakenURL(); mistake != "" {
-		return cli.Usagef("%s", mistake)
-	}
 	return cli.CheckPath("backup-dir", o.dir)
 }
 
 // urlInPath matches a URL's scheme, also in a path that was made absolute. A drive letter is too short.
 // Other tools write the schemes of object storage without slashes.
 var urlInPath = regexp.MustCompile(`(?i)(^|[/\\])([a-z][a-z0-9]+:[/\\]|(s3|gs|r2|b2):)`)
-
-// mistakenURL returns a warning if backups that were meant to leave the machine would stay on it, and otherwise "".
-func (o *backupOptions) mistakenURL() string {
-	if backupfile.IsURL(o.dir) || !urlInPath.MatchString(o.dir) {
-		return ""
-	}
-	return "--backup-dir looks like a URL, but names a local directory: for object storage, write s3://BUCKET/PREFIX, " +
-		"with ?endpoint=URL for another store than Amazon's"
-}
 
 func (o *backupOptions) beforeStart(ctx context.Context, logger *slog.Logger) {
 	if o.dir == "" {
@@ -113,7 +103,7 @@ func (o *backupOptions) run(ctx context.Context, node *cluster.Node, w *warnings
 		return node.View()
 	}
 	o.Run(ctx, current, func(failure string, advice ...string) {
-		w.set(logger, "backups", failure, o.mistakenURL())
+		w.set(logger, "backups", failure)
 		w.advise(logger, "backups", advice...)
 	}, logger)
 }

@@ -36,6 +36,7 @@ type serveOptions struct {
 	files                          fileOptions
 	warnings                       warnings
 	dev, noSDK, noDocs             bool
+	development                    bool // see cli.Development
 	timeout, deadline, diskLimit   time.Duration
 	compareInterval                time.Duration
 	snapshotThreshold, trailingLog uint64
@@ -57,13 +58,14 @@ type serveOptions struct {
 	lastWords                      io.Writer // for why the node stops itself
 }
 
-// ServeCommand makes `conclave serve`. Only --id and --data have no default, because a node keeps both for ever.
+// ServeCommand makes `conclave serve`. --id and --data have no default, because a node keeps both for ever. Nor has
+// --auth, because a proxy can make any address public.
 func ServeCommand() *cobra.Command { return new(serveOptions).command() }
 
 // command makes the command whose flags set o.
 func (o *serveOptions) command() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "serve --id NAME --data DIR",
+		Use:   "serve --id NAME --data DIR --auth MODE",
 		Short: "Run one node of a cluster",
 		Long: `Run one node of a cluster, in the foreground.
 
@@ -89,8 +91,8 @@ Exit codes:
 Restart the node after exit code 3. Codes 2 and 4 need an operator's attention first.
 On Linux, a crash prints its stack and ends with SIGABRT, so restart after a signal too.
 On other systems, or as process 1 of a container, a crash exits with code 2 instead.`,
-		Example: `  conclave serve --id n1 --data n1 --bootstrap-expect 1
-  conclave serve --id n2 --data n2 --http 127.0.0.1:7401 --peer 127.0.0.1:7501 --join 127.0.0.1:7500`,
+		Example: `  conclave serve --id n1 --data n1 --auth none --bootstrap-expect 1
+  conclave serve --id n2 --data n2 --auth none --http 127.0.0.1:7401 --peer 127.0.0.1:7501 --join 127.0.0.1:7500`,
 		Args: cli.OnlyFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.next.remember(cmd)
@@ -109,7 +111,9 @@ On other systems, or as process 1 of a container, a crash exits with code 2 inst
 				return err
 			}
 			o.next.membership = o.membership()
-			cli.WarnOfVariables(cmd, os.Environ(), logger)
+			if err := cli.CheckVariables(cmd, os.Environ(), token.SecretVariables(o.keys), logger); err != nil {
+				return err
+			}
 			o.lastWords = AsLog(cmd, o.stderr, slog.LevelError)
 			o.settings = describeSettings(cmd, os.Environ())
 			// stop restores the default action of signals after the first one, so that the second one ends the process
@@ -158,7 +162,7 @@ On other systems, or as process 1 of a container, a crash exits with code 2 inst
 			"is empty and no node in --join has a cluster")
 	o.backups.flags(cmd)
 	f.StringVar(&o.auth, "auth", "",
-		"authentication `mode`: jwt (callers need tokens) or none (anyone may do anything; the default on loopback)")
+		"authentication `mode`: jwt (callers need tokens) or none (anyone may do anything); required")
 	f.StringVar(&o.keys, "keys", "",
 		"the `file` with the signing keys for tokens (--auth jwt) and webhooks; reloaded when it changes")
 	f.StringVar(&o.monitorFile, cli.MonitorSecretFlag, "",
@@ -196,6 +200,8 @@ On other systems, or as process 1 of a container, a crash exits with code 2 inst
 	f.DurationVar(&o.drainDelay, "drain-delay", 0,
 		"after a signal, keep serving for this long while /readyz returns 503, so that a load balancer can drain the "+
 			"node")
+	f.BoolVar(&o.development, cli.Development, false, "for dev and tests: see cli.Development")
+	f.Lookup(cli.Development).Hidden = true
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
 	return cmd
@@ -270,20 +276,23 @@ func (o *serveOptions) check() (err error) {
 	if err := o.proxies.check(); err != nil {
 		return err
 	}
+	if o.development && (!loopback(o.http) || o.admin != "" && !loopback(o.admin)) {
+		return cli.Usagef("--%s is only for nodes on loopback", cli.Development)
+	}
+	if o.auth == "" {
+		return cli.Usagef("--auth is missing: write --auth jwt --keys FILE, or --auth none if everybody who can reach " +
+			"this node, also through a proxy, may read and change all data")
+	}
 	var unnamed []string
-	hint := ""
 	for _, e := range o.exposed() {
 		if e.named {
 			continue
 		}
 		unnamed = append(unnamed, fmt.Sprintf("%s (%s)", e.flag, e.means))
-		if e.flag != "--auth none" {
-			hint = ". With --cert it has TLS: see conclave cert new"
-		}
 	}
 	if len(unnamed) > 0 {
-		return cli.Usagef("other machines can connect to this node, so say what it gives up: %s%s",
-			strings.Join(unnamed, ", "), hint)
+		return cli.Usagef("other machines can connect to this node, so say what it gives up: %s. "+
+			"With --cert it has TLS: see conclave cert new", strings.Join(unnamed, ", "))
 	}
 	return o.checkPorts()
 }
@@ -298,7 +307,7 @@ type exposure struct {
 func (o *serveOptions) exposed() (all []exposure) {
 	if !loopback(o.http) || o.admin != "" && !loopback(o.admin) {
 		if o.auth != cli.AuthTokens {
-			all = append(all, exposure{"--auth none", "every caller may do everything", o.auth != ""})
+			all = append(all, exposure{"--auth none", "every caller may do everything", true})
 		}
 		switch o.tls.http {
 		case tlsOff:
@@ -326,9 +335,7 @@ func (o *serveOptions) verifier(logger *slog.Logger) (*token.Verifier, error) {
 	if o.keys == "" {
 		return nil, nil
 	}
-	v, err := token.Open(o.keys, token.Options{
-		ShortSecrets: loopback(o.http) && (o.admin == "" || loopback(o.admin)), Log: logger,
-	})
+	v, err := token.Open(o.keys, token.Options{ShortSecrets: o.development, Log: logger})
 	switch checksTokens := o.auth == cli.AuthTokens; {
 	case err != nil:
 		return nil, cli.Usagef("--keys: %w", err)

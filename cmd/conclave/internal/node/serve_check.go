@@ -26,6 +26,9 @@ import (
 // has data, or that joins an existing cluster, starts and warns: the cluster may have run with these settings for a
 // long time, and neither an upgrade nor a replaced disk must stop a node.
 func (o *serveOptions) checkEffects(ctx context.Context, flags *pflag.FlagSet, logger *slog.Logger) error {
+	if err := o.checkBackupFlags(flags); err != nil {
+		return err
+	}
 	onlyJoins := len(o.join) > 0 && (o.replica || o.bootstrapExpect == 0 && o.restore == "")
 	findsCluster := sync.OnceValue(func() bool { return o.findsCluster(ctx) })
 	for _, check := range []struct {
@@ -81,8 +84,8 @@ func (o *serveOptions) checkOrigins() (wrong error) {
 	return wrong
 }
 
-// checkUnused refuses values that nothing would use.
-func (o *serveOptions) checkUnused(flags *pflag.FlagSet) error {
+// checkBackupFlags refuses a schedule without a directory, with which the node would run without backups.
+func (o *serveOptions) checkBackupFlags(flags *pflag.FlagSet) error {
 	for _, flag := range []string{"backup-every", "backup-keep", "backup-keep-daily", "backup-keep-weekly"} {
 		f := flags.Lookup(flag)
 		listsDefaults := flags.Changed("backup-dir") && f.Value.String() == f.DefValue
@@ -90,6 +93,11 @@ func (o *serveOptions) checkUnused(flags *pflag.FlagSet) error {
 			return cli.Usagef("--%s needs --backup-dir, the directory for the backups", flag)
 		}
 	}
+	return nil
+}
+
+// checkUnused refuses values that nothing would use.
+func (o *serveOptions) checkUnused(flags *pflag.FlagSet) error {
 	for _, flag := range []string{"acme-url", "acme-email", "acme-ca", "acme-dir", "acme-eab-file"} {
 		if f := flags.Lookup(flag); f.Value.String() != f.DefValue && o.tls.acme.domain == "" {
 			return cli.Usagef("--%s needs --acme-domain, the host name of this node", flag)

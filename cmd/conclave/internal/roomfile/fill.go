@@ -12,7 +12,6 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
-	"conclave/fsm"
 )
 
 // Request says what to fill a room with. It is a restore if it has Backup, and otherwise an import.
@@ -21,7 +20,11 @@ type Request struct {
 	File    *File
 	Prune   bool // an import deletes the keys that File lacks
 	Backup  *Settings
-	Replace bool // a restore ends the live session
+	Replace bool // a restore overwrites the entries of a live session, and deletes its other keys
+
+	NeedsSession bool          // an import opens none
+	Idle         time.Duration // of a temporary session that an import opens; 0 is the servers' default
+	Guard        Guard
 }
 
 // Settings are those of a backup's session that a File does not have.
@@ -45,8 +48,8 @@ type filler struct {
 //   - If a limit or a missing right stops an import later, its writes are Undone, unless others have written since.
 //     If the undo fails, the former entries are in the RescueFile.
 //   - If a lock, a signal, an outage or the end of the session stops an import, it is Partial. A repeat finishes it.
-//   - A restore is never undone. Once it may have changed the room it is Partial, and the RescueFile has the entries of
-//     the session that it has ended. If keys stay locked, it writes all others first.
+//   - A restore is never undone. Once it may have changed the room it is Partial, and the RescueFile has the entries
+//     that it was to replace. If keys stay locked, it writes all others first.
 //
 // A room that has become persistent stays so.
 func Fill(ctx context.Context, h *client.HTTP, req Request) (Outcome, error) {
@@ -67,7 +70,9 @@ func (f *filler) fill(ctx context.Context) (err error) {
 	}
 	f.Session, err = f.h.Room(ctx, f.Room)
 	switch {
-	case errors.Is(err, client.ErrNoSession):
+	case errors.Is(err, client.ErrNoSession) && len(f.Guard.Held) > 0: // the locks have ended with their session
+		return LostLock(f.Guard.Held...)
+	case errors.Is(err, client.ErrNoSession) && !f.NeedsSession:
 		return f.openAndWrite(ctx)
 	case err != nil:
 		return err
@@ -158,21 +163,19 @@ func (f *filler) settings(lasting bool) []client.OpenOption {
 	return opts
 }
 
-// lifetime always has content, which makes the request an import for the servers: a persistent room then has no default
-// inactivity timeout.
+// lifetime returns the options that say when the session ends.
 func (f *filler) lifetime(lasting bool) []client.OpenOption {
-	opts := []client.OpenOption{client.Content(fsm.DefaultStore, nil)}
 	switch {
 	case lasting && (f.File.SilenceMs != 0 || f.Backup != nil):
-		return append(opts, client.LastingFor(millis(f.File.SilenceMs)))
+		return []client.OpenOption{client.LastingFor(millis(f.File.SilenceMs))}
 	case lasting:
-		return append(opts, client.Lasting())
+		return []client.OpenOption{client.Lasting()}
 	case f.Backup == nil:
-		return opts
+		return []client.OpenOption{client.IdleTimeout(f.Idle)}
 	case f.File.Lasting: // it must outlive a short visit until it is persistent
-		return append(opts, client.Linger(time.Minute), client.IdleTimeout(time.Hour))
+		return []client.OpenOption{client.Linger(time.Minute), client.IdleTimeout(time.Hour)}
 	}
-	return append(opts, client.Linger(f.Backup.Linger), client.IdleTimeout(f.Backup.Idle))
+	return []client.OpenOption{client.Linger(f.Backup.Linger), client.IdleTimeout(f.Backup.Idle)}
 }
 
 // change sets options of the session that is being filled.

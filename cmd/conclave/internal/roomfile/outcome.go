@@ -14,7 +14,6 @@ import (
 type Outcome struct {
 	Request
 	Session     *client.RoomInfo // that was filled or kept
-	Ended       *client.RoomInfo // the session that a restore has ended, or may have
 	Opened      bool             // Fill has opened Session
 	Kept        bool             // a restore has written nothing, because the room has a session
 	MadeLasting bool             // a session that somebody else has opened was made persistent before any write
@@ -67,12 +66,10 @@ func (o *Outcome) Explain(err error) string {
 		sayIf(o.Warning() != "", "%s", o.Warning())
 		say("%s is missing or incomplete. Remove the cause, and run: conclave snapshot restore BACKUP %s --replace",
 			o.Room, room)
-		sayIf(o.Ended != nil, "its former session may have ended")
 		rescue = append(rescue, "--prune")
 	case o.Backup != nil:
 		sayIf(o.Replace, "%s was not replaced", o.Room)
-		sayIf(isOverProfile(err), "its limits are lower than they were: "+
-			"check the profile in its policy, and that the cluster's upgrade is finished")
+		sayIf(isOverProfile(err), "its limits are lower than they were: check the profile in its policy")
 	case o.UndoErr != nil:
 		say("the import has written %d keys and deleted %d, and could not undo all of that (%v)",
 			o.Written, o.Deleted, o.UndoErr)
@@ -91,10 +88,10 @@ func (o *Outcome) Explain(err error) string {
 	return strings.Join(parts, "; ")
 }
 
-// Warning names the settings of a backup that a session lacks because somebody else has opened it, or returns "".
+// Warning names the settings of a backup that a session lacks because it was open already, or returns "".
 func (o *Outcome) Warning() string {
 	s := o.Session
-	if o.Backup == nil || o.Kept || o.Opened || s == nil || s == o.Ended || s.StartedAt == "" {
+	if o.Backup == nil || o.Kept || o.Opened || s == nil || s.StartedAt == "" {
 		return ""
 	}
 	var differs []string
@@ -114,5 +111,5 @@ func (o *Outcome) Warning() string {
 	if differs == nil {
 		return ""
 	}
-	return "somebody else has opened " + o.Room + " during the restore, and it keeps " + strings.Join(differs, ", ")
+	return o.Room + " was open already, and keeps " + strings.Join(differs, ", ")
 }

@@ -62,7 +62,7 @@ func (f *filler) newPlan(file *File, present entries) (p *plan, after map[string
 	var pruned, shrinking, growing []change
 	for store, keys := range present {
 		for key, e := range keys {
-			if f.Prune && f.Backup == nil && e.BoundTo == "" && file.Stores[store][key] == nil {
+			if f.Prune && e.BoundTo == "" && file.Stores[store][key] == nil {
 				pruned = append(pruned, change{Store: store, Key: key})
 			} else {
 				setIn(after, store, key, e.Value)
@@ -87,7 +87,7 @@ func (f *filler) newPlan(file *File, present entries) (p *plan, after map[string
 	}
 	all := slices.Concat(pruned, shrinking, growing)
 	p.writes = divide(all)
-	if len(p.writes) > 1 && len(pruned) > 0 {
+	if len(p.writes) > 1 && len(pruned) > 0 && f.Backup == nil {
 		p.prunes, p.writes = divide(pruned), divide(all[len(pruned):])
 	}
 	return p, after
@@ -149,8 +149,8 @@ func (f *filler) run(ctx context.Context, p *plan) error {
 func (f *filler) send(ctx context.Context, s *step) error {
 	s.sent = time.Now()
 	c, session := s.changes[0], client.InSession(f.Session.Session)
-	if !isDeep(c.Value) {
-		done, err := f.h.Txn(ctx, f.Room, s.txn(), session)
+	if !isDeep(c.Value) || len(f.Guard.Held) > 0 {
+		done, err := f.Guard.Txn(ctx, f.h, f.Room, s.txn(), session)
 		if err == nil {
 			s.rev = done.Rev
 		}

@@ -15,7 +15,8 @@ const (
 	lockPause = 100 * time.Millisecond
 )
 
-// replace ends the live session and fills a new one. If that fails, it saves the entries that the session had.
+// replace gives the live session the backup's entries. The session goes on, so its bans and locks stay, and no version
+// is used twice. If that fails, it saves the entries that the session had.
 func (f *filler) replace(ctx context.Context) error {
 	live := f.Session
 	err := f.checkFit(ctx, client.FitQuery{
@@ -28,14 +29,8 @@ func (f *filler) replace(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = f.h.EndRoom(ctx, f.Room, client.InSession(live.Session))
-	if err != nil && !client.MayHaveApplied(err) {
-		return err
-	}
-	f.Ended, f.Partial = live, true
-	if err == nil {
-		err = f.openAndWrite(ctx)
-	}
+	f.Prune, f.Partial = true, true
+	err = f.restore(ctx, f.File, former)
 	if err != nil {
 		f.rescue(live, former)
 	}
@@ -51,7 +46,7 @@ func (f *filler) restore(ctx context.Context, rest *File, present entries) error
 			return err
 		}
 	}
-	if f.File.Lasting && (!f.Session.Lasting || f.Session.SilenceMs != f.File.SilenceMs) {
+	if f.File.Lasting && !f.Session.Lasting {
 		if err := f.change(ctx, f.lifetime(true)...); err != nil {
 			return err
 		}

@@ -37,12 +37,10 @@ type trial struct {
 	quietFor                 int // requests that the app lets pass, so that the command may open the room
 	failover                 sync.WaitGroup
 	session                  string // "" if there is none
-	since                    int    // the request before which the session was first seen
 	keys                     map[string]client.Entry
 	writes                   map[string]int          // by the command, to each key of the session
 	deletes                  int                     // by the command, in the session
 	appWasLast               map[string]bool         // the app has changed the key after the command
-	ended                    map[string]client.Entry // of the session that the command has ended
 	appHasEnded, appPersists bool
 }
 
@@ -222,11 +220,8 @@ func (x *trial) look(byCommand bool) {
 		}
 	}
 	if session != x.session {
-		if byCommand && x.session != "" {
-			x.require(x.req.Replace && x.ended == nil && x.since < x.requests, "it has ended a session that it has not saved")
-			x.ended = x.keys
-		}
-		x.session, x.since, x.keys, x.deletes = session, x.requests, nil, 0
+		x.require(!byCommand || x.session == "", "it has ended a session")
+		x.session, x.keys, x.deletes = session, nil, 0
 		x.writes, x.appWasLast = map[string]int{}, map[string]bool{}
 	}
 	for key, e := range keys {
@@ -246,7 +241,7 @@ func (x *trial) look(byCommand bool) {
 		x.appWasLast[key] = !byCommand
 		if byCommand {
 			x.deletes++
-			x.require(x.req.Prune, "%s was deleted", key)
+			x.require(x.req.Prune || x.req.Replace, "%s was deleted", key)
 		}
 	}
 	x.keys = keys
@@ -272,10 +267,10 @@ func (x *trial) checkFailure(done *Outcome, err error) {
 	x.require(x.appHasEnded || x.req.Backup == nil && errors.Is(err, client.ErrLocked), "a needless failure: %s", message)
 	x.require(len(x.writes)+x.deletes == 0 || says("at least") || says("incomplete"), "its writes are not in: %s", message)
 	x.require(x.appHasEnded || done.Written == len(x.writes), "%d writes, but: %s", len(x.writes), message)
-	if x.ended == nil {
+	if !x.req.Replace || x.deletes == 0 {
 		return
 	}
-	x.require(says("may have ended") && !says("not replaced"), "it has ended the session, but: %s", message)
+	x.require(!says("not replaced"), "it has deleted keys, but: %s", message)
 	saved, err := Read(done.RescueFile, nil)
 	x.allow(err)
 	x.require(says(done.RescueFile) && string(saved.Stores["default"]["old"]) == original, "no rescue: %s", message)

@@ -191,7 +191,6 @@ func (d *directory) authority(file string) (*cert.Authority, error) {
 }
 
 func (d *directory) trusts(ca *cert.Authority) bool {
-	own, err := ca.Trusted(nil)
 	trusted, _ := d.files.text(trustedFile) // a file that is not text trusts nothing
-	return err == nil && bytes.Contains(trusted, bytes.TrimSpace(own))
+	return ca.IsIn(trusted)
 }

@@ -113,7 +113,7 @@ class Node {
     await Future.wait(sockets.map((socket) => socket.close()));
     await start(conclave, [
       ...'serve --id n1 --bootstrap-expect 1 --log-level error --http $http --peer $peer'.split(' '),
-      ...['--data', '${directory.path}/data', ...flags],
+      ...['--auth', 'none', '--development', '--data', '${directory.path}/data', ...flags],
     ]);
     final url = authority == null ? 'http://$http' : 'https://${http.replaceFirst('127.0.0.1', 'localhost')}';
     final client = HttpClient(

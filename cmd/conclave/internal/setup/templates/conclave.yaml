@@ -21,7 +21,7 @@ keys: keys.yaml
 cors-origin: ${origins}
 monitor-secret-file: monitor.secret
 
-# These files apply when the cluster has no policy, or lacks a webhook. After you edit them, run `conclave apply`.
+# These files apply when the node starts. After you edit them, run `conclave apply`.
 policy: policy.yaml
 webhooks: webhooks
 

@@ -1,0 +1,30 @@
+package service
+
+import (
+	"conclave/api/internal/protocol"
+	"conclave/fsm"
+)
+
+// checkValues refuses a value that no profile allows, so that it is not replicated first. size is that of the command.
+// No earlier copy of the request can have been applied, so this also holds for a repeat. A live session may have the
+// limits of a profile that has changed since.
+func (s *Service) checkValues(c *fsm.Command, size int) *fsm.Refusal {
+	if c.Txn == nil || size <= s.largestValue {
+		return nil
+	}
+	most := s.largestValue
+	if c.Open != nil {
+		most = c.Open.Limits.ValueBytes
+	}
+	if session := s.node.View().Session(c.Room); session != nil {
+		most = session.Limits.ValueBytes
+	}
+	return c.Txn.ValueOver(max(most, s.largestValue), most)
+}
+
+func largestValue(profiles map[string]protocol.Profile) (most int) {
+	for _, p := range profiles {
+		most = max(most, p.Limits.ValueBytes)
+	}
+	return most
+}
