@@ -97,7 +97,7 @@ async def test_cancellations_cuts_and_bad_consumers_break_no_promise(node, name,
         appended.append(n)
 
     async def change(client, _):
-        await counted(client.change("count", lambda d: d.update(n=d["n"] + 1), {"n": 0, "newer": "field"}))
+        await counted(client.mutate("count", lambda d: d.update(n=d["n"] + 1), {"n": 0, "newer": "field"}))
 
     async def transfer(_, n):
         await room.transact(lambda tx: (tx.set("a", tx.get("a", 0) + n), tx.set("b", tx.get("b", 0) - n)))
