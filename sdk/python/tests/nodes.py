@@ -8,6 +8,7 @@ import ssl
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 import trustme
@@ -37,6 +38,13 @@ def eventually(condition):
         assert time.monotonic() < deadline, "the condition did not become true"
         time.sleep(0.05)
     return result
+
+
+async def until(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + PATIENCE
+    while not condition():
+        assert time.monotonic() < deadline, "the condition did not become true"
+        await asyncio.sleep(0.005)
 
 
 def reserve_port(stack):

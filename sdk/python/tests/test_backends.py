@@ -1,11 +1,10 @@
 """Sessions, persistent rooms and waits of the HTTP clients."""
 
 import asyncio
-import re
-from urllib.parse import urlsplit
 
 import pytest
-from nodes import PATIENCE, Proxy
+from front import DROP, Front
+from nodes import PATIENCE, until
 
 import conclave
 from conclave import ConclaveError, LockLost
@@ -95,26 +94,19 @@ async def test_a_first_wait_has_no_limit(dead_server, monkeypatch):
             await asyncio.wait_for(client.room("jobs").fenced("a").__aenter__(), 0.5)
 
 
-async def test_a_retry_has_the_next_number_and_the_rest_of_the_wait(node, backend):
-    async def lost_request():
-        text = b""
-        while b"wait_ms" not in text:
-            text += await proxy.lost.get()
-        return [int(re.search(pattern, text)[1]) for pattern in (rb"Floor: (\d+)", rb'"wait_ms":(\d+)')]
+async def test_a_retry_of_a_wait_has_the_next_number_and_the_rest_of_the_wait(node, backend):
+    async def lose_waits(seen):
+        if seen.parts[0]["body"]["wait_ms"]:
+            await asyncio.sleep(0.01)
+            return DROP
 
-    async def work():
-        async with client.room(backend.name).fenced("a", wait=19):
-            pass
-
-    async with Proxy(urlsplit(node.servers[0]).port) as proxy, conclave.AsyncClient(proxy.url) as client:
-        proxy.lose = "requests"
-        working = asyncio.create_task(work())
-        floor, wait = await lost_request()
-        await asyncio.sleep(0.01)
-        proxy.cut()
-        next_floor, rest = await lost_request()
-        proxy.lose = None
-        proxy.cut()
-        await working
-    assert next_floor == floor + 1
-    assert rest < wait
+    async with Front(node.servers[0]) as front, conclave.AsyncClient(front.url) as client:
+        front.before = lose_waits
+        with backend.fenced("a", ttl=PATIENCE):
+            working = asyncio.create_task(client.room(backend.name).acquire("a", wait=14))
+            await until(lambda: len(front.seen) >= 3)
+        front.before = None
+        await (await working).release()
+    first, wait, retry = (seen.parts[0] for seen in front.seen[:3])
+    assert int(retry["headers"]["Idempotency-Floor"]) == int(wait["headers"]["Idempotency-Floor"]) + 1
+    assert first["body"]["wait_ms"] == 0 < retry["body"]["wait_ms"] < wait["body"]["wait_ms"]

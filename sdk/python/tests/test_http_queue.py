@@ -7,10 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from aiohttp import web
-from nodes import PATIENCE
+from nodes import PATIENCE, until
 
 import conclave
-from conclave import _http_async, _http_queue
+from conclave import _http_async, _http_queue, _http_request
 
 BOUND = 4
 SUCCESS = {"applied": True, "rev": 1, "results": [{"version": 1}], "entries": [], "fence": 7, "expires_in_ms": 15_000}
@@ -50,19 +50,12 @@ class Crowded:
         self.proceed, self.calls = asyncio.Semaphore(0), []
 
 
-async def until(condition):
-    async def poll():
-        while not condition():
-            await asyncio.sleep(0.005)
-
-    await asyncio.wait_for(poll(), PATIENCE)
-
-
 @pytest.fixture
 async def crowded(monkeypatch):
     monkeypatch.setattr(_http_queue, "MAX_IN_FLIGHT", BOUND)
     monkeypatch.setattr(_http_queue, "MAX_STARTED", 2 * BOUND)
     monkeypatch.setattr("conclave._http._RESPONSE_TIMEOUT", PATIENCE)
+    monkeypatch.setattr(_http_request, "MAX_PARTS", 1)  # single calls show the order of the queue
     server = Crowded()
     runner = web.ServerRunner(web.Server(server.handle), shutdown_timeout=0.1)
     await runner.setup()
@@ -148,16 +141,33 @@ async def test_a_retry_that_gets_no_slot_leaves_the_outcome_unknown(crowded, mon
     assert failed.value.code == "unknown_outcome"
 
 
-async def test_only_reads_and_writes_of_keys_queue(crowded):
-    await crowded.start(BOUND, "r", "held")
-    await until(lambda: len(crowded.requests) == BOUND)
+async def test_renewals_pass_stalled_writes_and_a_release_goes_first(crowded: Crowded) -> None:
     room = crowded.client.room("r")
-    async with room.fenced("k") as held:
-        for call in (room.entry("k", timeout=0.02), held.set("other", 1, timeout=0.02)):
-            with pytest.raises(conclave.ConclaveError, match="too many calls"):
-                await call
-        await room.break_lock("other")
-    assert [method for method in crowded.requests[BOUND:] if method != "PUT"] == ["POST", "DELETE", "DELETE"]
+    held = await room.acquire("k", ttl=PATIENCE)
+    crowded.refused["retry"] = {"code": "rate_limited", "retry": "safe"}
+    async with paused_retries(crowded.client):
+        await crowded.start(1, "r", "retry")
+        await crowded.start(BOUND, "r", "held")
+        await until(lambda: crowded.requests.count("held") == BOUND)
+    await until(lambda: crowded.queue.retries)
+    crowded.refused.clear()
+    await crowded.start(1, "r", "import")
+    await held._lock._renew(PATIENCE)
+    other, release = asyncio.create_task(room.acquire("other", ttl=PATIENCE)), asyncio.create_task(held.release())
+    await until(lambda: sum(len(queue.waiting) for queue in crowded.queue.rooms.values()) == 3)
+    crowded.proceed.release()
+    await release
+    await (await other).release()
+    assert crowded.requests[2 + BOUND :] == ["PUT", "DELETE", "retry", "import", "POST", "DELETE"]
+
+
+async def test_a_lock_that_is_cancelled_in_the_queue_sends_nothing(crowded: Crowded) -> None:
+    await crowded.start(BOUND, "r", "held")
+    with pytest.raises(asyncio.TimeoutError):
+        await asyncio.wait_for(crowded.client.room("r").acquire("k"), 0.01)
+    await crowded.finish()
+    await until(lambda: not crowded.client._transport._cleanups)
+    assert crowded.requests == ["held"] * BOUND
 
 
 async def test_a_room_that_refuses_writes_gets_few_sequences_and_delays_no_other(crowded):

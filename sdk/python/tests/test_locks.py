@@ -5,9 +5,11 @@ import contextlib
 import contextvars
 import multiprocessing
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 import pytest
-from nodes import PATIENCE, Proxy
+from front import Front
+from nodes import PATIENCE, Cluster, Proxy, until
 
 import conclave
 from conclave import ConclaveError, LockLost
@@ -242,3 +244,33 @@ async def test_a_restarted_app_takes_back_its_own_claim(node, backend):
         assert await after.claim("seat").take(take_over=True)
         assert abs((after.entry("seat").expires_at - deadline).total_seconds()) < 60
         await before.claim("seat").wait_lost()
+
+
+@pytest.mark.parametrize("kind", [conclave.AsyncClient, conclave.Client])
+async def test_only_a_lock_that_is_taken_is_waited_for_and_the_waits_are_bounded(
+    node: Cluster, backend: conclave.BlockingRoom, monkeypatch: pytest.MonkeyPatch, kind: Any
+) -> None:
+    async def run(function: Any, *args: object) -> Any:
+        return await (asyncio.to_thread(function, *args) if kind is conclave.Client else function(*args))
+
+    async def work(key: str) -> None:
+        await run((await run(room.acquire, key)).release)
+
+    def waits() -> list[bool]:
+        return [s.parts[0]["body"]["wait_ms"] > 0 for s in front.seen if s.parts[0]["method"] == "POST"]
+
+    monkeypatch.setattr("conclave._http_lock.MAX_WAITS", 1)
+    async with Front(node.servers[0]) as front:
+        client = kind(front.url, timeout=PATIENCE)
+        room = client.room(backend.name)
+        for _ in range(2):  # the first wait has given its slot back
+            front.seen.clear()
+            with backend.fenced("taken", ttl=PATIENCE):
+                waiter = asyncio.create_task(work("taken"))
+                await until(lambda: len(front.seen) >= 2)
+                with pytest.raises(ConclaveError, match=r"limit_exceeded.*start fewer of them"):
+                    await work("taken")
+                await work("free")
+                assert waits() == [False, True, False, False]
+            await waiter
+        await run(client.close)

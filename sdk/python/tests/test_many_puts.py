@@ -1,4 +1,4 @@
-"""One client starts PUTS puts at once, while it holds a lock for which one acquire for every 40 puts is waiting."""
+"""One client with 1,024 files starts thousands of calls at once. PUTS is the number of puts."""
 
 import asyncio
 import os
@@ -34,6 +34,7 @@ def connections(monkeypatch):
 
 
 async def test_many_puts_at_once_succeed_with_1024_files(cluster, connections):
+    """Meanwhile, the client holds a lock for which one acquire for every 40 puts is waiting."""
     async with conclave.AsyncClient(cluster.servers, token=token(), timeout=240) as client:
         room, locked = client.room("import", lasting=True), asyncio.Event()
 
@@ -55,3 +56,19 @@ async def test_many_puts_at_once_succeed_with_1024_files(cluster, connections):
         entries, _ = await room._remote.entries("key-")
     assert [entry["version"] for entry in entries] == [1] * PUTS
     assert 0 < opened < PUTS / 3
+
+
+@pytest.mark.parametrize("batches", [True, False])
+async def test_4000_locks_at_once_succeed_with_1024_files(
+    cluster: Cluster, connections: list[object], monkeypatch: pytest.MonkeyPatch, batches: bool
+) -> None:
+    if not batches:
+        monkeypatch.setattr("conclave._http_request.MAX_PARTS", 1)
+    async with conclave.AsyncClient(cluster.servers, token=token(), timeout=240) as client:
+        rooms = [client.room(f"orders-{i}", lasting=True) for i in range(64)]
+        held = await asyncio.gather(*(rooms[i % 64].acquire(f"order-{i}", ttl=600) for i in range(4000)))
+        await asyncio.gather(*(each._lock._renew(240) for each in held))
+        await asyncio.gather(*(each.release() for each in held))
+        assert not any(await asyncio.gather(*(rooms[i % 64].lock_holders(f"order-{i}") for i in range(4000))))
+    assert len({each.fence for each in held}) == 4000
+    assert len(connections) < 1000

@@ -345,8 +345,9 @@ class AsyncClient:
 
     A call that is cancelled makes no further attempt, but a write that it has already sent may still be applied.
 
-    Each event loop has at most 256 reads and writes of keys in flight. The others wait in a queue, which counts towards
-    their timeouts. A call that runs out of time there is not sent. Locks never queue.
+    Simultaneous calls share requests, but each has its own outcome, and they are applied in no order. Each event loop
+    has at most 256 calls in flight. The others wait in a queue, which counts towards their timeouts. A call that runs
+    out of time there is not sent. Renewals and the waits for taken locks bypass that queue.
     """
 
     def __init__(

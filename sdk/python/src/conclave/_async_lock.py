@@ -81,9 +81,16 @@ class AsyncLock(HttpLock):
             )
 
     async def _withdraw(self) -> None:
-        """Release a grant that was on its way when the wait was cancelled. Only asking again reveals its fence."""
+        """Release a grant that was on its way when the call was cancelled."""
+        rounds = self._rounds
+        if not rounds.request:  # nothing was sent
+            return
+        await asyncio.wait([rounds.request])  # a batch goes on for its other calls
+        self.fence = (rounds.grant or {}).get("fence", 0)
         with contextlib.suppress(ConclaveError):
-            await self._ask(0, timeout=1)
+            if not self.fence:  # without the response, only asking again reveals it
+                rounds.ends_at = math.inf
+                await self._ask(0, timeout=1, kind="releases")
             await self._release()
 
     async def _keep(self) -> None:

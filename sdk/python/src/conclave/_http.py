@@ -19,6 +19,7 @@ from ._connection import AGENT
 from ._credentials import Token, token_failure
 from ._errors import ConclaveError, retry_after
 from ._http_keys import Keys, borrowed_keys
+from ._http_kinds import Kind, kind_of
 from ._http_liveness import Liveness, patience
 from ._http_names import Names
 from ._http_outcome import SESSION, NotSentError, blames_node, is_final_refusal, is_silence, verdict, wrong_shape
@@ -60,6 +61,7 @@ class _Call:
     target: Target
     returns: str
     rounds: Rounds | None
+    kind: Kind | None
     ticket: Ticket | None  # None if the call does not queue
     begun: float
 
@@ -81,6 +83,7 @@ class _Age:
 class Transport(abc.ABC):
     def __init__(self, servers: list[str], token: Token | None, timeout: float, tls: ssl.SSLContext | None) -> None:
         self.timeout = timeout
+        self.waits: set[object] = set()  # the locks that have a waiting request
         self._servers = list(dict.fromkeys(servers))
         self._server = random.choice(servers)  # used until it fails
         self._source = token if callable(token) else None
@@ -105,13 +108,14 @@ class Transport(abc.ABC):
         headers: dict[str, str],
         timeout: float,
         rounds: Rounds | None,
+        kind: Kind | None,
     ) -> Object: ...
 
     async def _resolve(self, token: object, ticket: Ticket | None) -> object:
         """Return the token that the application's function has returned or promised."""
         return token
 
-    def _ticket_for(self, path: str, kind: str) -> Ticket | None:
+    def _ticket_for(self, path: str, kind: Kind) -> Ticket | None:
         """Return None if the call does not queue. Blocking calls never do, because their threads bound them."""
         return None
 
@@ -128,10 +132,12 @@ class Transport(abc.ABC):
         target: Target | None = None,
         returns: str = "rev",
         rounds: Rounds | None = None,
+        kind: Kind | None = None,
     ) -> Object:
         """Repeat a request until it has a final response, by the rules H1 to H5 of writing-a-client.md.
 
         `returns` is a field that every success of this request has. `wait` and `rounds` are those of an acquire.
+        `kind` replaces the one that the request has by its route.
         The response has `repeated` if an earlier copy of the request may have been applied.
         """
         timeout = self.timeout if timeout is None else timeout
@@ -140,8 +146,9 @@ class Transport(abc.ABC):
             query = {**(query or {}), "lasting": "true"}
         whole_path = f"{path}?{urlencode(query)}" if query else path
         idempotent = idempotent or method == "GET"
-        ticket = self._ticket_for(path, "reads" if idempotent else "locked" if "owner" in (query or {}) else "writes")
-        call = _Call(method, whole_path, body, timeout, wait, target, returns, rounds, ticket, now())
+        kind = kind or (None if wait else kind_of(method, path, query or {}, idempotent))
+        ticket = self._ticket_for(path, kind) if kind else None
+        call = _Call(method, whole_path, body, timeout, wait, target, returns, rounds, kind, ticket, now())
         try:
             await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
             with contextlib.nullcontext() if idempotent else borrowed_keys(path) as keys:
@@ -174,7 +181,7 @@ class Transport(abc.ABC):
                     break
                 sent = _Age()
                 limit = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
-                ok = await self._exchange(server, call.method, call.path, data, signed, limit, call.rounds)
+                ok = await self._exchange(server, call.method, call.path, data, signed, limit, call.rounds, call.kind)
                 if call.returns not in ok:
                     raise wrong_shape(server, ok)
                 target.saw(ok.pop(SESSION, None))

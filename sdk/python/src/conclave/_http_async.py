@@ -16,19 +16,21 @@ import aiohttp
 from yarl import URL
 
 from ._credentials import Token
-from ._errors import ConclaveError
 from ._http import CONNECT_TIMEOUT, Transport
-from ._http_liveness import PATIENCE
+from ._http_batch import Message
+from ._http_kinds import Kind
 from ._http_names import Names
-from ._http_outcome import NotSentError, interpret, no_connection, no_response
+from ._http_outcome import NotSentError, no_connection, no_response
 from ._http_queue import CallQueue, Ticket
-from ._http_rounds import RoundOver, Rounds
+from ._http_request import Request, Response
+from ._http_rounds import Rounds
 from ._http_snapshot import EVENT_STREAM, SnapshotReader
 from ._json import Object
 from ._resolver import Order, Resolver
 from ._time import now
 
 _SLOW_TOKEN = 1  # a token function that takes longer may hang, so its call gives up its slot
+_BATCH_PAUSE = 10  # how long a server gets single calls after it has refused a batch, or left one without a response
 
 _connected: WeakSet[asyncio.Task[Any]] = WeakSet()  # the requests that have had a connection, and so may have been sent
 
@@ -59,6 +61,8 @@ class _Pool:
         self._newest: aiohttp.ClientSession | None = None
         self._moves = 0
         self.queue = CallQueue()
+        self.renewals = CallQueue()  # they bypass the log, so they must get through while all writes are stalled
+        self.newest: dict[Kind, Request] = {}  # the request that the next call of a kind tries to join
         self.sockets: WeakSet[socket.socket] = WeakSet()
         self._requests: Counter[aiohttp.ClientSession] = Counter()  # has all open sessions
 
@@ -96,18 +100,12 @@ async def _content(response: aiohttp.ClientResponse) -> bytes:
     return content
 
 
-def _hang_up(sending: asyncio.Task[Object]) -> bool:
-    """End a request, and report whether it had a response."""
-    if sending.cancel() or sending.cancelled():
-        return False
-    return getattr(sending.exception(), "retry", "never") == "never"
-
-
 class AsyncTransport(Transport):
     def __init__(self, servers: list[str], token: Token | None, timeout: float, tls: ssl.SSLContext | None) -> None:
         super().__init__(servers, token, timeout, tls)
         self._sessions: dict[asyncio.AbstractEventLoop, tuple[_Pool, asyncio.Task[None]]] = {}
         self._cleanups: set[asyncio.Task[None]] = set()
+        self._no_batches_until: dict[str, float] = {}
 
     async def sleep(self, duration: float) -> None:
         await asyncio.sleep(duration)
@@ -120,8 +118,9 @@ class AsyncTransport(Transport):
                 stack.callback(asyncio.get_running_loop().call_later(_SLOW_TOKEN, ticket.end).cancel)
             return await token
 
-    def _ticket_for(self, path: str, kind: str) -> Ticket | None:
-        return self._pool().queue.ticket_for(path, kind)
+    def _ticket_for(self, path: str, kind: Kind) -> Ticket:
+        pool = self._pool()
+        return Ticket(pool.renewals if kind == "renewals" else pool.queue, path, kind)
 
     async def _exchange(
         self,
@@ -132,40 +131,39 @@ class AsyncTransport(Transport):
         headers: dict[str, str],
         timeout: float,
         rounds: Rounds | None,
+        kind: Kind | None,
     ) -> Object:
-        sent_at, pause = now(), PATIENCE
-        sending = asyncio.create_task(self._send(server, method, path, data, headers, timeout), name="conclave request")
-        sending.add_done_callback(lambda task: task.cancelled() or task.exception())  # nobody awaits an earlier round
-        try:
-            while not (await asyncio.wait([sending], timeout=pause))[0]:
-                pause = self._look(server, sent_at, rounds, lambda: _hang_up(sending))
-        except RoundOver:
-            raise
-        except BaseException as error:
-            sending.cancel()
-            if isinstance(error, asyncio.CancelledError):
-                with contextlib.suppress(ConclaveError):  # so that callers with a short timeout move too
-                    self._fail_if_silent(server, sent_at)
-            elif isinstance(error, ConclaveError) and sending not in _connected:
-                raise NotSentError(error.code, error.message, "safe", error.details) from None
-            raise
-        return sending.result()
+        message, began, token = Message(method, path, data, headers), now(), headers.get("Authorization")
+        ok = None
+        if kind and message.is_small and began >= self._no_batches_until.get(server, 0):
+            # A batch is as slow as its slowest part. Every POST goes through the log, even one that only reads.
+            kind, newest = "writes" if method == "POST" else kind, self._pool().newest
+            if kind not in newest or not newest[kind].takes(server, token):
+                newest[kind] = Request(self, server, token)
+            ok = await newest[kind].carry(message, began + timeout, rounds)
+        while ok is None:
+            ok = await Request(self, server, token).carry(message, began + timeout, rounds)
+        return ok
 
-    async def _send(
-        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
-    ) -> Object:
+    def _pause_batches(self, server: str) -> None:
+        self._no_batches_until[server] = now() + _BATCH_PAUSE
+
+    def _has_connected(self, sending: asyncio.Task[None]) -> bool:
+        return sending in _connected
+
+    async def _send(self, server: str, message: Message, timeout: float) -> Response:
         connect = min(timeout, CONNECT_TIMEOUT)  # `sock_connect` begins after the lookup, and `connect` before it
         limits = aiohttp.ClientTimeout(connect + timeout, connect=timeout, sock_connect=connect, sock_read=timeout)
-        url = URL(server + path, encoded=True)
+        url = URL(server + message.path, encoded=True)
         await self._close_abandoned()
         try:
             async with (
                 self._pool().borrow(self._moves) as session,
                 session.request(
-                    method,
+                    message.method,
                     url,
-                    data=data,
-                    headers=headers,
+                    data=message.data,
+                    headers=message.headers,
                     timeout=limits,
                     allow_redirects=False,
                     ssl=self._tls or True,
@@ -180,7 +178,7 @@ class AsyncTransport(Transport):
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
             raise no_response(server, error) from error
         self._liveness.heard_from(server)
-        return interpret(server, response.status, content, response.headers)
+        return response.status, content, response.headers
 
     def _pool(self) -> _Pool:
         """Return the connections of the present event loop. Some frameworks start a loop for each request."""

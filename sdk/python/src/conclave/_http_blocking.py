@@ -20,6 +20,7 @@ from urllib.parse import urlsplit
 
 from ._errors import ConclaveError
 from ._http import CONNECT_TIMEOUT, Transport
+from ._http_kinds import Kind
 from ._http_liveness import PATIENCE
 from ._http_names import SLOW
 from ._http_outcome import interpret, no_connection, no_response
@@ -130,6 +131,7 @@ class BlockingTransport(Transport):
         headers: dict[str, str],
         timeout: float,
         rounds: Rounds | None,
+        kind: Kind | None,
     ) -> Object:
         sent_at, moves = now(), self._moves
         connection = self._take_idle(server) or self._connect_unless_silent(server, min(timeout, CONNECT_TIMEOUT))

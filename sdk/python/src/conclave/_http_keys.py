@@ -13,6 +13,8 @@ import secrets
 import time
 from collections.abc import Iterator
 
+from ._http_kinds import room_of
+
 _LONGEST_PAUSE = 60  # a process that is restored from a snapshot must not share names with its clones
 
 
@@ -45,7 +47,7 @@ def borrowed_keys(path: str) -> Iterator[Keys]:
     A room stores a floor for every sequence that it has seen, so it should see no more sequences than it has concurrent
     writes. One shared sequence would not do, because a long wait for a lock would keep its floor from advancing.
     """
-    room, write, index = path.removeprefix("/v1/rooms/").partition("/")[0], object(), 0
+    room, write, index = room_of(path), object(), 0
     try:
         while _borrowers.setdefault((room, index), write) is not write:
             index += 1

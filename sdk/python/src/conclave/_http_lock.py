@@ -16,6 +16,7 @@ from typing import TypeVar
 from ._arguments import millis, present, seconds, segment
 from ._errors import ConclaveError, bad_request, lock_lost, log
 from ._http import Target, Transport
+from ._http_kinds import Kind
 from ._http_outcome import is_final_refusal, is_silence
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object, clone
@@ -25,7 +26,12 @@ from ._with_statement import Statement
 
 _LONGEST_WAIT = 15  # of one request
 _ROUND = 13  # after this long, a longer wait sends its next request
+MAX_WAITS = 4096  # of one client
 
+_TOO_MANY_WAITS = (
+    "the lock {!r} is taken, and this client already waits for {} locks, each over its own connection; "
+    "start fewer of them at once, pass wait=0, or join the room, whose waits share one connection"
+)
 _STARVED = (
     "a generator of this process holds the lock {!r}, and has not been continued for a whole TTL, perhaps because its "
     "thread pool is full of callers like this one; use an async generator, or pass wait to wait longer"
@@ -85,6 +91,7 @@ class HttpLock:
         self._owner = self._named = _Owner()  # requests have the name of the second
         self._instance: str | None = None
         self._terms: Object = {}
+        self._rounds = Rounds()
         self._target = Target()
         self._guards: tuple[HttpLock, ...] = ()
         self._ended_room = False  # its block has ended the session
@@ -187,18 +194,22 @@ class HttpLock:
         self._owner.caller = (self._owner.caller[0], None, None)
 
     async def _acquire(self) -> None:
-        with contextlib.closing(Rounds()) as rounds:
-            await self._acquire_in(rounds)
+        try:
+            await self._acquire_in(self._rounds)
+        finally:
+            self._transport.waits.discard(self)
+            self._rounds.close()
 
     async def _acquire_in(self, rounds: Rounds) -> None:
         until = now() + self._wait
+        is_taken = False  # a request that waits needs its own connection, so the first ones do not wait
         while True:
-            starves = self._starves_holder() and until == math.inf
+            starves = is_taken and self._starves_holder() and until == math.inf
             sent_at, self.fence = now(), 0
-            wait = min(_LONGEST_WAIT, max(0.001 if self._wait else 0, 0 if starves else until - sent_at))
-            rounds.ends_at = sent_at + _ROUND if until - sent_at > _LONGEST_WAIT else math.inf
+            wait = min(_LONGEST_WAIT, max(0.001, 0 if starves else until - sent_at)) if is_taken else 0
+            rounds.ends_at = sent_at + _ROUND if wait and until - sent_at > _LONGEST_WAIT else math.inf
             try:
-                await self._ask(wait, rounds=rounds)
+                await self._ask(wait)
                 # After a wait, the response does not say how old the grant is.
                 if now() - sent_at > self._ttl / 6:
                     await self._renew(self._transport.timeout)
@@ -207,6 +218,10 @@ class HttpLock:
             except RoundOver:
                 continue
             except ConclaveError as error:
+                if error.code == "locked" and self._wait and not is_taken:
+                    self._begin_wait()
+                    is_taken = True
+                    continue
                 if starves and error.code == "lock_timeout":
                     raise ConclaveError("lock_timeout", _STARVED.format(self.place[1]), error.retry) from error
                 if wait and is_silence(error) and not self.fence:
@@ -228,17 +243,31 @@ class HttpLock:
                     _held.set((*(lock for lock in _held.get() if not lock._is_left_over), self))
                 return
 
+    def _begin_wait(self) -> None:
+        if len(self._transport.waits) >= MAX_WAITS:
+            details = {"limit": "waiting_locks", "max": MAX_WAITS}
+            raise ConclaveError("limit_exceeded", _TOO_MANY_WAITS.format(self.place[1], MAX_WAITS), "never", details)
+        self._transport.waits.add(self)
+
     def _is_outage(self, error: ConclaveError, queued: bool) -> bool:
         # A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
         if queued and (error.code == "limit_exceeded" or (error.retry != "unknown" and not is_final_refusal(error))):
             return True
         return error.retry != "never" and error.code in ("unavailable", "unknown_outcome")
 
-    async def _ask(self, wait: float, timeout: float | None = None, rounds: Rounds | None = None) -> None:
+    async def _ask(self, wait: float, timeout: float | None = None, kind: Kind | None = None) -> None:
         body = {"owner": self._named.name, "ttl_ms": millis("ttl", self._ttl), "wait_ms": millis("wait", wait)}
         body |= self._terms | present(instance=self._instance)
         grant = await self._transport.request(
-            "POST", self._path, body, wait=wait, timeout=timeout, target=self._target, returns="fence", rounds=rounds
+            "POST",
+            self._path,
+            body,
+            wait=wait,
+            timeout=timeout,
+            target=self._target,
+            returns="fence",
+            rounds=self._rounds,
+            kind=kind,
         )
         self.fence = grant["fence"]
 

@@ -63,11 +63,20 @@ def wrong_shape(server: str, body: Object) -> ConclaveError:
 
 def interpret(server: str, status: int, content: bytes, headers: Mapping[str, str]) -> Object:
     """Return the body of a success, or raise the error. `headers` have lower-case names, or ignore case."""
-    found = {SESSION: session} if (session := headers.get(SESSION.lower())) else {}
+    return interpret_body(server, status, decode(content), content, headers)
+
+
+def decode(content: bytes) -> object:
+    """Return None unless the content is JSON."""
     try:
-        body = loads(content.decode())
+        return loads(content.decode())
     except ValueError:
-        body = None
+        return None
+
+
+def interpret_body(server: str, status: int, body: object, content: bytes, headers: Mapping[str, str]) -> Object:
+    """Like `interpret`, for content that is decoded already."""
+    found = {SESSION: session} if (session := headers.get(SESSION.lower())) else {}
     if isinstance(body, dict) and status < 300:
         return body | found
     if isinstance(body, dict) and "code" in body and "retry" in body:

@@ -1,13 +1,13 @@
-"""Bounds the reads and writes of keys that one event loop has in flight, and so their connections."""
+"""Bounds the calls that one event loop has in flight, and so their connections. Waits for locks do not queue."""
 
 from __future__ import annotations
 
 import asyncio
-import re
 from collections import deque
 from dataclasses import dataclass, field
 
 from ._errors import ConclaveError
+from ._http_kinds import Kind, room_of
 
 # The largest backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
 MAX_IN_FLIGHT = 256
@@ -16,9 +16,6 @@ MAX_IN_FLIGHT = 256
 MAX_STARTED = 2 * MAX_IN_FLIGHT
 # A call leaves the queue this long before its timeout. If it were sent later, its outcome would probably be unknown.
 _TIME_TO_RESPOND = 2
-# Locks must never wait behind these routes: a renewal would come too late, and a release could queue behind the waits
-# for its lock.
-_ROUTES_OF_KEYS = re.compile(r"/v1/rooms/([^/]+)/(?:txn$|stores/)")
 
 
 def too_many_calls() -> ConclaveError:
@@ -28,8 +25,9 @@ def too_many_calls() -> ConclaveError:
 
 @dataclass
 class _Room:
-    """One kind of calls to one room: its reads, its writes under a lock, or its other writes, such as an import."""
+    """One kind of calls to one room."""
 
+    is_urgent: bool
     waiting: deque[Ticket] = field(default_factory=deque)  # they have not had a slot yet
     calls: int = 0  # that have not ended
     started: int = 0  # how many of those have had a slot
@@ -37,24 +35,21 @@ class _Room:
 
 
 class CallQueue:
-    """Hands out the slots for requests. Retries go first. Then each `_Room` in turn starts its oldest call."""
+    """Hands out the slots: to releases, to retries, and then to the oldest call of each `_Room` in turn."""
 
     def __init__(self) -> None:
         self.in_flight = 0
         self.retries: deque[Ticket] = deque()
         self.rooms: dict[str, _Room] = {}  # only those with calls
         self._turns: deque[_Room] = deque()
-
-    def ticket_for(self, path: str, kind: str) -> Ticket | None:
-        """Return None unless the path is one of keys."""
-        route = _ROUTES_OF_KEYS.match(path)
-        return Ticket(self, f"{route[1]}/{kind}") if route else None
+        self._urgent_turns: deque[_Room] = deque()
 
     def grant(self, changed: _Room) -> None:
         """Hand out the free slots, after a change to this room's calls."""
         self._offer_turn(changed)
-        while self.in_flight < MAX_IN_FLIGHT and (self.retries or self._turns):
-            room = None if self.retries else self._turns.popleft()
+        while self.in_flight < MAX_IN_FLIGHT and (self._urgent_turns or self.retries or self._turns):
+            turns = self._urgent_turns or (None if self.retries else self._turns)
+            room = turns.popleft() if turns else None
             line = room.waiting if room else self.retries
             while line and not line.popleft().accept():
                 pass
@@ -65,15 +60,16 @@ class CallQueue:
     def _offer_turn(self, room: _Room) -> None:
         if not room.in_turns and room.waiting and room.started < MAX_STARTED:
             room.in_turns = True
-            self._turns.append(room)
+            (self._urgent_turns if room.is_urgent else self._turns).append(room)
 
 
 class Ticket:
     """One call's claim to slots."""
 
-    def __init__(self, queue: CallQueue, name: str) -> None:
+    def __init__(self, queue: CallQueue, path: str, kind: Kind) -> None:
+        name = f"{room_of(path)}/{kind}"
         self._queue, self._name = queue, name
-        self._room = queue.rooms.get(name) or queue.rooms.setdefault(name, _Room())
+        self._room = queue.rooms.get(name) or queue.rooms.setdefault(name, _Room(kind == "releases"))
         self._room.calls += 1
         self._has_slot = self._has_started = self._has_ended = False
         self._loop = asyncio.get_running_loop()

@@ -7,8 +7,11 @@ waiter by between two of them.
 
 from __future__ import annotations
 
+import asyncio
 import math
 from collections.abc import Callable
+
+from ._json import Object
 
 
 class RoundOver(Exception):  # noqa: N818
@@ -19,6 +22,9 @@ class Rounds:
     def __init__(self) -> None:
         self.ends_at = math.inf  # of the present round
         self.queued = False  # a round has passed
+        # For an async acquire that is cancelled: the last request that was sent for it, and the grant in its response.
+        self.request: asyncio.Task[None] | None = None
+        self.grant: Object | None = None
         self._hang_up: Callable[[], bool] = lambda: True
 
     def leave_open(self, hang_up: Callable[[], bool]) -> bool:
