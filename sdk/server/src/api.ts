@@ -71,8 +71,9 @@ export class RoomApi {
 
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
   async read<T>(path: string, returns: string, query?: Call['query']): Promise<T | undefined> {
+    const kind = path.startsWith('/stores/') || path.startsWith('/locks/') ? 'reads' : undefined
     try {
-      return await this.call<T>({ method: 'GET', path, query, returns })
+      return await this.call<T>({ method: 'GET', path, query, returns, kind, goesAlone: returns === 'entries' })
     } catch (error) {
       if (hasCode(error, 'not_found', 'no_session')) return undefined
       throw error
@@ -144,7 +145,9 @@ export class RoomApi {
     const body = { if: conditions, then: operations.map(operation => this.fenced(operation)) }
     const query = { owner: this.held?.owner }
     const repeatable = !operations.length
-    const ok = await this.call<Clause>({ method: 'POST', path: '/txn', query, body, repeatable, returns: 'applied' })
+    const kind = repeatable ? 'reads' : this.held ? 'locked' : 'writes'
+    const call: Call = { method: 'POST', path: '/txn', query, body, repeatable, returns: 'applied', kind }
+    const ok = await this.call<Clause>(call)
     return ok.applied ? (ok.results as Clause[]) : undefined
   }
 

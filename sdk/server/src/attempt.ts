@@ -1,5 +1,11 @@
 import type { Fetch, FetchResponse } from './fetch.js'
 
+/** A batch holds one kind, because its response waits for its slowest part. */
+export type BatchKind = 'reads' | 'writes' | 'renewals' | 'releases'
+
+/** A response. That of a batch's part has its body in `parsed`, and no text. */
+export type Reply = FetchResponse & { readonly parsed?: object }
+
 /** A request to one server. The caller may change its headers once `Send` has returned. */
 export interface Outgoing {
   method: string
@@ -8,11 +14,15 @@ export interface Outgoing {
   body?: string
   /** The server may hold the request until a lock is free. */
   mayWait?: boolean
+  /** The request may share a batch with others of this kind. */
+  batch?: BatchKind
+  /** If this has aborted before the request is sent, the attempt fails unsent. */
+  withdraw?: AbortSignal
 }
 
 /** A request on its way. */
 export interface Attempt {
-  readonly response: Promise<FetchResponse>
+  readonly response: Promise<Reply>
   abort(): void
   /** Reports whether the request, which has failed with this error, is known not to have left this process. */
   isUnsent(error: unknown): boolean
@@ -58,6 +68,9 @@ const connectCodes = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|UND_E
 /** OpenSSL's reasons for not trusting a certificate, and Node's for a wrong name. */
 const certificateCodes =
   /^(CERT_|UNABLE_TO_|ERR_TLS_CERT_)|SELF_SIGNED_CERT|^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$/
+
+/** Next.js throws errors with a digest to learn that a page is dynamic. They must reach it unchanged. */
+export const isForFramework = (error: unknown) => Object(error).digest !== undefined
 
 /** Reports whether the process has run out of files. */
 export const lacksFiles = (error: unknown) => [error, Object(error).cause].some(e => /^E[MN]FILE$/.test(Object(e).code))

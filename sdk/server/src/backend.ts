@@ -18,7 +18,7 @@ export interface BackendOptions {
   token?: string | ((room: string) => string | Promise<string>)
   /** How long a call may queue and retry, in milliseconds. Default: 15,000. */
   timeout?: number
-  /** Replaces the global `fetch`. On Node, `nodeFetch` from `@conclave/server/node` is much faster. */
+  /** Replaces the global `fetch`. On Node, `nodeFetch` from `@conclave/server/node` is faster. */
   fetch?: Fetch
 }
 
@@ -47,6 +47,9 @@ export interface Backend {
   receiveWebhook<S = Record<string, any>>(delivery: Delivery, options: VerifyOptions): Promise<WebhookEvent<S>>
 }
 
+/** All backends use the same function, so that their calls can share batches. A framework may replace `fetch` later. */
+const globalFetch: Fetch = (url, init) => fetch(url, init)
+
 /** Creates a backend. It opens no connection and starts no timer, so there is nothing to close. */
 export function createBackend(options: BackendOptions): Backend {
   checkOptions('createBackend', options, ['servers', 'key', 'token', 'timeout', 'fetch'])
@@ -56,10 +59,10 @@ export function createBackend(options: BackendOptions): Backend {
   const transport = new Transport({
     servers,
     timeout,
-    fetch: options.fetch ?? ((url, init) => fetch(url, init)),
+    fetch: options.fetch ?? globalFetch,
     token: room => {
       if (token) return typeof token === 'function' ? token(room) : token
-      return ownToken?.(room)
+      return ownToken?.()
     },
   })
   return {

@@ -1,10 +1,10 @@
 import { ConclaveError } from '@conclave/client'
+import { acquire } from './acquire.js'
 import type { RoomApi } from './api.js'
 import { badRequest, copy, hasCode, isGenerator, segment } from './input.js'
 import { checkOptions } from './options.js'
-import { isFinalRefusal, settleLocks } from './outcome.js'
-import { atMost, stopwatch, unlessAborted } from './time.js'
-import { type Call, isSilence } from './transport.js'
+import { isFinalRefusal } from './outcome.js'
+import { atMost } from './time.js'
 
 export interface LockOptions {
   /** How long the lock outlives a process that dies, in milliseconds. It is renewed meanwhile. Default: 15,000. */
@@ -106,82 +106,6 @@ export async function hold(api: RoomApi, { store, key, guardsAll }: Target, opti
     guards: guardsAll ? [...guards, { store, key, fence }] : guards,
   }
   return { api: api.holding(held), fence, signal: lease.signal, release }
-}
-
-/**
- * Waits for a grant. If one ends before the caller has seen it, a new request waits for the rest of the time. The same
- * goes for a node that falls silent: under the old key, its late copy would take over the place, and then cancel it.
- */
-async function acquire(
-  api: RoomApi,
-  path: string,
-  owner: string,
-  { ttl, wait, signal }: { ttl: number; wait: number; signal?: AbortSignal },
-  terms: object,
-) {
-  const until = performance.now() + wait
-  // Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant.
-  const instance = api.held && crypto.randomUUID()
-  const ask = async (left: number, limits: Pick<Call, 'signal' | 'timeout'>) => {
-    const age = stopwatch()
-    const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) }
-    const call: Call = { method: 'POST', path, body, wait: left, returns: 'fence', settledBy: settleLocks, ...limits }
-    const { fence } = await api.call<{ fence: number }>(call)
-    return new Grant(api, path, owner, ttl, fence, age)
-  }
-  for (let left = wait; ; ) {
-    let grant: Grant | undefined
-    try {
-      grant = await ask(left, { signal })
-      // The lease began at an unknown moment of the wait.
-      if (grant.age() > ttl / 3) await (signal ? unlessAborted(signal, grant.renew()) : grant.renew())
-      return grant
-    } catch (error) {
-      if (signal?.aborted) {
-        // A node cancels a wait whose connection has closed. But a grant may have been on its way, and only another
-        // request of its owner reveals that. If this fails too, the lock expires by itself.
-        const late = grant ? Promise.resolve(grant) : ask(0, { timeout: 1_000 })
-        await atMost(1_000, late.then(held => held.release())).catch(() => undefined)
-        throw signal.reason
-      }
-      await grant?.release()
-      const waitsLonger = hasCode(error, 'lock_timeout') && performance.now() + 1 < until
-      const again = waitsLonger || hasCode(error, 'not_holder') || (left > 0 && isSilence(error))
-      // With a TTL below the round trip, every renewal fails, so the wait limits those attempts.
-      if (!again || (grant && performance.now() >= until)) throw error
-    }
-    // Without any wait, the error would be `locked` instead of `lock_timeout`.
-    if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()))
-  }
-}
-
-class Grant {
-  constructor(
-    private readonly api: RoomApi,
-    private readonly path: string,
-    private readonly owner: string,
-    private readonly ttl: number,
-    readonly fence: number,
-    /** How long ago the last request was sent that has shown the lock to be held. */
-    public age: () => number,
-  ) {}
-
-  readonly renew = async () => {
-    const { api, path, owner, ttl, fence } = this
-    const age = stopwatch()
-    const call: Call = { method: 'PUT', path, body: { fence, owner }, returns: 'expires_in_ms', repeatable: true }
-    await api.call({ ...call, timeout: ttl, moveOnAfter: ttl / 5 })
-    if (age() < this.age()) this.age = age // a later renewal may have overtaken this one
-  }
-
-  /** Returns the error of a release that fails. The lock then expires by itself. */
-  release(): Promise<unknown> {
-    const { api, path, owner, fence } = this
-    return api.call({ method: 'DELETE', path, query: { fence, owner }, settledBy: settleLocks }).then(
-      () => undefined,
-      error => error,
-    )
-  }
 }
 
 /** Renews a lock. Its signal aborts before the servers can grant the lock to somebody else after its TTL. */

@@ -1,5 +1,5 @@
 import { ConclaveError, parseJSON } from '@conclave/client'
-import type { FetchResponse } from './fetch.js'
+import type { Reply } from './attempt.js'
 
 /** The servers give these refusals only after they have looked for an earlier copy of the request. */
 export const remembered = ['conflict', 'locked', 'stale_fence', 'not_holder', 'lock_timeout', 'wrong_type', 'not_found']
@@ -13,6 +13,8 @@ export const isFinalRefusal = (error: unknown): error is ConclaveError =>
 export const unknownOutcome = (message: string) =>
   new ConclaveError('unknown_outcome', `${message}; the write may have been applied`, 'unknown')
 
+export const withdrawn = () => new ConclaveError('unavailable', 'the call was cancelled', 'safe')
+
 /**
  * Returns the error of a call whose last attempt has failed. It decides between "not applied" and "unknown": after an
  * attempt that may have been applied (`unsure`), only a remembered response says what became of it.
@@ -25,11 +27,11 @@ export function verdict(last: ConclaveError, unsure: boolean, settledBy = rememb
 }
 
 /** Returns the body of a success, which must have the field `returns`, or else the error. */
-export function interpret(server: string, response: FetchResponse, text: string, returns: string): object {
+export function interpret(server: string, response: Reply, text: string, returns: string): object {
   const { status } = response
   let body: Record<string, any> | undefined
   try {
-    body = parseJSON(text)
+    body = response.parsed ?? parseJSON(text)
   } catch {
     // It is reported below.
   }

@@ -1,7 +1,11 @@
 import { ConclaveError } from '@conclave/client'
+import { canShare } from './runtime.js'
+
+/** The kinds of calls that queue. `locked` are the writes under a lock, and `acquires` those that do not wait. */
+export type Kind = 'reads' | 'writes' | 'locked' | 'acquires' | 'renewals' | 'releases'
 
 /**
- * Bounds the reads and writes of keys that are in flight, and so their connections. It is the largest backlog that a
+ * Bounds the calls of one `CallQueue` that are in flight, and so their connections. It is the largest backlog that a
  * node never takes for an overload. A lower bound would limit the rate of a distant backend.
  */
 export const maxInFlight = 256
@@ -10,6 +14,8 @@ export const maxInFlight = 256
  * queued writes start, and the room would have to store a floor for each.
  */
 export const maxStarted = 2 * maxInFlight
+/** Bounds the calls that wait for locks that others hold. Each has a connection of its own. */
+export const maxWaits = 4_096
 /** A call leaves the queue this long before its timeout. Sent any later, it would risk an unknown outcome. */
 const timeToRespond = 2_000
 
@@ -18,6 +24,14 @@ export const tooManyCalls = () =>
     'unavailable',
     "too many calls were started at once, and this one timed out in the client's queue; the nodes may be slow or down",
     'safe',
+  )
+
+const tooManyWaits = () =>
+  new ConclaveError(
+    'limit_exceeded',
+    `${maxWaits} calls of this client already wait for locks; start fewer at once, or pass wait: 0 and retry later`,
+    'never',
+    { limit: 'client_waits', max: maxWaits },
   )
 
 /** A queue whose operations take constant time, which `Array.shift` does not. */
@@ -34,6 +48,7 @@ class Fifo<T> {
   }
 
   shift(): T | undefined {
+    if (this.isEmpty) return undefined
     if (!this.outgoing.length) [this.outgoing, this.incoming] = [this.incoming.reverse(), this.outgoing]
     return this.outgoing.pop()
   }
@@ -42,7 +57,7 @@ class Fifo<T> {
 /** Offers a slot to a waiting call. It returns false if the call no longer wants one. */
 type Offer = () => boolean
 
-/** One kind of calls to one room: its reads, its writes under a lock, or its other writes, such as an import. */
+/** One `Kind` of calls to one room. */
 interface RoomQueue {
   /** The calls that have not had a slot yet. */
   waiting: Fifo<Offer>
@@ -50,21 +65,26 @@ interface RoomQueue {
   calls: number
   started: number
   inTurns: boolean
+  isUrgent: boolean
 }
 
-/** Hands out the slots for requests. Retries go first. Then the rooms' queues take turns, each with its oldest call. */
-export class CallQueue {
+/**
+ * Hands out the slots for requests. Urgent calls go first, and then retries. Then the other queues of the rooms take
+ * turns, each with its oldest call.
+ */
+class CallQueue {
   inFlight = 0
   readonly retries = new Fifo<Offer>()
   /** Only those with calls. */
   readonly rooms = new Map<string, RoomQueue>()
+  private readonly urgentTurns = new Fifo<RoomQueue>()
   private readonly turns = new Fifo<RoomQueue>()
 
   /** Hands out the free slots, after a change to this room's calls. */
   grant(changed: RoomQueue): void {
     this.offerTurn(changed)
     while (this.inFlight < maxInFlight) {
-      const room = this.retries.isEmpty ? this.turns.shift() : undefined
+      const room = this.urgentTurns.shift() ?? (this.retries.isEmpty ? this.turns.shift() : undefined)
       const line = room?.waiting ?? this.retries
       if (line.isEmpty) return
       while (line.shift()?.() === false);
@@ -77,7 +97,8 @@ export class CallQueue {
   private offerTurn(room: RoomQueue): void {
     if (room.inTurns || room.waiting.isEmpty || room.started >= maxStarted) return
     room.inTurns = true
-    this.turns.push(room)
+    const turns = room.isUrgent ? this.urgentTurns : this.turns
+    turns.push(room)
   }
 }
 
@@ -91,15 +112,20 @@ export class Ticket {
   constructor(
     private readonly queue: CallQueue,
     private readonly name: string,
+    isUrgent: boolean,
   ) {
-    this.room = queue.rooms.get(name) ?? { waiting: new Fifo(), calls: 0, started: 0, inTurns: false }
+    this.room = queue.rooms.get(name) ?? { waiting: new Fifo(), calls: 0, started: 0, inTurns: false, isUrgent }
     this.room.calls++
     queue.rooms.set(name, this.room)
   }
 
-  /** Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain. */
-  takeSlot(left: number): boolean | Promise<boolean> {
+  /**
+   * Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain, or when
+   * the signal aborts.
+   */
+  takeSlot(left: number, signal?: AbortSignal): boolean | Promise<boolean> {
     if (this.hasSlot) return true
+    if (signal?.aborted) return false
     const { queue, room } = this
     const patience = Math.floor(left - Math.min(timeToRespond, left / 2))
     let wait: { until: number; end: (granted: boolean) => void } | undefined
@@ -118,9 +144,12 @@ export class Ticket {
       const end = (granted: boolean) => {
         wait = { until: -Infinity, end }
         clearTimeout(timer)
+        signal?.removeEventListener('abort', giveUp)
         resolve(granted)
       }
-      const timer = setTimeout(end, Math.max(0, patience), false)
+      const giveUp = () => end(false)
+      const timer = setTimeout(giveUp, Math.max(0, patience))
+      signal?.addEventListener('abort', giveUp)
       wait = { until: performance.now() + patience, end }
     })
   }
@@ -145,16 +174,35 @@ export class Ticket {
   }
 }
 
-const queues = new Map<string, CallQueue>()
+/** The bounds that all backends with the same servers share, because an app may create one for each request. */
+export class Queues {
+  private readonly calls = new CallQueue()
+  /** Renewals bypass the log, so they get through while stalled writes have all other slots. */
+  private readonly renewals = new CallQueue()
+  private waits = 0
 
-/**
- * Returns the queue that all backends with these servers share, because an app may create one for each request. Workers
- * and other edge runtimes get none, because their requests cannot share promises.
- */
-export function queueFor(servers: string[]): CallQueue | undefined {
-  const { process, navigator } = Object(globalThis)
-  if (!process?.versions?.node || navigator?.userAgent === 'Cloudflare-Workers') return undefined
+  ticket(room: string, kind: Kind): Ticket {
+    return new Ticket(kind === 'renewals' ? this.renewals : this.calls, `${room}/${kind}`, kind === 'releases')
+  }
+
+  /** Runs a wait for a lock, unless too many are running. */
+  async admitWait<T>(wait: () => Promise<T>): Promise<T> {
+    if (this.waits >= maxWaits) throw tooManyWaits()
+    this.waits++
+    try {
+      return await wait()
+    } finally {
+      this.waits--
+    }
+  }
+}
+
+const queues = new Map<string, Queues>()
+
+/** Returns the queues for these servers. Edge runtimes get none. */
+export function queuesFor(servers: string[]): Queues | undefined {
+  if (!canShare()) return undefined
   const name = [...new Set(servers)].sort().join()
-  if (!queues.has(name)) queues.set(name, new CallQueue())
+  if (!queues.has(name)) queues.set(name, new Queues())
   return queues.get(name)
 }

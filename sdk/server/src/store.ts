@@ -227,7 +227,7 @@ export class ServerStore<S extends object = Record<string, any>> {
     if (this.#api.held) throw badRequest('the handle of a lock cannot break locks; use the room')
     const path = lockPath(this.#name, key)
     try {
-      await this.#api.call({ method: 'DELETE', path, query: { break: true, fence } })
+      await this.#api.call({ method: 'DELETE', path, query: { break: true, fence }, kind: 'releases' })
       return true
     } catch (error) {
       if (hasCode(error, 'not_holder', 'no_session')) return false

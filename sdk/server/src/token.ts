@@ -1,5 +1,6 @@
 import { badRequest } from './input.js'
 import { checkOptions } from './options.js'
+import { canShare } from './runtime.js'
 
 /** A key from the nodes' keys file: its `id`, and its secret of at least 32 bytes. */
 export interface SigningKey {
@@ -74,23 +75,19 @@ export async function signToken(key: SigningKey, claims: Claims): Promise<string
 }
 
 /**
- * Returns a function that gives a backend its own token for a room. A token is reused only during the second of its
- * `iat`, when signing again would produce the same token. The cache therefore does not prolong the effect of a
- * revocation.
+ * Returns a function that gives a backend its own token. It is for all rooms of the key, because a batch has only one.
+ * A token is reused only during the second of its `iat`, when signing again would produce the same token. The cache
+ * therefore does not prolong the effect of a revocation.
  */
-export function backendTokens(key: SigningKey): (room: string) => string | Promise<string> {
-  // It holds no promises, because on Workers one request must not wait for another one's.
-  let recent = { second: 0, tokens: new Map<string, string>() }
-  return room => {
+export function backendTokens(key: SigningKey): () => string | Promise<string> {
+  let recent: { second: number; token?: string | Promise<string> } = { second: 0 }
+  return () => {
     const second = Math.floor(Date.now() / 1000)
-    if (second !== recent.second) recent = { second, tokens: new Map() }
-    const { tokens } = recent
-    return (
-      tokens.get(room) ??
-      signToken(key, { user: 'backend', role: 'server', room }).then(token => {
-        tokens.set(room, token)
-        return token
-      })
-    )
+    if (second !== recent.second) recent = { second }
+    const cache = recent
+    if (cache.token) return cache.token
+    const signing = signToken(key, { user: 'backend', role: 'server', room: '*' }).then(token => (cache.token = token))
+    if (canShare()) cache.token = signing
+    return signing
   }
 }

@@ -4,18 +4,19 @@ import {
   direct,
   failedToConnect,
   fetchOptions,
+  isForFramework,
   lacksFiles,
   type Outgoing,
   type Send,
-  senderFor,
   timeoutHint,
 } from './attempt.js'
+import { batchingSender, batchKinds } from './batch.js'
 import type { Fetch } from './fetch.js'
 import { badRequest, toJSON } from './input.js'
 import { withDigits } from './numbers.js'
 import { Liveness } from './liveness.js'
-import { interpret, isFinalRefusal, unknownOutcome, verdict } from './outcome.js'
-import { type CallQueue, queueFor, Ticket, tooManyCalls } from './queue.js'
+import { interpret, isFinalRefusal, unknownOutcome, verdict, withdrawn } from './outcome.js'
+import { type Kind, type Queues, queuesFor, type Ticket, tooManyCalls } from './queue.js'
 import { type Sequence, withSequence } from './sequences.js'
 import { isEventStream, readSnapshot } from './snapshot.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
@@ -33,6 +34,10 @@ export interface Call {
   settledBy?: string[]
   /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
   repeatable?: boolean
+  /** How the call queues. Without it, the call is sent at once. */
+  kind?: Kind
+  /** The call is never part of a batch, because its response is likely to be large. */
+  goesAlone?: boolean
   /** How long an acquire waits. The transport sets the `wait_ms` of each request. */
   wait?: number
   /** The response may be so large that one attempt needs the whole timeout. */
@@ -43,6 +48,8 @@ export interface Call {
   moveOnAfter?: number
   /** Ends the call with its reason, whatever has become of the request. */
   signal?: AbortSignal
+  /** Ends the call before its next request. One that is on its way still gets its response. */
+  withdraw?: AbortSignal
   /** The request applies only to this session. */
   session?: string
   /** Called with the session that a read has found, even if it has no such key. */
@@ -78,7 +85,7 @@ interface Patience {
 /** A node gives up on a request after 4 s. One that takes longer than this is unreachable or frozen. */
 const responseTimeout = 6_000
 /** The servers remember a response for ten minutes. A later retry could be applied again. */
-const longestTimeout = 300_000
+export const longestTimeout = 300_000
 /**
  * A long wait for a lock asks again after each round, because behind a proxy nothing else tells a silent node from a busy
  * lock. A new request gets its owner's grant, or its owner's place in the queue. The rounds overlap, so that the lock
@@ -91,11 +98,8 @@ const longestTurn = 1_000
 /** A token function that takes longer than this may hang, or may itself be waiting in the queue. */
 const slowToken = 1_000
 
-/**
- * Reports whether a call reads or writes keys. Locks must never wait behind those: a renewal would come too late, and a
- * release could queue behind the waits for its lock.
- */
-const isOfKeys = ({ path }: Call) => path === '/txn' || !!path?.startsWith('/stores/')
+/** Returns the error of a call that has got no slot. */
+const unsent = (call: Call) => (call.withdraw?.aborted ? withdrawn() : tooManyCalls())
 
 /** Reports whether an attempt has ended because its node fell silent. */
 export const isSilence = (error: unknown) => error instanceof ConclaveError && error.details.reason === 'silent'
@@ -110,7 +114,7 @@ export class Transport {
   /** The index of the node in use. It moves on when that node fails. */
   private current: number
   private readonly liveness: Liveness
-  private readonly queue?: CallQueue
+  readonly queues?: Queues
   private readonly senders: Send[] = []
   /** When each node has last served a request. */
   private readonly servedAt: number[] = []
@@ -132,7 +136,7 @@ export class Transport {
     }
     this.current = Math.floor(Math.random() * this.servers.length)
     this.liveness = new Liveness(this.servers, options.fetch)
-    this.queue = queueFor(this.servers)
+    this.queues = queuesFor(this.servers)
   }
 
   /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
@@ -149,13 +153,12 @@ export class Transport {
   /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
   private async start<T>(room: string, roomPath: string, call: Call, open: OpenAttempts): Promise<T> {
     const isRepeatable = call.method === 'GET' || call.repeatable
-    const kind = isRepeatable ? 'reads' : call.query?.owner ? 'locked' : 'writes'
-    const ticket = this.queue && isOfKeys(call) ? new Ticket(this.queue, `${room}/${kind}`) : undefined
+    const ticket = call.kind && this.queues?.ticket(room, call.kind)
     const running = { open, ticket, age: stopwatch() }
     const repeat = (keys?: Sequence) => this.repeat<T>(room, roomPath, call, running, keys)
     try {
-      const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout) ?? true
-      if (slot !== true && !(await slot)) throw tooManyCalls()
+      const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout, call.withdraw) ?? true
+      if (slot !== true && !(await slot)) throw unsent(call)
       return await (isRepeatable ? repeat() : withSequence(room, repeat))
     } finally {
       ticket?.end()
@@ -172,12 +175,13 @@ export class Transport {
     const headers: Record<string, string> = call.body ? { 'Content-Type': 'application/json' } : {}
     if (!wait) keys?.number(headers)
     if (call.session) headers['Conclave-Session'] = call.session
+    const batch = call.kind && !call.goesAlone ? batchKinds[call.kind] : undefined
 
     let unsure = false // an earlier attempt may have been applied
     let queued = false // a round of the wait has passed
     let previous: ConclaveError | undefined // of the latest attempt
     const regainSlot = async () => {
-      if (ticket && !(await ticket.takeSlot(timeout - age()))) throw verdict(tooManyCalls(), unsure)
+      if (ticket && !(await ticket.takeSlot(timeout - age(), call.withdraw))) throw verdict(unsent(call), unsure)
     }
     for (let failures = 0; ; ) {
       const node = this.current
@@ -194,6 +198,7 @@ export class Transport {
       }
       await regainSlot()
       call.signal?.throwIfAborted()
+      if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure)
       // Even "not applied" may be the response to a proxy's own repeat, so no write is retried this late.
       if (previous && keys && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy)
       const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait)
@@ -205,7 +210,8 @@ export class Transport {
       if (!result) {
         const most = Math.max(1, timeout + wait - age())
         const patience = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most }
-        const attempt = this.exchange(node, { method, path, headers, body, mayWait: wait > 0 }, patience, call, open)
+        const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw }
+        const attempt = this.exchange(node, request, patience, call, open)
         result = await this.follow(attempt, node, call, left > asked).catch(error => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error
         })
@@ -223,6 +229,7 @@ export class Transport {
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === 'limit_exceeded')
       if (result.retry === 'never' && !waitsOn) throw verdict(result, unsure, settledBy)
       unsure ||= !!keys && result.retry === 'unknown'
+      if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure)
       if (blamesNode(result)) this.leave(node)
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++)
       if (age() + pause >= retryFor) {
@@ -306,7 +313,7 @@ export class Transport {
       attempt?.abort()
     })
     try {
-      this.senders[node] ??= senderFor(this.options.fetch, server)
+      this.senders[node] ??= batchingSender(this.options.fetch, server)
       attempt = this.senders[node](request)
       open.add(attempt)
       const response = await attempt.response
@@ -321,8 +328,7 @@ export class Transport {
       if (gaveUp === 'silent') {
         return new ConclaveError('unavailable', `${server} has fallen silent`, retry, { reason: 'silent' })
       }
-      // Next.js throws errors with a digest to learn that a page is dynamic. They must reach it unchanged.
-      if (Object(error).digest !== undefined || !canBuild(server, request)) throw error
+      if (isForFramework(error) || !canBuild(server, request)) throw error
       const step = attempt?.resolvedAt === Infinity ? 'the lookup of its name' : 'it'
       const late = `${step} took more than ${Math.round(performance.now() - began)} ms`
       const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : (Object(error).cause ?? error)

@@ -11,13 +11,17 @@ afterEach(() => {
 })
 
 /** Returns a room on the nodes a, b and c, which respond after the given times, and otherwise at once. */
-function roomWith(delays: Record<string, number>) {
+function roomWith(delays: Record<string, number>, isLocked = false) {
   const probes: string[] = []
   const copies: { node: string; key: string | null; body: { owner: string; wait_ms: number } }[] = []
   const fetch = (url: string, init: RequestInit) =>
     new Promise<Response>((resolve, reject) => {
       const { host: node, pathname } = new URL(url)
       const key = new Headers(init.headers).get('Idempotency-Key')
+      if (pathname === '/v1/batch') return resolve(new Response('', { status: 404 }))
+      if (isLocked && `${init.body}`.includes('"wait_ms":0')) {
+        return resolve({ ok: false, status: 409, text: async () => '{"code":"locked","retry":"never"}' } as Response)
+      }
       if (pathname === '/livez') probes.push(node)
       else if (init.body) copies.push({ node, key, body: JSON.parse(String(init.body)) })
       const text = async () => '{"applied":true,"rev":1,"results":[{"version":1}],"fence":1}'
@@ -48,7 +52,7 @@ test('concurrent writes share their probes', async () => {
 
 test('a wait for a lock moves when its node falls silent later, under a new key', async () => {
   const delays = { a: 60_000, 'a/livez': 0 }
-  const { room, copies } = roomWith(delays)
+  const { room, copies } = roomWith(delays, true)
   setTimeout(() => Object.assign(delays, { 'a/livez': 60_000 }), 1_000)
   expect(await timeOf(room.lock('k', () => undefined))).toBeLessThan(3_000)
   expect(copies).toMatchObject([{ node: 'a' }, { node: 'b', body: { owner: copies[0]!.body.owner } }])
@@ -86,7 +90,8 @@ test('while lookups are slow, retries take turns on the open connections', async
   const lookupsEnd = [0, 0]
   const fetch = (url: string, init: RequestInit) =>
     new Promise<Response>((resolve, reject) => {
-      const { host } = new URL(url)
+      const { host, pathname } = new URL(url)
+      if (pathname === '/v1/batch') return resolve(new Response('', { status: 404 }))
       let connected = Date.now()
       if (idle[host]) idle[host]--
       else {

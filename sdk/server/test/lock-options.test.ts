@@ -129,5 +129,8 @@ describe('the options of a lock', () => {
     for (const options of [{ shared: true, permits: 2 }, { permits: 0 }, { delay: -1 }, { data: Number.NaN }]) {
       await expect(room.fenced('k', () => 1, options)).rejects.toMatchObject({ code: 'bad_request' })
     }
+    for (const options of [{ wait: -1 }, { wait: Number.NaN }, { wait: '5' as never }]) {
+      await expect(room.fenced('k', () => 1, options)).rejects.toMatchObject({ code: 'bad_request' })
+    }
   })
 })

@@ -1,6 +1,6 @@
 // Usage: node many-puts.mjs nodeFetch|fetch PUTS TTL, with CONCLAVE_SERVER, CONCLAVE_KEY and CONCLAVE_SECRET.
 // Starts the puts at once, while it holds a lock for which one acquire for every 40 puts is waiting. It prints counts
-// as JSON. many-puts.test.ts runs it with a limit on files.
+// as JSON. many-calls.test.ts runs it with a limit on files.
 import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createBackend } from '@conclave/server'

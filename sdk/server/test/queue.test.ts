@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { type BackendOptions, createBackend } from '../src/index.js'
 import { Liveness } from '../src/liveness.js'
-import { maxInFlight, maxStarted, queueFor } from '../src/queue.js'
+import { maxInFlight, maxStarted, maxWaits, queuesFor } from '../src/queue.js'
 
 const timers = ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] as const
 beforeEach(() => void vi.useFakeTimers({ toFake: [...timers, 'performance', 'Date'] }))
@@ -30,7 +30,7 @@ vi.spyOn(Liveness.prototype, 'watch').mockReturnValue(() => undefined)
 
 let clusters = 0
 
-/** Returns two servers that hold each write of the key `held` until the test lets it go. */
+/** Returns two servers that hold each write of the key `held` until the test lets it go. They refuse batches. */
 function crowded(respond: (key: string) => ReturnType<typeof reply> = () => reply(200, success)) {
   const servers = ['a', 'b'].map(node => `http://${node}${clusters}.test`)
   clusters++
@@ -40,6 +40,7 @@ function crowded(respond: (key: string) => ReturnType<typeof reply> = () => repl
   let tokens = 0
   const fetch = async (url: string, init: RequestInit) => {
     const { host, pathname } = new URL(url)
+    if (pathname === '/v1/batch') return reply(404, {})
     const key: string = JSON.parse(`${init.body ?? '{}'}`).then?.[0]?.key ?? `${init.method} ${pathname}`
     requests.push({ host, key, sequence: new Headers(init.headers).get('Idempotency-Key')?.split('.')[0] })
     if (key !== 'held') return respond(key)
@@ -60,7 +61,8 @@ function crowded(respond: (key: string) => ReturnType<typeof reply> = () => repl
     await Promise.all(calls)
     await pass()
   }
-  onTestFinished(() => expect(queueFor(servers)).toMatchObject({ inFlight: 0, rooms: new Map() }))
+  const idle = { inFlight: 0, rooms: new Map() }
+  onTestFinished(() => expect(queuesFor(servers)).toMatchObject({ calls: idle, renewals: idle, waits: 0 }))
   return { servers, requests, held, backend, start, finish, tokens: () => tokens }
 }
 
@@ -149,19 +151,71 @@ test('a retry that gets no slot leaves the outcome unknown', async () => {
   await finish()
 })
 
-test('only reads and writes of keys queue, also those under a lock', async () => {
-  const { requests, backend, start, finish } = crowded()
-  await start(maxInFlight, 'r', 'held')
+test('renewals pass stalled writes, and a release goes ahead of all that is queued', async () => {
+  const { requests, held, backend, start, finish } = crowded()
   const room = backend().room('r')
   const lock = await room.acquire('k', { ttl: 3_000 })
-  const queued = [room.get('k'), lock.store.set('other', 1)]
-  await pass(2_000)
-  await room.breakLock('other')
-  await lock.release()
-  const methods = requests.slice(maxInFlight).map(({ key }) => key.replace(/ .*\/locks\/.*/, ''))
-  expect(methods.join()).toMatch(/^POST(,PUT)+,DELETE,DELETE$/)
+  await start(maxInFlight, 'r', 'held')
+  const queued = [room.get('k'), room.fenced('other', () => 1)]
+  await pass(5_000)
+  queued.push(lock.release())
+  await pass()
+  const methods = () => requests.slice(1 + maxInFlight).map(({ key }) => key.split(' ')[0])
+  expect(methods().join()).toMatch(/^PUT(,PUT)+$/)
+  held.pop()!()
+  await pass()
+  expect(methods().filter(method => method !== 'PUT')).toEqual(['DELETE', 'GET', 'POST', 'DELETE'])
   await finish()
   await Promise.all(queued)
+})
+
+test('a lock that is cancelled in the queue is never asked for', async () => {
+  const { requests, backend, start, finish } = crowded()
+  await start(maxInFlight, 'r', 'held')
+  const stop = new AbortController()
+  const cancelled = backend().room('r').acquire('k', { signal: stop.signal })
+  await pass()
+  stop.abort(new Error('enough'))
+  await expect(cancelled).rejects.toThrow('enough')
+  await finish()
+  expect(requests).toHaveLength(maxInFlight)
+})
+
+test('a long wait outlasts an outage in the queue, without a request that waits', async () => {
+  const waits: number[] = []
+  const ends = performance.now() + 700_000
+  const fetch = async (_: string, init: RequestInit) => {
+    if (init.method === 'POST') waits.push(JSON.parse(`${init.body}`).wait_ms)
+    return performance.now() < ends ? reply(502, {}) : reply(200, success)
+  }
+  const room = createBackend({ servers: 'http://outage.test', fetch }).room('r')
+  const outcome = room.fenced('k', () => 'held', { wait: Infinity })
+  await pass(710_000)
+  expect(await outcome).toBe('held')
+  expect(new Set(waits)).toEqual(new Set([0]))
+})
+
+test('past the bound on waits, a further one fails at once, and a free lock is still granted', async () => {
+  const waiting: (() => void)[] = []
+  const fetch = async (url: string, init: RequestInit) => {
+    if (url.endsWith('/batch')) return reply(404, {})
+    if (!url.endsWith('/taken')) return reply(200, success)
+    if (!JSON.parse(`${init.body}`).wait_ms) return reply(409, { code: 'locked', retry: 'never' })
+    await new Promise<void>(proceed => waiting.push(proceed))
+    return reply(404, { code: 'session_ended', retry: 'never' })
+  }
+  const room = () => createBackend({ servers: 'http://waits.test', fetch }).room('r')
+  const wait = () => room().acquire('taken').catch(error => error)
+  const waits = Array.from({ length: maxWaits }, wait)
+  while (waiting.length < maxWaits) await pass()
+  expect(await wait()).toMatchObject({ code: 'limit_exceeded', message: expect.stringContaining('start fewer') })
+  await room().fenced('free', () => 1)
+  waiting.shift()!()
+  await pass()
+  waits.push(wait())
+  await pass()
+  for (const proceed of waiting) proceed()
+  expect(new Set((await Promise.all(waits)).map(error => error.code))).toEqual(new Set(['session_ended']))
 })
 
 test('a room that refuses writes gets a bounded number of sequences, and delays no other', async () => {

@@ -45,7 +45,8 @@ test('other errors are retried, and leave the outcome unknown if the retry canno
 /** Returns a backend whose requests all succeed, and the values that one header has had in them. */
 function recording(header: string, options: Partial<BackendOptions>) {
   const values: string[] = []
-  const fetch = async (_: string, init: RequestInit) => {
+  const fetch = async (url: string, init: RequestInit) => {
+    if (url.endsWith('/batch')) return new Response('', { status: 404 })
     values.push(new Headers(init.headers).get(header)!)
     await new Promise(done => setTimeout(done, values.length % 3))
     return Response.json({ applied: true, rev: 1, results: [{ version: 1 }] })
@@ -63,21 +64,21 @@ test('a room sees only as many sequences as it has concurrent writes', async () 
   expect(new Set(values.map(key => key.split('.')[0])).size).toBe(2)
 })
 
-test("a backend reuses a room's own token only within its second", async () => {
+test("a backend reuses its own token only within its second", async () => {
   vi.useFakeTimers({ toFake: ['Date'], now: 1_800_000_000_000 })
   const sign = vi.spyOn(crypto.subtle, 'sign')
   onTestFinished(() => sign.mockRestore())
   const { values, backend } = recording('Authorization', { key: { id: 'app', secret: 's'.repeat(32) } })
-  for (const [pause, room] of [[0, 'a'], [999, 'a'], [0, 'b'], [1, 'a']] as const) {
+  for (const [pause, room] of [[0, 'a'], [999, 'b'], [1, 'a']] as const) {
     vi.setSystemTime(Date.now() + pause)
-    await backend.room(room).set('k', 1)
+    await Promise.all([1, 2].map(value => backend.room(room).set('k', value)))
   }
   const claims = values.map(value => JSON.parse(Buffer.from(value.split('.')[1]!, 'base64url').toString()))
-  expect(claims.map(({ room, iat }) => `${room} ${iat % 10}`)).toEqual(['a 0', 'a 0', 'b 0', 'a 1'])
-  expect(sign).toHaveBeenCalledTimes(3)
+  expect(claims.map(({ room, iat }) => `${room} ${iat % 10}`)).toEqual(['* 0', '* 0', '* 0', '* 0', '* 1', '* 1'])
+  expect(sign).toHaveBeenCalledTimes(2)
 
   for (const _ of [1, 2]) await backend.signToken({ user: 'ada', room: 'a', role: 'guest' })
-  expect(sign).toHaveBeenCalledTimes(5)
+  expect(sign).toHaveBeenCalledTimes(4)
 })
 
 test("the app's token function is called for each request", async () => {

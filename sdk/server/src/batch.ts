@@ -1,0 +1,140 @@
+// Automatic batching: the requests of one turn of the event loop go to a node as one `POST /v1/batch`. This is below the
+// queue and the retries, to which a part of a batch looks like any other attempt.
+import { type Attempt, type BatchKind, isForFramework, type Outgoing, type Send, senderFor } from './attempt.js'
+import { decodeBatch, encodeBatch, encodePart, mustGoAlone } from './batch-format.js'
+import { Part } from './batch-part.js'
+import type { Fetch, FetchResponse } from './fetch.js'
+import type { Kind } from './queue.js'
+import { canShare } from './runtime.js'
+
+/** The calls in flight fill several batches, so that the nodes work on one while this process reads another. */
+export const maxParts = 64
+/** In UTF-16 code units, of which each takes up to three bytes. A node refuses a part of more than 32 KiB. */
+const maxPartLength = 8 << 10
+const maxBatchLength = 128 << 10
+/** After a batch has failed, requests go alone for a pause that grows with each failure in a row. */
+const firstPause = 250
+const longestPause = 60_000
+
+export const batchKinds: Record<Kind, BatchKind> = {
+  reads: 'reads',
+  writes: 'writes',
+  locked: 'writes',
+  acquires: 'writes',
+  renewals: 'renewals',
+  releases: 'releases',
+}
+
+/** The requests of one kind with one token. */
+interface Group {
+  /** The next batch, and the length of its parts. */
+  parts: Part[]
+  length: number
+  /** How many requests have not ended, including those of the next batch. */
+  open: number
+}
+
+const batchers = new WeakMap<Fetch, Map<string, Batcher>>()
+
+/** Returns the function that sends requests to a server. Backends share it, because an app may create many of them. */
+export function batchingSender(fetch: Fetch, server: string): Send {
+  if (!canShare()) return senderFor(fetch, server)
+  const ofFetch = batchers.get(fetch) ?? new Map<string, Batcher>()
+  const batcher = ofFetch.get(server) ?? new Batcher(senderFor(fetch, server))
+  batchers.set(fetch, ofFetch.set(server, batcher))
+  return request => batcher.send(request)
+}
+
+/**
+ * Batches the requests to one server. It does not ask for the feature `batch`, because a proxy may refuse the route, or
+ * spread requests over old and new nodes. Instead, the parts of a refused batch go alone.
+ */
+class Batcher {
+  /** By kind and token. Only groups with open requests are here. */
+  private readonly groups = new Map<string, Group>()
+  private pausedUntil = 0
+  private nextPause = firstPause
+
+  constructor(private readonly sendAlone: Send) {}
+
+  send(request: Outgoing): Attempt {
+    const isLarge = request.path.length + (request.body?.length ?? 0) > maxPartLength
+    if (!request.batch || isLarge || performance.now() < this.pausedUntil) return this.sendAlone(request)
+    const name = `${request.batch} ${request.headers.Authorization}`
+    const group = this.groups.get(name) ?? { parts: [], length: 0, open: 0 }
+    // A lone request does not even wait for the end of the turn.
+    const attempt = group.open ? this.join(group, request) : this.sendAlone(request)
+    if (group.open++ === 0) this.groups.set(name, group)
+    const ended = () => {
+      group.open--
+      if (group.open === 0) this.groups.delete(name)
+      else if (group.open === group.parts.length) this.flush(group) // an app's tests may have faked setImmediate
+    }
+    attempt.response.then(ended, ended)
+    return attempt
+  }
+
+  private join(group: Group, request: Outgoing): Part {
+    const part = new Part(request, encodePart(request), this.sendAlone)
+    group.length += part.json.length
+    const count = group.parts.push(part)
+    if (count === maxParts || group.length > maxBatchLength) this.flush(group)
+    else if (count === 1) Object(globalThis).setImmediate(() => this.flush(group))
+    return part
+  }
+
+  private flush(group: Group): void {
+    const parts = group.parts.filter(part => part.isWanted())
+    group.parts = []
+    group.length = 0
+    if (parts.length > 1) void this.sendBatch(parts)
+    else parts[0]?.goAlone()
+  }
+
+  /** Gives each part its outcome. */
+  private async sendBatch(parts: Part[]): Promise<void> {
+    let attempt: Attempt | undefined
+    try {
+      const body = encodeBatch(parts.map(part => part.json))
+      const { Authorization } = parts[0]!.request.headers
+      const headers = { 'Content-Type': 'application/json', ...(Authorization && { Authorization }) }
+      attempt = this.sendAlone({ method: 'POST', path: '/v1/batch', headers, body })
+      Part.sentIn(attempt, parts)
+      const response = await attempt.response
+      this.distribute(response, await response.text(), parts)
+    } catch (error) {
+      this.pause()
+      for (const part of parts) {
+        if (!attempt || isForFramework(error)) part.goAlone()
+        else part.fail(error)
+      }
+    }
+  }
+
+  private distribute(response: FetchResponse, text: string, parts: Part[]): void {
+    const replies = response.ok ? decodeBatch(text, parts.length) : undefined
+    if (replies) {
+      this.nextPause = firstPause
+      for (const [i, reply] of replies.entries()) {
+        if (mustGoAlone(reply)) parts[i]!.goAlone()
+        else parts[i]!.answer(reply)
+      }
+      return
+    }
+    this.pause()
+    // After a refusal no part has run. Any other response means for each part what it would have meant alone.
+    const { ok, status, headers } = response
+    const isRefused = status >= 300 && status < 500 && status !== 429
+    for (const part of parts) {
+      if (isRefused) part.goAlone()
+      else part.answer({ ok, status, headers, text: async () => text })
+    }
+  }
+
+  private pause(): void {
+    const now = performance.now()
+    if (now < this.pausedUntil) return // batches that fail together count once
+    this.pausedUntil = now + this.nextPause
+    this.nextPause = Math.min(4 * this.nextPause, longestPause)
+  }
+}
