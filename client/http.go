@@ -26,9 +26,10 @@ import (
 // up to five minutes, and the servers apply it once; a change of the cluster's members is not sent
 // again. If no attempt tells what became of such a change, the error is ErrUnknownOutcome.
 //
-// All methods may be called from any goroutine. At most 256 reads and writes of keys are in flight. The others wait in
-// a queue, where the rooms take turns. A call that runs out of Config.Patience there, or has too little of its context's
-// time left, fails without being sent. Locks and streams never queue.
+// All methods may be called from any goroutine. At most 256 requests for keys and locks are in flight. The others wait
+// in a queue, where releases go first and the rooms take turns. A call that runs out of Config.Patience there, or has
+// too little of its context's time left, fails without being sent. Renewals have 256 slots of their own. A stream, and a
+// wait for a lock that somebody else holds, each have a request outside of the queue.
 type HTTP struct {
 	cfg      Config
 	log      *slog.Logger
@@ -44,6 +45,8 @@ type HTTP struct {
 	throttled  throttleWarning
 	sequences  sequences
 	queue      callQueue
+	renewals   callQueue
+	waits      atomic.Int32 // the calls that wait for a lock at a server
 	handles    lockHandles
 	abandoned  *sync.Map // a set of grantID: those whose release may still arrive
 
@@ -55,8 +58,8 @@ type HTTP struct {
 // attemptLimit bounds one attempt. Servers answer sooner if they can answer at all.
 const attemptLimit = 10 * time.Second
 
-// maxIdle keeps the connections of all requests that may be in flight, and some for locks and probes.
-const maxIdle = maxInFlight + 64
+// maxIdle keeps the connections of all requests that may be in flight, and some for waits and probes.
+const maxIdle = 2*maxInFlight + 64
 
 // maxAnswer bounds the body of an answer.
 const maxAnswer = 64 << 20

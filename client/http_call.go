@@ -25,10 +25,12 @@ type call struct {
 	body         []byte
 	repeat       bool          // an unknown outcome may be repeated
 	ownKey       bool          // do chooses the Idempotency-Key
-	changesLocks bool          // a transaction acquires or releases a lock, so it does not queue
+	acquires     bool          // a transaction acquires a lock, so it queues with the acquires
+	releases     bool          // a transaction releases a lock, so it goes ahead of queued calls
 	onlyReads    bool          // a transaction writes nothing, so it queues with the reads
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take
+	ofWait       bool          // it belongs to a wait for a lock, which has set giveUp
 	err          error         // the body cannot be encoded
 
 	firstSent time.Time // when the first attempt began that had a connection; zero if there is none
@@ -81,7 +83,7 @@ func (c *call) doubt(sent time.Time) {
 
 // mayBeForgotten reports whether the servers could take a repeat for a new write. A repeated wait for a lock does no harm.
 func (c *call) mayBeForgotten(sent time.Time) bool {
-	return c.method != http.MethodGet && c.wait == 0 && !sent.IsZero() && requestAge(sent) >= repeatLimit
+	return c.method != http.MethodGet && !c.ofWait && !sent.IsZero() && requestAge(sent) >= repeatLimit
 }
 
 // do sends a call until a server gives a final answer, and decodes that into out, unless out is
@@ -90,11 +92,13 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	if c.err != nil {
 		return c.err
 	}
-	c.giveUp = time.Now().Add(h.patience)
-	if h.patience < 0 {
+	switch {
+	case h.patience < 0:
 		c.giveUp = time.Now().Add(attemptLimit) // the only attempt may still have to queue
+	case !c.ofWait:
+		c.giveUp = time.Now().Add(h.patience)
 	}
-	ticket := h.queue.ticketFor(c)
+	ticket := h.ticketFor(c)
 	defer ticket.end()
 	if err := ticket.takeSlot(ctx, c.giveUp); err != nil {
 		return c.leftQueue(err)

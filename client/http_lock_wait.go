@@ -18,9 +18,12 @@ const (
 	waitOverlap = 2 * time.Second
 	// lastAttempt is how long after the end of a wait another server may still be asked for its outcome.
 	lastAttempt = time.Second
+	// maxWaits bounds the calls of one client that wait for a lock, because each needs a connection.
+	maxWaits = 4096
 )
 
-// lockWait acquires one lock over HTTP, with as many requests as that takes.
+// lockWait acquires one lock over HTTP, with as many requests as that takes. They go through the client's queue and do
+// not wait, until one finds the lock taken.
 type lockWait struct {
 	h         *HTTP
 	room, key string
@@ -30,7 +33,8 @@ type lockWait struct {
 	use       *lockUse // nil unless the grant gets a handle
 
 	call      *call
-	keys      *sequence // each request needs a new key, because the servers remember how the last one ended
+	waits     bool      // the requests wait at the server
+	keys      *sequence // each of those needs a new key, because the servers remember how the last one ended
 	pending   bool      // a request that was left unanswered may still be granted
 	leaseFrom time.Time // the lease has not begun before this
 }
@@ -42,16 +46,32 @@ func (h *HTTP) newLockWait(room, key string, o lockOptions) *lockWait {
 
 // run returns a grant together with an error if it could not confirm it.
 func (w *lockWait) run(ctx context.Context) (*Grant, error) {
+	w.newCall()
+	if w.o.wait <= 0 || w.call.ownKey { // the caller's key can stand for only one request
+		g, err := w.acquire(ctx)
+		if w.o.wait <= 0 || g != nil || !errors.Is(err, ErrLocked) {
+			return g, err
+		}
+		w.queueAgain()
+	}
+	defer w.h.waits.Add(-1)
+	if w.h.waits.Add(1) > maxWaits {
+		return nil, wire.Errorf(wire.LimitExceeded, "%d calls of this client already wait for locks; "+
+			"start fewer at once, use TryLock, or join the room", maxWaits).With("limit", "waiting_acquires")
+	}
+	keys, giveBack := w.h.sequences.take(w.call.path)
+	defer giveBack()
+	w.waits, w.keys = true, keys
+	return w.acquire(ctx)
+}
+
+// acquire sends requests until one has a final outcome.
+func (w *lockWait) acquire(ctx context.Context) (*Grant, error) {
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp() // on the request of the previous round
-	w.newCall()
-	if w.o.wait > 0 {
-		keys, giveBack := w.h.sequences.take(w.call.path)
-		defer giveBack()
-		w.keys = keys
-	}
 	timeouts := 0
-	for left := w.o.wait; ; left = max(time.Until(w.until), time.Millisecond) { // 0 would turn a timeout into ErrLocked
+	for {
+		left := max(time.Until(w.until).Round(time.Millisecond), time.Millisecond) // 0 would turn a timeout into ErrLocked
 		server := w.h.current.Load()
 		g, err := w.ask(ctx, server, left)
 		switch {
@@ -77,7 +97,7 @@ func (w *lockWait) run(ctx context.Context) (*Grant, error) {
 			w.queueAgain()
 		case errors.Is(err, ErrNotHolder) && w.call.ownKey: // a response was lost, and its grant has ended
 			w.newCall()
-		case w.o.wait <= 0: // HTTP.do has made the retries
+		case !w.waits: // HTTP.do has made the retries
 			return nil, err
 		case errors.As(err, new(silentError)):
 			w.pending = true
@@ -96,7 +116,7 @@ func (w *lockWait) newCall() {
 	request := w.o.request
 	request.owner = "" // it is in the body
 	request.set(w.call)
-	w.call.settledBy = settleLocks
+	w.call.settledBy, w.call.ofWait = settleLocks, w.o.wait > 0
 	w.call.giveUp = time.Now().Add(max(w.h.patience, time.Until(w.until)+lastAttempt))
 }
 
@@ -114,7 +134,7 @@ func (w *lockWait) queueAgain() {
 func (w *lockWait) ask(ctx context.Context, server uint32, left time.Duration) (g *Grant, err error) {
 	limited := ctx
 	switch {
-	case w.o.wait <= 0:
+	case !w.waits:
 		w.setWait(0)
 		return answer[Grant](ctx, w.h, w.call)
 	case w.call.ownKey:

@@ -129,7 +129,11 @@ func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption
 	}
 	o.request = h.opening(room, o.request)
 	h.fitToHandles(ctx, heldKey{h, room, lockName{storeName(o.store), key}}, &o)
-	return h.newLockWait(room, key, o).run(ctx)
+	g, err := h.newLockWait(room, key, o).run(ctx)
+	if MayHaveApplied(err) && !o.named { // the caller does not know the owner
+		h.undo(ctx, room, key, o)
+	}
+	return g, err
 }
 
 // acquireBody is the request of an acquire over HTTP.

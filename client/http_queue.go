@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maxInFlight bounds the reads and writes of keys that are in flight, and so their connections. It is the largest
+	// maxInFlight bounds the requests of one callQueue that are in flight, and so their connections. It is the largest
 	// backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
 	maxInFlight = 256
 	// maxStarted bounds the calls of one roomQueue that are in flight or between two attempts. Without it, an outage
@@ -23,18 +23,18 @@ const (
 	timeToRespond = 2 * time.Second
 )
 
-// callQueue hands out the slots for requests. Retries get them first. Then the rooms' queues take turns, each with
-// its oldest call. The zero value is ready for use.
+// callQueue hands out the slots for requests. Retries and releases get them first. Then the rooms' queues take turns,
+// each with its oldest call. The zero value is ready for use.
 type callQueue struct {
 	mu       sync.Mutex // guards all fields, and those of its rooms and tickets
 	inFlight int
-	retries  list.List             // of *ticket
+	urgent   list.List             // of *ticket: retries and releases
 	turns    []*roomQueue          // those that may start a call, next one first
 	rooms    map[string]*roomQueue // only those with calls
 }
 
-// roomQueue has one kind of calls to one room: its reads, its writes under a lock, or its other writes. So an import
-// delays only the last kind.
+// roomQueue has one kind of calls to one room: its reads, its acquires, its writes under a lock, or its other writes.
+// So an import delays only the last kind.
 type roomQueue struct {
 	name    string
 	waiting list.List // of *ticket: the calls that have not had a slot yet
@@ -47,25 +47,32 @@ type ticket struct {
 	queue   *callQueue
 	name    string        // of its roomQueue
 	room    *roomQueue    // nil until the call asks for a slot
-	started bool          // it counts in room.started
+	started bool          // it counts in room.started; a release begins so, in a room of its own
 	granted chan struct{} // closed when it gets the slot that it has last asked for
 }
 
-// ticketFor returns nil unless the call reads or writes keys. Locks must never wait behind those: a renewal would come
-// too late, and a release could queue behind the waits for its lock.
-func (q *callQueue) ticketFor(c *call) *ticket {
+// ticketFor returns nil unless the call is about keys or locks, and does not wait for a lock. Renewals have slots of
+// their own, because they bypass the log, and must get through while all writes are stalled.
+func (h *HTTP) ticketFor(c *call) *ticket {
 	path, inRoom := strings.CutPrefix(c.path, "/v1/rooms/")
 	room, route, _ := strings.Cut(path, "/")
-	if !inRoom || c.changesLocks || route != "txn" && !strings.HasPrefix(route, "stores/") {
+	ofLock := strings.HasPrefix(route, "locks/")
+	if !inRoom || c.wait > 0 || route != "txn" && !strings.HasPrefix(route, "stores/") && !ofLock {
 		return nil
 	}
 	switch {
+	case ofLock && c.method == http.MethodPut:
+		return &ticket{queue: &h.renewals, name: room}
+	case ofLock && c.method == http.MethodDelete || c.releases:
+		return &ticket{queue: &h.queue, room: &roomQueue{started: 1}, started: true}
 	case c.method == http.MethodGet || c.onlyReads:
 		room += "/reads"
+	case ofLock || c.acquires:
+		room += "/acquires"
 	case c.query.Has("owner"):
 		room += "/locked"
 	}
-	return &ticket{queue: q, name: room}
+	return &ticket{queue: &h.queue, name: room}
 }
 
 // takeSlot waits for a slot. It returns ErrUnavailable at giveUp, and context.DeadlineExceeded as soon as ctx has too
@@ -109,7 +116,7 @@ func (t *ticket) ask() (withdraw func()) {
 	q := t.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	line := &q.retries
+	line := &q.urgent
 	if !t.started {
 		t.room = q.roomNamed(t.name)
 		line = &t.room.waiting
@@ -193,8 +200,8 @@ func (q *callQueue) grant() {
 
 // next takes the next call out of the queue, or returns nil. The caller holds mu.
 func (q *callQueue) next() *ticket {
-	if first := q.retries.Front(); first != nil {
-		return q.retries.Remove(first).(*ticket)
+	if first := q.urgent.Front(); first != nil {
+		return q.urgent.Remove(first).(*ticket)
 	}
 	for len(q.turns) > 0 {
 		room := q.turns[0]

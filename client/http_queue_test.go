@@ -65,8 +65,10 @@ func crowdedBubble(t *testing.T, respond http.HandlerFunc, test func(t *testing.
 		defer func() {
 			close(c.proceed)
 			c.calls.Wait()
-			if q := &c.queue; q.inFlight != 0 || len(q.rooms) != 0 {
-				t.Errorf("%d slots and %d rooms are left after all calls", q.inFlight, len(q.rooms))
+			for _, q := range []*callQueue{&c.queue, &c.renewals} {
+				if q.inFlight != 0 || len(q.rooms) != 0 {
+					t.Errorf("%d slots and %d rooms are left after all calls", q.inFlight, len(q.rooms))
+				}
 			}
 		}()
 		test(t, c)
@@ -225,37 +227,63 @@ func TestG9_HTTP_a_retry_that_gets_no_slot_stays_unknown(t *testing.T) {
 	}
 }
 
-func TestHTTP_queue_has_only_reads_and_writes_of_keys(t *testing.T) {
+func TestHTTP_queue_lets_renewals_pass_and_releases_go_first(t *testing.T) {
 	respond := says(`{"rev":1,"fence":7,"expires_in_ms":9000,"valid":true,"applied":true}`)
 	crowdedBubble(t, respond, func(t *testing.T, c *crowded) {
+		ctx := t.Context()
 		c.start(t, maxInFlight, "r", "held")
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		defer cancel()
-		l, err := c.Lock(ctx, "r", "k")
-		if err != nil {
+		c.start(t, 2, "r", "import")
+		if _, err := c.Renew(ctx, "r", "renewed", 7, "me"); err != nil {
 			t.Fatal(err)
 		}
-		_, renewErr := c.Renew(ctx, "r", "k", 7, "me")
-		_, validateErr := c.Validate(ctx, "r", "k", 7)
-		_, txnErr := c.Txn(ctx, "r", Txn{Then: []Op{{Do: "release", Key: "k"}}})
-		if err := errors.Join(renewErr, validateErr, txnErr, c.Break(ctx, "r", "other")); err != nil {
-			t.Error(err)
-		}
-		passed := len(c.requests())
+		sent := len(c.requests())
 		for _, call := range []func(){
-			func() { _, _ = c.Get(ctx, "r", "k") },
-			func() { _, _ = c.List(ctx, "r") },
-			func() { _, _ = l.Put(ctx, 1) },
-			func() { _, _ = c.Fenced(l).Put(ctx, "other", 1) },
+			func() { _, _ = c.Acquire(ctx, "r", "acquired") },
+			func() { _, _ = c.Validate(ctx, "r", "validated", 7) },
+			func() { _ = c.Release(ctx, "r", "released", 7, "me") },
+			func() { _, _ = c.Txn(ctx, "r", Txn{Then: []Op{{Do: "release", Key: "k"}}}) },
 		} {
 			c.calls.Go(call)
+			synctest.Wait()
 		}
-		if got := c.requests()[passed:]; len(got) != 0 {
-			t.Errorf("these did not queue: %v", got)
+		equal(t, len(c.requests()), sent)
+		c.proceed <- struct{}{}
+		var got []string
+		for _, path := range c.requests()[sent:] {
+			got = append(got, path[strings.LastIndex(path, "/")+1:])
 		}
-		if err := l.Unlock(ctx); err != nil {
-			t.Error(err)
+		equal(t, got, []string{"released", "txn", "import", "acquired", "validated", "import"})
+	})
+}
+
+func TestHTTP_free_locks_need_no_connections_of_their_own(t *testing.T) {
+	respond := func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(100 * time.Millisecond)
+		says(`{"rev":1,"fence":7,"expires_in_ms":15000}`)(w, r)
+	}
+	crowdedBubble(t, respond, func(t *testing.T, c *crowded) {
+		for i := range 4 * maxInFlight {
+			c.calls.Go(func() {
+				if err := c.WithLock(t.Context(), "r", fmt.Sprint(i), func(context.Context, *Lock) error { return nil }); err != nil {
+					t.Error(err)
+				}
+			})
 		}
+		c.calls.Wait()
+		equal(t, len(c.servers.dials), maxInFlight)
+	})
+}
+
+func TestHTTP_a_wait_past_the_bound_fails_at_once(t *testing.T) {
+	crowdedBubble(t, refuses(wire.Errorf(wire.Locked, "taken")), func(t *testing.T, c *crowded) {
+		c.waits.Store(maxWaits)
+		begun := time.Now()
+		_, err := c.Lock(t.Context(), "r", "k")
+		if !errors.Is(err, ErrLimitExceeded) || MayHaveApplied(err) || time.Since(begun) != 0 {
+			t.Errorf("got %v after %v", err, time.Since(begun))
+		}
+		equal(t, c.requests(), []string{"r/locks/default/k"})
+		equal(t, c.waits.Load(), int32(maxWaits))
 	})
 }
 

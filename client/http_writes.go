@@ -96,7 +96,8 @@ func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*
 		}
 	}
 	c := newCall(http.MethodPost, roomPath(room, "txn"), withThen(t))
-	c.changesLocks = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "acquire" || op.Do == "release" })
+	c.acquires = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "acquire" })
+	c.releases = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "release" })
 	c.onlyReads = !slices.ContainsFunc(ops, func(op Op) bool { return op.Do != "get" })
 	h.opening(room, o).set(c)
 	return answer[TxnResult](ctx, h, c)

@@ -169,7 +169,7 @@ func TestOpen_refuses_a_profile_level_with_claims(t *testing.T) {
 	for rest, want := range map[string]bool{
 		`  profile: ""`:                     true,
 		"    aud: client_id\n  profile: ''": true,
-		"  profile:\n  rooms:":              true,
+		"  profile:":                        true,
 		`    profile: ""`:                   false,
 	} {
 		f := newFolder(t)
