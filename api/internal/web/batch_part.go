@@ -3,6 +3,7 @@ package web
 import (
 	"io"
 	"net/http"
+	"net/textproto"
 	"net/url"
 	"strconv"
 	"strings"
@@ -84,7 +85,7 @@ func (s *Front) servePart(routes http.Handler, batch *http.Request, p *part) {
 		if partHeaders[name]&ofPart == 0 || strings.ContainsAny(value, "\r\n\x00") {
 			p.refusal = protocol.BadRequest("headers", "a part cannot have the header %.64q, or not with this value", given)
 		}
-		r.Header[name] = []string{value}
+		r.Header[name] = []string{textproto.TrimString(value)} // as net/http does for a retry that comes alone
 	}
 	var err error
 	if r.URL, err = url.ParseRequestURI(p.Path); err != nil || p.Path[0] != '/' || len(p.Path) > limit.FreeBytes {
