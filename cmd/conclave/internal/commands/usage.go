@@ -51,9 +51,6 @@ func explainUsage(cmd *cobra.Command, err error) error {
 func explainFlag(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		before, short := cmd.Flags().Args(), unknown.GetSpecifiedShortnames()
-		if cmd.Name() == "watch" && unknown.GetSpecifiedName() == "prefix" {
-			return fmt.Errorf("%w; end the key with * instead, as in: conclave watch demo 'poll/*'", err)
-		}
 		if cmd.Name() == "lock" && short == "c" {
 			return fmt.Errorf("%w; a shell line goes after --, as in: conclave lock jobs nightly -- sh -c 'a | b'", err)
 		}

@@ -31,7 +31,7 @@ func newWatch() *cobra.Command {
 	notice := &waitNotice{Handler: slog.DiscardHandler}
 	conn.Logger = slog.New(notice)
 	cmd := &cobra.Command{
-		Use:   "watch {ROOM | --prefix PREFIX | --all-rooms} [KEY...]",
+		Use:   "watch {ROOM [KEY...] | --prefix PREFIX | --all-rooms}",
 		Short: "Print the state of a room, and then every change",
 		Long: `Print the state of a room, and then each of its events once and in order, until Ctrl-C.
 A KEY that ends in * matches all keys with that prefix. Without KEY, everything is
@@ -46,7 +46,7 @@ each line begins with its room. "synced" follows their states, and "gone" the en
 session. This needs the token of a server or an operator.`,
 		Example: `  conclave watch demo
   conclave watch demo spotlight 'poll/*' --server http://127.0.0.1:7401,http://127.0.0.1:7402
-  conclave watch --prefix acme/ price`,
+  conclave watch --prefix acme/ --key price`,
 		Args: rooms.checkArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			// While no node can be reached, the watch waits. It does not give up.
@@ -57,9 +57,7 @@ session. This needs the token of a server or an operator.`,
 				defer cancel()
 			}
 			room, keys := rooms.split(args)
-			if len(keys) > 0 {
-				filter.Keys = keys
-			}
+			filter.Keys = append(filter.Keys, keys...)
 			notice.to, notice.asJSON = cmd.ErrOrStderr(), conn.AsJSON
 			notice.patience = min(conn.Patience, 3*time.Second)
 			out := cmd.OutOrStdout()
@@ -89,6 +87,7 @@ session. This needs the token of a server or an operator.`,
 	f.StringSliceVar(&filter.Types, "type", nil,
 		"print only these `types` of events: put, delete, lock, peer, message, session")
 	f.StringVar(&rooms.prefix, "prefix", "", "in place of ROOM, watch all rooms whose names begin with this `text`")
+	f.StringArrayVar(&filter.Keys, "key", nil, "a `KEY` of the rooms of --prefix or --all-rooms; may be repeated")
 	f.BoolVar(&rooms.all, "all-rooms", false, "in place of ROOM, watch all rooms that the token is for")
 	f.IntVar(&count, "count", 0, "exit after this `number` of events; 0: never")
 	f.DurationVar(&within, "within", 0, "exit with code 124 after this long; 0: never")

@@ -29,6 +29,9 @@ func (r *watchedRooms) checkArgs(cmd *cobra.Command, args []string) error {
 		return cli.Usagef("--prefix and --all-rooms exclude each other")
 	case hasPrefix && r.prefix == "":
 		return cli.Usagef("--prefix is empty; to watch all rooms, use --all-rooms")
+	case r.many() && len(args) > 0:
+		return cli.Usagef("--prefix and --all-rooms select rooms, in place of ROOM; name their keys with --key. " +
+			"To watch a prefix of keys, end it with *, as in: conclave watch demo 'poll/*'")
 	case r.many():
 		return nil
 	}
@@ -38,7 +41,7 @@ func (r *watchedRooms) checkArgs(cmd *cobra.Command, args []string) error {
 // split returns the room among the arguments, if one room is watched, and the keys.
 func (r *watchedRooms) split(args []string) (room string, keys []string) {
 	if r.many() {
-		return "", args
+		return "", nil
 	}
 	return args[0], args[1:]
 }

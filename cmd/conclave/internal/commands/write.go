@@ -143,11 +143,15 @@ func computed(done *client.Computed, err error) (*wire.OpResult, error) {
 
 // printWritten prints the result of a write that has stored a value.
 func printWritten(cmd *cobra.Command, conn *cli.Connection, done *wire.OpResult) error {
-	return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
+	written := struct {
+		Value json.RawMessage `json:"value,omitempty"`
+		wire.Written
+	}{done.Value, wire.Written{Version: *cmp.Or(done.Version, new(uint64)), Rev: done.Rev}}
+	return conn.Print(cmd.OutOrStdout(), written, func(w io.Writer) {
 		if done.Value != nil {
 			cli.Row(w, "value", cli.OneLine(done.Value))
 		}
-		cli.Row(w, "version", *cmp.Or(done.Version, new(uint64)))
+		cli.Row(w, "version", written.Version)
 		cli.Row(w, "rev", done.Rev)
 	})
 }
