@@ -74,7 +74,7 @@ func testAdminHandler_HasTheOperatorsRoutesAlone(t *testing.T) {
 			}
 		}
 	}
-	if shared != len(clients) {
+	if shared != len(clients)-1 { // it takes no batches
 		t.Errorf("the operators' port has %d of the %d routes for clients", shared, len(clients))
 	}
 	all := newTestServer(t, Config{}).routes().Routes()

@@ -168,6 +168,9 @@ func TestG7_ASlowReaderOfAPrefixMissesOnlyWhatIsNoLongerKept(t *testing.T) {
 				lines = append(lines, line)
 			}
 		}
+		for len(lines) > 2 && lines[2] == "busy reset slow" { // it may fall behind several times before the connection fills
+			lines = lines[2:]
+		}
 		wantLines(t, lines, "busy reset slow", "busy snapshot", "ends put k", "ends session ended",
 			"ends-busy reset slow", "ends-busy gone", "other put k")
 		r.same(s, "")

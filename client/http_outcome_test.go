@@ -134,7 +134,7 @@ func TestH3_a_success_has_the_shape_of_its_call(t *testing.T) {
 	for name, call := range map[string]func(h *HTTP) error{
 		"put":      func(h *HTTP) error { _, err := h.Put(ctx, "r", "k", 1); return err },
 		"txn":      func(h *HTTP) error { _, err := h.Txn(ctx, "r", Txn{}); return err },
-		"acquire":  func(h *HTTP) error { _, err := h.Acquire(ctx, "r", "k", Wait(0)); return err },
+		"acquire":  func(h *HTTP) error { _, err := h.Acquire(ctx, "r", "k", LockOwner("me")); return err },
 		"renew":    func(h *HTTP) error { _, err := h.Renew(ctx, "r", "k", 1, "me"); return err },
 		"release":  func(h *HTTP) error { return h.Release(ctx, "r", "k", 1, "me") },
 		"validate": func(h *HTTP) error { _, err := h.Validate(ctx, "r", "k", 1); return err },

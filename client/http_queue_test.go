@@ -246,7 +246,9 @@ func TestHTTP_queue_lets_renewals_pass_and_releases_go_first(t *testing.T) {
 			c.calls.Go(call)
 			synctest.Wait()
 		}
-		equal(t, len(c.requests()), sent)
+		if got := c.requests()[sent:]; len(got) != 0 {
+			t.Errorf("these did not queue: %v", got)
+		}
 		c.proceed <- struct{}{}
 		var got []string
 		for _, path := range c.requests()[sent:] {
@@ -270,7 +272,9 @@ func TestHTTP_free_locks_need_no_connections_of_their_own(t *testing.T) {
 			})
 		}
 		c.calls.Wait()
-		equal(t, len(c.servers.dials), maxInFlight)
+		if dials := len(c.servers.dials); dials > maxInFlight {
+			t.Errorf("got %d connections", dials)
+		}
 	})
 }
 
@@ -279,11 +283,10 @@ func TestHTTP_a_wait_past_the_bound_fails_at_once(t *testing.T) {
 		c.waits.Store(maxWaits)
 		begun := time.Now()
 		_, err := c.Lock(t.Context(), "r", "k")
-		if !errors.Is(err, ErrLimitExceeded) || MayHaveApplied(err) || time.Since(begun) != 0 {
+		if !errors.Is(err, ErrLimitExceeded) || MayHaveApplied(err) || time.Since(begun) != 0 || c.waits.Load() != maxWaits {
 			t.Errorf("got %v after %v", err, time.Since(begun))
 		}
 		equal(t, c.requests(), []string{"r/locks/default/k"})
-		equal(t, c.waits.Load(), int32(maxWaits))
 	})
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -11,6 +12,9 @@ import (
 )
 
 var grantOver = wire.Errorf(wire.NotHolder, "this request got the lock, but does not hold it any more")
+
+// taken responds to the first attempt of a lock over HTTP, which does not wait.
+var taken = refuses(wire.Errorf(wire.Locked, "somebody else has it"))
 
 func TestTryLock_asks_again_after_an_unseen_grant(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
@@ -40,11 +44,15 @@ func TestHTTP_asks_again_after_an_unseen_grant(t *testing.T) {
 		0:                `"ttl_ms":15000}`,
 	} {
 		responses := []http.HandlerFunc{afterSeconds(2, refuses(grantOver)), says(`{"fence":9}`)}
+		if wait > 0 {
+			responses = append([]http.HandlerFunc{taken}, responses...)
+		}
 		httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
 			if g, err := h.Acquire(t.Context(), "room", "stage", Wait(wait)); err != nil || g.Fence != 9 {
 				t.Fatal(g, err)
 			}
-			if again := (*asked)[1]; again.Key == (*asked)[0].Key || !strings.HasSuffix(again.Body, rest) {
+			last := len(*asked) - 1
+			if again := (*asked)[last]; again.Key == (*asked)[last-1].Key || !strings.HasSuffix(again.Body, rest) {
 				t.Errorf("asked %+v, want a new key and %s", *asked, rest)
 			}
 		})
@@ -52,12 +60,12 @@ func TestHTTP_asks_again_after_an_unseen_grant(t *testing.T) {
 }
 
 func TestHTTP_asks_again_if_an_unseen_grant_cannot_be_renewed(t *testing.T) {
-	responses := []http.HandlerFunc{afterSeconds(8, says(`{"fence":7}`)), refuses(grantOver), says(`{"fence":9}`)}
+	responses := []http.HandlerFunc{taken, afterSeconds(8, says(`{"fence":7}`)), refuses(grantOver), says(`{"fence":9}`)}
 	httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
 		if l, err := h.Lock(t.Context(), "room", "stage", Wait(12*time.Second)); err != nil || l.Fence() != 9 {
 			t.Fatal(l, err)
 		}
-		if again := (*asked)[2]; !strings.HasSuffix(again.Body, `"wait_ms":4000}`) {
+		if again := (*asked)[3]; !strings.HasSuffix(again.Body, `"wait_ms":4000}`) {
 			t.Errorf("asked %+v, want the rest of the wait", again)
 		}
 	})
@@ -67,6 +75,20 @@ func TestHTTP_reports_an_unseen_grant_under_the_callers_idempotency_key(t *testi
 	httpBubble(t, []http.HandlerFunc{breaks, refuses(grantOver)}, func(t *testing.T, h *HTTP, _ *[]heard) {
 		if _, err := h.Lock(t.Context(), "room", "stage", IdempotencyKey("mine")); !errors.Is(err, ErrNotHolder) {
 			t.Errorf("got %v, want ErrNotHolder", err)
+		}
+	})
+}
+
+func TestHTTP_a_cancelled_acquire_releases_its_unseen_grant(t *testing.T) {
+	hangs := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	httpBubble(t, []http.HandlerFunc{hangs, says(`{"fence":9}`), written}, func(t *testing.T, h *HTTP, asked *[]heard) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Millisecond, cancel)
+		if _, err := h.Acquire(ctx, "room", "stage"); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+		if last := (*asked)[len(*asked)-1]; last.Method != http.MethodDelete || !strings.Contains(last.URI, "fence=9") {
+			t.Errorf("asked %+v", *asked)
 		}
 	})
 }

@@ -13,9 +13,8 @@ import (
 
 func TestHTTP_a_retry_waits_for_the_remaining_time(t *testing.T) {
 	// The first request leaves a connection on which net/http would repeat the second one itself.
-	responses := []http.HandlerFunc{says(`{"v":1}`), afterSeconds(6, breaks), says(`{"fence":9}`)}
+	responses := []http.HandlerFunc{taken, afterSeconds(6, breaks), says(`{"fence":9}`)}
 	httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
-		_, _ = h.Info(t.Context())
 		if _, err := h.Acquire(t.Context(), "room", "stage", Wait(9900*time.Millisecond)); err != nil {
 			t.Fatal(err)
 		}
@@ -40,6 +39,7 @@ func TestHTTP_a_wait_without_a_limit_outlasts_its_patience(t *testing.T) {
 	over := afterSeconds(15, refuses(wire.Errorf(wire.LockTimeout, "over")))
 	rounds := int(5 * time.Minute / waitRound)
 	responses := append(slices.Repeat([]http.HandlerFunc{over}, rounds), says(`{"fence":9}`), says(`{"expires_in_ms":1}`))
+	responses[0] = taken
 	httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
 		h.bases = h.bases[:1] // so that it sends no probes
 		if l, err := h.Lock(t.Context(), "room", "stage"); err != nil || l.Fence() != 9 {
@@ -68,11 +68,11 @@ func TestLock_a_wait_without_a_limit_asks_again(t *testing.T) {
 func TestHTTP_a_wait_that_may_still_be_granted_has_an_unknown_outcome(t *testing.T) {
 	waits := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	unavailable := slices.Repeat([]http.HandlerFunc{refuses(wire.Errorf(wire.Unavailable, "no leader"))}, 1000)
-	httpBubble(t, append([]http.HandlerFunc{waits}, unavailable...), func(t *testing.T, h *HTTP, _ *[]heard) {
+	httpBubble(t, append([]http.HandlerFunc{taken, waits}, unavailable...), func(t *testing.T, h *HTTP, _ *[]heard) {
 		h.bases, h.patience = h.bases[:1], time.Second // with one server, it sends no probes
 		_, err := h.Acquire(t.Context(), "room", "stage", Wait(waitRound+2*waitOverlap))
 		if !errors.Is(err, ErrUnknownOutcome) {
-			t.Errorf("got %v, although the first request has had no response", err)
+			t.Errorf("got %v, although a request has had no response", err)
 		}
 	})
 }

@@ -71,6 +71,7 @@ type saleRequest struct {
 	now           int64
 	before, after map[string]saleEntry
 	taken         []takenSeat
+	stepped       bool
 	lost          map[string]lostSeat // by user and key
 	made          map[string]bool     // the keys that this request has created
 }
@@ -94,7 +95,7 @@ func (r *saleRequest) operation(op *Operation) (refusal string) {
 		if given < 0 || given > r.policy.most {
 			return "value"
 		}
-		r.after["n"] = saleEntry{value: given}
+		r.after["n"], r.stepped = saleEntry{value: given}, true
 	case op.Key == "ticket/"+r.user && op.Kind == OpPut && !exists:
 		r.after[op.Key] = saleEntry{value: given}
 	case !strings.HasPrefix(op.Key, "seat/"):
@@ -169,7 +170,9 @@ func (r *saleRequest) result() (refusal string) {
 	if count("ticket/", "") > r.policy.tickets {
 		return "max_total"
 	}
-	if step := r.after["n"].value - r.before["n"].value; step != 0 && (step < r.policy.steps[0] || step > r.policy.steps[1]) {
+	_, existed := r.before["n"]
+	step := r.after["n"].value - r.before["n"].value
+	if (step != 0 || r.stepped && existed) && (step < r.policy.steps[0] || step > r.policy.steps[1]) {
 		return "step"
 	}
 	return ""

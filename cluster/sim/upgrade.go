@@ -76,8 +76,9 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 func (k *Client) bidTwice(room string) {
 	const auction = `{"roles":{"guest":{"join":true,"read":true,"write":{"key":"bid","step":{"min":1}}}}}`
 	k.perform(&fsm.Command{Kind: fsm.CommandPolicy, Policy: &fsm.SetPolicy{Rooms: "annex*", Text: []byte(auction)}})
-	bid := single(room, fsm.Operation{Kind: fsm.OpPut, Key: "bid", Value: []byte("1")})
 	k.request++
+	amount := fmt.Sprint(1<<40 + k.request) // the checkers identify a write by its text
+	bid := single(room, fsm.Operation{Kind: fsm.OpPut, Key: "bid", Value: []byte(amount)})
 	_, joined := k.perform(&fsm.Command{
 		Kind: fsm.CommandJoin, Room: room, Caller: fsm.Caller{User: k.Name, Token: &fsm.Token{Role: "guest"}},
 		Client: k.Name, Request: k.request, Open: bid.Open, Join: &fsm.Join{Key: room, TTL: 60_000},
@@ -85,9 +86,10 @@ func (k *Client) bidTwice(room string) {
 	if joined == nil || joined.Refusal != nil {
 		return
 	}
-	bid.Open, bid.Caller = nil, fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, Gen: joined.Gen, User: k.Name}
-	for range 2 {
-		k.perform(new(*bid))
+	for _, text := range []string{amount, amount + ".0"} {
+		bid = single(room, fsm.Operation{Kind: fsm.OpPut, Key: "bid", Value: []byte(text)})
+		bid.Open, bid.Caller = nil, fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, Gen: joined.Gen, User: k.Name}
+		k.perform(bid)
 	}
 	k.perform(&fsm.Command{Kind: fsm.CommandLeave, Room: room, Target: joined.Peer, Caller: bid.Caller})
 }

@@ -144,7 +144,9 @@ func TestServe_warnings_about_files_name_a_command_that_applies_them(t *testing.
 	g.says(operator, "", "webhook", "delete", "results")
 	follow("the webhook results was deleted", "apply", g.dir)
 
-	saveFile(t, g.in("my rules.yaml"), "roles: {guest: {read: true}}") // and the cluster's has changed since the start
+	saveFile(t, g.in("my rules.yaml"), "roles: {guest: {observe: true}}")
+	g.says(operator, "", "policy", "set", g.in("my rules.yaml"), "--yes") // so both sides have changed
+	saveFile(t, g.in("my rules.yaml"), "roles: {guest: {read: true}}")
 	saveFile(t, g.in("hooks/results.yaml"), hook+"\nevents: [session.started]")
 	g.restart("--policy", g.in("my rules.yaml"), "--webhooks", g.in("hooks"))
 	follow("the policy in the cluster differs", "policy", "set", g.in("my rules.yaml"))

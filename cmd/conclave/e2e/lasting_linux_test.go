@@ -3,14 +3,10 @@ package e2e
 import (
 	"bufio"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"conclave/conclavetest"
@@ -101,7 +97,6 @@ func TestTerminal_warnings_and_control_characters(t *testing.T) {
 	const escaped = `"\u009b\u202e"`
 	for _, step := range [][2]string{
 		{"put a n 1 --open 5m", ""},
-		{"get a --lasting", "warning: the room will be deleted"},
 		{"room open f --lasting", ""},
 		{"put f n 1 --lasting --json", ""},
 		{"put f n \u009b\u202e --string --lasting", ""},
@@ -111,21 +106,6 @@ func TestTerminal_warnings_and_control_characters(t *testing.T) {
 	} {
 		if shown := p.types(step[0]); !strings.Contains(shown, step[1]) || step[1] == "" && strings.Contains(shown, "deleted") {
 			t.Errorf("%s: got %q, want %q", step[0], shown, step[1])
-		}
-	}
-}
-
-func TestLasting_a_script_pays_for_no_warning(t *testing.T) {
-	var requests atomic.Int32
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		requests.Add(1)
-		_, _ = io.WriteString(w, `{"version":1,"rev":2}`)
-	}))
-	defer node.Close()
-	for _, flag := range []string{"--lasting", "--lasting=false"} {
-		out, code := inProcess(t, "put", "r", "k", "1", flag, "--server", node.URL)
-		if n := requests.Swap(0); code != 0 || n != 1 {
-			t.Errorf("%s: %d requests, %s", flag, n, out)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -28,8 +27,8 @@ func TestServe_requires_a_choice_of_auth_and_a_long_secret(t *testing.T) {
 	saveFile(t, keys, "keys: [{id: app, secret_file: app.secret}]")
 	saveFile(t, filepath.Join(dir, "app.secret"), "secret")
 	for flags, want := range map[string]string{
-		"":                                 "--auth is missing",
-		"--auth jwt --keys " + keys:        "the secret has 6 bytes",
+		"":                          "--auth is missing",
+		"--auth jwt --keys " + keys: "the secret has 6 bytes",
 		"--auth none --development --http 0.0.0.0": "only for nodes on loopback",
 	} {
 		args := append([]string{"serve", "--id", "n1", "--data", filepath.Join(dir, "data")}, strings.Fields(flags)...)

@@ -92,7 +92,10 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 	case "lock":
 		return h.lock(ctx, room, c, ok)
 	case "work":
-		return room.WithLock(ctx, c.Key, func(context.Context, *client.Lock) error { return nil })
+		err = room.WithLock(ctx, c.Key, func(context.Context, *client.Lock) error { return nil })
+		if errors.Is(err, client.ErrStaleFence) { // the error also wraps the release's refusal
+			return client.ErrStaleFence
+		}
 	case "change_to_nothing":
 		_, err = room.Update(ctx, c.Key, map[string]any(nil))
 	case "unlock":
