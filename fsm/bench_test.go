@@ -75,6 +75,29 @@ func BenchmarkState_Put(b *testing.B) {
 	}
 }
 
+// BenchmarkState_NumberedPut is a put over HTTP by one of 256 callers, in entries of 64 that are spread over 64 rooms.
+func BenchmarkState_NumberedPut(b *testing.B) {
+	s, puts := benchState(b, 64, 1)
+	n, _ := s.nodes.get("n1")
+	seq, hash := n.last, make([]byte, 32)
+	cmds := make([]Command, 64)
+	b.ReportAllocs()
+	for i := 0; i < b.N; seq++ {
+		for j := range cmds {
+			i++
+			put := puts[i*7919%len(puts)]
+			cmds[j] = Command{
+				Kind: CommandTxn, Room: put.Room, Txn: put.Txn, Caller: Caller{Kind: CallerServer, Address: "10.0.0.1"},
+				Idem: fmt.Sprintf("%026d.%016d", i/64%32, i), Floor: uint64(i), Hash: hash,
+			}
+		}
+		if no := applyBatch(s, seq+1, cmds).Batches[0].Results[63].Refusal; no != nil {
+			b.Fatal(no)
+		}
+		s.Publish()
+	}
+}
+
 // BenchmarkState_Publish is an entry of a single put, and the View published after
 // it, which makes the next put copy what it touches. One iteration is one of both.
 func BenchmarkState_Publish(b *testing.B) {

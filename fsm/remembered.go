@@ -31,11 +31,13 @@ var (
 type remembered struct {
 	clients   tree[*client]  // by subject and client
 	idems     tree[*idem]    // by subject and idempotency key
-	expiring  tree[struct{}] // the keys of idems, in the order in which they expire: see expiryKey
+	expiring  tree[struct{}] // the keys of idems that expire before indexedUntil, in that order: see expiryKey
 	shares    tree[int]      // bytes of idems by address, and by caller: see Caller.payer
 	bytes     int            // of the answers of all clients
 	idemBytes int
 	sweepAt   int64 // number of clients at which dropUnusedClients runs again
+
+	indexedUntil int64 // cluster time; not stored, and without effect on any result
 }
 
 // memoryKey is the key of a command's client, or idempotency key, in the memory. It includes the

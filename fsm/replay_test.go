@@ -578,12 +578,17 @@ func consistent(t *rapid.T, s *Session) {
 		remembered += size
 		return true
 	})
-	keys, shares := 0, map[string]int{}
+	keys, indexed, shares := 0, 0, map[string]int{}
 	s.remembered.idems.scan("", "", func(key string, m *idem) bool {
 		address, _ := splitPlace(m.payer)
 		keys += m.size(key)
 		shares[address] += m.size(key)
 		shares[m.payer] += m.size(key)
+		if s.remembered.expiring.has(expiryKey(m, key)) {
+			indexed++
+		} else if m.expires < s.remembered.indexedUntil {
+			t.Fatalf("%q is not indexed", key)
+		}
 		return true
 	})
 	s.remembered.shares.scan("", "", func(name string, bytes int) bool {
@@ -595,8 +600,8 @@ func consistent(t *rapid.T, s *Session) {
 	if keys != s.remembered.idemBytes || len(shares) != s.remembered.shares.len() {
 		t.Fatalf("%d bytes of keys in %d shares, counted %d in %d", keys, len(shares), s.remembered.idemBytes, s.remembered.shares.len())
 	}
-	if remembered != s.remembered.bytes || s.remembered.expiring.len() != s.remembered.idems.len() {
-		t.Fatalf("memory counts %d bytes, has %d; %d keys in order, %d kept", s.remembered.bytes, remembered, s.remembered.expiring.len(), s.remembered.idems.len())
+	if remembered != s.remembered.bytes || s.remembered.expiring.len() != indexed {
+		t.Fatalf("memory counts %d bytes, has %d; %d keys in order, want %d", s.remembered.bytes, remembered, s.remembered.expiring.len(), indexed)
 	}
 	if c.Peers == 0 && s.joined && s.emptySince == 0 {
 		t.Fatal("an empty session that nothing ends")

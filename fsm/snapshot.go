@@ -402,12 +402,12 @@ func (w *recordWriter) session(s *Session) {
 		w.record(recordClient, r)
 		return w.err == nil
 	})
-	s.remembered.expiring.scan("", "", func(at string, _ struct{}) bool {
-		key := at[len(requestKey(0)):]
-		m, _ := s.remembered.idems.get(key)
-		w.record(recordIdem, &idemRecord{key, m.hash, *m.result(s.ID), m.expires, m.payer})
-		return w.err == nil
-	})
+	for _, m := range s.remembered.idemsByExpiry() {
+		w.record(recordIdem, &idemRecord{m.key, m.hash, *m.result(s.ID), m.expires, m.payer})
+		if w.err != nil {
+			return
+		}
+	}
 }
 
 // entries writes the entries of stores, as records of one kind.
