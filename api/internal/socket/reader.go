@@ -103,7 +103,7 @@ func (rd *reader) handleMessage(kind int, r io.Reader) error {
 		return err
 	default:
 		rd.Start()
-		growStack(0)
+		limit.GrowStack(0)
 		rd.receive(data)
 		took := rd.Lap()
 		rd.busy += took

@@ -3,6 +3,8 @@ package socket
 import (
 	"sync"
 	"sync/atomic"
+
+	"conclave/api/internal/limit"
 )
 
 // shiftWriters is how many writers share a goroutine. With short answers they take about busyTime together.
@@ -56,7 +58,7 @@ func (s *shift) work() {
 	for ; next <= s.count; next = s.taken.Add(1) {
 		w := s.writers[next-1]
 		s.writers[next-1] = nil // or a writer that blocks would keep closed sockets in memory
-		growStack(0)
+		limit.GrowStack(0)
 		w.run()
 	}
 }

@@ -71,6 +71,7 @@ func (in *Input) InBatch() bool { return partOf(in.Request()) != nil }
 
 // servePart runs a part as a request on the connection of its batch.
 func (s *Front) servePart(routes http.Handler, batch *http.Request, p *part) {
+	limit.GrowStack(0)
 	r := batch.WithContext(batch.Context())
 	r.Method, r.RequestURI, r.Header = p.Method, p.Path, make(http.Header, len(p.Headers)+2)
 	r.Body, r.ContentLength = p, int64(len(p.Body))
