@@ -29,7 +29,8 @@ import (
 // All methods may be called from any goroutine. At most 256 requests for keys and locks are in flight. The others wait
 // in a queue, where releases go first and the rooms take turns. A call that runs out of Config.Patience there, or has
 // too little of its context's time left, fails without being sent. Renewals have 256 slots of their own. A stream, and a
-// wait for a lock that somebody else holds, each have a request outside of the queue.
+// wait for a lock that somebody else holds, each have a request outside of the queue. Simultaneous calls
+// with the same token may share a request. Each keeps its own outcome, and they take effect in no order.
 type HTTP struct {
 	cfg      Config
 	log      *slog.Logger
@@ -46,6 +47,7 @@ type HTTP struct {
 	sequences  sequences
 	queue      callQueue
 	renewals   callQueue
+	batches    batches
 	waits      atomic.Int32 // the calls that wait for a lock at a server
 	handles    lockHandles
 	abandoned  *sync.Map // a set of grantID: those whose release may still arrive

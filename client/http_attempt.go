@@ -60,7 +60,7 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 	if len(h.bases) == 1 && h.patience >= 0 && c.mayMoveEarly() && len(c.body) <= smallRequest && !c.slow {
 		responded = time.AfterFunc(responseLimit+c.wait, cancel).Stop
 	}
-	resp, err := h.send(limited, c, base, token)
+	resp, err := h.sendBatched(limited, c, base, token, func() { unanswered.Add(1) })
 	inTime := responded()
 	for r := resp; r != nil; r = r.Request.Response { // the response, and the redirects before it
 		unanswered.Add(-1)
@@ -98,11 +98,7 @@ var responseBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // send sends a call to a server, and returns its answer without the body.
 func (h *HTTP) send(ctx context.Context, c *call, base serverURL, token string) (*http.Response, error) {
-	target := base.url + c.path
-	if len(c.query) > 0 {
-		target += "?" + c.query.Encode()
-	}
-	req, err := http.NewRequestWithContext(ctx, c.method, target, bytes.NewReader(c.body))
+	req, err := http.NewRequestWithContext(ctx, c.method, base.url+c.target(), bytes.NewReader(c.body))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.name(), err)
 	}

@@ -25,12 +25,13 @@ type call struct {
 	body         []byte
 	repeat       bool          // an unknown outcome may be repeated
 	ownKey       bool          // do chooses the Idempotency-Key
-	acquires     bool          // a transaction acquires a lock, so it queues with the acquires
+	acquires     bool          // it acquires a lock
 	releases     bool          // a transaction releases a lock, so it goes ahead of queued calls
 	onlyReads    bool          // a transaction writes nothing, so it queues with the reads
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take
 	ofWait       bool          // it belongs to a wait for a lock, which has set giveUp
+	kind         batchKind     // ticketFor sets it
 	err          error         // the body cannot be encoded
 
 	firstSent time.Time // when the first attempt began that had a connection; zero if there is none
@@ -74,6 +75,14 @@ func (c *call) write(key string) *call {
 }
 
 func (c *call) name() string { return c.method + " " + c.path }
+
+// target returns the path with the query.
+func (c *call) target() string {
+	if len(c.query) == 0 {
+		return c.path
+	}
+	return c.path + "?" + c.query.Encode()
+}
 
 // doubt records that an attempt may have been applied.
 func (c *call) doubt(sent time.Time) {

@@ -71,7 +71,7 @@ func (w *lockWait) acquire(ctx context.Context) (*Grant, error) {
 	defer hangUp() // on the request of the previous round
 	timeouts := 0
 	for {
-		left := max(time.Until(w.until).Round(time.Millisecond), time.Millisecond) // 0 would turn a timeout into ErrLocked
+		left := max(time.Until(w.until), time.Millisecond) // 0 would turn a timeout into ErrLocked
 		server := w.h.current.Load()
 		g, err := w.ask(ctx, server, left)
 		switch {
@@ -116,7 +116,7 @@ func (w *lockWait) newCall() {
 	request := w.o.request
 	request.owner = "" // it is in the body
 	request.set(w.call)
-	w.call.settledBy, w.call.ofWait = settleLocks, w.o.wait > 0
+	w.call.settledBy, w.call.acquires, w.call.ofWait = settleLocks, true, w.o.wait > 0
 	w.call.giveUp = time.Now().Add(max(w.h.patience, time.Until(w.until)+lastAttempt))
 }
 

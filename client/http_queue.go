@@ -60,14 +60,18 @@ func (h *HTTP) ticketFor(c *call) *ticket {
 	if !inRoom || c.wait > 0 || route != "txn" && !strings.HasPrefix(route, "stores/") && !ofLock {
 		return nil
 	}
+	c.kind = writes
 	switch {
 	case ofLock && c.method == http.MethodPut:
+		c.kind = renewals
 		return &ticket{queue: &h.renewals, name: room}
 	case ofLock && c.method == http.MethodDelete || c.releases:
+		c.kind = releases
 		return &ticket{queue: &h.queue, room: &roomQueue{started: 1}, started: true}
 	case c.method == http.MethodGet || c.onlyReads:
+		c.kind = readKind(c, route)
 		room += "/reads"
-	case ofLock || c.acquires:
+	case c.acquires:
 		room += "/acquires"
 	case c.query.Has("owner"):
 		room += "/locked"

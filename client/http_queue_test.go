@@ -38,7 +38,7 @@ func crowdedBubble(t *testing.T, respond http.HandlerFunc, test func(t *testing.
 		s := &scripted{t: t, conns: make(chan net.Conn)}
 		c := &crowded{servers: s, proceed: make(chan struct{}), sequences: map[string]bool{}}
 		s.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/livez" {
+			if r.URL.Path == "/livez" || refusesBatch(w, r) {
 				return
 			}
 			sequence, _, _ := strings.Cut(r.Header.Get("Idempotency-Key"), ".")

@@ -33,7 +33,7 @@ func httpBubble(t *testing.T, answers []http.HandlerFunc, test func(t *testing.T
 		var mu sync.Mutex // the rounds of a wait overlap
 		s := &scripted{t: t, conns: make(chan net.Conn)}
 		s.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/livez" {
+			if r.URL.Path == "/livez" || refusesBatch(w, r) {
 				return
 			}
 			body, _ := io.ReadAll(r.Body)

@@ -2,6 +2,7 @@ package stack
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -45,6 +46,9 @@ func BackendTrial(t *testing.T, seed uint64) (rec *Record, wrong []error) {
 		p = w.startProxy(w.rng("proxy"))
 		w.runBackends(s, p, outage)
 	})
+	if p != nil && p.parts == 0 {
+		wrong = append(wrong, errors.New("no writes have shared a batch"))
+	}
 	log, broken := rec.history.Log()
 	wrong = append(append(wrong, broken...), rec.checkBackends(newTruth(log, nil), p.repeated)...)
 	return rec, append(append(wrong, rec.checkHolders()...), rec.checkFences()...)
@@ -115,17 +119,27 @@ func (w *world) newBackend(name string, patience time.Duration) *backend {
 	return &backend{h, w, name}
 }
 
-// keepWriting puts values that no other call has.
+// keepWriting puts values that no other call has, up to three at once, so that some share a batch.
 func (b *backend) keepWriting() {
 	w, rng := b.w, b.w.rng(b.name)
 	for n := 0; w.rest(upTo(rng, 200*time.Millisecond)); n++ {
-		c := call{user: b.name, name: b.name, value: fmt.Sprint(b.name, "#", n), began: w.rec.now()}
-		c.rev, c.err = revOf(b.Put(w.ctx, office, c.name, c.value))
-		c.ended = w.rec.now()
-		add(w.rec, &w.rec.calls, c)
-		if c.err != nil {
-			w.rest(time.Second)
+		var puts sync.WaitGroup
+		for i := range oneOf(rng, 1, 1, 3) {
+			puts.Go(func() { b.put(fmt.Sprint(b.name, "#", n, ".", i)) })
 		}
+		puts.Wait()
+	}
+}
+
+// put records its outcome, and rests after a failure.
+func (b *backend) put(value string) {
+	w := b.w
+	c := call{user: b.name, name: b.name, value: value, began: w.rec.now()}
+	c.rev, c.err = revOf(b.Put(w.ctx, office, c.name, c.value))
+	c.ended = w.rec.now()
+	add(w.rec, &w.rec.calls, c)
+	if c.err != nil {
+		w.rest(time.Second)
 	}
 }
 

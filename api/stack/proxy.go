@@ -3,6 +3,7 @@ package stack
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"conclave/client/wire"
 	"conclave/internal/memnet"
 )
 
@@ -28,6 +30,7 @@ type proxy struct {
 	faulty   bool            // it loses responses, repeats requests, and responds with its own pages
 	always   string          // the fault of every request, if there is one
 	repeated map[string]bool // the bodies of the requests that it has sent to a second node
+	parts    int             // how many requests have come in batches
 }
 
 type nodeKey struct{}
@@ -74,8 +77,14 @@ func (p *proxy) nextFault(body []byte) string {
 	if p.faulty && p.rng.IntN(8) == 0 {
 		fault = oneOf(p.rng, "lose", "lose", "repeat", "repeat", "repeat", "404", "429", "502", "silence")
 	}
+	var batch wire.Batch
+	_ = json.Unmarshal(body, &batch) // any other request has no parts
+	p.parts += len(batch.Requests)
 	if fault == "repeat" || fault == "hide" {
 		p.repeated[string(body)] = true
+		for _, part := range batch.Requests {
+			p.repeated[string(part.Body)] = true
+		}
 	}
 	return fault
 }

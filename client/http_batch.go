@@ -1,0 +1,253 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"conclave/client/wire"
+	"conclave/internal/jsontext"
+)
+
+// Calls that are ready at the same moment share one request to POST /v1/batch. The first of them yields the processor
+// once, and then sends what has gathered. So no call waits for a timer, or for another call's response.
+
+const (
+	maxParts = 256
+	// maxPartBytes keeps large values out of batches, where they would delay the other parts.
+	maxPartBytes = 4 << 10
+	// maxBatchBytes is below the size of a body that proxies accept by default.
+	maxBatchBytes = 256 << 10
+	// batchPause is how long calls go singly to a server that has refused a batch.
+	batchPause = time.Minute
+)
+
+// batchKind separates calls that different faults can hold up. The zero value is for calls that go alone.
+type batchKind uint8
+
+const (
+	staleReads batchKind = iota + 1
+	reads
+	writes
+	renewals
+	releases
+)
+
+// readKind lets a list go alone, because it may be large, and also a read that may wait for a revision.
+func readKind(c *call, route string) batchKind {
+	switch {
+	case strings.Count(route, "/") == 1 || c.query.Has("min_rev"):
+		return 0
+	case c.query.Get("consistency") == "stale":
+		return staleReads
+	}
+	return reads
+}
+
+// batchKey is what the parts of a batch have in common.
+type batchKey struct {
+	server serverURL
+	token  string
+	kind   batchKind
+}
+
+// batches has the batches that are gathering parts. The zero value is ready for use.
+type batches struct {
+	calls atomic.Int32 // the attempts in progress that may be batched
+
+	mu        sync.Mutex
+	gathering map[batchKey]*batch
+	refusedAt map[serverURL]time.Time
+}
+
+// batch is one request with several parts. Only batches.join changes body and parts, until batches.seal is called.
+type batch struct {
+	body  []byte
+	parts int
+
+	waiting atomic.Int32 // the calls that still want their responses
+	ctx     context.Context
+	hangUp  func()
+	sent    atomic.Bool // the request has had a connection
+
+	done      chan struct{} // closed when the fields below are set
+	err       error
+	responses []wire.BatchResponse // nil if the parts must go alone
+}
+
+// sendBatched is like send, but shares the request with other calls if there are any. It calls sent if the call has
+// gone out in a batch that the server may have run.
+func (h *HTTP) sendBatched(
+	ctx context.Context, c *call, base serverURL, token string, sent func(),
+) (*http.Response, error) {
+	if c.kind == 0 || c.failures > 0 || len(c.body) > maxPartBytes || ctx.Err() != nil {
+		return h.send(ctx, c, base, token)
+	}
+	defer h.batches.calls.Add(-1)
+	if h.batches.calls.Add(1) == 1 {
+		return h.send(ctx, c, base, token)
+	}
+	key := batchKey{base, token, c.kind}
+	b, index := h.batches.join(key, c)
+	if b == nil {
+		return h.send(ctx, c, base, token)
+	}
+	if index == 0 {
+		runtime.Gosched()
+		if h.batches.seal(key, b) == 1 {
+			return h.send(ctx, c, base, token)
+		}
+		go h.sendBatch(b, key)
+	}
+	if err := b.await(ctx, c); err != nil {
+		if ctx.Err() != nil || b.sent.Load() {
+			sent()
+		}
+		return nil, err
+	}
+	if b.responses == nil || mustGoAlone(&b.responses[index]) {
+		return h.send(ctx, c, base, token)
+	}
+	sent()
+	return httpResponse(&b.responses[index]), nil
+}
+
+// join adds a call to the batch that is gathering, or begins one. It returns nil if the server takes no batches.
+func (s *batches) join(key batchKey, c *call) (b *batch, index int) {
+	part := appendPart(make([]byte, 0, 256+len(c.body)), c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at, ok := s.refusedAt[key.server]; ok && time.Since(at) < batchPause {
+		return nil, 0
+	}
+	if s.gathering == nil {
+		s.gathering = map[batchKey]*batch{}
+	}
+	b = s.gathering[key]
+	if b == nil || b.parts == maxParts || len(b.body)+len(part) > maxBatchBytes {
+		b = &batch{body: []byte(`{"requests":[`), done: make(chan struct{})}
+		b.ctx, b.hangUp = context.WithCancel(context.Background())
+		s.gathering[key] = b
+	} else {
+		b.body = append(b.body, ',')
+	}
+	b.body = append(b.body, part...)
+	b.parts++
+	b.waiting.Add(1)
+	return b, b.parts - 1
+}
+
+// seal lets no further call join a batch, and returns the number of its parts.
+func (s *batches) seal(key batchKey, b *batch) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.gathering[key] == b {
+		delete(s.gathering, key)
+	}
+	return b.parts
+}
+
+func (s *batches) noteRefusal(server serverURL) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.refusedAt == nil {
+		s.refusedAt = map[serverURL]time.Time{}
+	}
+	s.refusedAt[server] = time.Now()
+}
+
+// await waits for the batch's response. The last call to give up ends the request.
+func (b *batch) await(ctx context.Context, c *call) error {
+	defer func() {
+		if b.waiting.Add(-1) == 0 {
+			b.hangUp()
+		}
+	}()
+	select {
+	case <-b.done:
+		return b.err
+	case <-ctx.Done():
+	}
+	if c.acquires { // the request that undoes it must not overtake it
+		select {
+		case <-b.done:
+		case <-time.After(lateRelease):
+		}
+	}
+	return ctx.Err()
+}
+
+// sendBatch ends when the response has been read, or all calls have given up.
+func (h *HTTP) sendBatch(b *batch, key batchKey) {
+	defer close(b.done)
+	c := newCall(http.MethodPost, "/v1/batch", nil)
+	c.body = append(b.body, "]}"...)
+	c.header.Set("Content-Type", "application/json")
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { b.sent.Store(true) }}
+	resp, err := h.send(httptrace.WithClientTrace(b.ctx, trace), c, key.server, key.token)
+	if err != nil {
+		b.err = err
+		return
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	var all wire.BatchResponses
+	switch status := resp.StatusCode; {
+	case err != nil:
+		b.err = err
+	case status == http.StatusOK && json.Unmarshal(body, &all) == nil && len(all.Responses) == b.parts:
+		b.responses = all.Responses
+	case status == http.StatusUnauthorized || status == http.StatusTooManyRequests || status >= 500:
+		b.responses = make([]wire.BatchResponse, b.parts) // each part would have got the same
+		for i := range b.responses {
+			b.responses[i] = wire.BatchResponse{Status: status, Body: body}
+		}
+	case status < 300:
+		h.batches.noteRefusal(key.server)
+		b.err = foreignResponse(resp, body)
+	default: // a node of 0.15.0, or a proxy that does not pass the route
+		h.batches.noteRefusal(key.server)
+	}
+}
+
+// appendPart appends a call as a wire.BatchRequest.
+func appendPart(b []byte, c *call) []byte {
+	b = jsontext.AppendString(append(b, `{"method":`...), c.method)
+	b = jsontext.AppendString(append(b, `,"path":`...), c.target())
+	b = append(b, `,"headers":{`...)
+	for name, values := range c.header {
+		if b[len(b)-1] != '{' {
+			b = append(b, ',')
+		}
+		b = jsontext.AppendString(append(jsontext.AppendString(b, name), ':'), values[0])
+	}
+	b = append(b, '}')
+	if len(c.body) > 0 {
+		b = append(append(b, `,"body":`...), c.body...)
+	}
+	return append(b, '}')
+}
+
+// mustGoAlone reports whether the server has refused a part only because it is in a batch.
+func mustGoAlone(r *wire.BatchResponse) bool {
+	var p wire.Problem
+	return r.Status >= 400 && json.Unmarshal(r.Body, &p) == nil && p.Details["limit"] == "batch_bytes"
+}
+
+func httpResponse(r *wire.BatchResponse) *http.Response {
+	header := make(http.Header, len(r.Headers))
+	for name, value := range r.Headers {
+		header.Set(name, value)
+	}
+	return &http.Response{
+		StatusCode: r.Status, Header: header, Body: io.NopCloser(bytes.NewReader(r.Body)), Request: new(http.Request),
+	}
+}
