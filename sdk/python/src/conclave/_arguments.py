@@ -5,12 +5,13 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Sequence
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote, quote_plus, urlsplit
 
 from ._errors import bad_request
 from ._json import Object
 
 _NAME = re.compile(r"[^*\x00-\x1f\x7f-\x9f\ud800-\udfff]+")
+_PLAIN = re.compile(r"[\w-][\w.-]{0,255}", re.ASCII)  # a valid name that needs no escapes, as most are
 _TOKEN = re.compile(r"[!-~]{0,8192}")
 
 
@@ -35,9 +36,17 @@ def server_list(servers: str | Sequence[str]) -> list[str]:
 
 def segment(what: str, name: str) -> str:
     """Encode the name of a room, store or key for a path."""
+    if type(name) is str and _PLAIN.fullmatch(name):
+        return name
     if not isinstance(name, str) or not _NAME.fullmatch(name) or name in (".", "..") or len(name.encode()) > 256:
         raise bad_request(f"{what}: {name!r:.80} must be 1 to 256 bytes, without * and control characters, not . or ..")
     return quote(name, safe="")
+
+
+def query_text(query: Object) -> str:
+    """Encode a query. `urlencode` is slow, and most values need no escapes."""
+    fields = [(name, str(value)) for name, value in query.items()]
+    return "&".join([f"{name}={text if _PLAIN.fullmatch(text) else quote_plus(text)}" for name, text in fields])
 
 
 def seconds(what: str, duration: float) -> float:

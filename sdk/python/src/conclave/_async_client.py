@@ -18,6 +18,7 @@ from ._draft import Draft
 from ._functions import not_generator
 from ._http_async import AsyncTransport
 from ._http_lock import lock_terms
+from ._json import Object
 from ._list_rooms import AllRooms, ListedRoom, list_rooms, selection
 from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
@@ -166,19 +167,18 @@ class AsyncStore:
         If the lock is lost, the block is cancelled and `async with` raises `LockLost`. The arguments are those of
         `BlockingStore.fenced`.
         """
+        return AsyncFencedBlock(lambda: self._block(key, ttl, wait, lock_terms(shared, permits, data, delay)))
 
-        @contextlib.asynccontextmanager
-        async def block() -> AsyncIterator[AsyncFenced]:
-            lock = self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay))
-            await lock.enter()
-            try:
-                yield AsyncFenced(self._remote.under(lock), lock)
-            except BaseException as error:
-                await lock.exit(error)
-                raise
-            await lock.exit(None)
-
-        return AsyncFencedBlock(block)
+    @contextlib.asynccontextmanager
+    async def _block(self, key: str, ttl: float, wait: float | None, terms: Object) -> AsyncIterator[AsyncFenced]:
+        lock = self._fenced_lock(key, ttl, wait)._on_terms(terms)
+        await lock.enter()
+        try:
+            yield AsyncFenced(self._remote.under(lock), lock)
+        except BaseException as error:
+            await lock.exit(error)
+            raise
+        await lock.exit(None)
 
     async def acquire(
         self,

@@ -13,10 +13,10 @@ from ._http_lock import HttpLock, _caller, held_in
 from ._interrupt import Interrupter
 from ._model import Place
 from ._nesting import refuse_nesting
-from ._tasks import finishes, stop
 from ._time import now
 
 _LOSS_CHECK = 0.02  # how often a waiter checks the lease if no task on its event loop does
+_RENEWAL_GRID = 0.1  # renewals are up to this much early, so that those of many locks share batches
 
 # The last block of each exclusive lock, by client and path. A block can also await a task that it has not started.
 _blocks: weakref.WeakValueDictionary[tuple[int, str], AsyncLock] = weakref.WeakValueDictionary()
@@ -27,6 +27,8 @@ class AsyncLock(HttpLock):
         super().__init__(transport, room_path, place, ttl, wait, lends=False)
         self._unrenewed = asyncio.Event()  # the lock is lost, its block has ended, or its task was cancelled
         self._clean_up = transport.clean_up
+        self._keeper: asyncio.Task[None] | None = None
+        self._next_check: asyncio.TimerHandle | None = None
 
     async def enter(self) -> None:
         self._begin()
@@ -40,8 +42,10 @@ class AsyncLock(HttpLock):
         self._block = Interrupter() if self._scoped else None
         if self._block and not self._terms.keys() & {"mode", "permits"}:
             _blocks[id(self._transport), self._path] = self
-        self._keeper = asyncio.create_task(self._keep(), name="conclave lock")
-        self._keeper.add_done_callback(self._renewals_ended)
+        self._home, self._renew_at = asyncio.get_running_loop(), now() + self._ttl / 3
+        if not self._scoped:  # only a task notices the end of its event loop
+            self._start_renewals()
+        self._check_lease_in(min(self._ttl / 3, self._trusted_until - now()))
 
     def _can_wait_for(self, outer: HttpLock) -> bool:
         """Only another task of the same thread may, unless it asks through the handle of that lock."""
@@ -66,14 +70,14 @@ class AsyncLock(HttpLock):
 
     async def wait_over(self) -> None:
         """Return when the lock is lost or has ended. Without renewals, it is still held for the rest of its lease."""
-        if self._keeper.get_loop() is asyncio.get_running_loop():
+        if self._home is asyncio.get_running_loop():
             await self._unrenewed.wait()
         while not (self.lost or self._ended):
             await asyncio.sleep(_LOSS_CHECK)
 
     def _renewals_ended(self, keeper: asyncio.Task[None]) -> None:
         self._unrenewed.set()
-        if keeper.cancelled() and not (self._scoped or self._ended):
+        if keeper.cancelled() and not (self._scoped or self._ended or self._loss):
             log.warning(
                 "the lock %r is no longer renewed, because the event loop that acquired it has ended; "
                 "in synchronous code, use conclave.Client instead of AsyncClient",
@@ -93,28 +97,44 @@ class AsyncLock(HttpLock):
                 await self._ask(0, timeout=1, kind="releases")
             await self._release()
 
-    async def _keep(self) -> None:
-        renewals = asyncio.create_task(self._renew_until_lost())
-        try:
-            while not self.lost:  # this clock also runs while the machine is suspended, unlike the event loop's
-                await finishes(renewals, min(1, self._trusted_until - now()))
-            self._unrenewed.set()
-            if self._block and not self._suspended:
-                self._block.start()
-        finally:
-            await stop(renewals)
+    def _check_lease_in(self, pause: float) -> None:
+        """Check at least once a second, because the event loop's clock stops while the machine is suspended."""
+        self._next_check = self._home.call_later(min(1, pause), self._check_lease)
 
-    async def _renew_until_lost(self) -> None:
-        pause = self._ttl / 3
-        while not self.lost:
-            await asyncio.sleep(pause)
+    def _check_lease(self) -> None:
+        if not self.lost:
+            if not self._keeper:  # most blocks have ended by now, and have saved the task
+                self._start_renewals()
+            self._check_lease_in(self._trusted_until - now())
+            return
+        self._stop_renewals()
+        self._unrenewed.set()
+        if self._block and not self._suspended:
+            self._block.start()
+
+    def _start_renewals(self) -> None:
+        self._keeper = asyncio.create_task(self._keep(), name="conclave lock")
+        self._keeper.add_done_callback(self._renewals_ended)
+
+    async def _keep(self) -> None:
+        pause = self._renew_at - now()
+        while not (self.lost or self._ended):
+            await asyncio.sleep(pause - (now() + pause) % _RENEWAL_GRID if pause > 2 * _RENEWAL_GRID else pause)
             pause = await self._keep_once()
+        if not self._ended:
+            self._check_lease()
+
+    def _stop_renewals(self) -> None:
+        if self._home is asyncio.get_running_loop():  # otherwise it has stopped
+            for work in (self._keeper, self._next_check):
+                if work:
+                    work.cancel()
+        self._keeper = self._next_check = None  # their context has this lock, which would make a reference cycle
 
     async def release_once(self, error: BaseException | None) -> None:
         """End a lock that has no block, from any task or event loop."""
-        home = self._keeper.get_loop()
-        if home is not asyncio.get_running_loop() and home.is_running():
-            await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self.release_once(error), home))
+        if self._home is not asyncio.get_running_loop() and self._home.is_running():
+            await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self.release_once(error), self._home))
         elif not self._ended:
             await self.exit(error)
 
@@ -122,15 +142,11 @@ class AsyncLock(HttpLock):
         interrupted = self._block and self._block.finish(error)
         self._end()
         self._unrenewed.set()
+        self._stop_renewals()
         try:
-            await asyncio.shield(self._clean_up(self._leave()))
+            await asyncio.shield(self._clean_up(self._release()))
         except asyncio.CancelledError:
             self._retire_owner()
             raise
         if error is None or interrupted:
             self.check()
-
-    async def _leave(self) -> None:
-        if self._keeper.get_loop() is asyncio.get_running_loop():  # otherwise its loop has stopped
-            await stop(self._keeper)
-        await self._release()

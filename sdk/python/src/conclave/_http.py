@@ -12,9 +12,9 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TypeVar
-from urllib.parse import urlencode, urlsplit
+from urllib.parse import urlsplit
 
-from ._arguments import token_text
+from ._arguments import query_text, token_text
 from ._connection import AGENT
 from ._credentials import Token, token_failure
 from ._errors import ConclaveError, retry_after
@@ -144,7 +144,7 @@ class Transport(abc.ABC):
         target = target or Target()
         if target.lasting and method == "POST":
             query = {**(query or {}), "lasting": "true"}
-        whole_path = f"{path}?{urlencode(query)}" if query else path
+        whole_path = f"{path}?{query_text(query)}" if query else path
         idempotent = idempotent or method == "GET"
         kind = kind or (None if wait else kind_of(method, path, query or {}, idempotent))
         ticket = self._ticket_for(path, kind) if kind else None

@@ -7,6 +7,7 @@ import math
 from collections.abc import Mapping
 from contextlib import suppress
 from decimal import Decimal, InvalidOperation
+from json.encoder import encode_basestring as _quote
 from typing import Any
 
 from ._errors import ConclaveError, bad_request
@@ -15,7 +16,6 @@ Object = dict[str, Any]
 
 MAX_REQUEST_BYTES = 2 << 20
 _MAX_DEPTH = 128
-_quote = json.JSONEncoder(ensure_ascii=False).encode
 
 
 class _Digits(float):
@@ -62,6 +62,8 @@ def dumps(value: object) -> str:
 
 
 def check_size(text: str) -> str:
+    if text.isascii() and len(text) <= MAX_REQUEST_BYTES - 32:
+        return text
     # A lone surrogate has no UTF-8 form. Python's escape for it is the same as JSON's.
     data = text.encode(errors="backslashreplace")
     if len(data) > MAX_REQUEST_BYTES - 32:  # leaves room for the id
@@ -85,7 +87,7 @@ def _encode(value: object, depth: int) -> str:
         raise bad_request(f"the value contains itself, or is nested more than {_MAX_DEPTH} levels deep")
     if isinstance(value, (list, tuple)):
         return "[" + ",".join([_encode(item, depth + 1) for item in value]) + "]"
-    if isinstance(value, Mapping):
+    if isinstance(value, (dict, Mapping)):
         return "{" + ",".join([f"{_encode_name(k)}:{_encode(v, depth + 1)}" for k, v in value.items()]) + "}"
     raise bad_request(f"a value of type {type(value).__name__} is not JSON")
 

@@ -41,6 +41,8 @@ class WriteOptions(TypedDict, total=False):
 
 def lock_of(options: WriteOptions) -> Grant | None:
     """Check the options of a write, and return its lock. A guard that is None is refused, because it guards nothing."""
+    if not options:
+        return None
     for unknown in options.keys() - WriteOptions.__annotations__.keys():
         raise TypeError(f"unexpected keyword argument {unknown!r}")
     rev: object = options.get("if_rev", 0)
