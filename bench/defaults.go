@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -29,17 +28,20 @@ const (
 	leaseSeconds  = 15 // the default of Conclave's client
 )
 
+// callerCounts are the numbers of concurrent callers with which puts, gets and locks are measured.
+var callerCounts = []int{1, appGoroutines, 256}
+
 // roundSize is how many puts start together in a round; -round-size sets it.
 var roundSize = 64
 
 // app is the one client of a backend, which knows all nodes.
 type app interface {
-	// put writes the key with this number. The keys are spread evenly over the rooms.
+	// put writes the key with this number. Keys and locks are spread evenly over the rooms.
 	put(ctx context.Context, key int) error
-	get(ctx context.Context, key string) error
+	get(ctx context.Context, key int) error
 	list(ctx context.Context) (entries int, err error)
 	// lock takes a lock, and renews it. unlock fails if it was lost.
-	lock(ctx context.Context, key string) (unlock func() error, err error)
+	lock(ctx context.Context, key int) (unlock func() error, err error)
 	close()
 }
 
@@ -47,7 +49,8 @@ type app interface {
 type appRun struct {
 	*running
 	timing
-	apps []app
+	apps    []app
+	callers int
 }
 
 // appClient is a way in which a backend uses Conclave. The other systems have only one.
@@ -69,7 +72,7 @@ func (c appClient) servers(all []string) []string {
 
 // inManyRooms returns the same client with its keys in manyRooms rooms.
 func (c appClient) inManyRooms() appClient {
-	c.rooms, c.detail = manyRooms, fmt.Sprintf("%s, %d rooms", c.detail, manyRooms)
+	c.name, c.rooms, c.detail = c.name+"-rooms", manyRooms, fmt.Sprintf("%s, %d rooms", c.detail, manyRooms)
 	return c
 }
 
@@ -92,19 +95,20 @@ func defaultWorkloads() (list []workload) {
 	both := []appClient{joined, overHTTP}
 	spread := []appClient{joined.inManyRooms(), overHTTP.inManyRooms()}
 	round := fmt.Sprintf("a round of %d puts at once", roundSize)
-	for _, w := range []appWorkload{
-		{"put", "put", byRate, 1, appRun.puts, both},
-		{"put-rooms", "put", byRate, 1, appRun.puts, spread},
-		{"put-independent", "2,000 independent puts a second", byP50, 1, appRun.independentPuts, spread},
-		{"round", round, byP50, 1, appRun.rounds, []appClient{joined, overHTTP.inManyRooms()}},
-		{"put-tls", "put with TLS", byRate, 1, appRun.puts, []appClient{overHTTP}},
-		{"put-two", "put, two backends at two addresses", byRate, 2, appRun.puts, both},
-		{"lock", "lock and unlock of a new key", byRate, 1, appRun.locks, both},
-		{"get", "linearizable get", byRate, 1, appRun.gets, both},
-		{"list", "list of 900 entries", byRate, 1, appRun.lists, []appClient{overHTTP}},
-		{"store", "store 100,000 keys", bySeconds, 1, appRun.store, both},
-		{"hold", "hold 5,000 locks", byCores, 1, appRun.hold, []appClient{joined, joinedWithTTL, overHTTP}},
-	} {
+	for _, w := range slices.Concat(
+		byCallers("put", "put", appRun.puts, joined, joined.inManyRooms()),
+		byCallers("get", "linearizable get", appRun.gets, joined),
+		byCallers("lock", "lock and unlock of a new key", appRun.locks, joined),
+		[]appWorkload{
+			{"put-independent", "2,000 independent puts a second", byP50, 1, appRun.independentPuts, spread},
+			{"round", round, byP50, 1, appRun.rounds, []appClient{joined, overHTTP.inManyRooms()}},
+			{"put-tls", "put with TLS", byRate, 1, appRun.puts, []appClient{overHTTP}},
+			{"put-two", "put, two backends at two addresses", byRate, 2, appRun.puts, []appClient{overHTTP}},
+			{"list", "list of 900 entries", byRate, 1, appRun.lists, []appClient{overHTTP}},
+			{"store", "store 100,000 keys", bySeconds, 1, appRun.store, both},
+			{"hold", "hold 5,000 locks", byCores, 1, appRun.hold, []appClient{joined, joinedWithTTL, overHTTP}},
+		},
+	) {
 		first := w.with(w.clients[0])
 		for _, c := range w.clients[1:] {
 			first.otherClients = append(first.otherClients, w.with(c))
@@ -114,14 +118,41 @@ func defaultWorkloads() (list []workload) {
 	return list
 }
 
+// byCallers returns a workload over HTTP in manyRooms for each of callerCounts. That of appGoroutines also has the
+// other clients.
+func byCallers(
+	name, detail string, run func(appRun, context.Context) (figures, error), others ...appClient,
+) (list []appWorkload) {
+	for _, n := range callerCounts {
+		clients := []appClient{overHTTP.inManyRooms()}
+		if n == appGoroutines {
+			clients = append(clients, others...)
+		}
+		withCallers := func(a appRun, ctx context.Context) (figures, error) {
+			a.callers = n
+			return run(a, ctx)
+		}
+		list = append(list,
+			appWorkload{fmt.Sprint(name, "-", n), detail + ", " + someCallers(n), byRate, 1, withCallers, clients})
+	}
+	return list
+}
+
+func someCallers(n int) string {
+	if n == 1 {
+		return "1 caller"
+	}
+	return fmt.Sprint(n, " callers")
+}
+
 func (w appWorkload) with(c appClient) workload {
 	return workload{
 		name: "defaults-" + w.name + "-" + c.name, detail: c.detail + ": " + w.detail, better: w.better,
 		defaults: true, secure: w.name == "put-tls", oneRound: w.better == bySeconds || w.better == byCores,
 		withP99:   w.better == byRate || w.name == "put-independent",
-		skipsNATS: !strings.HasPrefix(w.name, "put"),
+		skipsNATS: w.name != "put-64" && w.name != "put-independent",
 		run: func(ctx context.Context, r *running, p timing) (figures, error) {
-			a := appRun{running: r, timing: p}
+			a := appRun{running: r, timing: p, callers: appGoroutines}
 			for i := range w.backends {
 				backend, err := r.dialApp(ctx, i, c)
 				if err != nil {
@@ -136,7 +167,7 @@ func (w appWorkload) with(c appClient) workload {
 }
 
 func (a appRun) repeat(ctx context.Context, op func(backend app, lane int) error) (figures, error) {
-	return a.load(ctx, appGoroutines, a.timing, func(lane int) (bool, error) {
+	return a.load(ctx, a.callers, a.timing, func(lane int) (bool, error) {
 		return true, op(a.apps[lane%len(a.apps)], lane)
 	})
 }
@@ -157,6 +188,8 @@ func (a appRun) each(n int, op func(i int) error) (figures, error) {
 }
 
 func appKey(i int) string { return fmt.Sprint("key-", i) }
+
+func lockKey(i int) string { return fmt.Sprint("order-", i) }
 
 func (a appRun) putKeys(ctx context.Context, n int) (figures, error) {
 	return a.each(n, func(i int) error { return a.apps[0].put(ctx, i) })
@@ -203,10 +236,11 @@ func (a appRun) rounds(ctx context.Context) (figures, error) {
 }
 
 func (a appRun) gets(ctx context.Context) (figures, error) {
-	if _, err := a.putKeys(ctx, appGoroutines); err != nil {
+	if _, err := a.putKeys(ctx, manyRooms); err != nil {
 		return figures{}, err
 	}
-	return a.repeat(ctx, func(backend app, lane int) error { return backend.get(ctx, appKey(lane)) })
+	var next atomic.Int64
+	return a.repeat(ctx, func(backend app, _ int) error { return backend.get(ctx, int(next.Add(1)%manyRooms)) })
 }
 
 func (a appRun) lists(ctx context.Context) (figures, error) {
@@ -225,7 +259,7 @@ func (a appRun) lists(ctx context.Context) (figures, error) {
 func (a appRun) locks(ctx context.Context) (figures, error) {
 	var orders atomic.Int64
 	return a.repeat(ctx, func(backend app, _ int) error {
-		unlock, err := backend.lock(ctx, fmt.Sprint("order-", orders.Add(1)))
+		unlock, err := backend.lock(ctx, int(orders.Add(1)))
 		if err != nil {
 			return err
 		}
@@ -236,7 +270,7 @@ func (a appRun) locks(ctx context.Context) (figures, error) {
 func (a appRun) hold(ctx context.Context) (figures, error) {
 	unlocks := make([]func() error, heldLocks)
 	taken, err := a.each(heldLocks, func(i int) (err error) {
-		unlocks[i], err = a.apps[0].lock(ctx, fmt.Sprint("order-", i))
+		unlocks[i], err = a.apps[0].lock(ctx, i)
 		return err
 	})
 	if err != nil {

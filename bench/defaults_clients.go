@@ -18,7 +18,7 @@ import (
 // conclaveApp is set up as in docs/guides/backends.md.
 type conclaveApp struct {
 	h     *client.HTTP
-	rooms []string // the first is appRoom, which has all that is not a put
+	rooms []string // the first is appRoom, which has the list
 	value string
 }
 
@@ -43,8 +43,8 @@ func (a conclaveApp) put(ctx context.Context, key int) error {
 	return err
 }
 
-func (a conclaveApp) get(ctx context.Context, key string) error {
-	_, err := a.h.Get(ctx, appRoom, key)
+func (a conclaveApp) get(ctx context.Context, key int) error {
+	_, err := a.h.Get(ctx, a.rooms[key%len(a.rooms)], appKey(key))
 	return err
 }
 
@@ -56,8 +56,8 @@ func (a conclaveApp) list(ctx context.Context) (int, error) {
 	return len(page.Entries), nil
 }
 
-func (a conclaveApp) lock(ctx context.Context, key string) (func() error, error) {
-	l, err := a.h.Lock(ctx, appRoom, key)
+func (a conclaveApp) lock(ctx context.Context, key int) (func() error, error) {
+	l, err := a.h.Lock(ctx, a.rooms[key%len(a.rooms)], lockKey(key))
 	return func() error { return l.Unlock(ctx) }, err
 }
 
@@ -93,13 +93,13 @@ func (a joinedApp) put(ctx context.Context, key int) error {
 	return err
 }
 
-func (a joinedApp) get(ctx context.Context, key string) error {
-	_, err := a.joined[0].Get(ctx, key)
+func (a joinedApp) get(ctx context.Context, key int) error {
+	_, err := a.joined[key%len(a.joined)].Get(ctx, appKey(key))
 	return err
 }
 
-func (a joinedApp) lock(ctx context.Context, key string) (func() error, error) {
-	l, err := a.joined[0].Lock(ctx, key, client.TTL(a.lockTTL))
+func (a joinedApp) lock(ctx context.Context, key int) (func() error, error) {
+	l, err := a.joined[key%len(a.joined)].Lock(ctx, lockKey(key), client.TTL(a.lockTTL))
 	return func() error { return l.Unlock(ctx) }, err
 }
 
@@ -135,8 +135,8 @@ func (a etcdApp) put(ctx context.Context, key int) error {
 	return err
 }
 
-func (a etcdApp) get(ctx context.Context, key string) error {
-	_, err := a.c.Get(ctx, key)
+func (a etcdApp) get(ctx context.Context, key int) error {
+	_, err := a.c.Get(ctx, appKey(key))
 	return err
 }
 
@@ -148,8 +148,8 @@ func (a etcdApp) list(ctx context.Context) (int, error) {
 	return len(r.Kvs), nil
 }
 
-func (a etcdApp) lock(ctx context.Context, key string) (func() error, error) {
-	m := concurrency.NewMutex(a.session, key)
+func (a etcdApp) lock(ctx context.Context, key int) (func() error, error) {
+	m := concurrency.NewMutex(a.session, lockKey(key))
 	return func() error {
 		select {
 		case <-a.session.Done():

@@ -2,18 +2,18 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
+
+// languageArrivals is the rate of independent puts a second. It is within the capacity of the slowest client.
+const languageArrivals = 1_000
 
 // language is a runtime in which Conclave's clients are compared with an etcd client. Its load generator is in the
 // directory "languages", and `make bench-languages` installs its dependencies.
@@ -26,159 +26,197 @@ type language struct {
 // languageClient has the argument that selects a client in the program, and its label in the report.
 type languageClient struct {
 	name, detail string
-	lacks        []string // the names of the operations that it does not have
+	only         []string // the names of its rows; nil means all
 }
 
-// calls returns the operations that are measured with this client.
-func (c languageClient) calls() []languageCall {
-	lacks := func(call languageCall) bool { return slices.Contains(c.lacks, call.name) }
-	return slices.DeleteFunc(slices.Clone(languageCalls), lacks)
-}
+// joinedRows are those of a client that joins. It uses one room, while the HTTP clients use manyRooms.
+var joinedRows = []string{"put-64", "lock-64", "burst"}
 
 var languages = []language{
 	{"node", "languages/load.mjs", "etcd3", []languageClient{
-		{"join-room", "Node, `joinRoom`", []string{"get"}}, // it reads its local copy
+		{"join-room", "Node, `joinRoom`", joinedRows},
 		{"node-fetch", "Node, `nodeFetch`", nil},
 		{"global-fetch", "Node, the default `fetch`", nil},
-		// This is the floor for a client over HTTP: a put without retries, timeouts or idempotency keys.
-		{"bare-request", "Node, a bare `node:http` request", []string{"get", "lock", "burst"}},
 	}},
 	{"languages/.venv/bin/python", "languages/load.py", "aetcd", []languageClient{
-		{"join", "Python, `join`", nil}, {"async-client", "Python, `AsyncClient`", nil},
+		{"join", "Python, `join`", joinedRows}, {"async-client", "Python, `AsyncClient`", nil},
 	}},
 }
 
-// languageCall is an operation that the programs measure.
-type languageCall struct{ name, detail string }
+// languageRow is a row of the report for each client that has it.
+type languageRow struct {
+	name, detail string
+	better       judged
+	step         step
+}
 
-var languageCalls = []languageCall{
-	{"put", "put"},
-	{"get", "linearizable get"},
-	{"lock", "lock and unlock of a new key"},
-	{"burst", "4,000 puts at once"},
+func languageRows(p timing) (rows []languageRow) {
+	seconds := p.measure.Seconds()
+	for _, op := range [][2]string{{"put", "put"}, {"get", "linearizable get"}, {"lock", "lock and unlock of a new key"}} {
+		for _, n := range callerCounts {
+			repeat := step{Do: "repeat", Operation: op[0], Callers: n, Seconds: seconds}
+			rows = append(rows, languageRow{fmt.Sprint(op[0], "-", n), op[1] + ", " + someCallers(n), byRate, repeat})
+		}
+	}
+	arrive := step{Do: "arrive", Operation: "put", Rate: languageArrivals, Seconds: seconds}
+	return append(rows,
+		languageRow{"independent", "1,000 independent puts a second", byP50, arrive},
+		languageRow{"burst", "4,000 puts at once", byRate, step{Do: "burst", Operation: "put", Callers: 4_000}},
+		languageRow{"hold", "hold 5,000 locks", byCores, step{Do: "idle", Seconds: heldFor.Seconds()}},
+	)
+}
+
+// languageBench is one invocation of "bench languages".
+type languageBench struct {
+	*results
+	timing
+	work string
+	only *regexp.Regexp // selects workloads by their names
 }
 
 // benchLanguages measures one backend process in Node and in Python, on clusters with default flags.
 func benchLanguages(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("languages", flag.ExitOnError)
-	rounds := flags.Int("rounds", 3, "how often each client runs")
+	rounds := flags.Int("rounds", 3, "how often each client runs; locks are held only in the first round")
+	only := flags.String("only", "", "run only the rows that match this `regexp`, such as node-fetch-put-256 or -64$")
 	raw := flags.String("raw", "results/languages.json", "`file` for the results of all runs")
 	page := flags.String("page", "", "Markdown `file` that has the markers for the report; empty: stdout")
-	var p timing
-	flags.DurationVar(&p.measure, "duration", 2*time.Second, "how long each operation is measured")
-	flags.DurationVar(&p.warmUp, "warm-up", 2*time.Second, "how long each runs before the first is measured")
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	work, err := os.MkdirTemp("", "conclave-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(work)
-	systems, err := build(work, []string{"conclave", "etcd"}, nil)
-	if err != nil {
-		return err
-	}
-	res := &results{
+	b := languageBench{results: &results{
 		Date: time.Now().UTC().Format(time.DateOnly), Machine: machine(), Versions: map[string]string{},
 		Command: "go run . " + strings.Join(os.Args[1:], " "),
+	}}
+	flags.DurationVar(&b.timing.measure, "duration", time.Second, "how long each row is measured")
+	flags.DurationVar(&b.warmUp, "warm-up", time.Second, "how long each operation runs before the first row")
+	err := flags.Parse(args)
+	if err != nil {
+		return err
+	}
+	if b.only, err = regexp.Compile(*only); err != nil {
+		return fmt.Errorf("-only: %w", err)
+	}
+	if b.work, err = os.MkdirTemp("", "conclave-bench-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(b.work)
+	systems, err := build(b.work, []string{"conclave", "etcd"}, nil)
+	if err != nil {
+		return err
 	}
 	for _, s := range systems {
-		res.Versions[s.name] = s.version
+		b.Versions[s.name] = s.version
 	}
 	for _, l := range languages {
 		version, err := exec.CommandContext(ctx, l.interpreter, l.program, "version").Output()
 		if err != nil {
 			return fmt.Errorf("run %s, which `make bench-languages` sets up: %w", l.program, err)
 		}
-		res.Machine += ", " + strings.TrimSpace(string(version))
+		b.Machine += ", " + strings.TrimSpace(string(version))
 	}
 	for round := range *rounds {
 		for _, s := range systems {
-			if err := res.measureLanguages(ctx, work, s, p, round+1); err != nil {
+			if err := b.measureSystem(ctx, s, round+1); err != nil {
 				return err
 			}
 		}
 	}
-	if err := save(res, *raw); err != nil {
+	if len(b.Runs) == 0 {
+		return fmt.Errorf("-only: no row matches %q", *only)
+	}
+	if err := save(b.results, *raw); err != nil {
 		return err
 	}
-	return writePage(*page, "<!-- languages: begin -->", "<!-- languages: end -->", res.languageTable())
+	return writePage(*page, "<!-- languages: begin -->", "<!-- languages: end -->", b.languageTable())
 }
 
-// measureLanguages runs all clients of a system, one after the other, on a new cluster.
-func (r *results) measureLanguages(ctx context.Context, work string, s *system, p timing, round int) error {
-	c := &testCluster{system: s.defaults, work: work}
+// measureSystem runs all clients of a system, one after the other, on a new cluster.
+func (b languageBench) measureSystem(ctx context.Context, s *system, round int) error {
+	c := &testCluster{system: s.defaults, work: b.work}
 	defer c.end()
 	for _, l := range languages {
-		var rates map[string]figures
+		if s.name != product { // the clients of a language share the run of etcd's
+			if err := b.measureClient(ctx, c, l, l.etcd, l.clients, round); err != nil {
+				return err
+			}
+			continue
+		}
 		for i, client := range l.clients {
-			name := client.name
-			if s.name != product {
-				name = l.etcd
-			}
-			if s.name == product || i == 0 { // the rows of a language share the run of etcd's client
-				limit := 2*time.Minute + 3*(p.warmUp+p.measure)
-				err := c.use(ctx, limit, func(ctx context.Context, on *running) (err error) {
-					rates, err = l.run(ctx, name, on.servers, c.dir, p)
-					return err
-				})
-				if err != nil {
-					return err
-				}
-			}
-			for _, call := range client.calls() {
-				done := run{Workload: client.name + "-" + call.name, System: s.name, Round: round}
-				done.Figures = rates[call.name]
-				if err := r.add(done, nil); err != nil {
-					return err
-				}
+			if err := b.measureClient(ctx, c, l, client.name, l.clients[i:i+1], round); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
 }
 
-// run runs the language's program with one client, on the cluster that has its files in dir.
-func (l language) run(
-	ctx context.Context, client string, servers []string, dir string, p timing,
-) (rates map[string]figures, err error) {
-	secret, err := os.ReadFile(filepath.Join(dir, "app.secret"))
-	if err != nil && !errors.Is(err, os.ErrNotExist) { // etcd has none
-		return nil, err
+// measureClient runs one process with the named client, and records its figures in the rows of these clients.
+func (b languageBench) measureClient(
+	ctx context.Context, c *testCluster, l language, name string, of []languageClient, round int,
+) error {
+	rows := slices.DeleteFunc(languageRows(b.timing), func(row languageRow) bool {
+		return len(b.workloadsOf(row, of)) == 0 || row.better == byCores && round > 1
+	})
+	if len(rows) == 0 {
+		return nil
 	}
-	cmd := exec.CommandContext(ctx, l.interpreter, l.program, client, strings.Join(servers, ","),
-		strconv.Itoa(appGoroutines), strconv.Itoa(valueBytes),
-		fmt.Sprint(p.warmUp.Seconds()), fmt.Sprint(p.measure.Seconds()))
-	cmd.Env = append(os.Environ(), "CONCLAVE_SECRET="+string(secret), "PYTHONPATH=../sdk/python/src")
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
-	if err == nil {
-		err = json.Unmarshal(out, &rates)
+	limit := 5*time.Minute + time.Duration(len(rows))*(b.warmUp+b.timing.measure)
+	return c.use(ctx, limit, func(ctx context.Context, on *running) error {
+		g, err := startGenerator(ctx, l, name, on, c.dir)
+		if err != nil {
+			return err
+		}
+		defer g.stop()
+		if err := g.warmUp(rows, b.warmUp); err != nil {
+			return err
+		}
+		for _, row := range rows {
+			f, failure := g.measure(row)
+			for _, w := range b.workloadsOf(row, of) {
+				if err := b.add(run{Workload: w, System: c.system.name, Round: round, Figures: f}, failure); err != nil {
+					return err
+				}
+			}
+		}
+		return ctx.Err()
+	})
+}
+
+// workloadsOf returns the names under which these clients have a row, if they are selected.
+func (b languageBench) workloadsOf(row languageRow, clients []languageClient) (names []string) {
+	for _, c := range clients {
+		name := c.name + "-" + row.name
+		if (c.only == nil || slices.Contains(c.only, row.name)) && b.only.MatchString(name) {
+			names = append(names, name)
+		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("run %s with %s: %w", l.program, client, err)
-	}
-	return rates, nil
+	return names
 }
 
 // languageTable returns the comparison as Markdown.
 func (r *results) languageTable() string {
 	var b strings.Builder
 	b.WriteString(r.origin())
-	b.WriteString(tableHead("per second", "Conclave", "etcd", "against etcd", "CPU time of the two clients, µs"))
+	b.WriteString(tableHead("workload", "judged by", "Conclave", "etcd", "against etcd", "p99, ms",
+		"CPU time of the client, µs", "of the nodes, µs"))
 	for _, l := range languages {
 		for _, client := range l.clients {
-			for _, call := range client.calls() {
-				w := workload{name: client.name + "-" + call.name, better: byRate}
+			for _, row := range languageRows(timing{}) {
+				w := workload{name: client.name + "-" + row.name, better: row.better}
+				if len(r.of(w, product)) == 0 {
+					continue
+				}
 				ratio := noFigure
 				if median, low, high, ok := r.ratio(w, "etcd"); ok {
 					ratio = fmt.Sprintf("**%.1f ×** (%.1f–%.1f)", median, low, high)
 				}
-				cells := append([]string{client.detail + ": " + call.detail}, r.medians(w, w.better.value)...)
-				b.WriteString(tableRow(append(cells, ratio, strings.Join(r.medians(w, figures.client), " / "))...))
+				cells := append([]string{client.detail + ": " + row.detail, w.better.unit()}, r.medians(w, w.better.value)...)
+				cells = append(cells, ratio)
+				for _, figure := range []func(figures) float64{figures.p99, figures.client, figures.cpu} {
+					cells = append(cells, strings.Join(r.medians(w, figure), " / "))
+				}
+				b.WriteString(tableRow(cells...))
 			}
 		}
 	}
-	return b.String()
+	b.WriteString("\nThe last three columns are Conclave / etcd. CPU time is per call, or per held lock and second.\n")
+	return b.String() + r.failures()
 }

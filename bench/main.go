@@ -157,7 +157,7 @@ func (r *results) measure(
 		}
 	}()
 	if w.oneRound {
-		rounds = 1
+		rounds, keep = 1, false
 	}
 	for round := range rounds {
 		for _, s := range systems {

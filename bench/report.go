@@ -169,6 +169,12 @@ func (r *results) table() string {
 		}
 		b.WriteString(tableRow(cells...))
 	}
+	return b.String() + r.failures()
+}
+
+// failures returns a paragraph for each run that has left a gap.
+func (r *results) failures() string {
+	var b strings.Builder
 	for _, run := range r.Runs {
 		if run.Failure != "" {
 			fmt.Fprintf(&b, "\n%s failed in round %d of %s, which is left out.\n", run.System, run.Round, run.Workload)

@@ -1,7 +1,8 @@
-// One backend in Node, for "bench languages". It prints the rate and its own CPU time for each operation as JSON.
-// Usage: load.mjs CLIENT SERVERS CALLERS VALUE_BYTES WARM_UP_SECONDS SECONDS
-import http from 'node:http'
+// One backend in Node, for "bench languages". It runs the steps on its input, which languages_generator.go describes.
+// Usage: load.mjs CLIENT SERVERS ROOMS VALUE_BYTES TTL_SECONDS
 import { createRequire } from 'node:module'
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Etcd3 } from 'etcd3'
 import WebSocket from 'ws'
 import { joinRoom } from '../../sdk/built/packages/client/index.js'
@@ -9,7 +10,7 @@ import { createBackend, signToken } from '../../sdk/built/packages/server/index.
 import { nodeFetch } from '../../sdk/built/packages/server/node.js'
 
 const [client, servers, ...numbers] = process.argv.slice(2)
-const [callers, valueBytes, warmUp, seconds] = numbers.map(Number)
+const [roomCount, valueBytes, ttl] = numbers.map(Number)
 if (client === 'version') {
   console.log(`Node ${process.versions.node}, etcd3 ${createRequire(import.meta.url)('etcd3/package.json').version}`)
   process.exit()
@@ -17,92 +18,112 @@ if (client === 'version') {
 
 const value = 'x'.repeat(valueBytes)
 const key = { id: 'app', secret: process.env.CONCLAVE_SECRET }
-const token = () => signToken(key, { user: 'backend', role: 'server', room: client })
-let orders = 0
+/** Puts and gets go round these keys. The warm-up writes them all. */
+const keyOf = (/** @type {number} */ call) => `key-${call % 256}`
 
-/** @typedef {Record<'put' | 'get' | 'lock', (caller: number) => Promise<unknown>>} Operations */
+/**
+ * Each gets a number that no other call has. `acquire` returns the function that releases its lock.
+ * @typedef {Record<'put' | 'get' | 'lock' | 'acquire', (call: number) => Promise<any>>} Operations
+ */
 
 /** @returns {Operations} */
 function conclave(fetch) {
-  const room = createBackend({ servers, key, fetch }).room(client, { lasting: true })
+  const backend = createBackend({ servers, key, fetch })
+  const rooms = Array.from({ length: roomCount }, (_, i) => backend.room(`${client}-${i}`, { lasting: true }))
   return {
-    put: caller => room.set(`key-${caller}`, value),
-    get: caller => room.get(`key-${caller}`),
-    lock: () => room.fenced(`order-${++orders}`, () => undefined),
+    put: call => rooms[call % roomCount].set(keyOf(call), value),
+    get: call => rooms[call % roomCount].get(keyOf(call)),
+    lock: call => rooms[call % roomCount].fenced(`order-${call}`, () => undefined),
+    acquire: async call => (await rooms[call % roomCount].acquire(`order-${call}`, { ttl: ttl * 1000 })).release,
   }
 }
 
-/** @returns {Promise<Omit<Operations, 'get'>>} */
+/** @returns {Promise<Pick<Operations, 'put' | 'lock'>>} */
 async function joined() {
+  const token = () => signToken(key, { user: 'backend', role: 'server', room: client })
   const room = await joinRoom(client, { servers: servers.split(','), token, lasting: true, WebSocket })
   return {
-    put: caller => room.set(`key-${caller}`, value),
-    lock: () => room.fenced(`order-${++orders}`, () => undefined),
+    put: call => room.set(keyOf(call), value),
+    lock: call => room.fenced(`order-${call}`, () => undefined),
   }
-}
-
-/** @returns {Promise<Pick<Operations, 'put'>>} */
-async function bareRequest() {
-  const nodes = servers.split(',')
-  const { hostname, port } = new URL(nodes[Math.floor(Math.random() * nodes.length)]) // as the clients choose theirs
-  const headers = { authorization: `Bearer ${await token()}`, 'content-type': 'application/json' }
-  const agent = new http.Agent({ keepAlive: true })
-  const put = caller =>
-    new Promise((resolve, reject) => {
-      const path = `/v1/rooms/${client}/stores/default/keys/key-${caller}?lasting=true`
-      const request = http.request({ hostname, port, path, method: 'PUT', headers, agent }, response => {
-        if (response.statusCode >= 300) reject(new Error(`the put got the status ${response.statusCode}`))
-        response.on('error', reject).on('end', resolve).resume()
-      })
-      request.on('error', reject).end(JSON.stringify(value))
-    })
-  return { put }
 }
 
 /** @returns {Operations} */
 function etcd() {
   const etcd = new Etcd3({ hosts: servers.split(',') })
   return {
-    put: caller => etcd.put(`key-${caller}`).value(value).exec(),
-    get: caller => etcd.get(`key-${caller}`).string(),
-    lock: () => etcd.lock(`order-${++orders}`).do(() => undefined),
+    put: call => etcd.put(keyOf(call)).value(value).exec(),
+    get: call => etcd.get(keyOf(call)).string(),
+    lock: call => etcd.lock(`order-${call}`).do(() => undefined),
+    async acquire(call) {
+      const lock = await etcd.lock(`order-${call}`).ttl(ttl).acquire()
+      return () => lock.release()
+    },
   }
-}
-
-/** Lets each caller repeat an operation without a pause. */
-async function measure(operation, seconds) {
-  const [begun, cpuBefore] = [performance.now(), process.cpuUsage()]
-  let count = 0
-  const repeat = async (_, caller) => {
-    for (; performance.now() - begun < seconds * 1000; count++) await operation(caller)
-  }
-  await Promise.all(Array.from({ length: callers }, repeat))
-  return figuresOf(count, begun, cpuBefore)
-}
-
-/** Starts 4,000 puts at once. With the default timeouts, all must succeed. */
-async function burst(put) {
-  const [count, begun, cpuBefore] = [4_000, performance.now(), process.cpuUsage()]
-  await Promise.all(Array.from({ length: count }, (_, i) => put(i)))
-  return figuresOf(count, begun, cpuBefore)
-}
-
-function figuresOf(count, begun, cpuBefore) {
-  const { user, system } = process.cpuUsage(cpuBefore)
-  return { rate: (count * 1000) / (performance.now() - begun), client_cpu_us: (user + system) / count }
 }
 
 const clients = {
   'join-room': joined,
   'node-fetch': () => conclave(nodeFetch),
   'global-fetch': () => conclave(undefined),
-  'bare-request': bareRequest,
   etcd3: etcd,
 }
-const calls = await clients[client]()
-const operations = Object.entries(calls)
-for (const [, operation] of operations) await measure(operation, warmUp)
-const figures = {}
-for (const [name, operation] of operations) figures[name] = await measure(operation, seconds)
-if (client !== 'bare-request') figures.burst = await burst(calls.put)
-process.stdout.write(`${JSON.stringify(figures)}\n`, () => process.exit())
+const operations = await clients[client]()
+let calls = 0
+/** @type {number[]} */
+let latencies = []
+/** @type {(() => Promise<void>)[]} */
+const releases = []
+
+/** Makes one call, whose latency counts from when it was due. */
+async function timed(operation, due = performance.now()) {
+  await operations[operation](calls++)
+  latencies.push(performance.now() - due)
+}
+
+const together = (length, work) => Promise.all(Array.from({ length }, () => work()))
+
+const steps = {
+  repeat({ operation, callers, seconds }) {
+    const end = performance.now() + seconds * 1000
+    return together(callers, async () => {
+      while (performance.now() < end) await timed(operation)
+    })
+  },
+  /** Each call starts in a callback of its own, as those of a web server do. */
+  arrive({ operation, rate, seconds }) {
+    const [started, begun] = [[], performance.now()]
+    const gap = () => (-Math.log(1 - Math.random()) * 1000) / rate
+    for (let after = 0; after < seconds * 1000; after += gap()) {
+      const due = Math.ceil(after) // timers have whole milliseconds
+      started.push(sleep(begun + due - performance.now()).then(() => timed(operation, begun + due)))
+    }
+    return Promise.all(started)
+  },
+  burst: ({ operation, callers }) => together(callers, () => timed(operation)),
+  acquire({ callers, locks }) {
+    const end = calls + locks
+    return together(callers, async () => {
+      while (calls < end) releases.push(await operations.acquire(calls++))
+    })
+  },
+  idle: ({ seconds }) => sleep(seconds * 1000),
+  release: ({ callers }) =>
+    together(callers, async () => {
+      while (releases.length) await releases.pop()()
+    }),
+}
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [step, begun, cpuBefore] = [JSON.parse(line), performance.now(), process.cpuUsage()]
+  latencies = []
+  try {
+    await steps[step.do](step)
+    const [seconds, { user, system }] = [(performance.now() - begun) / 1000, process.cpuUsage(cpuBefore)]
+    latencies.sort((a, b) => a - b)
+    console.log(JSON.stringify({ seconds, cpu_seconds: (user + system) / 1e6, latencies_ms: latencies }))
+  } catch (error) {
+    console.log(JSON.stringify({ error: `${error}` }))
+  }
+}
+process.exit()

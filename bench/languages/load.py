@@ -1,6 +1,6 @@
-"""One backend in Python, for "bench languages". It prints the rate and its own CPU time for each operation as JSON.
+"""One backend in Python, for "bench languages". It runs the steps on its input, as languages_generator.go describes.
 
-Usage: load.py CLIENT SERVERS CALLERS VALUE_BYTES WARM_UP_SECONDS SECONDS
+Usage: load.py CLIENT SERVERS ROOMS VALUE_BYTES TTL_SECONDS
 """
 
 import asyncio
@@ -14,82 +14,168 @@ import random
 import sys
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import Any
 from urllib.parse import urlsplit
 
-Operation = Callable[[int], Awaitable[object]]  # the argument is the caller's index
+# The argument is a number that no other call has. The operation "acquire" returns a Release.
+Operation = Callable[[int], Awaitable[Any]]
+Release = Callable[[], Awaitable[object]]
 
-orders = itertools.count()
+
+def key_of(call: int) -> str:
+    """Puts and gets go round these keys. The warm-up writes them all."""
+    return f"key-{call % 256}"
 
 
 @contextlib.asynccontextmanager
-async def on_conclave(client: str, servers: str, value: str) -> AsyncIterator[dict[str, Operation]]:
+async def on_conclave(
+    client: str, servers: str, room_count: int, value: str, ttl: int
+) -> AsyncIterator[dict[str, Operation]]:
     import conclave
 
     def token() -> str:
         secret = os.environ["CONCLAVE_SECRET"]
         return conclave.sign_token(key_id="app", secret=secret, user="backend", room="*", role="server")
 
-    async def lock(_: int) -> None:
-        async with room.fenced(f"order-{next(orders)}"):
+    def room(call: int) -> Any:
+        return rooms[call % len(rooms)]
+
+    async def lock(call: int) -> None:
+        async with room(call).fenced(f"order-{call}"):
             pass
 
-    room: conclave.ConclaveRoom | conclave.AsyncRoom
+    async def acquire(call: int) -> Release:
+        held = contextlib.AsyncExitStack()
+        await held.enter_async_context(room(call).fenced(f"order-{call}", ttl=ttl))
+        return held.aclose
+
+    rooms: list[conclave.ConclaveRoom | conclave.AsyncRoom]
     async with contextlib.AsyncExitStack() as stack:
         if client == "join":
-            room = await stack.enter_async_context(conclave.join(client, servers=servers, token=token, lasting=True))
+            rooms = [await stack.enter_async_context(conclave.join(client, servers=servers, token=token, lasting=True))]
         else:
             http = await stack.enter_async_context(conclave.AsyncClient(servers, token=token))
-            room = http.room(client, lasting=True)
-        read = room.fetch if isinstance(room, conclave.ConclaveRoom) else room.entry
-        yield {"put": lambda i: room.set(f"key-{i}", value), "get": lambda i: read(f"key-{i}"), "lock": lock}
+            rooms = [http.room(f"{client}-{i}", lasting=True) for i in range(room_count)]
+        yield {
+            "put": lambda call: room(call).set(key_of(call), value),
+            "get": lambda call: room(call).entry(key_of(call)),
+            "lock": lock,
+            "acquire": acquire,
+        }
 
 
 @contextlib.asynccontextmanager
-async def on_etcd(servers: str, value: bytes) -> AsyncIterator[dict[str, Operation]]:
+async def on_etcd(servers: str, value: bytes, ttl: int) -> AsyncIterator[dict[str, Operation]]:
     import aetcd
 
-    async def lock(_: int) -> None:
-        async with etcd.lock(b"order-%d" % next(orders)):
+    async def lock(call: int) -> None:
+        async with etcd.lock(b"order-%d" % call):
             pass
+
+    async def acquire(call: int) -> Release:
+        held = etcd.lock(b"order-%d" % call, ttl)
+
+        async def renew() -> None:  # aetcd leaves this to its caller
+            while True:
+                await asyncio.sleep(ttl / 3)
+                await held.refresh()
+
+        async def release() -> None:
+            renewals.cancel()
+            if not await held.release():
+                raise RuntimeError("a lock was lost")
+            await held.lease.revoke()
+
+        await held.acquire()
+        renewals = asyncio.create_task(renew())
+        return release
 
     node = urlsplit(random.choice(servers.split(",")))  # as Conclave's clients choose theirs
     async with aetcd.Client(node.hostname, node.port) as etcd:
-        yield {"put": lambda i: etcd.put(b"key-%d" % i, value), "get": lambda i: etcd.get(b"key-%d" % i), "lock": lock}
+        yield {
+            "put": lambda call: etcd.put(key_of(call).encode(), value),
+            "get": lambda call: etcd.get(key_of(call).encode()),
+            "lock": lock,
+            "acquire": acquire,
+        }
 
 
-async def measure(operation: Operation, callers: int, seconds: float) -> dict[str, float]:
-    """Let each caller repeat an operation without a pause."""
-    begun, cpu_before, count = time.monotonic(), time.process_time(), 0
+class Steps:
+    """Has a method for each kind of step."""
 
-    async def repeat(caller: int) -> None:
-        nonlocal count
-        while time.monotonic() - begun < seconds:
-            await operation(caller)
-            count += 1
+    def __init__(self, operations: dict[str, Operation]) -> None:
+        self.operations = operations
+        self.calls = itertools.count()
+        self.latencies: list[float] = []
+        self.releases: list[Release] = []
 
-    await asyncio.gather(*map(repeat, range(callers)))
-    return figures_of(count, begun, cpu_before)
+    async def run(self, step: dict[str, Any]) -> dict[str, object]:
+        self.latencies = []
+        begun, cpu_before = time.monotonic(), time.process_time()
+        try:
+            await getattr(self, step["do"])(**step)
+        except Exception as error:
+            return {"error": repr(error)}
+        seconds, cpu = time.monotonic() - begun, time.process_time() - cpu_before
+        return {"seconds": seconds, "cpu_seconds": cpu, "latencies_ms": sorted(self.latencies)}
+
+    async def timed(self, operation: str, due: float) -> None:
+        """Make one call, whose latency counts from when it was due."""
+        await self.operations[operation](next(self.calls))
+        self.latencies.append((time.monotonic() - due) * 1000)
+
+    async def repeat(self, operation: str, callers: int, seconds: float, **_: object) -> None:
+        end = time.monotonic() + seconds
+
+        async def caller() -> None:
+            while time.monotonic() < end:
+                await self.timed(operation, time.monotonic())
+
+        await asyncio.gather(*(caller() for _ in range(callers)))
+
+    async def arrive(self, operation: str, rate: int, seconds: float, **_: object) -> None:
+        due = time.monotonic()
+        end, started = due + seconds, []
+        while due < end:
+            if due > time.monotonic():
+                await asyncio.sleep(due - time.monotonic())
+            started.append(asyncio.create_task(self.timed(operation, due)))
+            due += random.expovariate(rate)
+        await asyncio.gather(*started)
+
+    async def burst(self, operation: str, callers: int, **_: object) -> None:
+        await asyncio.gather(*(self.timed(operation, time.monotonic()) for _ in range(callers)))
+
+    async def acquire(self, callers: int, locks: int, **_: object) -> None:
+        calls = itertools.islice(self.calls, locks)
+
+        async def caller() -> None:
+            for call in calls:
+                self.releases.append(await self.operations["acquire"](call))
+
+        await asyncio.gather(*(caller() for _ in range(callers)))
+
+    async def idle(self, seconds: float, **_: object) -> None:
+        await asyncio.sleep(seconds)
+
+    async def release(self, callers: int, **_: object) -> None:
+        async def caller() -> None:
+            while self.releases:
+                await self.releases.pop()()
+
+        await asyncio.gather(*(caller() for _ in range(callers)))
 
 
-async def burst(put: Operation) -> dict[str, float]:
-    """Start 4,000 puts at once. With the default timeouts, all must succeed."""
-    begun, cpu_before, count = time.monotonic(), time.process_time(), 4_000
-    await asyncio.gather(*map(put, range(count)))
-    return figures_of(count, begun, cpu_before)
-
-
-def figures_of(count: int, begun: float, cpu_before: float) -> dict[str, float]:
-    took, cpu = time.monotonic() - begun, time.process_time() - cpu_before
-    return {"rate": count / took, "client_cpu_us": cpu / count * 1e6}
-
-
-async def main(client: str, servers: str, callers: str, value_bytes: str, warm_up: str, seconds: str) -> None:
+async def main(client: str, servers: str, rooms: str, value_bytes: str, ttl: str) -> None:
     value = "x" * int(value_bytes)
-    async with on_etcd(servers, value.encode()) if client == "aetcd" else on_conclave(client, servers, value) as calls:
-        for operation in calls.values():
-            await measure(operation, int(callers), float(warm_up))
-        figures = {name: await measure(call, int(callers), float(seconds)) for name, call in calls.items()}
-        print(json.dumps(figures | {"burst": await burst(calls["put"])}))
+    if client == "aetcd":
+        connected = on_etcd(servers, value.encode(), int(ttl))
+    else:
+        connected = on_conclave(client, servers, int(rooms), value, int(ttl))
+    async with connected as operations:
+        steps = Steps(operations)
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            print(json.dumps(await steps.run(json.loads(line))), flush=True)
 
 
 if sys.argv[1] == "version":
