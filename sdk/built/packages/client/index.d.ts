@@ -276,7 +276,7 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
     /** The limits of the room, if this client is the first one in it. */
     profile?: string;
     /**
-     * The room keeps its data when everybody has left, until somebody ends it or nobody has used it for 90 days. With
+     * The room keeps its data when everybody has left, until somebody ends it. With
      * tokens this needs the `open` permission, which hosts have, unless the room is already persistent.
      */
     lasting?: boolean;

@@ -1,8 +1,9 @@
 import { type RoomOptions } from './api.js';
 import type { Fetch } from './fetch.js';
-import { type ListedRoom } from './list-rooms.js';
+import { type ListedRoom, type RoomKeysOptions, type RoomPrefix, type RoomWithEntries } from './list-rooms.js';
 import { ServerRoom } from './room.js';
 import { type Claims, type SigningKey } from './token.js';
+import { type RoomUpdate, type WatchRoomsOptions } from './watch-rooms.js';
 import { type Delivery, type VerifyOptions, type WebhookEvent } from './webhook.js';
 export interface BackendOptions {
     /** The URLs of the nodes or of their proxy: a list, or a string with commas. */
@@ -13,7 +14,7 @@ export interface BackendOptions {
     token?: string | ((room: string) => string | Promise<string>);
     /** How long a call may queue and retry, in milliseconds. Default: 15,000. */
     timeout?: number;
-    /** Replaces the global `fetch`. On Node, `nodeFetch` from `@conclave/server/node` is much faster. */
+    /** Replaces the global `fetch`. On Node, `nodeFetch` from `@conclave/server/node` is faster. */
     fetch?: Fetch;
 }
 /** Your backend's access to a cluster. */
@@ -24,7 +25,17 @@ export interface Backend {
      */
     room<S extends object = Record<string, any>>(name: string, options?: RoomOptions): ServerRoom<S>;
     /** Lists the rooms that have a live session, sorted by name. A `token` function gets the prefix followed by `*`. */
-    rooms(prefix?: string): Promise<ListedRoom[]>;
+    rooms(prefix?: RoomPrefix): Promise<ListedRoom[]>;
+    /** Also reads some entries of each room, in one request for up to 1,000 rooms. The prefix must not be empty. */
+    rooms<S = Record<string, any>>(prefix: RoomPrefix, options: RoomKeysOptions): Promise<RoomWithEntries<S>[]>;
+    /**
+     * Yields the state of each live room with a prefix, and then the changes of all such rooms, over one connection. Each
+     * event comes once, and each room's events come in order. The prefix must not be empty: see {@link ALL_ROOMS}.
+     *
+     * The first connection must succeed within the backend's `timeout`. From then on, the watch resumes on any node, with
+     * a fresh token, and throws only if a node refuses it. Leaving the loop closes the connection.
+     */
+    watchRooms(prefix: RoomPrefix, options?: WatchRoomsOptions): AsyncGenerator<RoomUpdate, void, undefined>;
     /** Signs a user's token with the backend's `key`. */
     signToken(claims: Claims): Promise<string>;
     /** Like {@link verifyWebhook}, but also fetches a state that was too large for the request (`state_url`). */

@@ -6,7 +6,7 @@ export interface FetchResponse {
         get(name: string): string | null;
     };
     text(): Promise<string>;
-    /** The bytes of a stream of events, as an async iterable. Only a long list of entries needs them. */
+    /** The bytes of a stream of events, as an async iterable. Only `watchRooms` and a long list need them. */
     readonly body?: object | null;
 }
 /** The global `fetch`, or a replacement such as `nodeFetch`. */

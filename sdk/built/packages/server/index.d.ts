@@ -8,11 +8,12 @@ export { ConclaveError, DELETE, type Entry, type ErrorCode, type Peer, type Room
 export type { RoomOptions } from './api.js';
 export { type Backend, type BackendOptions, createBackend } from './backend.js';
 export type { Fetch, FetchResponse } from './fetch.js';
-export type { ListedRoom } from './list-rooms.js';
+export { ALL_ROOMS, type ListedRoom, type RoomKeysOptions, type RoomPrefix, type RoomWithEntries } from './list-rooms.js';
 export type { LockHolder, LockOptions } from './lock.js';
 export type { Checked } from './options.js';
 export type { OpenOptions, RoomInfo, ServerRoom } from './room.js';
 export type { AcquiredLock, HeldLock, ServerStore } from './store.js';
 export { type Claims, type SigningKey, signToken } from './token.js';
 export type { RevOption, ServerTx, SetOptions } from './transaction.js';
+export type { RoomUpdate, WatchRoomsOptions } from './watch-rooms.js';
 export { type Delivery, type EndedKey, type SessionState, type VerifyOptions, verifyWebhook, type WebhookEvent, type WebhookUser, } from './webhook.js';

@@ -8,14 +8,16 @@ import {
   failedToConnect,
   fetchOptions,
   isEventStream,
+  isForFramework,
   lacksFiles,
+  linesOf,
   readSnapshot,
   senderFor,
   timeoutHint
-} from "./chunk-VWTYOWK2.js";
+} from "./chunk-IBW57UX3.js";
 
 // src/index.ts
-import { ConclaveError as ConclaveError9, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError11, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -106,8 +108,9 @@ var RoomApi = class _RoomApi {
   }
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
   async read(path, returns, query) {
+    const kind = path.startsWith("/stores/") || path.startsWith("/locks/") ? "reads" : void 0;
     try {
-      return await this.call({ method: "GET", path, query, returns });
+      return await this.call({ method: "GET", path, query, returns, kind, goesAlone: returns === "entries" });
     } catch (error) {
       if (hasCode(error, "not_found", "no_session")) return void 0;
       throw error;
@@ -169,7 +172,9 @@ var RoomApi = class _RoomApi {
     const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)) };
     const query = { owner: this.held?.owner };
     const repeatable = !operations.length;
-    const ok = await this.call({ method: "POST", path: "/txn", query, body, repeatable, returns: "applied" });
+    const kind = repeatable ? "reads" : this.held ? "locked" : "writes";
+    const call = { method: "POST", path: "/txn", query, body, repeatable, returns: "applied", kind };
+    const ok = await this.call(call);
     return ok.applied ? ok.results : void 0;
   }
   fenced(operation) {
@@ -180,21 +185,6 @@ var RoomApi = class _RoomApi {
     return below.length ? { ...operation, fences: Object.fromEntries(below) } : operation;
   }
 };
-
-// src/list-rooms.ts
-async function listRooms(transport, prefix) {
-  if (typeof prefix !== "string" || prefix.includes("*"))
-    throw badRequest(`${JSON.stringify(prefix)} is not a prefix: pass a string without *`);
-  const rooms2 = [];
-  let after;
-  do {
-    const call = { method: "GET", query: { prefix: prefix || void 0, limit: 1e3, after }, returns: "rooms" };
-    const page = await transport.request(`${prefix}*`, "/v1/rooms", call);
-    rooms2.push(...page.rooms);
-    after = page.next;
-  } while (after);
-  return rooms2;
-}
 
 // src/options.ts
 var guards = {
@@ -219,12 +209,58 @@ function checkOptions(call, options, known) {
   }
 }
 
+// src/list-rooms.ts
+var ALL_ROOMS = Symbol.for("conclave.allRooms");
+var parameters = { keys: "key", topics: "topic", types: "type" };
+function selection(prefix, filter) {
+  if (prefix !== ALL_ROOMS && (typeof prefix !== "string" || /^$|\*|\p{Surrogate}/u.test(prefix))) {
+    const advice = "pass a string without * that is not empty, or ALL_ROOMS";
+    throw badRequest(`${JSON.stringify(prefix)} is not a prefix: ${advice}`);
+  }
+  const query = new URLSearchParams(prefix === ALL_ROOMS ? {} : { prefix });
+  for (const [name, value] of Object.entries(filter)) {
+    if (value === void 0) continue;
+    const isList = name in parameters;
+    const items = isList ? value : [value];
+    if (!Array.isArray(items) || !items.length || items.some((item) => typeof item !== "string")) {
+      throw badRequest(`${name}: must be ${isList ? "an array of one or more strings" : "a string"}`);
+    }
+    for (const item of items) query.append(parameters[name] ?? name, item);
+  }
+  return { pattern: `${query.get("prefix") ?? ""}*`, query };
+}
+async function listRooms(transport, prefix, options) {
+  checkOptions("rooms", options, ["keys", "store"]);
+  if (options && options.keys === void 0 && options.store === void 0) {
+    throw badRequest("rooms: the options must have keys or a store");
+  }
+  const listsAll = !options && (prefix === void 0 || prefix === "");
+  const { pattern, query } = selection(listsAll ? ALL_ROOMS : prefix, options ?? {});
+  query.set("limit", "1000");
+  const rooms2 = [];
+  for (; ; ) {
+    const call = { method: "GET", returns: "rooms" };
+    const page = await transport.request(pattern, `/v1/rooms?${query}`, call);
+    rooms2.push(...page.rooms);
+    if (!page.next) break;
+    query.set("after", page.next);
+  }
+  for (const room of options ? rooms2 : []) {
+    for (const entry of room.entries) entry.store = options?.store ?? "default";
+    room.values = Object.fromEntries(room.entries.map((entry) => [entry.key, entry.value]));
+  }
+  return rooms2;
+}
+
 // src/store.ts
 import {
   DELETE
 } from "../client/index.js";
 
 // src/lock.ts
+import { ConclaveError as ConclaveError7 } from "../client/index.js";
+
+// src/acquire.ts
 import { ConclaveError as ConclaveError6 } from "../client/index.js";
 
 // src/outcome.ts
@@ -233,6 +269,7 @@ var remembered = ["conflict", "locked", "stale_fence", "not_holder", "lock_timeo
 var settleLocks = [...remembered, "no_session", "session_ended"];
 var isFinalRefusal = (error) => error instanceof ConclaveError3 && error.retry === "never" && error.code !== "unavailable";
 var unknownOutcome = (message) => new ConclaveError3("unknown_outcome", `${message}; the write may have been applied`, "unknown");
+var withdrawn = () => new ConclaveError3("unavailable", "the call was cancelled", "safe");
 function verdict(last, unsure, settledBy = remembered) {
   if (unsure) return last.retry === "never" && settledBy.includes(last.code) ? last : unknownOutcome(last.message);
   if (last.retry !== "unknown") return last;
@@ -242,7 +279,7 @@ function interpret(server, response, text, returns) {
   const { status } = response;
   let body;
   try {
-    body = parseJSON(text);
+    body = response.parsed ?? parseJSON(text);
   } catch {
   }
   if (body && typeof body === "object" && status >= 200 && status < 300 && returns in body) return body;
@@ -280,6 +317,213 @@ function stopwatch() {
 
 // src/transport.ts
 import { ConclaveError as ConclaveError5 } from "../client/index.js";
+
+// src/batch-format.ts
+import { parseJSON as parseJSON2 } from "../client/index.js";
+function encodePart({ method, path, headers, body }) {
+  let fields = "";
+  for (const name in headers) {
+    if (name === "Authorization" || name === "Content-Type") continue;
+    fields += `${fields && ","}"${name}":${JSON.stringify(headers[name])}`;
+  }
+  return `{"method":"${method}","path":${JSON.stringify(path)},"headers":{${fields}}${body ? `,"body":${body}` : ""}}`;
+}
+var encodeBatch = (parts) => `{"requests":[${parts.join(",")}]}`;
+function decodeBatch(text, parts) {
+  try {
+    const responses = parseJSON2(text).responses;
+    return responses.length === parts ? responses.map((response) => new PartReply(response)) : void 0;
+  } catch {
+    return void 0;
+  }
+}
+var mustGoAlone = ({ ok, parsed }) => !ok && Object(parsed).details?.limit === "batch_bytes";
+var PartReply = class {
+  constructor({ status, headers, body }) {
+    __publicField(this, "ok");
+    __publicField(this, "status");
+    __publicField(this, "headers");
+    __publicField(this, "parsed");
+    this.ok = status >= 200 && status < 300;
+    this.status = status;
+    this.headers = { get: (name) => headers[name] ?? null };
+    this.parsed = body;
+  }
+  async text() {
+    return "";
+  }
+};
+
+// src/batch-part.ts
+var Part = class {
+  constructor(request, json, sendAlone) {
+    this.request = request;
+    this.json = json;
+    __publicField(this, "response");
+    /** Without a reply, it sends the request alone. Only its first call, or that of `fail`, has an effect. */
+    __publicField(this, "settle");
+    __publicField(this, "fail");
+    /** The batch that has carried the request, unless it is known not to have run there. */
+    __publicField(this, "batch");
+    __publicField(this, "alone");
+    __publicField(this, "isAborted", false);
+    const outcome = new Promise((resolve, reject) => {
+      this.settle = resolve;
+      this.fail = reject;
+    });
+    this.response = outcome.then((reply) => {
+      if (reply) return reply;
+      if (!this.isWanted()) throw aborted();
+      this.alone = sendAlone(request);
+      return this.alone.response;
+    });
+  }
+  static sentIn(attempt, parts) {
+    const batch = { attempt, parts, wanted: parts.length };
+    for (const part of parts) part.batch = batch;
+  }
+  get resolvedAt() {
+    return (this.alone ?? this.batch?.attempt)?.resolvedAt;
+  }
+  /** Reports whether to send the request. If it was withdrawn, the attempt fails. */
+  isWanted() {
+    if (this.request.withdraw?.aborted) this.abort();
+    return !this.isAborted;
+  }
+  answer(reply) {
+    this.settle(reply);
+  }
+  goAlone() {
+    this.batch = void 0;
+    this.settle();
+  }
+  abort() {
+    if (this.isAborted) return;
+    this.isAborted = true;
+    this.fail(aborted());
+    this.alone?.abort();
+    const { batch } = this;
+    if (!batch) return;
+    const isUnsent = batch.attempt.isUnsent(void 0);
+    if (--batch.wanted === 0 || isUnsent) batch.attempt.abort();
+    if (isUnsent) for (const part of batch.parts) part.goAlone();
+  }
+  isUnsent(error) {
+    return (this.alone ?? this.batch?.attempt)?.isUnsent(error) ?? true;
+  }
+};
+var aborted = () => new Error("the request was aborted");
+
+// src/runtime.ts
+function canShare() {
+  const { process, navigator } = Object(globalThis);
+  return !!process?.versions?.node && navigator?.userAgent !== "Cloudflare-Workers";
+}
+
+// src/batch.ts
+var maxParts = 64;
+var maxPartLength = 8 << 10;
+var maxBatchLength = 128 << 10;
+var firstPause = 250;
+var longestPause = 6e4;
+var batchKinds = {
+  reads: "reads",
+  writes: "writes",
+  locked: "writes",
+  acquires: "writes",
+  renewals: "renewals",
+  releases: "releases"
+};
+var batchers = /* @__PURE__ */ new WeakMap();
+function batchingSender(fetch2, server) {
+  if (!canShare()) return senderFor(fetch2, server);
+  const ofFetch = batchers.get(fetch2) ?? /* @__PURE__ */ new Map();
+  const batcher = ofFetch.get(server) ?? new Batcher(senderFor(fetch2, server));
+  batchers.set(fetch2, ofFetch.set(server, batcher));
+  return (request) => batcher.send(request);
+}
+var Batcher = class {
+  constructor(sendAlone) {
+    this.sendAlone = sendAlone;
+    /** By kind and token. Only groups with open requests are here. */
+    __publicField(this, "groups", /* @__PURE__ */ new Map());
+    __publicField(this, "pausedUntil", 0);
+    __publicField(this, "nextPause", firstPause);
+  }
+  send(request) {
+    const isLarge = request.path.length + (request.body?.length ?? 0) > maxPartLength;
+    if (!request.batch || isLarge || performance.now() < this.pausedUntil) return this.sendAlone(request);
+    const name = `${request.batch} ${request.headers.Authorization}`;
+    const group = this.groups.get(name) ?? { parts: [], length: 0, open: 0 };
+    const attempt = group.open ? this.join(group, request) : this.sendAlone(request);
+    if (group.open++ === 0) this.groups.set(name, group);
+    const ended = () => {
+      group.open--;
+      if (group.open === 0) this.groups.delete(name);
+      else if (group.open === group.parts.length) this.flush(group);
+    };
+    attempt.response.then(ended, ended);
+    return attempt;
+  }
+  join(group, request) {
+    const part = new Part(request, encodePart(request), this.sendAlone);
+    group.length += part.json.length;
+    const count = group.parts.push(part);
+    if (count === maxParts || group.length > maxBatchLength) this.flush(group);
+    else if (count === 1) Object(globalThis).setImmediate(() => this.flush(group));
+    return part;
+  }
+  flush(group) {
+    const parts = group.parts.filter((part) => part.isWanted());
+    group.parts = [];
+    group.length = 0;
+    if (parts.length > 1) void this.sendBatch(parts);
+    else parts[0]?.goAlone();
+  }
+  /** Gives each part its outcome. */
+  async sendBatch(parts) {
+    let attempt;
+    try {
+      const body = encodeBatch(parts.map((part) => part.json));
+      const { Authorization } = parts[0].request.headers;
+      const headers = { "Content-Type": "application/json", ...Authorization && { Authorization } };
+      attempt = this.sendAlone({ method: "POST", path: "/v1/batch", headers, body });
+      Part.sentIn(attempt, parts);
+      const response = await attempt.response;
+      this.distribute(response, await response.text(), parts);
+    } catch (error) {
+      this.pause();
+      for (const part of parts) {
+        if (!attempt || isForFramework(error)) part.goAlone();
+        else part.fail(error);
+      }
+    }
+  }
+  distribute(response, text, parts) {
+    const replies = response.ok ? decodeBatch(text, parts.length) : void 0;
+    if (replies) {
+      this.nextPause = firstPause;
+      for (const [i, reply] of replies.entries()) {
+        if (mustGoAlone(reply)) parts[i].goAlone();
+        else parts[i].answer(reply);
+      }
+      return;
+    }
+    this.pause();
+    const { ok, status, headers } = response;
+    const isRefused = status >= 300 && status < 500 && status !== 429;
+    for (const part of parts) {
+      if (isRefused) part.goAlone();
+      else part.answer({ ok, status, headers, text: async () => text });
+    }
+  }
+  pause() {
+    const now = performance.now();
+    if (now < this.pausedUntil) return;
+    this.pausedUntil = now + this.nextPause;
+    this.nextPause = Math.min(4 * this.nextPause, longestPause);
+  }
+};
 
 // src/numbers.ts
 import { exactNumber } from "../client/index.js";
@@ -406,11 +650,18 @@ var Liveness = class {
 import { ConclaveError as ConclaveError4 } from "../client/index.js";
 var maxInFlight = 256;
 var maxStarted = 2 * maxInFlight;
+var maxWaits = 4096;
 var timeToRespond = 2e3;
 var tooManyCalls = () => new ConclaveError4(
   "unavailable",
   "too many calls were started at once, and this one timed out in the client's queue; the nodes may be slow or down",
   "safe"
+);
+var tooManyWaits = () => new ConclaveError4(
+  "limit_exceeded",
+  `${maxWaits} calls of this client already wait for locks; start fewer at once, or pass wait: 0 and retry later`,
+  "never",
+  { limit: "client_waits", max: maxWaits }
 );
 var Fifo = class {
   constructor() {
@@ -424,6 +675,7 @@ var Fifo = class {
     this.incoming.push(item);
   }
   shift() {
+    if (this.isEmpty) return void 0;
     if (!this.outgoing.length) [this.outgoing, this.incoming] = [this.incoming.reverse(), this.outgoing];
     return this.outgoing.pop();
   }
@@ -434,13 +686,14 @@ var CallQueue = class {
     __publicField(this, "retries", new Fifo());
     /** Only those with calls. */
     __publicField(this, "rooms", /* @__PURE__ */ new Map());
+    __publicField(this, "urgentTurns", new Fifo());
     __publicField(this, "turns", new Fifo());
   }
   /** Hands out the free slots, after a change to this room's calls. */
   grant(changed) {
     this.offerTurn(changed);
     while (this.inFlight < maxInFlight) {
-      const room = this.retries.isEmpty ? this.turns.shift() : void 0;
+      const room = this.urgentTurns.shift() ?? (this.retries.isEmpty ? this.turns.shift() : void 0);
       const line = room?.waiting ?? this.retries;
       if (line.isEmpty) return;
       while (line.shift()?.() === false) ;
@@ -452,24 +705,29 @@ var CallQueue = class {
   offerTurn(room) {
     if (room.inTurns || room.waiting.isEmpty || room.started >= maxStarted) return;
     room.inTurns = true;
-    this.turns.push(room);
+    const turns = room.isUrgent ? this.urgentTurns : this.turns;
+    turns.push(room);
   }
 };
 var Ticket = class {
-  constructor(queue, name) {
+  constructor(queue, name, isUrgent) {
     this.queue = queue;
     this.name = name;
     __publicField(this, "room");
     __publicField(this, "hasSlot", false);
     __publicField(this, "hasStarted", false);
     __publicField(this, "hasEnded", false);
-    this.room = queue.rooms.get(name) ?? { waiting: new Fifo(), calls: 0, started: 0, inTurns: false };
+    this.room = queue.rooms.get(name) ?? { waiting: new Fifo(), calls: 0, started: 0, inTurns: false, isUrgent };
     this.room.calls++;
     queue.rooms.set(name, this.room);
   }
-  /** Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain. */
-  takeSlot(left) {
+  /**
+   * Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain, or when
+   * the signal aborts.
+   */
+  takeSlot(left, signal) {
     if (this.hasSlot) return true;
+    if (signal?.aborted) return false;
     const { queue, room } = this;
     const patience2 = Math.floor(left - Math.min(timeToRespond, left / 2));
     let wait;
@@ -488,9 +746,12 @@ var Ticket = class {
       const end = (granted) => {
         wait = { until: -Infinity, end };
         clearTimeout(timer);
+        signal?.removeEventListener("abort", giveUp);
         resolve(granted);
       };
-      const timer = setTimeout(end, Math.max(0, patience2), false);
+      const giveUp = () => end(false);
+      const timer = setTimeout(giveUp, Math.max(0, patience2));
+      signal?.addEventListener("abort", giveUp);
       wait = { until: performance.now() + patience2, end };
     });
   }
@@ -512,17 +773,37 @@ var Ticket = class {
     this.queue.grant(this.room);
   }
 };
+var Queues = class {
+  constructor() {
+    __publicField(this, "calls", new CallQueue());
+    /** Renewals bypass the log, so they get through while stalled writes have all other slots. */
+    __publicField(this, "renewals", new CallQueue());
+    __publicField(this, "waits", 0);
+  }
+  ticket(room, kind) {
+    return new Ticket(kind === "renewals" ? this.renewals : this.calls, `${room}/${kind}`, kind === "releases");
+  }
+  /** Runs a wait for a lock, unless too many are running. */
+  async admitWait(wait) {
+    if (this.waits >= maxWaits) throw tooManyWaits();
+    this.waits++;
+    try {
+      return await wait();
+    } finally {
+      this.waits--;
+    }
+  }
+};
 var queues = /* @__PURE__ */ new Map();
-function queueFor(servers) {
-  const { process, navigator } = Object(globalThis);
-  if (!process?.versions?.node || navigator?.userAgent === "Cloudflare-Workers") return void 0;
+function queuesFor(servers) {
+  if (!canShare()) return void 0;
   const name = [...new Set(servers)].sort().join();
-  if (!queues.has(name)) queues.set(name, new CallQueue());
+  if (!queues.has(name)) queues.set(name, new Queues());
   return queues.get(name);
 }
 
 // src/sequences.ts
-var longestPause = 6e4;
+var longestPause2 = 6e4;
 var Sequence = class {
   constructor() {
     __publicField(this, "name", "");
@@ -532,7 +813,7 @@ var Sequence = class {
   /** Gives a request the next key. Its room will refuse late copies of all earlier ones. */
   number(headers) {
     const now = Date.now();
-    if (now - this.usedAt >= longestPause) {
+    if (now - this.usedAt >= longestPause2) {
       this.name = crypto.randomUUID();
       this.next = 0;
     }
@@ -565,7 +846,7 @@ var waitRound = 13e3;
 var longestRequest = waitRound + 2e3;
 var longestTurn = 1e3;
 var slowToken = 1e3;
-var isOfKeys = ({ path }) => path === "/txn" || !!path?.startsWith("/stores/");
+var unsent = (call) => call.withdraw?.aborted ? withdrawn() : tooManyCalls();
 var isSilence = (error) => error instanceof ConclaveError5 && error.details.reason === "silent";
 var blamesNode = ({ code, details }) => code !== "rate_limited" && details.reason !== "slow_connection" && details.reason !== "no_files";
 var Transport = class {
@@ -575,7 +856,7 @@ var Transport = class {
     /** The index of the node in use. It moves on when that node fails. */
     __publicField(this, "current");
     __publicField(this, "liveness");
-    __publicField(this, "queue");
+    __publicField(this, "queues");
     __publicField(this, "senders", []);
     /** When each node has last served a request. */
     __publicField(this, "servedAt", []);
@@ -592,7 +873,7 @@ var Transport = class {
     }
     this.current = Math.floor(Math.random() * this.servers.length);
     this.liveness = new Liveness(this.servers, options.fetch);
-    this.queue = queueFor(this.servers);
+    this.queues = queuesFor(this.servers);
   }
   /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
   async request(room, roomPath, call) {
@@ -607,13 +888,12 @@ var Transport = class {
   /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
   async start(room, roomPath, call, open) {
     const isRepeatable = call.method === "GET" || call.repeatable;
-    const kind = isRepeatable ? "reads" : call.query?.owner ? "locked" : "writes";
-    const ticket = this.queue && isOfKeys(call) ? new Ticket(this.queue, `${room}/${kind}`) : void 0;
+    const ticket = call.kind && this.queues?.ticket(room, call.kind);
     const running = { open, ticket, age: stopwatch() };
     const repeat = (keys) => this.repeat(room, roomPath, call, running, keys);
     try {
-      const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout) ?? true;
-      if (slot !== true && !await slot) throw tooManyCalls();
+      const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout, call.withdraw) ?? true;
+      if (slot !== true && !await slot) throw unsent(call);
       return await (isRepeatable ? repeat() : withSequence(room, repeat));
     } finally {
       ticket?.end();
@@ -629,11 +909,12 @@ var Transport = class {
     const headers = call.body ? { "Content-Type": "application/json" } : {};
     if (!wait) keys?.number(headers);
     if (call.session) headers["Conclave-Session"] = call.session;
+    const batch = call.kind && !call.goesAlone ? batchKinds[call.kind] : void 0;
     let unsure = false;
     let queued = false;
     let previous;
     const regainSlot = async () => {
-      if (ticket && !await ticket.takeSlot(timeout - age())) throw verdict(tooManyCalls(), unsure);
+      if (ticket && !await ticket.takeSlot(timeout - age(), call.withdraw)) throw verdict(unsent(call), unsure);
     };
     for (let failures = 0; ; ) {
       const node = this.current;
@@ -649,6 +930,7 @@ var Transport = class {
       }
       await regainSlot();
       call.signal?.throwIfAborted();
+      if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure);
       if (previous && keys && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy);
       const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait);
       const asked = Math.min(left, longestRequest);
@@ -659,7 +941,8 @@ var Transport = class {
       if (!result) {
         const most = Math.max(1, timeout + wait - age());
         const patience2 = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most };
-        const attempt = this.exchange(node, { method, path, headers, body, mayWait: wait > 0 }, patience2, call, open);
+        const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw };
+        const attempt = this.exchange(node, request, patience2, call, open);
         result = await this.follow(attempt, node, call, left > asked).catch((error) => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
         });
@@ -676,6 +959,7 @@ var Transport = class {
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === "limit_exceeded");
       if (result.retry === "never" && !waitsOn) throw verdict(result, unsure, settledBy);
       unsure || (unsure = !!keys && result.retry === "unknown");
+      if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure);
       if (blamesNode(result)) this.leave(node);
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++);
       if (age() + pause >= retryFor) {
@@ -749,7 +1033,7 @@ var Transport = class {
       attempt?.abort();
     });
     try {
-      (_a = this.senders)[node] ?? (_a[node] = senderFor(this.options.fetch, server));
+      (_a = this.senders)[node] ?? (_a[node] = batchingSender(this.options.fetch, server));
       attempt = this.senders[node](request);
       open.add(attempt);
       const response = await attempt.response;
@@ -764,7 +1048,7 @@ var Transport = class {
       if (gaveUp === "silent") {
         return new ConclaveError5("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
       }
-      if (Object(error).digest !== void 0 || !canBuild(server, request)) throw error;
+      if (isForFramework(error) || !canBuild(server, request)) throw error;
       const step = attempt?.resolvedAt === Infinity ? "the lookup of its name" : "it";
       const late = `${step} took more than ${Math.round(performance.now() - began)} ms`;
       const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : Object(error).cause ?? error;
@@ -807,6 +1091,137 @@ function canBuild(server, request) {
     return false;
   }
 }
+
+// src/acquire.ts
+async function acquire(api, path, owner, timing, terms) {
+  const { wait, signal } = timing;
+  if (typeof wait !== "number" || !(wait >= 0)) throw badRequest(`wait: must be 0 or more milliseconds, not ${wait}`);
+  const acquisition = new Acquisition(api, path, owner, timing, terms);
+  try {
+    return await acquisition.untilConfirmed(() => acquisition.askUntilAnswered());
+  } catch (error) {
+    if (signal?.aborted || wait === 0 || !hasCode(error, "locked")) throw error;
+  }
+  const waitForGrant = () => acquisition.untilConfirmed(() => acquisition.askAndWait());
+  return api.transport.queues?.admitWait(waitForGrant) ?? waitForGrant();
+}
+var Acquisition = class {
+  constructor(api, path, owner, timing, terms) {
+    this.api = api;
+    this.path = path;
+    this.owner = owner;
+    this.timing = timing;
+    this.terms = terms;
+    __publicField(this, "until");
+    /** Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant. */
+    __publicField(this, "instance");
+    this.until = performance.now() + timing.wait;
+    this.instance = api.held && crypto.randomUUID();
+  }
+  /**
+   * Returns a grant whose lease is fresh. If one ends before the caller has seen it, it asks again. The same goes for a
+   * wait whose node falls silent: under the old key, its late copy would take over the place, and then cancel it.
+   */
+  async untilConfirmed(ask) {
+    const { ttl, wait, signal } = this.timing;
+    for (; ; ) {
+      let grant;
+      try {
+        grant = await ask();
+        if (grant.age() > ttl / 3) await (signal ? unlessAborted(signal, grant.renew()) : grant.renew());
+        return grant;
+      } catch (error) {
+        if (signal?.aborted) return this.abandon(grant);
+        await grant?.release();
+        const waitsLonger = hasCode(error, "lock_timeout") && this.timeLeft() > 1;
+        const again = waitsLonger || hasCode(error, "not_holder") || wait > 0 && isSilence(error);
+        if (!again || grant && this.timeLeft() <= 0) throw error;
+      }
+    }
+  }
+  /** Asks without waiting. A long wait outlasts what one request does not, such as an outage of five minutes. */
+  async askUntilAnswered() {
+    let unsure = false;
+    for (let failures = 0; ; failures++) {
+      try {
+        return await this.askNow();
+      } catch (error) {
+        if (!(error instanceof ConclaveError6) || this.timing.signal?.aborted) throw error;
+        const goesOn = error.retry !== "never" && this.timeLeft() > this.api.transport.options.timeout;
+        if (!goesOn) throw unsure ? verdict(error, true, settleLocks) : error;
+        unsure || (unsure = error.retry === "unknown");
+      }
+      await sleep(backoff(failures));
+    }
+  }
+  /** The request may queue and retry for as long as the call may wait. */
+  askNow() {
+    const { signal } = this.timing;
+    const timeout = Math.min(Math.max(this.api.transport.options.timeout, Math.ceil(this.timeLeft())), longestTimeout);
+    const request = this.ask(0, { kind: "acquires", timeout, withdraw: signal });
+    if (!signal) return request;
+    return unlessAborted(signal, request).catch((error) => {
+      if (!signal.aborted) throw error;
+      return this.abandon(request.catch((error2) => error2.retry === "unknown" ? this.findGrant() : void 0));
+    });
+  }
+  /** Waits for the rest of the time. */
+  askAndWait() {
+    const { signal } = this.timing;
+    const left = Math.max(1, Math.floor(this.timeLeft()));
+    return this.ask(left, { signal }).catch((error) => {
+      if (!signal?.aborted) throw error;
+      return this.abandon(this.findGrant());
+    });
+  }
+  timeLeft() {
+    return this.until - performance.now();
+  }
+  /** Only another request of the owner reveals a grant whose response was lost. */
+  findGrant() {
+    return this.ask(0, { kind: "releases", timeout: 1e3 });
+  }
+  /** Releases what a cancelled call has got, also after it has thrown. If that fails, the lock expires by itself. */
+  async abandon(grant) {
+    const releasing = Promise.resolve(grant).then((held) => held?.release());
+    await atMost(1e3, releasing).catch(() => void 0);
+    throw this.timing.signal?.reason;
+  }
+  async ask(wait, limits) {
+    const { api, path, owner, instance, terms } = this;
+    const { ttl } = this.timing;
+    const age = stopwatch();
+    const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(wait, Number.MAX_SAFE_INTEGER) };
+    const call = { method: "POST", path, body, wait, returns: "fence", settledBy: settleLocks, ...limits };
+    const { fence } = await api.call(call);
+    return new Grant(api, path, owner, ttl, fence, age);
+  }
+};
+var Grant = class {
+  constructor(api, path, owner, ttl, fence, age) {
+    this.api = api;
+    this.path = path;
+    this.owner = owner;
+    this.ttl = ttl;
+    this.fence = fence;
+    this.age = age;
+    __publicField(this, "renew", async () => {
+      const { api, path, owner, ttl, fence } = this;
+      const age = stopwatch();
+      const call = { method: "PUT", path, body: { fence, owner }, returns: "expires_in_ms", repeatable: true };
+      await api.call({ ...call, kind: "renewals", timeout: ttl, moveOnAfter: ttl / 5 });
+      if (age() < this.age()) this.age = age;
+    });
+  }
+  /** Returns the error of a release that fails. The lock then expires by itself. */
+  release() {
+    const { api, path, owner, fence } = this;
+    return api.call({ method: "DELETE", path, query: { fence, owner }, settledBy: settleLocks, kind: "releases" }).then(
+      () => void 0,
+      (error) => error
+    );
+  }
+};
 
 // src/lock.ts
 var lockPath = (store, key) => `/locks/${segment("store", store)}/${segment("key", key)}`;
@@ -853,61 +1268,6 @@ async function hold(api, { store, key, guardsAll }, options) {
   };
   return { api: api.holding(held), fence, signal: lease.signal, release };
 }
-async function acquire(api, path, owner, { ttl, wait, signal }, terms) {
-  const until = performance.now() + wait;
-  const instance = api.held && crypto.randomUUID();
-  const ask = async (left, limits) => {
-    const age = stopwatch();
-    const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) };
-    const call = { method: "POST", path, body, wait: left, returns: "fence", settledBy: settleLocks, ...limits };
-    const { fence } = await api.call(call);
-    return new Grant(api, path, owner, ttl, fence, age);
-  };
-  for (let left = wait; ; ) {
-    let grant;
-    try {
-      grant = await ask(left, { signal });
-      if (grant.age() > ttl / 3) await (signal ? unlessAborted(signal, grant.renew()) : grant.renew());
-      return grant;
-    } catch (error) {
-      if (signal?.aborted) {
-        const late = grant ? Promise.resolve(grant) : ask(0, { timeout: 1e3 });
-        await atMost(1e3, late.then((held) => held.release())).catch(() => void 0);
-        throw signal.reason;
-      }
-      await grant?.release();
-      const waitsLonger = hasCode(error, "lock_timeout") && performance.now() + 1 < until;
-      const again = waitsLonger || hasCode(error, "not_holder") || left > 0 && isSilence(error);
-      if (!again || grant && performance.now() >= until) throw error;
-    }
-    if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()));
-  }
-}
-var Grant = class {
-  constructor(api, path, owner, ttl, fence, age) {
-    this.api = api;
-    this.path = path;
-    this.owner = owner;
-    this.ttl = ttl;
-    this.fence = fence;
-    this.age = age;
-    __publicField(this, "renew", async () => {
-      const { api, path, owner, ttl, fence } = this;
-      const age = stopwatch();
-      const call = { method: "PUT", path, body: { fence, owner }, returns: "expires_in_ms", repeatable: true };
-      await api.call({ ...call, timeout: ttl, moveOnAfter: ttl / 5 });
-      if (age() < this.age()) this.age = age;
-    });
-  }
-  /** Returns the error of a release that fails. The lock then expires by itself. */
-  release() {
-    const { api, path, owner, fence } = this;
-    return api.call({ method: "DELETE", path, query: { fence, owner }, settledBy: settleLocks }).then(
-      () => void 0,
-      (error) => error
-    );
-  }
-};
 var Lease = class {
   constructor(key, ttl, age, renew) {
     this.key = key;
@@ -924,7 +1284,7 @@ var Lease = class {
         if (this.ended) return;
         if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
         if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
-        if (isFinalRefusal(error) || !(error instanceof ConclaveError6)) this.whyUnrenewed = `${Object(error).message}`;
+        if (isFinalRefusal(error) || !(error instanceof ConclaveError7)) this.whyUnrenewed = `${Object(error).message}`;
       });
     }, ttl / 4);
     this.check();
@@ -940,7 +1300,7 @@ var Lease = class {
     this.end();
     const { key } = this;
     this.lost.abort(
-      new ConclaveError6("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+      new ConclaveError7("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
     );
   }
   end() {
@@ -952,7 +1312,7 @@ var Lease = class {
 
 // src/transaction.ts
 import {
-  ConclaveError as ConclaveError7
+  ConclaveError as ConclaveError8
 } from "../client/index.js";
 function revCondition({ ifRev } = {}) {
   if (ifRev === void 0) return void 0;
@@ -1091,7 +1451,7 @@ async function transact(api, store, work) {
     }
     if (outcome && await attempt.commit(true)) return outcome.result;
     if (Date.now() >= deadline) {
-      throw new ConclaveError7(
+      throw new ConclaveError8(
         "conflict",
         `others changed what the transaction read, ${conflicts + 1} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
@@ -1231,7 +1591,7 @@ var _ServerStore = class _ServerStore {
     if (__privateGet(this, _api).held) throw badRequest("the handle of a lock cannot break locks; use the room");
     const path = lockPath(__privateGet(this, _name), key);
     try {
-      await __privateGet(this, _api).call({ method: "DELETE", path, query: { break: true, fence } });
+      await __privateGet(this, _api).call({ method: "DELETE", path, query: { break: true, fence }, kind: "releases" });
       return true;
     } catch (error) {
       if (hasCode(error, "not_holder", "no_session")) return false;
@@ -1360,20 +1720,179 @@ async function signToken(key, claims) {
   return `${signed}.${base64url(new Uint8Array(signature))}`;
 }
 function backendTokens(key) {
-  let recent = { second: 0, tokens: /* @__PURE__ */ new Map() };
-  return (room) => {
+  let recent = { second: 0 };
+  return () => {
     const second = Math.floor(Date.now() / 1e3);
-    if (second !== recent.second) recent = { second, tokens: /* @__PURE__ */ new Map() };
-    const { tokens } = recent;
-    return tokens.get(room) ?? signToken(key, { user: "backend", role: "server", room }).then((token) => {
-      tokens.set(room, token);
-      return token;
-    });
+    if (second !== recent.second) recent = { second };
+    const cache = recent;
+    if (cache.token) return cache.token;
+    const signing = signToken(key, { user: "backend", role: "server", room: "*" }).then((token) => cache.token = token);
+    if (canShare()) cache.token = signing;
+    return signing;
   };
 }
 
+// src/watch-rooms.ts
+import { ConclaveError as ConclaveError9, parseJSON as parseJSON3 } from "../client/index.js";
+var responseTimeout2 = 6e3;
+var longestSilence = 45e3;
+var mostUnreadable = 5;
+function watchRooms(transport, prefix, options) {
+  checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
+  const { signal, ...filter } = options ?? {};
+  if (signal !== void 0 && typeof signal?.aborted !== "boolean") throw badRequest("signal: must be an AbortSignal");
+  const { pattern, query } = selection(prefix, filter);
+  return new RoomsWatch(transport, pattern, `/v1/events?${query}`, signal).updates();
+}
+var RoomsWatch = class {
+  constructor(transport, pattern, path, signal = new AbortController().signal) {
+    this.transport = transport;
+    this.pattern = pattern;
+    this.path = path;
+    this.signal = signal;
+    __publicField(this, "copy", new Sessions());
+    __publicField(this, "lastId");
+    __publicField(this, "failures", 0);
+    __publicField(this, "unreadable", 0);
+  }
+  async *updates() {
+    const { servers, options } = this.transport;
+    const age = stopwatch();
+    let wasRefused = false;
+    for (let node = Math.floor(Math.random() * servers.length); ; node = (node + 1) % servers.length) {
+      const error = yield* this.follow(servers[node]);
+      this.signal.throwIfAborted();
+      const mayBeStale = error.code === "unauthenticated" && !(wasRefused && this.failures > 0);
+      wasRefused = error.code === "unauthenticated";
+      if (isFinalRefusal(error) && !mayBeStale) throw error;
+      const pause = Number(error.details.retry_after_ms ?? 0) + backoff(this.failures++);
+      if (!this.lastId && age() + pause >= options.timeout) throw error;
+      await unlessAborted(this.signal, sleep(pause));
+    }
+  }
+  /** Yields the updates of one connection, and returns why it has ended. */
+  async *follow(server) {
+    const headers = await this.headers();
+    if (headers instanceof ConclaveError9) return headers;
+    const send = senderFor(this.transport.options.fetch, server);
+    const attempt = send({ method: "GET", path: this.path, headers, mayWait: true });
+    const hangUp = () => attempt.abort();
+    this.signal.addEventListener("abort", hangUp);
+    let timer = setTimeout(hangUp, responseTimeout2);
+    try {
+      const response = await attempt.response;
+      if (!isEventStream(response.headers?.get("Content-Type"))) {
+        const error = interpret(server, response, await response.text(), "no field");
+        if (error.code !== "not_found") return error;
+        return new ConclaveError9("unavailable", `${server} cannot watch several rooms: that needs 0.16.0`, "safe");
+      }
+      if (!response.body) return badRequest("fetch: its response has no body to read events from");
+      this.copy.forgetPages();
+      let id;
+      for await (const lines of linesOf(response)) {
+        clearTimeout(timer);
+        for (const line of lines) {
+          if (line.startsWith("id: ")) id = line.slice("id: ".length);
+          if (!line.startsWith("data: ")) continue;
+          const frame = parseJSON3(line.slice("data: ".length));
+          this.lastId = id;
+          this.failures = 0;
+          if (frame.events) this.unreadable = 0;
+          for (const update of this.copy.receive(frame)) {
+            this.signal.throwIfAborted();
+            yield update;
+          }
+        }
+        timer = setTimeout(hangUp, longestSilence);
+      }
+      return new ConclaveError9("unavailable", `${server} has ended the stream`, "safe");
+    } catch (error) {
+      if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
+        return new ConclaveError9("internal", `the stream from ${server} is garbled: ${error}`, "never");
+      }
+      return new ConclaveError9("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
+    } finally {
+      clearTimeout(timer);
+      this.signal.removeEventListener("abort", hangUp);
+      hangUp();
+    }
+  }
+  /** Once the watch runs, a failure of the token function is an outage like any other. */
+  async headers() {
+    const headers = this.lastId ? { "Last-Event-ID": this.lastId } : {};
+    try {
+      const token = await unlessAborted(this.signal, Promise.resolve(this.transport.options.token(this.pattern)));
+      return token ? { ...headers, Authorization: bearer(token) } : headers;
+    } catch (error) {
+      if (!this.lastId) throw error;
+      return new ConclaveError9("unavailable", `no token: ${error}`, "safe");
+    }
+  }
+};
+var Sessions = class {
+  constructor() {
+    __publicField(this, "sessions", /* @__PURE__ */ new Map());
+    __publicField(this, "isSynced", false);
+    __publicField(this, "live", /* @__PURE__ */ new Map());
+    __publicField(this, "pages", []);
+    __publicField(this, "reset");
+  }
+  forgetPages() {
+    this.live = /* @__PURE__ */ new Map();
+    this.pages = [];
+    this.reset = void 0;
+  }
+  *receive({ room, rev, more, live, reset, snapshot, events, synced }) {
+    if (live) {
+      for (const [name, session] of Object.entries(live)) this.live.set(name, session);
+      if (more) return;
+      for (const name of [...this.sessions.keys()]) yield* this.endUnless(name, this.live.get(name));
+      this.forgetPages();
+    } else if (reset) {
+      this.reset = reset;
+    } else if (snapshot) {
+      this.pages.push(snapshot);
+      if (!more) yield* this.replace(room, snapshot.session, rev);
+    } else if (events) {
+      yield* this.change(room, events, rev);
+    } else if (synced && !this.isSynced) {
+      this.isSynced = true;
+      yield { type: "synced", rev };
+    }
+  }
+  *replace(room, session, rev) {
+    const { pages, reset } = this;
+    this.forgetPages();
+    yield* this.endUnless(room, session);
+    if (!session) return;
+    this.sessions.set(room, session);
+    const stores = pages.flatMap((page) => Object.entries(page.stores));
+    const entries = stores.flatMap(([store, list]) => list.map((entry) => Object.assign(entry, { store })));
+    const peers = pages.flatMap((page) => page.peers);
+    const locks = pages.flatMap((page) => page.locks);
+    yield { type: "state", room, session, rev, entries, peers, locks, ...reset && { reset } };
+  }
+  *change(room, events, rev) {
+    let hasEnded = false;
+    for (const event of events) {
+      if (event.type !== "session") continue;
+      yield* this.endUnless(room, event.session);
+      this.sessions.set(room, event.session);
+      hasEnded = event.state === "ended";
+    }
+    yield { type: "events", room, session: this.sessions.get(room), rev, events };
+    if (hasEnded) yield* this.endUnless(room, null);
+  }
+  *endUnless(room, live) {
+    const session = this.sessions.get(room);
+    if (session === void 0 || session === live) return;
+    this.sessions.delete(room);
+    yield { type: "ended", room, session };
+  }
+};
+
 // src/webhook.ts
-import { ConclaveError as ConclaveError8, parseJSON as parseJSON2 } from "../client/index.js";
+import { ConclaveError as ConclaveError10, parseJSON as parseJSON4 } from "../client/index.js";
 async function verifyWebhook(delivery, options) {
   checkOptions("verifyWebhook", options, ["secret", "tolerance"]);
   const { secret, tolerance = 3e5 } = options;
@@ -1393,9 +1912,9 @@ async function verifyWebhook(delivery, options) {
   if (!(Math.abs(Date.now() - Number(timestamp) * 1e3) <= tolerance)) {
     throw refused("expired", `the delivery's timestamp is more than ${tolerance} ms away from this clock`);
   }
-  return { ...parseJSON2(new TextDecoder().decode(body)), id };
+  return { ...parseJSON4(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError8("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError10("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -1426,6 +1945,7 @@ function header({ headers }, name) {
 }
 
 // src/backend.ts
+var globalFetch = (url, init) => fetch(url, init);
 function createBackend(options) {
   checkOptions("createBackend", options, ["servers", "key", "token", "timeout", "fetch"]);
   const { servers, key, token, timeout = 15e3 } = options;
@@ -1434,10 +1954,10 @@ function createBackend(options) {
   const transport = new Transport({
     servers,
     timeout,
-    fetch: options.fetch ?? ((url, init) => fetch(url, init)),
+    fetch: options.fetch ?? globalFetch,
     token: (room) => {
       if (token) return typeof token === "function" ? token(room) : token;
-      return ownToken?.(room);
+      return ownToken?.();
     }
   });
   return {
@@ -1446,7 +1966,8 @@ function createBackend(options) {
       if (options2.session !== void 0) segment("session", options2.session);
       return new ServerRoom(new RoomApi(transport, name, { ...options2 }));
     },
-    rooms: (prefix = "") => listRooms(transport, prefix),
+    rooms: (prefix, options2) => listRooms(transport, prefix, options2),
+    watchRooms: (prefix, options2) => watchRooms(transport, prefix, options2),
     async signToken(claims) {
       if (!key) throw badRequest("key: createBackend needs one to sign tokens");
       return signToken(key, claims);
@@ -1462,7 +1983,8 @@ function createBackend(options) {
   };
 }
 export {
-  ConclaveError9 as ConclaveError,
+  ALL_ROOMS,
+  ConclaveError11 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

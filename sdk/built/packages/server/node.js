@@ -2,7 +2,7 @@ import {
   __publicField,
   direct,
   isEventStream
-} from "./chunk-VWTYOWK2.js";
+} from "./chunk-IBW57UX3.js";
 
 // src/node.ts
 import http from "node:http";

@@ -1,6 +1,8 @@
 import { ConclaveError } from '../client/index.js';
+/** The kinds of calls that queue. `locked` are the writes under a lock, and `acquires` those that do not wait. */
+export type Kind = 'reads' | 'writes' | 'locked' | 'acquires' | 'renewals' | 'releases';
 /**
- * Bounds the reads and writes of keys that are in flight, and so their connections. It is the largest backlog that a
+ * Bounds the calls of one `CallQueue` that are in flight, and so their connections. It is the largest backlog that a
  * node never takes for an overload. A lower bound would limit the rate of a distant backend.
  */
 export declare const maxInFlight = 256;
@@ -9,6 +11,8 @@ export declare const maxInFlight = 256;
  * queued writes start, and the room would have to store a floor for each.
  */
 export declare const maxStarted: number;
+/** Bounds the calls that wait for locks that others hold. Each has a connection of its own. */
+export declare const maxWaits = 4096;
 export declare const tooManyCalls: () => ConclaveError;
 /** A queue whose operations take constant time, which `Array.shift` does not. */
 declare class Fifo<T> {
@@ -20,7 +24,7 @@ declare class Fifo<T> {
 }
 /** Offers a slot to a waiting call. It returns false if the call no longer wants one. */
 type Offer = () => boolean;
-/** One kind of calls to one room: its reads, its writes under a lock, or its other writes, such as an import. */
+/** One `Kind` of calls to one room. */
 interface RoomQueue {
     /** The calls that have not had a slot yet. */
     waiting: Fifo<Offer>;
@@ -28,13 +32,18 @@ interface RoomQueue {
     calls: number;
     started: number;
     inTurns: boolean;
+    isUrgent: boolean;
 }
-/** Hands out the slots for requests. Retries go first. Then the rooms' queues take turns, each with its oldest call. */
-export declare class CallQueue {
+/**
+ * Hands out the slots for requests. Urgent calls go first, and then retries. Then the other queues of the rooms take
+ * turns, each with its oldest call.
+ */
+declare class CallQueue {
     inFlight: number;
     readonly retries: Fifo<Offer>;
     /** Only those with calls. */
     readonly rooms: Map<string, RoomQueue>;
+    private readonly urgentTurns;
     private readonly turns;
     /** Hands out the free slots, after a change to this room's calls. */
     grant(changed: RoomQueue): void;
@@ -48,17 +57,27 @@ export declare class Ticket {
     private hasSlot;
     private hasStarted;
     private hasEnded;
-    constructor(queue: CallQueue, name: string);
-    /** Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain. */
-    takeSlot(left: number): boolean | Promise<boolean>;
+    constructor(queue: CallQueue, name: string, isUrgent: boolean);
+    /**
+     * Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain, or when
+     * the signal aborts.
+     */
+    takeSlot(left: number, signal?: AbortSignal): boolean | Promise<boolean>;
     /** Follows each attempt. */
     freeSlot(): void;
     /** Lets the other calls go on as if this one had ended. If it asks for a slot again, it counts as a retry. */
     end(): void;
 }
-/**
- * Returns the queue that all backends with these servers share, because an app may create one for each request. Workers
- * and other edge runtimes get none, because their requests cannot share promises.
- */
-export declare function queueFor(servers: string[]): CallQueue | undefined;
+/** The bounds that all backends with the same servers share, because an app may create one for each request. */
+export declare class Queues {
+    private readonly calls;
+    /** Renewals bypass the log, so they get through while stalled writes have all other slots. */
+    private readonly renewals;
+    private waits;
+    ticket(room: string, kind: Kind): Ticket;
+    /** Runs a wait for a lock, unless too many are running. */
+    admitWait<T>(wait: () => Promise<T>): Promise<T>;
+}
+/** Returns the queues for these servers. Edge runtimes get none. */
+export declare function queuesFor(servers: string[]): Queues | undefined;
 export {};

@@ -7,7 +7,7 @@ export interface OpenOptions<S> {
     state?: Partial<S>;
     /** Makes the room persistent: it keeps its data when everybody has left. This also applies to a live session. */
     lasting?: boolean;
-    /** With `lasting`: the inactivity that ends the session; 0 means never. Default: 90 days, or never with `state`. */
+    /** With `lasting`: the inactivity that ends the session; 0 means never. Default: the profile's, or never. */
     silence?: number;
     /** How long the data stays after the last peer has left. Default: 5 minutes. */
     linger?: number;

@@ -31,8 +31,8 @@ export declare function secretOf(key: SigningKey): string;
 /** Signs a token (a JWT with HS256) that lets a user join a room. A peer stays in the room after its token expires. */
 export declare function signToken(key: SigningKey, claims: Claims): Promise<string>;
 /**
- * Returns a function that gives a backend its own token for a room. A token is reused only during the second of its
- * `iat`, when signing again would produce the same token. The cache therefore does not prolong the effect of a
- * revocation.
+ * Returns a function that gives a backend its own token. It is for all rooms of the key, because a batch has only one.
+ * A token is reused only during the second of its `iat`, when signing again would produce the same token. The cache
+ * therefore does not prolong the effect of a revocation.
  */
-export declare function backendTokens(key: SigningKey): (room: string) => string | Promise<string>;
+export declare function backendTokens(key: SigningKey): () => string | Promise<string>;

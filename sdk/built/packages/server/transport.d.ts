@@ -1,4 +1,5 @@
 import type { Fetch } from './fetch.js';
+import { type Kind, type Queues } from './queue.js';
 /** One request to the HTTP API. */
 export interface Call {
     method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
@@ -12,6 +13,10 @@ export interface Call {
     settledBy?: string[];
     /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
     repeatable?: boolean;
+    /** How the call queues. Without it, the call is sent at once. */
+    kind?: Kind;
+    /** The call is never part of a batch, because its response is likely to be large. */
+    goesAlone?: boolean;
     /** How long an acquire waits. The transport sets the `wait_ms` of each request. */
     wait?: number;
     /** The response may be so large that one attempt needs the whole timeout. */
@@ -22,6 +27,8 @@ export interface Call {
     moveOnAfter?: number;
     /** Ends the call with its reason, whatever has become of the request. */
     signal?: AbortSignal;
+    /** Ends the call before its next request. One that is on its way still gets its response. */
+    withdraw?: AbortSignal;
     /** The request applies only to this session. */
     session?: string;
     /** Called with the session that a read has found, even if it has no such key. */
@@ -33,16 +40,18 @@ export interface TransportOptions {
     timeout: number;
     fetch: Fetch;
 }
+/** The servers remember a response for ten minutes. A later retry could be applied again. */
+export declare const longestTimeout = 300000;
 /** Reports whether an attempt has ended because its node fell silent. */
 export declare const isSilence: (error: unknown) => boolean;
 /** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
 export declare class Transport {
     readonly options: TransportOptions;
-    private readonly servers;
+    readonly servers: string[];
     /** The index of the node in use. It moves on when that node fails. */
     private current;
     private readonly liveness;
-    private readonly queue?;
+    readonly queues?: Queues;
     private readonly senders;
     /** When each node has last served a request. */
     private readonly servedAt;
@@ -82,3 +91,5 @@ export declare class Transport {
      */
     private dueAt;
 }
+/** Returns the value of `Authorization`. Its error does not quote the token, as that of `Headers` would. */
+export declare function bearer(token: string): string;

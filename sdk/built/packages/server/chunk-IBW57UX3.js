@@ -32,6 +32,7 @@ function timeoutHint(fetch, server) {
 }
 var connectCodes = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|UND_ERR_CONNECT_TIMEOUT)$/;
 var certificateCodes = /^(CERT_|UNABLE_TO_|ERR_TLS_CERT_)|SELF_SIGNED_CERT|^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$/;
+var isForFramework = (error) => Object(error).digest !== void 0;
 var lacksFiles = (error) => [error, Object(error).cause].some((e) => /^E[MN]FILE$/.test(Object(e).code));
 function failedToConnect(error) {
   const { cause } = Object(error);
@@ -43,16 +44,21 @@ function failedToConnect(error) {
 
 // src/snapshot.ts
 var isEventStream = (contentType) => !!contentType?.startsWith("text/event-stream");
-async function readSnapshot({ body }) {
+async function* linesOf({ body }) {
   if (!body) throw new Error("the response of the option fetch has no body to read a snapshot from");
   const decoder = new TextDecoder();
-  let frames = [];
   let rest = "";
-  let isLast = false;
   for await (const chunk of body) {
     const lines = decoder.decode(chunk, { stream: true }).split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop();
+    yield lines;
+  }
+}
+async function readSnapshot(response) {
+  let frames = [];
+  let isLast = false;
+  for await (const lines of linesOf(response)) {
     for (const line of lines) {
       isLast || (isLast = line.startsWith("id:"));
       if (line.startsWith('data: {"reset"')) frames = [];
@@ -74,8 +80,10 @@ export {
   fetchOptions,
   senderFor,
   timeoutHint,
+  isForFramework,
   lacksFiles,
   failedToConnect,
   isEventStream,
+  linesOf,
   readSnapshot
 };
