@@ -150,6 +150,7 @@ func TestBatch_RefusesWhatItMayNotCarry(t *testing.T) {
 		for _, body := range []string{
 			"", "[]", `{"requests":[]}`, `{"requests":[` + put, `{"requests":[` + put + `]}x`, `{"requests":[` + put + `,1]}`,
 			`{"requests":[` + put + `],"atomic":true}`, `{"requests":[` + put + `,{"url":"/"}]}`,
+			`{"requests":[` + put + `],"requests":[` + put + `]}`, `{"requests":[` + put + `,{"headers":{"a":1}}]}`,
 		} {
 			s.do("POST", "/v1/batch", body).refused(wire.BadRequest)
 		}

@@ -1,9 +1,6 @@
 package web
 
 import (
-	"bytes"
-	"encoding/json"
-	"io"
 	"net/http"
 	"strconv"
 	"sync"
@@ -15,7 +12,6 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
-	"conclave/client/wire"
 )
 
 // RouteBatch carries several requests. Each part passes through all the middleware and the handler of its own route, on
@@ -109,44 +105,6 @@ func (b *batch) parse(in *Input) []*part {
 	}
 	in.Fault.Err = in.holdDecoded(2*len(body) + decoded)
 	return parts
-}
-
-// decodeParts decodes the body of a batch. It checks only the syntax of the parts' bodies, so that a value which the
-// server refuses affects no other part.
-func decodeParts(body []byte) ([]wire.BatchRequest, *wire.Error) {
-	const form = `must be {"requests":[{"method":…,"path":…,"headers":{…},"body":…},…]}`
-	dec := json.NewDecoder(bytes.NewReader(body))
-	dec.DisallowUnknownFields()
-	next := func(want ...json.Token) bool {
-		for _, token := range want {
-			if got, err := dec.Token(); err != nil || got != token {
-				return false
-			}
-		}
-		return true
-	}
-	if !next(json.Delim('{'), "requests", json.Delim('[')) {
-		return nil, protocol.BadRequest("body", form)
-	}
-	var requests []wire.BatchRequest
-	for dec.More() { // one by one, because a body full of empty parts would take much memory
-		if len(requests) == maxParts {
-			return nil, protocol.OverLimit("batch_parts", maxParts, maxParts+1)
-		}
-		var r wire.BatchRequest
-		if err := dec.Decode(&r); err != nil {
-			return nil, protocol.BadRequest("requests["+strconv.Itoa(len(requests))+"]", "%v", err)
-		}
-		requests = append(requests, r)
-	}
-	closed := next(json.Delim(']'), json.Delim('}'))
-	if _, err := dec.Token(); !closed || err != io.EOF {
-		return nil, protocol.BadRequest("body", form)
-	}
-	if len(requests) == 0 {
-		return nil, protocol.BadRequest("requests", "must have at least one item")
-	}
-	return requests, nil
 }
 
 // answerBatch writes the responses in the order of the requests.
