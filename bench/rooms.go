@@ -38,7 +38,8 @@ type roomsRun struct {
 func benchRooms(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("rooms", flag.ExitOnError)
 	sizes := flags.String("rooms", "1000,10000", "comma-separated `numbers` of rooms")
-	against := flags.String("systems", "conclave,etcd", "comma-separated `systems`; NAME=PATH is another build of Conclave")
+	against := flags.String("systems", "conclave,etcd",
+		"comma-separated `systems`; NAME=PATH is another build of Conclave")
 	measure := flags.Duration("duration", 9*time.Second, "how long each load is measured")
 	raw := flags.String("raw", "results/rooms.json", "`file` for the results")
 	page := flags.String("page", "", "Markdown `file` for the table, between the markers of this program; empty: stdout")

@@ -10,8 +10,8 @@ import (
 	"conclave/client/wire"
 )
 
-// newestFeature is the last feature that servers of 0.15.0 have gained. Only a Room's first hello asks for it: a cluster
-// that lacks it later is opening older data, and refuses writes as unavailable until it has.
+// newestFeature is the last feature that servers of 0.15.0 have gained. Only a Room's first hello asks for it: a
+// cluster that lacks it later is opening older data, and refuses writes as unavailable until it has.
 const newestFeature = "socket_floors"
 
 // sayHello says hello until the servers take the caller's token. A peer that comes back needs none, so

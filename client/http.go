@@ -28,9 +28,9 @@ import (
 //
 // All methods may be called from any goroutine. At most 256 requests for keys and locks are in flight. The others wait
 // in a queue, where releases go first and the rooms take turns. A call that runs out of Config.Patience there, or has
-// too little of its context's time left, fails without being sent. Renewals have 256 slots of their own. A stream, and a
-// wait for a lock that somebody else holds, each have a request outside of the queue. Simultaneous calls
-// with the same token may share a request. Each keeps its own outcome, and they take effect in no order.
+// too little of its context's time left, fails without being sent. Renewals have 256 slots of their own. A stream, and
+// a wait for a lock that somebody else holds, each have a request outside of the queue. Simultaneous calls with the
+// same token may share a request. Each keeps its own outcome, and they take effect in no order.
 type HTTP struct {
 	cfg      Config
 	log      *slog.Logger

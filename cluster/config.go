@@ -97,7 +97,8 @@ type Config struct {
 	// The kinds are append, set, delete, and move for what disk.Folder moves from its journal to raft.db.
 	DiskWrote func(kind string, took time.Duration)
 
-	// Wall is the wall clock, for display and for the conditions of policies; nil means time.Now. Cluster time uses only the monotonic clock.
+	// Wall is the wall clock, for display and for the conditions of policies; nil means time.Now. Cluster time uses
+	// only the monotonic clock.
 	Wall func() time.Time
 	// Fatal is called once if the node must stop at once, for example because a disk fails or an entry cannot be
 	// read. The process should then end. nil panics.

@@ -209,8 +209,8 @@ func (f *founder) voteForRestore(candidate string) (string, error) {
 	return VoteForRestore(f.stable, candidate)
 }
 
-// VoteForRestore stores an empty node's vote for the candidate unless it has voted before, and returns the node that has
-// its vote. Calls must not overlap.
+// VoteForRestore stores an empty node's vote for the candidate unless it has voted before, and returns the node that
+// has its vote. Calls must not overlap.
 func VoteForRestore(stable raft.StableStore, candidate string) (string, error) {
 	vote, err := stable.Get(restoreVoteKey)
 	if isNotFound(err) || err == nil && len(vote) == 0 {

@@ -88,8 +88,8 @@ func refuseSecondCluster(stable raft.StableStore) error {
 }
 
 // Listen returns a channel that receives the peer address of a leader which has a member called node at this network's
-// address. To a node that would restore a backup, the Asker responds as an empty node does, and with the result of vote,
-// unless that is nil. To all other requests it responds that it is not running yet.
+// address. To a node that would restore a backup, the Asker responds as an empty node does, and with the result of
+// vote, unless that is nil. To all other requests it responds that it is not running yet.
 func (a Asker) Listen(node string, vote func(candidate string) (string, error)) <-chan string {
 	leaders := make(chan string, 1)
 	a.channel.Handle(func(from Identity, m Method, req []byte, reply func([]byte, error)) {

@@ -18,10 +18,10 @@ const (
 	tenantRooms  = 8
 )
 
-// TenantTrial runs the storm of a seed with backends that write to many rooms and end them, and with readers that follow
-// all of those rooms over a faulty network. Then all nodes restart, which empties their rings, and then a backup from
-// before the storm is restored. After each phase, every reader's copy must equal the state. It returns what the readers
-// have received, and everything that is wrong with that.
+// TenantTrial runs the storm of a seed with backends that write to many rooms and end them, and with readers that
+// follow all of those rooms over a faulty network. Then all nodes restart, which empties their rings, and then a backup
+// from before the storm is restored. After each phase, every reader's copy must equal the state. It returns what the
+// readers have received, and everything that is wrong with that.
 func TenantTrial(t *testing.T, seed uint64) (seen TenantCounts, wrong []error) {
 	t.Helper()
 	s, opts := Storm(seed)

@@ -64,7 +64,8 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	if no != nil {
 		return accessLost(no)
 	}
-	if w.needsPolicy && may.Bound() && may.IsUnder(nil) && may.Who.Role != access.Server && may.Who.Role != access.Operator {
+	isUser := may.Who.Role != access.Server && may.Who.Role != access.Operator
+	if w.needsPolicy && may.Bound() && may.IsUnder(nil) && isUser {
 		return accessLost(&fsm.Refusal{Code: fsm.CodeForbidden, Message: "the room's policy was deleted"})
 	}
 	if was := &w.now.May.Who; w.policiesRev != v.PoliciesRev() || was.Role != may.Who.Role ||

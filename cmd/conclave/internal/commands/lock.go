@@ -217,7 +217,8 @@ func (o *lockOptions) runJob(
 	cfg.Left = func() time.Duration { return lock.Status().Left }
 	cfg.OnCancel = func() { lose(context.Cause(held)) }
 	name := lockName(room, o.store, lock.Key())
-	cfg.Command.Env = lockEnvironment(room, name, grant{lock.Fence(), lock.Owner(), o.instance, o.ttl, o.openedRoom}, cfg.Mark)
+	granted := grant{lock.Fence(), lock.Owner(), o.instance, o.ttl, o.openedRoom}
+	cfg.Command.Env = lockEnvironment(room, name, granted, cfg.Mark)
 	result, err := job.Run(held, cfg)
 	if result.Expired { // also if a last renewal has succeeded, of which the watchdog heard too late
 		lose(cmp.Or(context.Cause(held), lock.Err(), client.ErrExpired))

@@ -125,7 +125,8 @@ tokens increasing, see conclave serve --restore.`,
 }
 
 func hasSession(room string) error {
-	return wire.Errorf(wire.Conflict, "%s has a live session, so it was not restored; --replace overwrites its entries", room)
+	return wire.Errorf(wire.Conflict,
+		"%s has a live session, so it was not restored; --replace overwrites its entries", room)
 }
 
 // checkOrigin refuses the backup of an unrelated cluster. Systems that have seen that cluster's fencing tokens would

@@ -37,7 +37,8 @@ stops it, its writes stay: repeat it to finish. Imports that may overlap need co
 				return cli.Usagef("%s: %w", args[1], err)
 			}
 			file.Lasting = file.Lasting || lasting
-			req := roomfile.Request{Room: args[0], File: file, Prune: prune, Idle: open, NeedsSession: !file.Lasting && open == 0}
+			req := roomfile.Request{Room: args[0], File: file, Prune: prune, Idle: open}
+			req.NeedsSession = !file.Lasting && open == 0
 			if req.NeedsSession {
 				if err := refuseRoomOfLock(cmd, h, args[0]); err != nil {
 					return err

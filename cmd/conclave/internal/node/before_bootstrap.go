@@ -40,9 +40,9 @@ func (o *serveOptions) isEmpty() (empty bool, err error) {
 	return !used, err
 }
 
-// beforeBootstrap looks for signs that an empty node, which is set to start a cluster, has had one before: a leader that
-// calls it, or its own backups. If a leader calls, the node joins that cluster. Beside its backups, it waits for an
-// operator. Nodes that bootstrap together ask each other anyway, so without backups they do not listen.
+// beforeBootstrap looks for signs that an empty node, which is set to start a cluster, has had one before: a leader
+// that calls it, or its own backups. If a leader calls, the node joins that cluster. Beside its backups, it waits for
+// an operator. Nodes that bootstrap together ask each other anyway, so without backups they do not listen.
 func (o *serveOptions) beforeBootstrap(ctx context.Context, c certificates, logger *slog.Logger) (err error) {
 	alone := o.bootstrapExpect == 1 || o.restore != ""
 	if o.development || !alone && (o.bootstrapExpect == 0 || o.backups.dir == "") {

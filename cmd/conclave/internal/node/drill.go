@@ -74,8 +74,8 @@ func drill(cmd *cobra.Command, location, addr string) error {
 		cli.PrintLine(out, "Restored %s", backup.Location)
 		cli.PrintLine(out, "It has %d rooms with %d entries, last changed at %s.", backup.Rooms, backup.Entries,
 			Since(backup.Wall))
-		fmt.Fprintf(out, "\n  http://%s/console/#/?token=%s\n\n  export %s=%[2]s\n  conclave room list --server http://%[1]s\n"+
-			"\nCtrl-C ends the drill.\n", addr, operator, cli.TokenVariable)
+		fmt.Fprintf(out, "\n  http://%s/console/#/?token=%s\n\n  export %s=%[2]s\n"+
+			"  conclave room list --server http://%[1]s\n\nCtrl-C ends the drill.\n", addr, operator, cli.TokenVariable)
 	}
 	if err := o.check(); err != nil {
 		return err
