@@ -132,7 +132,7 @@ class AsyncStore:
         self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]
     ) -> Any:
         """Edit a list or dict in place by compare-and-set, and return the new value. See `Store.mutate`."""
-        return await self.change(key, in_place(key, function), default, **options)
+        return await self.change(key, in_place(key, function, options.get("ttl")), default, **options)
 
     async def transact(
         self, function: Callable[[AsyncTransaction], Awaitable[T] | T], *, timeout: float | None = None

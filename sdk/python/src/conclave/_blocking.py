@@ -127,7 +127,7 @@ class BlockingStore:
         self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]
     ) -> Any:
         """Edit a list or dict in place by compare-and-set, and return the new value. See `Store.mutate`."""
-        return self.change(key, in_place(key, function), default, **options)
+        return self.change(key, in_place(key, function, options.get("ttl")), default, **options)
 
     def transact(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
         """Apply the writes of `function(tx)` together or not at all, and return its result.

@@ -33,8 +33,8 @@ def changed(key: str, function: Callable[[Any], object], value: object) -> Any:
     return result
 
 
-def in_place(key: str, function: Callable[[Any], object]) -> Callable[[Any], object]:
-    """Turn the function of `mutate` into one for `change`."""
+def in_place(key: str, function: Callable[[Any], object], ttl: float | None) -> Callable[[Any], object]:
+    """Turn the function of `mutate` into one for `change`. A `ttl` is written even if the value stays the same."""
 
     def edit(value: object) -> object:
         if not isinstance(value, (dict, list)):
@@ -46,7 +46,7 @@ def in_place(key: str, function: Callable[[Any], object]) -> Callable[[Any], obj
         if inspect.iscoroutine(result):
             result.close()
             raise bad_request("the function of mutate must not be async")
-        return KEEP if same(value, before) else value
+        return KEEP if ttl is None and same(value, before) else value
 
     return edit
 

@@ -225,9 +225,9 @@ class Store:
     ) -> Any:
         """Like `change`, but the function edits a list or dict in place, and what it returns is ignored.
 
-        If it makes no edit, nothing is written. Any other type of value raises `wrong_type`.
+        Without `ttl`, an unchanged value is not written. Any other type of value raises `wrong_type`.
         """
-        return await self.change(key, in_place(key, function), default, **options)
+        return await self.change(key, in_place(key, function, options.get("ttl")), default, **options)
 
     async def transact(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
         """Apply the writes of `function(tx)` together or not at all, and return its result.
