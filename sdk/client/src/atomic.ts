@@ -22,7 +22,7 @@ export type AmountFor<V> = unknown extends V ? number : V extends number ? numbe
 export type ItemsFor<V> = unknown extends V ? readonly unknown[] : V extends readonly (infer I)[] ? readonly I[] : never
 
 /** What `update` takes for a value: some fields of an object, and otherwise a whole value. */
-export type UpdateFor<V> = V extends readonly unknown[] ? V : V extends object ? Partial<V> : Exclude<V, undefined>
+export type UpdateFor<V> = V extends readonly unknown[] ? V : V extends object ? Partial<V> : NonNullable<V>
 
 /** The options of `remove`, which `add` and `append` have too. */
 export interface PathOption<P extends Path = Path> {
@@ -77,6 +77,7 @@ export function operation(verb: Verb, operand: unknown, options: object = {}): O
   const field = verb === 'add' ? 'by' : verb === 'update' ? 'value' : 'values'
   if (verb === 'add' ? typeof operand !== 'number' : verb !== 'update' && !Array.isArray(operand))
     throw badRequest(`${verb} needs ${verb === 'add' ? 'a number' : 'an array of items'}`)
+  if (operand === null) throw badRequest('update would replace the value with null; use set for that')
   if (!Array.isArray(rest.path ?? [])) throw badRequest('path must be an array of field names')
   // The servers compare all digits, so an item from the room must go back with those that it came with.
   const own = copy(operand, undefined, verb === 'remove' ? unround : undefined)

@@ -400,7 +400,9 @@ export class Store<S extends object> {
   }
 
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
-  claim(key: ClaimOf<S>): Claim<S> {
+  claim(key: ClaimOf<S>): Claim<S>
+  claim(key: ClaimOf<S>, options?: unknown): Claim<S> {
+    checkOptions('claim', options, '')
     if (this.guards) throw badRequest('the handle of a lock has no claims; use the room')
     const { core } = this
     const at = this.at(key)
