@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -52,9 +53,13 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 				} else if err == nil {
 					keys = status.Keys
 				}
-				if !force && !slices.ContainsFunc(keys, func(k wire.SigningKey) bool { return k.ID == key }) {
-					return cli.Usagef("the node's keys file has no key %q, so nothing was revoked: conclave cluster status "+
-						"lists the ids. To revoke a key that has left that file, add --force", key)
+				var ids []string
+				for _, k := range keys {
+					ids = append(ids, k.ID)
+				}
+				if !force && !slices.Contains(ids, key) {
+					return cli.Usagef("the node's keys file has no key %q, so nothing was revoked. Its keys are: %s. "+
+						"To revoke a key that has left that file, add --force", key, cmp.Or(strings.Join(ids, ", "), "none"))
 				}
 			}
 			if err := revoke(cmd.Context(), name, length); err != nil {
