@@ -32,7 +32,6 @@ type lockOptions struct {
 	grace            time.Duration // between SIGTERM and SIGKILL
 	busyCode         int           // negative unless --conflict-exit-code was given
 	opensUnasked     bool          // neither --lasting nor --open was given
-	openedRoom       bool          // see grant; not a flag
 	inherited        uint64        // the fence of an outer command's grant; not a flag
 	instance         string        // tells this process from others with its --owner; not a flag
 }
@@ -92,6 +91,9 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 				return cli.Usagef("--conflict-exit-code must be from 0 to 255")
 			}
 			o.opensUnasked = !o.lasting && !cmd.Flags().Changed("open")
+			if o.opensUnasked {
+				o.open = lockOnlyIdle
+			}
 			if !cmd.Flags().Changed("delay") { // a job that is cut off gets SIGTERM only when its lease is over
 				o.delay = min(max(o.grace, 0)+time.Second, time.Hour)
 			}
@@ -217,7 +219,7 @@ func (o *lockOptions) runJob(
 	cfg.Left = func() time.Duration { return lock.Status().Left }
 	cfg.OnCancel = func() { lose(context.Cause(held)) }
 	name := lockName(room, o.store, lock.Key())
-	granted := grant{lock.Fence(), lock.Owner(), o.instance, o.ttl, o.openedRoom}
+	granted := grant{lock.Fence(), lock.Owner(), o.instance, o.ttl, o.opensUnasked}
 	cfg.Command.Env = lockEnvironment(room, name, granted, cfg.Mark)
 	result, err := job.Run(held, cfg)
 	if result.Expired { // also if a last renewal has succeeded, of which the watchdog heard too late

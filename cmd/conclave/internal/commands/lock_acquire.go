@@ -80,23 +80,18 @@ func (o *lockOptions) acquire(
 	opts := []client.LockOption{
 		client.InStore(o.store), client.LockOwner(cmp.Or(o.owner, "cli-"+rand.Text())), client.TTL(o.ttl),
 		client.Permits(o.permits), client.LockDelay(o.delay), client.LockInherited(o.inherited),
+		openOption(o.lasting, o.open),
 	}
 	if o.shared {
 		opts = append(opts, client.Shared())
 	}
 	for {
 		wait := min(o.wait, max(time.Until(until).Round(time.Millisecond), time.Millisecond))
-		open := openOption(o.lasting, o.open)
-		if o.opensUnasked && !o.openedRoom { // it first finds out whether the room has a session
-			open = client.OpenSession(0)
-		}
-		lock, err := h.Lock(ctx, room, key, append(opts, open, client.Wait(wait), client.LockInstance(o.instance))...)
+		lock, err := h.Lock(ctx, room, key, append(opts, client.Wait(wait), client.LockInstance(o.instance))...)
 		outage := errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknownOutcome)
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return nil, context.Cause(ctx)
-		case o.opensUnasked && !o.openedRoom && errors.Is(err, client.ErrNoSession):
-			o.openedRoom = true
 		case !outage || time.Until(until) <= time.Millisecond:
 			return lock, err
 		}

@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -24,7 +25,7 @@ type grant struct {
 	fence           uint64 // 0 without a lock
 	owner, instance string
 	ttl             time.Duration
-	openedRoom      bool // lock has opened a temporary room only to have a place for the lock
+	opensUnasked    bool // lock had neither --lasting nor --open
 }
 
 // lockEnvironment returns the environment of a command that runs under one more lock. The variable of lock's own --ttl
@@ -34,10 +35,12 @@ func lockEnvironment(room, name string, g grant, mark job.Mark) []string {
 	held.Set(name, fmt.Sprintf("%d %s", g.fence, g.owner))
 	held.Set(name+"*lease", fmt.Sprintf("%v %s", g.ttl, g.instance))
 	held.Add("*job", string(mark[:]))
-	held.Add(room+"*order", name)
-	if g.openedRoom {
-		held.Set(room+"*opened", "true")
+	if !g.opensUnasked {
+		held.Del(room + "*unasked")
+	} else if !held.Has(room + "*order") { // otherwise the outer lock has decided
+		held.Set(room+"*unasked", "true")
 	}
+	held.Add(room+"*order", name)
 	isTTL := func(entry string) bool { return strings.HasPrefix(entry, cli.Variable("ttl")+"=") }
 	return append(slices.DeleteFunc(os.Environ(), isTTL),
 		fmt.Sprintf("CONCLAVE_LOCK_FENCE=%d", g.fence), "CONCLAVE_LOCK_OWNER="+g.owner, cli.HeldVariable+"="+held.Encode())
@@ -98,12 +101,22 @@ func checkHeld(ctx context.Context, h *client.HTTP, room string) error {
 	return err
 }
 
-// refuseRoomOfLock refuses a job's write to a temporary room that lock has opened unasked.
+// lockOnlyIdle is the idle timeout of a session that lock opens only to have a place for its lock. The odd value marks
+// the session, so that the job's next run, and its runs on other machines, recognize it too.
+const lockOnlyIdle = 5*time.Minute + time.Second
+
+// refuseRoomOfLock refuses a job's write to a temporary room that this or another run of lock has opened unasked.
 func refuseRoomOfLock(cmd *cobra.Command, h *client.HTTP, room string) error {
-	if !heldLocks().Has(room + "*opened") {
+	if !heldLocks().Has(room + "*unasked") {
 		return nil
 	}
-	if info := lookUp(cmd, h, room); info != nil && info.Lasting { // the job has made it so
+	info, err := h.Room(cmd.Context(), room)
+	switch {
+	case errors.Is(err, client.ErrNoSession), errors.Is(err, client.ErrForbidden): // the write has its own response
+		return nil
+	case err != nil:
+		return err
+	case info.Lasting || info.Counts.Peers > 0 || millis(info.IdleMs) != lockOnlyIdle:
 		return nil
 	}
 	return noSession("conclave lock has opened the room only for its lock, so this write would be lost")

@@ -87,7 +87,12 @@ tokens increasing, see conclave serve --restore.`,
 			}
 			err = runInterruptibly(cmd, explain, func(ctx context.Context) (err error) {
 				for _, s := range sessions {
-					last, err = roomfile.Fill(ctx, h, restoreRequest(view, s, replace))
+					req := restoreRequest(view, s, replace)
+					if req.Guard, err = guardOf(ctx, h, s.Room, ""); err != nil {
+						last = roomfile.Outcome{Request: req}
+						return err
+					}
+					last, err = roomfile.Fill(ctx, h, req)
 					if err != nil {
 						return err
 					}

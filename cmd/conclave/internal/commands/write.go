@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"io"
 	"time"
 
@@ -88,6 +89,10 @@ func (p *writeFlags) write(
 		op.Bind, _ = json.Marshal(p.bind) // a string
 	}
 	done, err := guard.Txn(cmd.Context(), h, room, client.Txn{Then: []client.Op{op}}, request...)
+	if no, ok := errors.AsType[*wire.Error](err); ok && p.idempotencyKey != "" && no.Details["reason"] == "request_id" {
+		return nil, wire.Errorf(no.Code, "nothing was written, because --idempotency-key was used for another request, or "+
+			"under another grant of the lock; to write once across the runs of a job, use --if-absent or --if-version")
+	}
 	if err != nil {
 		return nil, err
 	}
