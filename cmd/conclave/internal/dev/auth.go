@@ -101,7 +101,7 @@ Clients need a token. Ada is the host of the room %[3]s, and Bob is a guest. Pas
 
 Then try there:
 
-  CONCLAVE_TOKEN=$ADA %[1]s put %[3]s spotlight '"ada"'
+  CONCLAVE_TOKEN=$ADA %[1]s put %[3]s spotlight '"ada"' --open 5m
   CONCLAVE_TOKEN=$BOB %[1]s get %[3]s spotlight
   CONCLAVE_TOKEN=$BOB %[1]s room end %[3]s
   %[1]s get %[3]s spotlight

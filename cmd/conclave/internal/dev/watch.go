@@ -228,8 +228,8 @@ func (d *devWatcher) suggestJoin(b *strings.Builder) {
 		return fmt.Sprint("127.0.0.1:", first+Nodes+1)
 	}
 	id := fmt.Sprint("n", len(d.nodes)+1)
-	fmt.Fprintf(b, "\nTo add a node:\n\n  %s serve --id %s --data \"%s\" --http %s --peer %s --join %s\n\n", cli.CommandName(),
-		id, filepath.Join(d.data, id), after(d.nodes[0].http), after(peers[0]), strings.Join(peers, ","))
+	fmt.Fprintf(b, "\nTo add a node:\n\n  %s serve --id %s --auth none --data \"%s\" --http %s --peer %s --join %s\n\n",
+		cli.CommandName(), id, filepath.Join(d.data, id), after(d.nodes[0].http), after(peers[0]), strings.Join(peers, ","))
 }
 
 // servers returns the value of --server.
@@ -247,7 +247,7 @@ func (d *devWatcher) suggest(b *strings.Builder) {
 Try, in other terminals:
 
   %[1]s watch demo --server http://%[3]s,http://%[4]s
-  %[1]s put demo spotlight '"ada"' --server http://%[2]s
+  %[1]s put demo spotlight '"ada"' --open 5m --server http://%[2]s
   %[1]s get demo spotlight --server http://%[4]s
   curl -X PUT 'http://%[2]s/v1/rooms/demo/stores/default/keys/pinned?open_ms=300000' -d '{"text":"hello"}'
   curl -N 'http://%[3]s/v1/rooms/demo/events'
