@@ -132,7 +132,7 @@ func TestWebhooks_EndsOverSocketsFindSpaceDuringABatch(t *testing.T) {
 	})
 }
 
-func TestWebhooks_DeliveriesThatAlwaysFailHoldUpEndsOnlyOnce(t *testing.T) {
+func TestWebhooks_DeliveriesThatAlwaysFailHoldUpEndsButNoOtherDeliveries(t *testing.T) {
 	tier.Long(t)
 	memnet.Bubble(t, func(t *testing.T) {
 		const large, calls = 10, 40
@@ -155,8 +155,8 @@ func TestWebhooks_DeliveriesThatAlwaysFailHoldUpEndsOnlyOnce(t *testing.T) {
 		for i := range calls {
 			e.endAtOnce(large + i)
 			backend.Go(func() {
-				if r := e.endWithKey(large + calls + i); i > 20 && r.status != http.StatusOK {
-					t.Errorf("after %d s, an end still gets %d", i, r.status)
+				if r := e.endWithKey(large + calls + i); i < calls/2 && r.status != http.StatusTooManyRequests {
+					t.Errorf("after %d s, an end gets %d although the outbox is nearly full", i, r.status)
 				}
 			})
 			time.Sleep(time.Second)

@@ -89,6 +89,8 @@ func (k *Client) bidTwice(room string) {
 	for _, text := range []string{amount, amount + ".0"} {
 		bid = single(room, fsm.Operation{Kind: fsm.OpPut, Key: "bid", Value: []byte(text)})
 		bid.Open, bid.Caller = nil, fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, Gen: joined.Gen, User: k.Name}
+		k.request++
+		bid.Client, bid.Request = k.Name, k.request
 		k.perform(bid)
 	}
 	k.perform(&fsm.Command{Kind: fsm.CommandLeave, Room: room, Target: joined.Peer, Caller: bid.Caller})

@@ -84,12 +84,18 @@ func TestBackends(t *testing.T) {
 		t.Errorf("curl: %v", err)
 	}
 
-	recipes, errRecipes := os.ReadFile("backends/recipes.go")
-	unitTest, errTest := os.ReadFile("backends/main_test.go")
+	var sources []byte
+	for _, name := range []string{"recipes.go", "auctions.go", "main_test.go"} {
+		source, err := os.ReadFile(filepath.Join("backends", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		sources = append(sources, source...)
+	}
 	_, blocks := page(t, "backends", "go")
 	for _, block := range blocks {
-		if !strings.Contains(string(recipes)+string(unitTest), block) {
-			t.Errorf("backends/ does not have what its page shows (%v, %v):\n%s", errRecipes, errTest, block)
+		if !strings.Contains(string(sources), block) {
+			t.Errorf("backends/ does not have what its page shows:\n%s", block)
 		}
 	}
 	var fences [2]string

@@ -27,8 +27,8 @@ type driverSpec struct {
 
 	// The remaining fields are for released clients, which are built from the git history.
 	Commit string
-	Like   string            // the driver whose differences apply
-	Passes []string          // the scenarios that it must pass
+	Like   string   // the driver whose differences apply
+	Passes []string // the scenarios that it must pass
 
 	out string
 }

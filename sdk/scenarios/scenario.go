@@ -22,20 +22,20 @@ var clientNames = []string{"ada", "bob", "crowd"}
 
 // scenario is a file in the directory cases.
 type scenario struct {
-	Name     string `json:"-"` // the file's name without its extension
-	Title    string
-	Rules    []string
-	Room     object            // the body of the PUT that opens the room
-	Policy   object            // the room's own policy, in which the clients have the role host
-	Shipped  string            `json:"shipped_policy"` // in place of Policy: see shippedPolicy. The clients are guests
-	Prefix   string            `json:"room_prefix"`
-	Crowd    int               // how many clients "crowd" stands for
-	Mixed    bool              // it runs once, and the crowd is dealt out to all drivers
-	HTTP     bool              // it is for the drivers of HTTP clients
-	Differs  map[string]string // by driver: why some steps have "only" or "except", or what the driver adds
-	Skip     map[string]string // by driver: why the scenario does not apply to it
-	Distant  bool              // it always runs at phoneRoundTrip
-	Steps    []step
+	Name    string `json:"-"` // the file's name without its extension
+	Title   string
+	Rules   []string
+	Room    object            // the body of the PUT that opens the room
+	Policy  object            // the room's own policy, in which the clients have the role host
+	Shipped string            `json:"shipped_policy"` // in place of Policy: see shippedPolicy. The clients are guests
+	Prefix  string            `json:"room_prefix"`
+	Crowd   int               // how many clients "crowd" stands for
+	Mixed   bool              // it runs once, and the crowd is dealt out to all drivers
+	HTTP    bool              // it is for the drivers of HTTP clients
+	Differs map[string]string // by driver: why some steps have "only" or "except", or what the driver adds
+	Skip    map[string]string // by driver: why the scenario does not apply to it
+	Distant bool              // it always runs at phoneRoundTrip
+	Steps   []step
 }
 
 func (s *scenario) roundTrip() time.Duration {

@@ -58,7 +58,7 @@ export interface components {
             own_locks?: boolean;
             /** @description Send the rules of the caller's role in the response, and again when they change. */
             rights?: boolean;
-            /** @description The client's writes will have a `floor` if the response lists the feature `socket_floors`. It then reserves 2 KiB for its responses instead of 16 KiB. */
+            /** @description The client's writes will have a `floor`. It then reserves 2 KiB for its responses instead of 16 KiB. */
             floors?: boolean;
             /**
              * Format: int64
@@ -139,7 +139,7 @@ export interface components {
         Key: string;
         /**
          * Format: int64
-         * @description Acknowledges the responses to all requests with lower ids, which the client will not repeat. It is at most the request's own `id`, and has an effect only in a write. It needs the feature `socket_floors` in a `Welcome`.
+         * @description Acknowledges the responses to all requests with lower ids, which the client will not repeat. It is at most the request's own `id`, and has an effect only in a write.
          */
         Floor: number;
         /**
@@ -197,7 +197,7 @@ export interface components {
          * @description A fencing token. It is the revision at which the lock was granted, or one of the following numbers if several locks are granted together.
          */
         Fence: number;
-        /** @description The write fails with `session_ended` unless this session is live. It is for observers, and needs the feature `write_session` in their `Welcome`. An ephemeral message cannot have it. */
+        /** @description The write fails with `session_ended` unless this session is live. It is for observers. An ephemeral message cannot have it. */
         WriteSession: string;
         /** @description Appends to an array, merges into an object, or replaces any other value. */
         UpdateRequest: {
@@ -369,7 +369,7 @@ export interface components {
         Values: {
             [key: string]: components["schemas"]["Value"];
         };
-        /** @description A merge clears the TTL and the binding of each key that it sets, as a `put` does. Otherwise it keeps them. It needs the feature `merge_as_put`. */
+        /** @description A merge clears the TTL and the binding of each key that it sets, as a `put` does. Otherwise it keeps them. */
         AsPut: boolean;
         /** @description Replaces the contents of a store. */
         ReplaceRequest: {
@@ -594,7 +594,7 @@ export interface components {
          * @description How long the lock stays unavailable after its lease has expired. Default: 0.
          */
         Delay: number;
-        /** @description The results of `update`, `append`, `remove` and `patch` have no `value`. It needs the feature `sums_only`. */
+        /** @description The results of `update`, `append`, `remove` and `patch` have no `value`. */
         SumsOnly: boolean;
         /** @description Applies several independent writes in order, each with its own revision and outcome. They use one id each, from `id` on. The request counts as one write for rate limits, and is charged for all of its work. */
         WritesRequest: {
@@ -609,7 +609,7 @@ export interface components {
                 do?: string;
                 /** @description After a `conflict`, or a `txn` that is not `applied`, the later writes are not attempted. */
                 stop_on_conflict?: boolean;
-                /** @description Like `stop_on_conflict`, except after a `conflict` with the reason `bound`. It needs the feature of this name. */
+                /** @description Like `stop_on_conflict`, except after a `conflict` with the reason `bound`. */
                 stop_unless_bound?: boolean;
             } & {
                 [key: string]: unknown;
@@ -639,7 +639,7 @@ export interface components {
             /** @constant */
             do: "unwatch";
             watch: components["schemas"]["RequestID"];
-            /** @description Removes only the filter at this index of that request's list. Nodes before 0.10.0 refuse it. */
+            /** @description Removes only the filter at this index of that request's list. */
             filter?: number;
         };
         /** @description Starts a live tally of the keys under a prefix. Its first frame comes before the response. */
@@ -901,8 +901,6 @@ export interface components {
             field?: string;
             /** @description With the reason `value`, the kind of constraint that the value breaks: `type`, `one_of`, `max_length`, `min`, `max`, `max_bytes` or `max_items`; or that a field is `missing`, `unknown` or a `duplicate`. */
             constraint?: string;
-            /** @description The feature that the request needs and the cluster lacks. */
-            feature?: string;
             reason?: string;
             action?: string;
             store?: components["schemas"]["Store"];

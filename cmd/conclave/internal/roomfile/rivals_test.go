@@ -38,9 +38,9 @@ type trial struct {
 	failover                 sync.WaitGroup
 	session                  string // "" if there is none
 	keys                     map[string]client.Entry
-	writes                   map[string]int          // by the command, to each key of the session
-	deletes                  int                     // by the command, in the session
-	appWasLast               map[string]bool         // the app has changed the key after the command
+	writes                   map[string]int  // by the command, to each key of the session
+	deletes                  int             // by the command, in the session
+	appWasLast               map[string]bool // the app has changed the key after the command
 	appHasEnded, appPersists bool
 }
 
