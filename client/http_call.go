@@ -26,7 +26,7 @@ type call struct {
 	repeat       bool          // an unknown outcome may be repeated
 	ownKey       bool          // do chooses the Idempotency-Key
 	acquires     bool          // it acquires a lock
-	releases     bool          // a transaction releases a lock, so it goes ahead of queued calls
+	releases     bool          // it serves to release a lock, so it goes ahead of queued calls
 	onlyReads    bool          // a transaction writes nothing, so it queues with the reads
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take

@@ -267,7 +267,9 @@ func (h *HTTP) undo(ctx context.Context, room, key string, o lockOptions) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lateRelease)
 	defer cancel()
 	o.wait, o.request.idempotencyKey, o.request.open, o.request.lasting = 0, "", 0, false
-	g, err := h.newLockWait(room, key, o).run(ctx)
+	w := h.newLockWait(room, key, o)
+	w.undoes = true
+	g, err := w.run(ctx)
 	if err == nil && g.Fence != o.inherited {
 		err = h.release(ctx, o.ownedLock(room, key).path, g.Fence, g.Owner, false)
 	}
