@@ -16,6 +16,7 @@ from ._nesting import refuse_nesting
 from ._time import now
 
 _LOSS_CHECK = 0.02  # how often a waiter checks the lease if no task on its event loop does
+_WITHDRAWAL_LIMIT = 5  # longer than a node may take, because calls are mostly cancelled when it is slow
 _RENEWAL_GRID = 0.1  # renewals are up to this much early, so that those of many locks share batches
 
 # The last block of each exclusive lock, by client and path. A block can also await a task that it has not started.
@@ -94,7 +95,7 @@ class AsyncLock(HttpLock):
         with contextlib.suppress(ConclaveError):
             if not self.fence:  # without the response, only asking again reveals it
                 rounds.ends_at = math.inf
-                await self._ask(0, timeout=1, kind="releases")
+                await self._ask(0, timeout=_WITHDRAWAL_LIMIT, kind="releases")
             await self._release()
 
     def _check_lease_in(self, pause: float) -> None:
@@ -102,6 +103,8 @@ class AsyncLock(HttpLock):
         self._next_check = self._home.call_later(min(1, pause), self._check_lease)
 
     def _check_lease(self) -> None:
+        if self._ended:  # it was released while its event loop was stopped
+            return
         if not self.lost:
             if not self._keeper:  # most blocks have ended by now, and have saved the task
                 self._start_renewals()
@@ -121,8 +124,7 @@ class AsyncLock(HttpLock):
         while not (self.lost or self._ended):
             await asyncio.sleep(pause - (now() + pause) % _RENEWAL_GRID if pause > 2 * _RENEWAL_GRID else pause)
             pause = await self._keep_once()
-        if not self._ended:
-            self._check_lease()
+        self._check_lease()
 
     def _stop_renewals(self) -> None:
         if self._home is asyncio.get_running_loop():  # otherwise it has stopped

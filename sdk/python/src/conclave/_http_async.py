@@ -105,7 +105,7 @@ class AsyncTransport(Transport):
         super().__init__(servers, token, timeout, tls)
         self._sessions: dict[asyncio.AbstractEventLoop, tuple[_Pool, asyncio.Task[None]]] = {}
         self._cleanups: set[asyncio.Task[None]] = set()
-        self._no_batches_until: dict[str, float] = {}
+        self._no_batches_until: dict[str | tuple[str, Kind], float] = {}  # for a server, or for one kind of its calls
 
     async def sleep(self, duration: float) -> None:
         await asyncio.sleep(duration)
@@ -135,18 +135,20 @@ class AsyncTransport(Transport):
     ) -> Object:
         message, began, token = Message(method, path, data, headers), now(), headers.get("Authorization")
         ok = None
-        if kind and message.is_small and began >= self._no_batches_until.get(server, 0):
-            # A batch is as slow as its slowest part. Every POST goes through the log, even one that only reads.
-            kind, newest = "writes" if method == "POST" else kind, self._pool().newest
+        # A batch is as slow as its slowest part. Every POST goes through the log, even one that only reads.
+        kind = "writes" if kind and method == "POST" else kind
+        paused = self._no_batches_until
+        if kind and message.is_small and began >= max(paused.get(server, 0), paused.get((server, kind), 0)):
+            newest = self._pool().newest
             if kind not in newest or not newest[kind].takes(server, token):
-                newest[kind] = Request(self, server, token)
+                newest[kind] = Request(self, server, token, kind)
             ok = await newest[kind].carry(message, began + timeout, rounds)
         while ok is None:
             ok = await Request(self, server, token).carry(message, began + timeout, rounds)
         return ok
 
-    def _pause_batches(self, server: str) -> None:
-        self._no_batches_until[server] = now() + _BATCH_PAUSE
+    def _pause_batches(self, server: str, kind: Kind | None = None) -> None:
+        self._no_batches_until[(server, kind) if kind else server] = now() + _BATCH_PAUSE
 
     def _has_connected(self, sending: asyncio.Task[None]) -> bool:
         return sending in _connected

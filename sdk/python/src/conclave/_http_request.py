@@ -15,6 +15,7 @@ from typing import Protocol
 
 from ._errors import ConclaveError
 from ._http_batch import MAX_PARTS, Message, is_route_refused, join, split
+from ._http_kinds import Kind
 from ._http_liveness import PATIENCE
 from ._http_outcome import NotSentError, interpret, no_response
 from ._http_rounds import RoundOver, Rounds
@@ -31,7 +32,7 @@ class Carrier(Protocol):
     def _has_connected(self, sending: asyncio.Task[None]) -> bool: ...
     def _look(self, server: str, sent_at: float, rounds: Rounds | None, hang_up: Callable[[], bool]) -> float: ...
     def _fail_if_silent(self, server: str, sent_at: float) -> float: ...
-    def _pause_batches(self, server: str) -> None: ...
+    def _pause_batches(self, server: str, kind: Kind | None = None) -> None: ...
 
 
 @dataclass(slots=True)
@@ -55,8 +56,8 @@ class Attempt:
 
 
 class Request:
-    def __init__(self, transport: Carrier, server: str, token: str | None) -> None:
-        self._transport, self._server, self._token = transport, server, token
+    def __init__(self, transport: Carrier, server: str, token: str | None, kind: Kind | None = None) -> None:
+        self._transport, self._server, self._token, self._kind = transport, server, token, kind
         self._attempts: list[Attempt] = []
         self._is_open = True  # until it is being sent
         self._responded = False  # with a success or a final refusal
@@ -156,7 +157,7 @@ class Request:
             own.__cause__ = error.__cause__
             attempt.settle(own)
         if len(self._attempts) > 1 and error.retry == "unknown" and not self._waiting():
-            self._transport._pause_batches(self._server)  # the whole batch is lost, and a proxy may drop them all
+            self._transport._pause_batches(self._server, self._kind)  # it is lost, and a proxy may drop them all
 
     def _abandon(self) -> None:
         """Hang up if no call is left, or if that withdraws a call that has ended. The others then go alone."""
