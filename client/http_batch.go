@@ -108,7 +108,7 @@ func (h *HTTP) sendBatched(
 		go h.sendBatch(b, key)
 	}
 	if err := b.await(ctx, c); err != nil {
-		if ctx.Err() != nil || b.sent.Load() {
+		if b.sent.Load() {
 			sent()
 		}
 		return nil, err
@@ -176,7 +176,10 @@ func (b *batch) await(ctx context.Context, c *call) error {
 		return b.err
 	case <-ctx.Done():
 	}
-	if c.acquires { // the request that undoes it must not overtake it
+	if !b.sent.Load() { // withdraw the call; the others then go alone
+		b.hangUp()
+		<-b.done
+	} else if c.acquires { // the request that undoes it must not overtake it
 		select {
 		case <-b.done:
 		case <-time.After(lateRelease):
@@ -194,7 +197,9 @@ func (h *HTTP) sendBatch(b *batch, key batchKey) {
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { b.sent.Store(true) }}
 	resp, err := h.send(httptrace.WithClientTrace(b.ctx, trace), c, key.server, key.token)
 	if err != nil {
-		b.err = err
+		if b.ctx.Err() == nil || b.sent.Load() { // otherwise a call has withdrawn the batch
+			b.err = err
+		}
 		return
 	}
 	defer resp.Body.Close()
