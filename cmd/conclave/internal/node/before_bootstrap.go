@@ -2,9 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -126,6 +129,9 @@ func (o *serveOptions) whyWait(ctx context.Context) string {
 		return ""
 	}
 	newest, err := o.backups.newest(ctx)
+	if errors.Is(err, fs.ErrNotExist) && !backupfile.IsURL(o.backups.dir) { // the operator has moved the whole directory
+		err = os.MkdirAll(o.backups.dir, 0o700)
+	}
 	if err != nil {
 		return fmt.Sprintf("this node has no data, and waits until it can see whether it has backups: %v", err)
 	} else if newest == nil {
