@@ -55,7 +55,8 @@ and room import write to the room only while the lock is held:
 Without --lasting or --open, a room that has no session is opened only for the lock, and
 COMMAND's writes to it are refused, because they would be deleted with it.
 
-COMMAND does not inherit --server or --ca, so set CONCLAVE_SERVER and CONCLAVE_CA. It
+COMMAND does not inherit --server, --ca or --token-file, so set their variables, such as
+CONCLAVE_SERVER. To write to the room, it needs a token of the same user as this command. It
 finds the fencing token in CONCLAVE_LOCK_FENCE and the owner in CONCLAVE_LOCK_OWNER. Two
 commands with the same --owner wait for each other, unless one runs inside the other.
 

@@ -21,9 +21,20 @@ func (g Guard) Txn(
 	t.If = g.Held
 	done, err := h.Txn(ctx, room, t, append(opts, client.LockOwner(g.Owner))...)
 	if len(g.Held) > 0 && (errors.Is(err, client.ErrNoSession) || err == nil && !done.Applied) {
-		return nil, LostLock(g.Held...)
+		return nil, g.whyRefused(ctx, h, room)
 	}
 	return done, err
+}
+
+// whyRefused explains a failed condition. A fence applies only to the user who has acquired its lock.
+func (g Guard) whyRefused(ctx context.Context, h *client.HTTP, room string) error {
+	for _, held := range g.Held {
+		if live, err := h.Validate(ctx, room, held.Key, *held.Fence, client.InStore(held.Store)); err != nil || !live {
+			return LostLock(g.Held...)
+		}
+	}
+	return wire.Errorf(wire.StaleFence, "this command runs under a lock that another user's token has acquired, so "+
+		"nothing was written; give the job the same token as conclave lock, for example in CONCLAVE_TOKEN_FILE")
 }
 
 // LostLock returns the refusal of a write because one of these locks is lost.
