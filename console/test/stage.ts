@@ -60,7 +60,7 @@ export class Stage {
     const now = Math.floor(Date.now() / 1000)
     const parts = [
       { alg: 'HS256', kid: 'ops' },
-      { sub: user, role, iat: now, exp: now + 3600, ...more },
+      { sub: user, role, room: '*', iat: now, exp: now + 3600, ...more },
     ]
     const signed = parts.map(part => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
     return `${signed}.${createHmac('sha256', this.secret).update(signed).digest('base64url')}`
