@@ -73,7 +73,10 @@ export function DeletePolicy({ rooms, rev }: { rooms: string; rev: number }) {
   )
   return (
     <Ask title={title} confirm="Delete the policy" danger run={run}>
-      <p>Its rooms get the policy of the next shorter pattern, or the built-in one. That may allow more.</p>
+      <p>
+        Its rooms get the policy of the next shorter pattern, which may allow more. If there is none, their users are
+        refused.
+      </p>
     </Ask>
   )
 }

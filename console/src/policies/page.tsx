@@ -50,6 +50,12 @@ export function PoliciesPage({ query }: { query: URLSearchParams }) {
           <code>--auth jwt</code>.
         </p>
       )}
+      {tokens && policies?.[0]?.rev === 0 && (
+        <p className="note warn">
+          <strong>No policy is set for all rooms,</strong> so users are refused in rooms that no other pattern matches.
+          The built-in roles apply only under <code>conclave dev</code> and in tests.
+        </p>
+      )}
       {policies && (
         <>
           <Question query={query} policies={policies} show={choose} answered={setDeciding} />
@@ -68,7 +74,7 @@ export function PoliciesPage({ query }: { query: URLSearchParams }) {
   )
 }
 
-const example = `reserve: 10% # needs 0.5.0
+const example = `reserve: 10%
 roles:
   host: {all: true}
   guest:

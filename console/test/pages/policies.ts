@@ -1,4 +1,4 @@
-import { expect } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { narrow } from '../stage.js'
 import { button, confirm, expectAccessible, open, part, press, sees, stage, switchToAct, test, type } from './shared.js'
 
@@ -89,4 +89,15 @@ test('an answer is asked again when the policy changes', async () => {
   await confirm(page, 'Set the policy', { action: 'set_policy', rooms: 'asked' })
   await sees(question, 'No.')
   await stage.api('DELETE', '/v1/policy?rooms=asked')
+})
+
+test('without a policy for all rooms, the page says that users are refused', async () => {
+  const { policy } = await stage.api('GET', '/v1/policy/default')
+  onTestFinished(() => stage.api('PUT', '/v1/policy?rooms=*', policy))
+  const page = await open('policies')
+  await switchToAct(page)
+  await press(button(page, 'Delete the policy'))
+  await sees(page.getByRole('dialog'), 'If there is none, their users are refused')
+  await confirm(page, 'Delete the policy', { action: 'delete_policy' })
+  await sees(page.getByRole('main'), 'No policy is set for all rooms')
 })
