@@ -2,7 +2,7 @@
 import type { Peer } from '@conclave/client'
 import { act, ask, path, stale, useRead, withQuery } from '../api.js'
 import { useCaller } from '../caller.js'
-import type { Holder, Lock, Owner, RoomInfo } from '../shapes.js'
+import type { Holder, Lock, Locks, Owner, RoomInfo } from '../shapes.js'
 import { Ask, checkedJson } from '../ui/acts.js'
 import { Check, Failure, Field, verbatim } from '../ui/parts.js'
 import { Key, printable, Text } from '../ui/text.js'
@@ -95,7 +95,13 @@ export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock
     await act('DELETE', withQuery(target, { break: true, fence: holder?.fence }), { headers: inSession(session) })
     return `The lock of ${printable(lock.key)} is broken.`
   }
-  const next = (useRead<Lock>(stale(target, { who: true }), 1000).data ?? lock).queue[0]
+  // Only the list of locks has the names of the waiters.
+  const query = { who: true, prefix: `${lock.store}/${lock.key}`, limit: 1 }
+  const listed = useRead<Locks>(stale(path`/v1/rooms/${room}/locks`, query), 1000).data?.locks
+  const live = listed?.find(({ key }) => key === lock.key) ?? lock
+  const next = live.queue[0]
+  // Only greater fences prove this, because the response may be older than the grant.
+  const hasPassedOn = !!holder && live.holders.length > 0 && live.holders.every(({ fence }) => fence > holder.fence)
   const title = (
     <>
       Break the lock of <Key store={lock.store} name={lock.key} />?
@@ -120,6 +126,9 @@ export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock
           'Nobody waits for it.'
         )}
       </p>
+      <div role="status">
+        {hasPassedOn && <p className="note warn">The lock has a new holder, who would keep it. Look at it again.</p>}
+      </div>
     </Ask>
   )
 }

@@ -106,7 +106,7 @@ export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry
         <div className="note warn" role="status">
           <p>This key was deleted meanwhile. A new one has no time to live, and is bound to no peer.</p>
           <button type="button" onClick={() => setRev(0)}>
-            Create it with my text
+            Use my text for a new key
           </button>
         </div>
       )}

@@ -137,8 +137,10 @@ test('an act whose answer is lost says so, also after a second attempt and after
   await press(button(page, 'Dismiss'))
 })
 
+const ninetyDays = 90 * 86_400_000
+
 test('backends that share a user are told apart, and a persistent room shows when it is deleted', async () => {
-  await stage.api('PUT', '/v1/rooms/services', { lasting: true })
+  await stage.api('PUT', '/v1/rooms/services', { lasting: true, silence_ms: ninetyDays })
   const page = await open('rooms/services')
   await sees(page.getByRole('main'), /deleted on \w{3} \d\d \d{4}, in (89|90) days, unless somebody writes or joins/)
   const acquire = () => stage.api('POST', '/v1/rooms/services/locks/default/api', { ttl_ms: 600_000, mode: 'shared' })
@@ -164,6 +166,19 @@ test('an operator who ends the delay of a lock does not take it from its next ho
   await press(button(page, 'Break the lock'))
   await sees(page.getByRole('alert'), 'The delay is over')
   expect((await stage.api('GET', lock)).holders).toHaveLength(1)
+})
+
+test('the Break dialog says when the lock has got a new holder', async () => {
+  const lock = '/v1/rooms/passed/locks/default/stage'
+  await stage.api('PUT', '/v1/rooms/passed')
+  await stage.api('POST', lock, { ttl_ms: 600_000 })
+  const page = await open('rooms/passed')
+  await switchToAct(page)
+  await press(button(page, /^Break/))
+  await stage.api('DELETE', `${lock}?break`)
+  await stage.api('POST', lock, { ttl_ms: 600_000 })
+  await sees(page.getByRole('dialog'), 'The lock has a new holder')
+  await stage.api('DELETE', '/v1/rooms/passed')
 })
 
 test('a delay that may end before the request arrives is not broken', async () => {
@@ -288,7 +303,7 @@ test('an empty room says when it will be deleted', async () => {
 
 for (const [name, body, text] of [
   ['opened', {}, /deleted in .* unless it is used/],
-  ['persistent', { lasting: true }, /deleted on .*, in .*, unless somebody writes or joins/],
+  ['persistent', { lasting: true, silence_ms: ninetyDays }, /deleted on .*, in .*, unless somebody writes or joins/],
 ] as const) {
   test(`a room that a write keeps alive says so: ${name}`, async () => {
     await stage.api('PUT', `/v1/rooms/${name}`, body)
@@ -311,7 +326,7 @@ test('a key that somebody has deleted meanwhile is created only on request', asy
   await press(button(dialog, 'Write'))
   await sees(dialog.getByRole('alert'), 'Nothing was written, because the key was deleted')
   await expect(stage.api('GET', key)).rejects.toThrow('not_found')
-  await press(button(dialog, 'Create it with my text'))
+  await press(button(dialog, 'Use my text for a new key'))
   await confirm(page, 'Create', { action: 'write_key', key: 'k' })
   expect(await stage.api('GET', key)).toMatchObject({ version: 1, value: 2 })
 })
