@@ -6,8 +6,9 @@ export const ofWrite = 'deadline optimistic while'
 /** The options of each atomic operation, besides those of a write. */
 export const ofVerb = { add: 'path min max', append: 'path unique maxLength', remove: 'path', update: '' }
 
-/** Reports whether a value is an event that a handler has passed on, as in `onClick={take}`. */
-export const isEvent = (value: unknown): boolean => typeof Object(value).preventDefault === 'function'
+/** Reports whether a value is an event that a handler has passed on: `onClick={take}`, or React Aria's `onPress`. */
+export const isEvent = (value: unknown): boolean =>
+  typeof (Object(value).preventDefault ?? Object(value).continuePropagation) === 'function'
 
 /**
  * Refuses whatever a call would otherwise ignore: an unknown option, options that are no object, and a guard without a

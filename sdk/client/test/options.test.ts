@@ -64,3 +64,10 @@ test('lock rejects if its lock is broken while the function runs', async () => {
   }
   await expect(ada.lock('job', work)).rejects.toMatchObject({ code: 'stale_fence' })
 })
+
+test('the event of a React Aria button, which has no preventDefault, is neither a value nor options', async () => {
+  const [ada] = await enter()
+  const press = { type: 'press', continuePropagation() {} } as never
+  expect(await ada.claim('seat').take(press)).toMatchObject({ mine: true })
+  expect(await ada.lock('job', () => 1, press)).toBe(1)
+})
