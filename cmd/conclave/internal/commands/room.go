@@ -203,6 +203,9 @@ func newRoomList(conn *cli.Connection) *cobra.Command {
   conclave room list --prefix acme/ --key price --key open`,
 		Args: cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
+			if cmd.Flags().Changed("prefix") && prefix == "" { // as from a tenant's name that is not set
+				return cli.Usagef("--prefix is empty; to list all rooms, leave it out")
+			}
 			lasting = lasting || expiring
 			wanted := func(r client.RoomSummary) bool { return (r.Lasting || !lasting) && (r.SilenceMs != 0 || !expiring) }
 			if cmd.Flags().Changed("key") || cmd.Flags().Changed("store") {

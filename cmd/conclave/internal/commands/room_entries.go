@@ -16,10 +16,7 @@ func listRoomEntries(
 	wanted func(client.RoomSummary) bool,
 ) error {
 	rooms := h.AllRoomsWith(cmd.Context(), keys)
-	if cmd.Flags().Changed("prefix") {
-		if prefix == "" {
-			return cli.Usagef("--prefix is empty; to list all rooms, leave it out")
-		}
+	if prefix != "" {
 		rooms = h.RoomsWith(cmd.Context(), prefix, keys)
 	}
 	all := wire.RoomsEntries{Rooms: []client.RoomEntries{}} // not nil: JSON says [] of none
