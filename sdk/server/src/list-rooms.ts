@@ -61,7 +61,7 @@ export async function listRooms(transport: Transport, prefix?: RoomPrefix, optio
   if (options && options.keys === undefined && options.store === undefined) {
     throw badRequest('rooms: the options must have keys or a store')
   }
-  const listsAll = !options && (prefix === undefined || prefix === '')
+  const listsAll = !options && prefix === undefined
   const { pattern, query } = selection(listsAll ? ALL_ROOMS : prefix!, options ?? {})
   query.set('limit', '1000')
   const rooms: RoomWithEntries[] = []

@@ -99,6 +99,7 @@ test('a missing prefix, an empty filter and a user are refused', async () => {
     expect(() => backend.watchRooms(prefix)).toThrow(refused)
     await expect(backend.rooms(prefix, { keys: ['a'] })).rejects.toEqual(refused)
   }
+  await expect(backend.rooms('')).rejects.toEqual(refused)
   for (const options of [{ keys: [] }, { keys: 'price' }, { key: ['price'] }, { store: 1 }] as never[]) {
     expect(() => backend.watchRooms('a/', options)).toThrow(refused)
     await expect(backend.rooms('a/', options)).rejects.toEqual(refused)
