@@ -74,7 +74,9 @@ func (h *Hub) BeginPrefixStream(to limit.Remote) (done func(), _ error) {
 		return nil, wire.Errorf(wire.Unavailable, "this node serves its limit of %d streams of prefixes; use another one",
 			MaxPrefixStreams).With("limit", "prefix_streams").With("max", MaxPrefixStreams)
 	case "address":
-		return nil, protocol.OverLimit("prefix_streams", int64(h.prefixPlaces.Each), int64(h.prefixPlaces.Each+1))
+		bad := protocol.OverLimit("prefix_streams", int64(h.prefixPlaces.Each), int64(h.prefixPlaces.Each+1))
+		bad.Message += " streams for one client address on this node; follow several tenants with one shorter prefix"
+		return nil, bad
 	}
 	return func() { h.prefixPlaces.Free(to.Addr) }, nil
 }
