@@ -1,12 +1,13 @@
-"""The async client's locks while writes are slow or lost."""
+"""The async client's locks while writes are slow or lost, or files are scarce."""
 
 import asyncio
 
+import pytest
 from aiohttp import web
 from front import DROP, Front, Seen
 from nodes import PATIENCE, Cluster, until
 
-from conclave import AsyncClient, BlockingRoom
+from conclave import AsyncClient, AsyncRoom, BlockingRoom, ConclaveError
 
 
 async def test_a_slow_grant_is_released_after_its_call_was_cancelled(node: Cluster, backend: BlockingRoom) -> None:
@@ -33,3 +34,15 @@ async def test_a_lost_batch_of_writes_does_not_make_other_kinds_go_singly(node: 
         await asyncio.gather(*(room.add("n") for _ in range(3)))
         assert await asyncio.gather(*(room.get("n") for _ in range(3))) == [3, 3, 3]
     assert front.sizes == [3, 1, 1, 1, 3]
+
+
+async def test_waits_leave_files_for_the_holders(http: AsyncRoom, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("os.sysconf", lambda _: 4, raising=False)
+    async with await http.acquire("a"):
+        waits = [asyncio.create_task(http.acquire("a")) for _ in range(4)]
+        [refused], waiting = await asyncio.wait(waits, timeout=PATIENCE, return_when=asyncio.FIRST_COMPLETED)
+        with pytest.raises(ConclaveError, match=r"already waits for 3 locks.*ulimit -n"):
+            await refused
+        for wait in waiting:
+            wait.cancel()
+        await asyncio.wait(waiting)

@@ -57,6 +57,12 @@ def lock_terms(shared: bool, permits: int, data: object, delay: float | None) ->
     return present(mode=mode, permits=semaphore, data=clone(data), delay_ms=millis("delay", delay))
 
 
+def _most_waits() -> int:
+    """Leave files for renewals and releases. Unlike Go and Node, Python keeps the soft limit, which is often 1,024."""
+    files = os.sysconf("SC_OPEN_MAX") if hasattr(os, "sysconf") else -1
+    return min(MAX_WAITS, files * 3 // 4) if files > 0 else MAX_WAITS
+
+
 def _caller() -> tuple[int, object, object]:
     """Identify the present process, thread and task. All three inherit `_held` from the code that has started them."""
     task = None
@@ -244,9 +250,11 @@ class HttpLock:
                 return
 
     def _begin_wait(self) -> None:
-        if len(self._transport.waits) >= MAX_WAITS:
-            details = {"limit": "waiting_locks", "max": MAX_WAITS}
-            raise ConclaveError("limit_exceeded", _TOO_MANY_WAITS.format(self.place[1], MAX_WAITS), "never", details)
+        most = _most_waits()
+        if len(self._transport.waits) >= most:
+            advice = "" if most == MAX_WAITS else "; a higher limit of open files (ulimit -n) also allows more"
+            message = _TOO_MANY_WAITS.format(self.place[1], most) + advice
+            raise ConclaveError("limit_exceeded", message, "never", {"limit": "waiting_locks", "max": most})
         self._transport.waits.add(self)
 
     def _is_outage(self, error: ConclaveError, queued: bool) -> bool:
