@@ -22,7 +22,7 @@ func testServer_takes_what_proxies_and_editors_have_changed(t *testing.T) {
 	weak := "W/" + put.header.Get("ETag")
 	s.do("PUT", k, "2", "If-Match", weak).want(200)
 	s.do("PUT", k, "3", "If-Match", weak).want(412)
-	if r := s.do("PUT", k, "\xff\xfe1\x00").want(400); !strings.Contains(string(r.body), "malformed JSON at byte 0") {
+	if r := s.do("PUT", k, "\xff\xfe1\x00").want(400); !strings.Contains(r.body, "malformed JSON at byte 0") {
 		t.Errorf("got %s", r.body)
 	}
 	for _, kind := range []string{"text/plain", "application/"} {

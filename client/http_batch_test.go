@@ -74,7 +74,7 @@ func (b *batching) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b.mu.Unlock()
 	var all wire.BatchResponses
 	for _, part := range batch.Requests {
-		request := httptest.NewRequest(part.Method, part.Path, strings.NewReader(string(part.Body)))
+		request := httptest.NewRequestWithContext(r.Context(), part.Method, part.Path, strings.NewReader(string(part.Body)))
 		for name, value := range part.Headers {
 			request.Header.Set(name, value)
 		}

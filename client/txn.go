@@ -114,7 +114,9 @@ func updateOp(key string, value any) operation {
 // encodeChange encodes the operand of an update or a merge patch, where null or a string would replace the whole value.
 // A nil map, slice or pointer to a struct becomes an empty one. Only a json.RawMessage can say null.
 func encodeChange(what, key string, v any) (json.RawMessage, error) {
-	if _, isBytes := v.([]byte); isBytes {
+	_, encodesItself := v.(json.Marshaler)
+	t := reflect.TypeOf(v)
+	if t != nil && t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !encodesItself {
 		return nil, wire.Errorf(wire.BadRequest,
 			"%s %q: a []byte would replace the value with a base64 string; pass JSON as a json.RawMessage", what, key)
 	}
@@ -123,7 +125,7 @@ func encodeChange(what, key string, v any) (json.RawMessage, error) {
 	if string(data) != "null" || len(raw) > 0 {
 		return data, err
 	}
-	if t := reflect.TypeOf(v); t != nil && !isRaw {
+	if t != nil && !isRaw {
 		if t.Kind() == reflect.Pointer {
 			t = t.Elem()
 		}

@@ -102,9 +102,6 @@ const (
 	backendDataStays  = 7 // see change.opensWithoutTimeout
 	limitsCanBeRaised = 7 // see Open.Raise
 
-	boundsNeedNotSkip  = 7 // see Txn.PassesBounds
-	valuesCanBeOmitted = 7 // see Txn.SumsOnly
-
 	quotaRules        = 7 // in policies: see access.Policy.QuotaRule
 	bansEndLeases     = 7 // once the linger is over
 	lastingComesFirst = 7 // before the write that asks for it

@@ -51,6 +51,7 @@ func TestUpdate_and_MergePatch_never_destroy_a_value(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s, ctx := startServers(t), patience(t)
 		r, h := s.join("room"), s.http()
+		type namedBytes []byte
 		const object, list = `{"id":1234567890123456789,"n":1}`, `[1]`
 		for _, c := range []struct {
 			stored  string
@@ -63,6 +64,7 @@ func TestUpdate_and_MergePatch_never_destroy_a_value(t *testing.T) {
 			{object, nil, "use Put"},
 			{object, json.RawMessage(nil), "use Put"},
 			{object, []byte(`{"n":2}`), "json.RawMessage"},
+			{object, namedBytes(`{"n":2}`), "json.RawMessage"},
 		} {
 			if _, err := r.Put(ctx, "k", json.RawMessage(c.stored)); err != nil {
 				t.Fatal(err)

@@ -253,5 +253,9 @@ func (s *Handlers) TestPolicy(c *gin.Context, in *web.Input) error {
 	}
 	trial := v.Try(room, &by, do, store, about, value)
 	test := wire.PolicyTest{Allowed: trial.Allowed, Line: trial.Line, Reason: trial.Reason}
+	isUser := by.Token != nil && by.Token.Role != access.Server && by.Token.Role != access.Operator
+	if isUser && s.svc.NeedsPolicy() && v.PolicyFor(room).Rooms == "" {
+		test = wire.PolicyTest{Reason: service.NoPolicy}
+	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(test))
 }

@@ -7,6 +7,10 @@ import (
 	"conclave/client/wire"
 )
 
+// NoPolicy says why a user is refused under Config.NeedsPolicy.
+const NoPolicy = "users are refused while no policy covers this room: " +
+	"an operator sets one with conclave policy set FILE, or with serve --policy FILE"
+
 // NeedsPolicy returns Config.NeedsPolicy.
 func (s *Service) NeedsPolicy() bool { return s.cfg.NeedsPolicy }
 
@@ -24,8 +28,7 @@ func (s *Service) requirePolicy(ctx context.Context, who *Principal, room string
 		return err
 	}
 	if v.PolicyFor(room).Rooms == "" {
-		return wire.Errorf(wire.Unavailable, "users are refused while no policy covers this room: "+
-			"an operator sets one with conclave policy set FILE, or with serve --policy FILE")
+		return wire.Errorf(wire.Unavailable, "%s", NoPolicy)
 	}
 	return nil
 }

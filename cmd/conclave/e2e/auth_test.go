@@ -46,7 +46,7 @@ func signed(t *testing.T, keys, user, role string, lifetime time.Duration) strin
 func withAuth(t *testing.T) (n *testNode, keys string) {
 	t.Helper()
 	keys = testKeys(t)
-	_, n = one(t, "--auth", "jwt", "--keys", keys)
+	_, n = one(t, "--auth", "jwt", "--keys", keys, "--development") // users have the built-in roles
 	n.token = client.StaticToken(signed(t, keys, "test", "operator", time.Hour))
 	n.start()
 	n.ready()

@@ -101,8 +101,8 @@ function NoRooms({ search }: { search: string }) {
   }
   return (
     <Empty title="There are no rooms yet">
-      A room appears when somebody joins it or writes to it. To try that:
-      <pre>conclave put demo pinned '"Hello"'</pre>
+      A room appears when somebody joins it or opens it. To try that:
+      <pre>conclave put demo pinned '"Hello"' --open 5m</pre>
     </Empty>
   )
 }

@@ -82,6 +82,8 @@ export function atomicOperation(
 ): Clause {
   const [field, ...known] = atomics[verb]
   checkOptions(verb, options, [...known, 'initial', ...moreOptions])
+  if (verb === 'update' && operand === null)
+    throw badRequest('update would replace the value with null; use set for that')
   const { maxLength, ttl, ifRev: _, ...rest } = copy(options) as Clause
   const fields = { max_length: maxLength, ttl_ms: ttl, if: revCondition(options), ...rest }
   const operation = { do: verb, store, key, [field]: copy(operand), ...fields }

@@ -36,6 +36,8 @@ const mistakes: Mistake[] = [
   ]),
   ['must be an object, not string', room => room.end('s1')],
   ['pass the fence of a holder', room => room.breakLock('k', { fence: undefined })],
+  ['use set for that', room => room.update('k', null)],
+  ['use set for that', room => room.transact((tx: any) => tx.update('k', null))],
   ['its options are: fence', room => room.breakLock('k', 7)],
   ['no option "timeout"', room => room.fenced('k', () => 1, { timeout: 100 })],
   ['no option "ifRev"', room => room.change('k', () => 2, { ifRev: 1 })],

@@ -48,7 +48,7 @@ export interface TxOperations<S> {
 /** The keys of a room's state, including its key families. */
 export type KeyOf<S> = keyof S & string;
 /** What `update` takes for a value: some fields of an object, and otherwise a whole value. */
-export type UpdateFor<V> = V extends readonly unknown[] ? V : V extends object ? Partial<V> : Exclude<V, undefined>;
+export type UpdateFor<V> = V extends readonly unknown[] ? V : V extends object ? Partial<V> : NonNullable<V>;
 /**
  * A key that only one person has at a time: a seat, a turn, a role. It is an entry that is bound to its holder. So it
  * stays through a reload, and is free when the holder has left the room or its deadline has passed. To make it

@@ -296,6 +296,7 @@ function operation(verb, operand, options = {}) {
   const {deadline, defaultDeadline, optimistic, maxLength, ...rest} = options;
   const field = "add" === verb ? "by" : "update" === verb ? "value" : "values";
   if ("add" === verb ? "number" != typeof operand : "update" !== verb && !Array.isArray(operand)) throw badRequest(`${verb} needs ${"add" === verb ? "a number" : "an array of items"}`);
+  if (null === operand) throw badRequest("update would replace the value with null; use set for that");
   if (!Array.isArray(rest.path ?? [])) throw badRequest("path must be an array of field names");
   const own = copy(operand, void 0, "remove" === verb ? unround : void 0);
   return {
@@ -2537,7 +2538,7 @@ var ofVerb = {
   update: ""
 };
 
-var isEvent = value => "function" == typeof Object(value).preventDefault;
+var isEvent = value => "function" == typeof (Object(value).preventDefault ?? Object(value).continuePropagation);
 
 var notInRoom = "this peer is not in the room any more";
 
@@ -3278,8 +3279,8 @@ var Store = class _Store {
       }, options);
     });
   }
-  claim(key) {
-    if (this.E) throw badRequest("the handle of a lock has no claims; use the room");
+  claim(key, options) {
+    if (checkOptions("claim", options, ""), this.E) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
     return core.nn.get(placeId(at)) ?? core.nn.set(placeId(at), new Claim(core, at, make => this.r(make)));

@@ -234,7 +234,7 @@ async function listRooms(transport, prefix, options) {
   if (options && options.keys === void 0 && options.store === void 0) {
     throw badRequest("rooms: the options must have keys or a store");
   }
-  const listsAll = !options && (prefix === void 0 || prefix === "");
+  const listsAll = !options && prefix === void 0;
   const { pattern, query } = selection(listsAll ? ALL_ROOMS : prefix, options ?? {});
   query.set("limit", "1000");
   const rooms2 = [];
@@ -1334,6 +1334,8 @@ var atomics = {
 function atomicOperation(verb, store, key, operand, options = {}, moreOptions = []) {
   const [field, ...known] = atomics[verb];
   checkOptions(verb, options, [...known, "initial", ...moreOptions]);
+  if (verb === "update" && operand === null)
+    throw badRequest("update would replace the value with null; use set for that");
   const { maxLength, ttl, ifRev: _, ...rest } = copy(options);
   const fields = { max_length: maxLength, ttl_ms: ttl, if: revCondition(options), ...rest };
   const operation = { do: verb, store, key, [field]: copy(operand), ...fields };

@@ -332,8 +332,8 @@ class BlockingRoom(BlockingStore):
 
         Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default).
         `state` is the first content of the default store, and is ignored if the room has a session. With `lasting`,
-        `silence` is the inactivity in seconds that ends the session, where 0 means never: by default 90 days, or never
-        with `state`. The other arguments are those of `join`.
+        `silence` is the inactivity in seconds that ends the session. It is the profile's by default, and 0 means never.
+        The other arguments are those of `join`.
         """
         finish(self._remote.open(lasting, idle_timeout, grace, linger, profile, state, silence))
 

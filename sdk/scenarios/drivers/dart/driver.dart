@@ -244,7 +244,7 @@ class Client {
       if (lock is ConclaveFenced) handles[key] = lock;
       unlocks[key] = () {
         unlocked.complete();
-        return scope;
+        return scope.onError<ConclaveException>((_, _) {}); // a loss is reported as an event
       };
       entered.complete({'fence': lock.fence});
       await Future.any([unlocked.future, lock.lost]);
