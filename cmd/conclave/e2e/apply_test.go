@@ -55,19 +55,19 @@ func TestApply_policy_and_webhooks_from_files(t *testing.T) {
 	}
 
 	start(c.nodes[0])
-	eventually(t, "the status warns", prints("no policy is set", 0, "cluster", "status"))
-	eventually(t, "the log warns", func() bool { return strings.Contains(c.nodes[0].log.String(), "no policy is set") })
 	start(c.nodes[1])
 	must("already matches", 0, "apply", dir)
 	noWarning := prints(`"members":\[.*\](,"upgrade":{.*})?}\n$`, 0, "cluster", "status", "--json")
-	eventually(t, "the warning ends", noWarning)
+	eventually(t, "there is no warning", noWarning)
 
-	saveFile(t, in("policy.yaml"), "roles: {guest: {read: public/*, join: true}}")
+	saveFile(t, in("policy.yaml"), "roles: {guest: {read: start/*, join: true}}")
 	saveFile(t, in("webhooks/results.yaml"), "key: hook\nurl: "+url+"?token=hidden2")
 	c.nodes[1].stop()
 	start(c.nodes[1])
 	eventually(t, "another node shows the difference",
-		prints("n2: the policy in the cluster differs from this node's.*\nn2: the webhook results", 0, "cluster", "status"))
+		prints("n2: the webhook results", 0, "cluster", "status"))
+	eventually(t, "the start applies the changed policy", prints(`start/\*`, 0, "policy", "get"))
+	saveFile(t, in("policy.yaml"), "roles: {guest: {read: public/*, join: true}}")
 	const diff = `(?s)\n\+.*public/\*.*\n-- session.started.*another query`
 	must(diff, 0, "apply", dir, "--dry-run")
 	must(diff+".*nothing was changed", 2, "apply", dir)

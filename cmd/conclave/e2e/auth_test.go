@@ -205,7 +205,7 @@ func policyCommands(t *testing.T, n *testNode, keys string) {
 		code        int
 		want        string
 	}{
-		{"", "set " + poll, cli.ExitDone, "rooms  *"},
+		{"", "set " + poll, cli.ExitDone, "overridden by  copied"},
 		{"", "test demo join --role guest --user ada", cli.ExitDone, "yes: roles.guest.join"},
 		{"", "test demo read vote/ada --role guest --user ada", cli.ExitDone, "yes: roles.guest.read[1]"},
 		{"", "test demo read vote/bob --role guest --user ada", cli.ExitRefused, "no: "},
@@ -228,13 +228,13 @@ func policyCommands(t *testing.T, n *testNode, keys string) {
 		{"roles: {}\n---\nroles: {}", "set -", cli.ExitUsage, "2 documents"},
 		{"", "set absent.yaml", cli.ExitUsage, "absent.yaml"},
 		{"", "set " + poll + " --if-rev 0", cli.ExitRefused, "conflict: "},
-		{"", "delete", cli.ExitDone, "deleted"},
+		{"", "delete --rooms *", cli.ExitDone, "deleted"},
 		{"", "get --rooms *", cli.ExitRefused, "not_found: "},
 		{"roles: {}", "set - --rooms closed", cli.ExitUsage, "pass --yes"},
 		{"n\n", "set " + empty + " --rooms closed", cli.ExitUsage, "[y/N]"},
 		{"", "get --rooms closed", cli.ExitRefused, "not_found: "},
 		{"y\n", "set " + empty + " --rooms closed", cli.ExitDone, "no role has a right"},
-		{"roles: {}", "set - --rooms lobby,stage --yes", cli.ExitDone, "one room, not a list"},
+		{"roles: {}", "set - --rooms lobby,stage --yes", cli.ExitUsage, "one room, not a list"},
 		{"", "revoke --user ada", cli.ExitDone, "revoked  ada"},
 		{"", "revocations", cli.ExitDone, "\nada "},
 		{"", "unrevoke --user ada --json", cli.ExitDone, `"lifted":true`},

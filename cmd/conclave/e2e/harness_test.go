@@ -221,7 +221,7 @@ func (n *testNode) start() {
 	command := slices.Concat(n.within, []string{cmp.Or(n.program, binary)}, args)
 	n.cmd = exec.Command(command[0], command[1:]...)
 	n.cmd.SysProcAttr = cli.ChildAttr()
-	if !slices.Contains(args, "--auth") && !slices.Contains(args, "--config") { // such a node bootstraps without a pause
+	if !slices.Contains(args, "--auth") { // such a node bootstraps without a pause
 		n.cmd.Env = append(os.Environ(), cli.Variable("auth")+"=none", cli.Variable(cli.Development)+"=true")
 	}
 	n.began = len(n.log.String())

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -46,7 +45,7 @@ func (p *person) types(line string) string {
 	return shown
 }
 
-func TestLasting_no_order_of_commands_hides_a_deletion(t *testing.T) {
+func TestLasting_no_order_of_commands_sets_a_deletion(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	t.Run("two", func(t *testing.T) { tryAllOrders(t, 2) })
@@ -61,27 +60,25 @@ func tryAllOrders(t *testing.T, length int) {
 	ways := []string{"room open %s", "put %s k 1", "lock %s job", "room import %s -", "room open %s --profile large --raise"}
 	cfg := conclavetest.Start(t)
 	h, p := newClient(t, cfg), newPerson(t, cfg.Servers[0])
-	date := regexp.MustCompile(`deleted.* \d{4}-\d\d-\d\dT.*conclave room open \d+ --silence never`)
 	for order := 0; len(fmt.Sprint(order)) <= length; order++ {
-		name, firstLasting := fmt.Sprintf("%0*d", length, order), ""
+		name := fmt.Sprintf("%0*d", length, order)
 		var lines []string
 		for _, digit := range name {
 			way, lasting := ways[(digit-'0')/2], digit%2 == 1
 			line := fmt.Sprintf(way+" --lasting=%t", name, lasting)
+			if !lasting && (way == ways[1] || way == ways[3]) {
+				line += " --open 5m"
+			}
 			lines = append(lines, line)
 			shown := p.types(line)
 			if !lasting {
 				continue
 			}
-			if firstLasting == "" {
-				firstLasting = way
-			}
 			room, err := h.Room(t.Context(), name)
 			if err != nil {
 				t.Fatal(err)
 			}
-			ends := firstLasting == ways[0]
-			if !room.Lasting || (room.EndsAt != "") != ends || date.MatchString(shown) != ends {
+			if !room.Lasting || room.EndsAt != "" {
 				t.Errorf("%q: the room ends at %q, and the last command shows:\n%s", lines, room.EndsAt, shown)
 			}
 		}

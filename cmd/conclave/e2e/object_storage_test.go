@@ -241,8 +241,9 @@ func TestObjectStorage_another_URL_is_not_silently_a_directory(t *testing.T) {
 	n.stop()
 	mistake := []string{"--backup-dir", filepath.Join(t.TempDir(), "gs://bucket/rooms")} // as from a config file
 	n.args = append(n.args, mistake...)
-	n.start()
-	n.warns("looks like a URL")
+	if n.start(); n.wait() != cli.ExitUsage || !strings.Contains(n.log.String(), "looks like a URL") {
+		t.Errorf("a node with data: %s", n.log.String())
+	}
 	_, empty := one(t, mistake...)
 	if empty.start(); empty.wait() != cli.ExitUsage {
 		t.Errorf("a new node: %s", empty.log.String())

@@ -55,14 +55,14 @@ func TestServe_only_warns_of_a_setting_without_effect_if_it_joins_a_cluster(t *t
 	t.Parallel()
 	const warning = "only because it joins an existing cluster"
 	data := filepath.Join(t.TempDir(), "data")
-	code, errs := serveChecks(t, "--data", data, "--backup-every", "5m", "--join", "127.0.0.1:1")
+	code, errs := serveChecks(t, "--data", data, "--acme-email", "ops@example.com", "--join", "127.0.0.1:1")
 	if code != cli.ExitDone || !strings.Contains(errs, warning) {
 		t.Errorf("a node that can only join: exit code %d, %s", code, errs)
 	}
 
 	// A node whose disk was replaced still has the settings with which it bootstrapped the cluster.
 	c, first := one(t)
-	second := c.add("n2", "--backup-every", "5m", "--bootstrap-expect", "2", "--join", first.dialled())
+	second := c.add("n2", "--acme-email", "ops@example.com", "--bootstrap-expect", "2", "--join", first.dialled())
 	if second.start(); second.wait() != cli.ExitUsage {
 		t.Error("it starts, although there is no cluster")
 	}

@@ -57,6 +57,7 @@ func TestOperator_a_support_call_Both(t *testing.T) {
 		must(nil, err)
 		return room
 	}
+	says(`rev`, "policy", "set", file("first-policy", "{roles: {guest: {all: true}}}"))
 	ada, bob := join(n2, "ada"), join(n2, "bob")
 	join(n3, "ada")
 	says(`^\d+ +\d+ +3 +demo$(?s:.*) 3 +127.0.0.1$(?s:.*) 2 +ada$(?s:.*)policy revoke`, "top", "--sort", "sockets")

@@ -12,7 +12,7 @@ import (
 func TestClients_AddressUsers(t *testing.T) {
 	tier.Long(t)
 	keys := testKeys(t)
-	c, n := one(t, "--auth", "jwt", "--keys", keys)
+	c, n := one(t, "--auth", "jwt", "--keys", keys, "--development")
 	operator := signed(t, keys, "test", "operator", time.Hour)
 	n.token = client.StaticToken(operator)
 	n.start()

@@ -71,7 +71,7 @@ func TestManual_the_admin_API_works_with_a_token(t *testing.T) {
 	shell.Dir, shell.Env = keys.Dir, []string{"CONCLAVE_AUTH=jwt", "CONCLAVE_KEYS=keys.yaml"}
 	servers := []string{"http://" + c.nodes[0].http, "http://" + c.nodes[1].http, "http://" + c.nodes[2].http}
 	typeTour(t, shell, fileText(t, "../../..", "docs/operations.md"), servers, token,
-		[]string{"127.0.0.1:7400", c.nodes[0].http})
+		[]string{"127.0.0.1:7400", c.nodes[0].http, "--auth none ", ""})
 }
 
 func followTour(t *testing.T, page, program string, flags ...string) {

@@ -55,7 +55,7 @@ func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to_Both(t *te
 	}
 	saveFile(t, filepath.Join(dir, "list.yaml"), "url: "+url+"\nkey: results\nrooms: lobby, stage")
 	_, errs, _ := c.conclave(c.urls(0), "webhook", "set", filepath.Join(dir, "list.yaml"))
-	if !strings.Contains(errs, `"lobby, stage"`) {
+	if !strings.Contains(errs, "not a list") {
 		t.Errorf("a list of rooms: got %q, want a refusal", errs)
 	}
 	run("webhook test results", "200 OK")
