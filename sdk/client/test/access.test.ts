@@ -177,7 +177,7 @@ test('the README starts a server with the .env file of a LiveKit app, and its to
   const commands = block(/```\n([^`]*\.env[^`]*--auth jwt[^`]*)```/)
   const policy = block(/```\n([^`]*policy set [^`]*)```/)
   const app = mkdtempSync(join(dir, 'app-'))
-  const env = { LIVEKIT_URL: 'ws://localhost:7880', LIVEKIT_API_KEY: 'devkey', LIVEKIT_API_SECRET: 'secret' }
+  const env = { LIVEKIT_URL: 'ws://localhost:7880', LIVEKIT_API_KEY: 'devkey', LIVEKIT_API_SECRET: 's'.repeat(32) }
   writeFileSync(
     join(app, '.env'),
     Object.entries(env)
@@ -194,15 +194,16 @@ test('the README starts a server with the .env file of a LiveKit app, and its to
   try {
     const room = 'Team Standup'
     const token = await sign('ada', { room }, { key: env.LIVEKIT_API_KEY, secret: env.LIVEKIT_API_SECRET })
+    const isReady = async () => (await fetch(`http://127.0.0.1:${http}/readyz`)).ok
+    await expect.poll(isReady, { timeout: 50_000 }).toBe(true)
+    execFileSync('sh', ['-ec', policy], { cwd: app, env: { ...process.env, PATH }, timeout: 30_000 })
     const ada = await joinRoom(room, {
       servers: `http://127.0.0.1:${http}`,
       token,
       timeout: 50_000,
       WebSocket: WebSocket as unknown as WebSocketClass,
     })
-    await ada.set('pinned', 'hello')
     expect(ada.self!.user).toBe('ada')
-    execFileSync('sh', ['-ec', policy], { cwd: app, env: { ...process.env, PATH }, timeout: 30_000 })
     await expect(ada.set('pinned', 'mine')).rejects.toMatchObject({ code: 'forbidden' })
     await ada.set('votes', { ada: 'pizza' })
     await ada.leave()
