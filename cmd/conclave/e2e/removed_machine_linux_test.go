@@ -32,7 +32,8 @@ done
 well 2 a.example.com
 
 step the removed machine starts without data
-mv "$(state c)/data" "$(state c)/old"
+mkdir "$(state c)/old"
+mv "$(state c)/data" "$(state c)/backups" "$(state c)/old"
 : >"$WORK/c.example.com.log"
 on c systemctl start conclave
 await grep -i 'certificate.*authority' "$WORK/c.example.com.log"

@@ -3,6 +3,7 @@ package e2e
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -163,14 +164,16 @@ func TestG4_RecoverIsRefusedBesideAMajority(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.nodes[2].stop()
-	args := []string{"recover", "--data", c.nodes[2].data, "--yes"}
-	if code, _, errs := runWithInput(t.Context(), "", args...); code != cli.ExitUsage ||
-		!strings.Contains(errs, "most voters respond") {
-		t.Fatalf("exit code %d, %s", code, errs)
+	// It runs as a process, because another test's fork would keep the directory locked for a moment.
+	recoverNode := func() ([]byte, error) {
+		return exec.CommandContext(t.Context(), binary, "recover", "--data", c.nodes[2].data, "--yes").CombinedOutput()
+	}
+	if out, err := recoverNode(); err == nil || !strings.Contains(string(out), "most voters respond") {
+		t.Fatalf("%v, %s", err, out)
 	}
 	c.nodes[1].kill()
-	if code, _, errs := runWithInput(t.Context(), "", args...); code != cli.ExitDone {
-		t.Errorf("without a majority: exit code %d, %s", code, errs)
+	if out, err := recoverNode(); err != nil {
+		t.Errorf("without a majority: %v, %s", err, out)
 	}
 }
 

@@ -30,10 +30,13 @@ func TestConnection_token(t *testing.T) {
 		}
 		return path
 	}
-	list := func(args ...string) (code int, errs string) {
+	list := func(tokenFile string) (code int, errs string) {
 		got = ""
 		var out, stderr strings.Builder
-		args = append([]string{"room", "list", "--server", server.URL}, args...)
+		args := []string{"room", "list", "--server", server.URL}
+		if tokenFile != "" {
+			args = append(args, "--token-file", tokenFile)
+		}
 		return Run(t.Context(), args, strings.NewReader(""), &out, &stderr), stderr.String()
 	}
 	pipe := filepath.Join(dir, "pipe")
@@ -51,7 +54,7 @@ func TestConnection_token(t *testing.T) {
 		if c.path == pipe {
 			go os.WriteFile(pipe, []byte("of.a.pipe\n"), 0) // as <(conclave token new …) does
 		}
-		if code, errs := list("--token-file", c.path); code != cli.ExitDone || got != c.want {
+		if code, errs := list(c.path); code != cli.ExitDone || got != c.want {
 			t.Errorf("%+v: exit code %d, sent %q, %s", c, code, got, errs)
 		}
 	}
@@ -63,7 +66,7 @@ func TestConnection_token(t *testing.T) {
 		{"", filepath.Join(dir, "absent"), "--token-file: open "},
 	} {
 		t.Setenv("CONCLAVE_TOKEN", c.env)
-		code, errs := list("--token-file", c.path)
+		code, errs := list(c.path)
 		if code != cli.ExitUsage || got != "" || !strings.Contains(errs, c.want) || strings.Contains(errs, "hunter2") {
 			t.Errorf("%+v: exit code %d, sent %q, %s", c, code, got, errs)
 		}
