@@ -3159,6 +3159,10 @@ components:
             tally: {$ref: "#/components/schemas/Tally"}
             for: {$ref: "#/components/schemas/RequestID"}
           required: [tally, for]
+    LiveSessions:
+      description: The ids of sessions, by the names of their rooms.
+      type: object
+      additionalProperties: {$ref: "#/components/schemas/ID"}
     PrefixFrame:
       description: One frame of the stream of all rooms with a prefix.
       oneOf:
@@ -3191,7 +3195,7 @@ components:
             state is replaced.
           type: object
           properties:
-            live: {type: object, additionalProperties: {$ref: "#/components/schemas/ID"}}
+            live: {$ref: "#/components/schemas/LiveSessions"}
             more: {type: boolean}
           required: [live, more]
         - description: The reader has all rooms as of this revision. It is sent once for each request.
