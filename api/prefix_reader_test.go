@@ -51,7 +51,7 @@ func (r *prefixReader) connect(s *testServer) {
 	}
 }
 
-func (r *prefixReader) close() { r.stream.resp.Body.Close() }
+func (r *prefixReader) close() { r.stream.hangUp() }
 
 // read returns the next frame. ok is false at the end of the stream.
 func (r *prefixReader) read() (f wire.PrefixFrame, ok bool) {

@@ -20,9 +20,10 @@ import (
 
 // eventReader reads one stream of Server-Sent Events.
 type eventReader struct {
-	t     testing.TB
-	resp  *http.Response
-	lines *bufio.Reader
+	t      testing.TB
+	resp   *http.Response
+	lines  *bufio.Reader
+	hangUp func() // since Go 1.27, closing the body first waits for its end
 }
 
 // sseEvent is one event: a frame, its id, and the revision in that, 0 without one.
@@ -61,7 +62,7 @@ func (s *socketServer) eventsAt(path string, headers ...string) *eventReader {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { resp.Body.Close() })
-	return &eventReader{s.t, resp, bufio.NewReaderSize(resp.Body, 1<<20)}
+	return &eventReader{s.t, resp, bufio.NewReaderSize(resp.Body, 1<<20), cancel}
 }
 
 func (r *eventReader) next() (e sseEvent) {
