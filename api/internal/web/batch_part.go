@@ -89,7 +89,8 @@ func (s *Front) servePart(routes http.Handler, batch *http.Request, p *part) {
 		r.Header[name] = []string{textproto.TrimString(value)} // as net/http does for a retry that comes alone
 	}
 	var err error
-	if r.URL, err = url.ParseRequestURI(p.Path); err != nil || p.Path[0] != '/' || len(p.Path) > limit.FreeBytes {
+	r.URL, err = url.ParseRequestURI(p.Path)
+	if err != nil || p.Path[0] != '/' || len(p.Path) > limit.FreeBytes {
 		r.URL, p.refusal = &url.URL{Path: "/"}, protocol.BadRequest("path", "must be a percent-encoded path with its query")
 	}
 	routes.ServeHTTP(p, r)

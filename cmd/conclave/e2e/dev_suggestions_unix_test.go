@@ -10,7 +10,7 @@ import (
 func TestDev_SuggestedCommandsWorkAsPrinted(t *testing.T) {
 	run := func(t *testing.T, script string) {
 		t.Helper()
-		if out, err := exec.Command("sh", "-ec", script, binary).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), "sh", "-ec", script, binary).CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", script, err, out)
 		}
 	}
