@@ -20,7 +20,8 @@ const (
 	NinthRules    = 9  // of the release 4b0f0e2
 	TenthRules    = 10 // of the releases cad6326 and 9989b07
 	EleventhRules = 11 // of the releases from 83b00f0 to 70f9a3f
-	NewestRules   = 12 // of this program, which knows all earlier ones, too
+	TwelfthRules  = 12 // of the release a306964
+	NewestRules   = 13 // of this program, which knows all earlier ones, too
 )
 
 // OldestWritableRules are the oldest rules under which a cluster takes writes. Earlier ones only replay old logs.

@@ -1177,7 +1177,7 @@ var Connection = class {
     const fixed = {
       do: "hello",
       v: 1,
-      agent: "js/0.16.0",
+      agent: "js/0.17.0",
       client,
       floors: !0
     };

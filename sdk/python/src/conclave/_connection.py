@@ -22,7 +22,7 @@ from ._tasks import Signal, finishes
 from ._time import backoff, now
 from ._unreadable import GIVE_UP_AFTER, SNAPSHOT_AFTER, UNREADABLE, UnreadableFrames
 
-VERSION = "0.16.0"
+VERSION = "0.17.0"
 AGENT = f"python/{VERSION}"
 
 _ATTEMPT_TIMEOUT = 10
