@@ -49,6 +49,11 @@ func (s *Handlers) AcquireLock(c *gin.Context, in *web.Input) error {
 	o.Done()
 	cmd.Acquire = a
 
+	// After a stall, the requests of clients that have given up arrive together. A second one of the same owner would
+	// extend the grant of the first, which then could not be undone.
+	if hasLeft(c.Request) {
+		return web.ErrClientGone
+	}
 	if a.Wait > 0 {
 		addr := s.limits.ClientAddress(c.Request)
 		if err := s.hub.BeginWait(addr); err != nil {

@@ -12,6 +12,7 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
+	"conclave/client/wire"
 )
 
 // RouteBatch carries several requests. Each part passes through all the middleware and the handler of its own route, on
@@ -29,6 +30,13 @@ const (
 	// maxDecodedBytes bounds the memory of the commands in a batch.
 	maxDecodedBytes = 2 * protocol.MaxBodyBytes
 )
+
+// errBatchMemory refuses a batch that would have to wait for memory. Its parts are small, so alone they need none.
+var errBatchMemory = wire.Errorf(wire.LimitExceeded, "batch_bytes: this node has no memory for the batch at present; "+
+	"send its requests alone").With("limit", "batch_bytes")
+
+// isBatch reports whether the request is a whole batch, which never waits for memory.
+func (in *Input) isBatch() bool { return in.c.FullPath() == RouteBatch }
 
 // batch is the memory that the responses of the parts share.
 type batch struct {
@@ -57,8 +65,8 @@ func (s *Front) Batch(routes http.Handler) Handler {
 			return err
 		}
 		reserved := max(limit.FreeBytes, partResponseBytes*len(parts))
-		if bad := in.placeWrite(reserved, 0); bad != nil {
-			return bad
+		if !in.tryPlace(reserved) {
+			return errBatchMemory
 		}
 		b.free.Store(int64(reserved - ownResponseBytes*len(parts)))
 

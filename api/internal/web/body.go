@@ -38,7 +38,7 @@ func (in *Input) readBody() ([]byte, error) {
 		if size < 0 {
 			size = protocol.MaxBodyBytes // the client has not announced it
 		}
-		if bad := in.limits.Requests.Take(r.Context(), in.Remote.Addr, size); bad != nil {
+		if bad := in.placeBody(size, rest); bad != nil {
 			return nil, bad
 		}
 		in.Held = size
@@ -68,6 +68,19 @@ func (in *Input) readBody() ([]byte, error) {
 	return body, nil
 }
 
+// placeBody takes a place for a body of which rest is still unread.
+func (in *Input) placeBody(size int, rest io.Reader) *wire.Error {
+	if !in.isBatch() {
+		return in.limits.Requests.Take(in.Request().Context(), in.Remote.Addr, size)
+	}
+	if in.limits.Requests.TryTake(in.Remote.Addr, size) {
+		return nil
+	}
+	// A client that is still sending could miss the refusal, and would not know that no part has run.
+	_, _ = io.Copy(io.Discard, rest)
+	return errBatchMemory
+}
+
 // holdDecoded extends the request's place in the budget to the memory of its decoded body. A request that has a place
 // must not wait for a larger one, or many of them would wait for each other.
 func (in *Input) holdDecoded(bytes int) *wire.Error {
@@ -77,6 +90,8 @@ func (in *Input) holdDecoded(bytes int) *wire.Error {
 	case bytes <= limit.FreeBytes || more <= 0 || in.InBatch(): // a batch holds the memory of its parts
 		return nil
 	case requests.TryTake(in.Remote.Addr, more):
+	case in.isBatch():
+		return errBatchMemory
 	case in.Held > 0:
 		return requests.Refusal()
 	default:
