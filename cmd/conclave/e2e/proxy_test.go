@@ -28,17 +28,17 @@ func proxyBlocks(t *testing.T, language string) (blocks []string) {
 	return blocks
 }
 
-// startNginx runs nginx with the manual's limits and the content of an http block until the test ends.
-func startNginx(t *testing.T, program, block, addr string) {
+// startNginx runs nginx with the manual's limits and the content of an http block until the test ends. It returns its log.
+func startNginx(t *testing.T, program, block, addr string) (log *lockedBuffer) {
 	dir := t.TempDir()
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		block += kind + "_temp_path " + kind + ";\n"
 	}
 	saveFile(t, filepath.Join(dir, "nginx.conf"),
-		"daemon off; master_process off; pid pid; error_log stderr;"+proxyBlocks(t, "nginx")[1]+"http { access_log off;\n"+block+"}")
-	var log lockedBuffer
+		"daemon off; master_process off; pid pid; error_log stderr warn;"+proxyBlocks(t, "nginx")[1]+"http { access_log off;\n"+block+"}")
+	log = new(lockedBuffer)
 	nginx := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf")
-	nginx.Stderr, nginx.SysProcAttr = &log, cli.ChildAttr()
+	nginx.Stderr, nginx.SysProcAttr = log, cli.ChildAttr()
 	if err := nginx.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -47,6 +47,7 @@ func startNginx(t *testing.T, program, block, addr string) {
 		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
 		return err == nil && conn.Close() == nil
 	})
+	return log
 }
 
 // findNginx returns the path of nginx, or skips the test.
@@ -60,23 +61,52 @@ func findNginx(t *testing.T) string {
 	return program
 }
 
-func TestProxy_nginx_has_a_short_timeout_only_for_reads_and_writes(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
+// startEchoingNginx runs the manual's nginx before a server that responds with each request. Each location reports its
+// timeout in the header Read-Timeout, so that a test need not wait for it.
+func startEchoingNginx(t *testing.T) (addr string, log *lockedBuffer) {
 	program := findNginx(t)
 	echo := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
+		if strings.HasSuffix(r.URL.Path, "/events") {
+			w.Header().Set("X-Accel-Buffering", "no")
+		}
 		fmt.Fprintf(w, "%s %s %s", r.Method, r.RequestURI, body)
 	}))
-	defer echo.Close()
-	// Each location reports its timeout in a header, so that the test need not wait for it.
+	t.Cleanup(echo.Close)
 	block := regexp.MustCompile(`proxy_read_timeout (\w+);`).
 		ReplaceAllString(proxyBlocks(t, "nginx")[0], "$0 add_header Read-Timeout $1;")
 	block = regexp.MustCompile(`(?m)^ *(ssl_|proxy_ssl_(verify|trusted)).*`).ReplaceAllString(block, "")
 	block = regexp.MustCompile(`n\d\.internal:7400`).ReplaceAllString(block, echo.Listener.Addr().String())
-	addr := freeAddr(t)
-	startNginx(t, program, strings.Replace(block, "listen 443 ssl", "listen "+addr, 1), addr)
+	addr = freeAddr(t)
+	return addr, startNginx(t, program, strings.Replace(block, "listen 443 ssl", "listen "+addr, 1), addr)
+}
 
+func TestProxy_nginx_keeps_batches_in_memory_and_passes_on_that_events_must_not_be_buffered(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	addr, log := startEchoingNginx(t)
+	for path, want := range map[string]string{"/v1/batch": "", "/v1/events": "no"} {
+		body := strings.NewReader(strings.Repeat("x", 600<<10))
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+addr+"/conclave"+path, body)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		size, _ := io.Copy(io.Discard, response.Body)
+		response.Body.Close()
+		if got := response.Header.Get("X-Accel-Buffering"); got != want || size < 600<<10 {
+			t.Errorf("%s: got %d bytes, and X-Accel-Buffering %q", path, size, got)
+		}
+	}
+	if strings.Contains(log.String(), "temporary file") {
+		t.Error("nginx has used a temporary file")
+	}
+}
+
+func TestProxy_nginx_has_a_short_timeout_only_for_reads_and_writes(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	addr, _ := startEchoingNginx(t)
 	for _, room := range []string{"jobs", "acme%2Fjobs", "acme%2Fstores%2F42", "acme%2Ftxn", "stores"} {
 		for route, want := range map[string]string{
 			"/stores/default/keys/poll%2F1?raw": "5s",
@@ -90,7 +120,7 @@ func TestProxy_nginx_has_a_short_timeout_only_for_reads_and_writes(t *testing.T)
 			path := "/v1/rooms/" + room + route
 			url := "http://" + addr + "/conclave" + path
 			request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader("{}"))
-			response, err := echo.Client().Do(request)
+			response, err := http.DefaultClient.Do(request)
 			if err != nil {
 				t.Fatal(err)
 			}
