@@ -1264,7 +1264,8 @@ paths:
         A batch has at most 256 parts (`batch_parts`) and 2 MiB. Its responses share 4 KiB for each part, and at least
         32 KiB, of which each part is sure of 1 KiB. A part gets `limit_exceeded` with the limit `batch_bytes` if its
         body exceeds 32 KiB, or if it or its response does not fit. It has then changed nothing, so send it alone. The
-        result of a write that has been applied may exceed the shared space. Feature `batch`; not at the admin port.
+        result of a write that has been applied may exceed the shared space. A batch never waits for memory: if the
+        node has none for it, the whole batch gets that error. Feature `batch`; not at the admin port.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Batch"}}}

@@ -114,7 +114,7 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 // Close stops the renewal of all locks that were not unlocked, so they end with their leases, ends
 // all Mirrors, and closes the connections that are idle or belong to Streams. Lock, TryLock and
 // WithLock stop waiting, with ErrClosed; other calls that are running go on. It waits for up to 2 s
-// for the release of locks whose Unlock was called with a context that has ended.
+// for the release of locks whose Lock or Unlock had a context that has ended.
 func (h *HTTP) Close() error {
 	h.cancel(ErrClosed)
 	h.work.Wait()

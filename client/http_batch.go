@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptrace"
@@ -11,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"conclave/client/wire"
 	"conclave/internal/jsontext"
@@ -26,8 +26,6 @@ const (
 	maxPartBytes = 4 << 10
 	// maxBatchBytes is below the size of a body that proxies accept by default.
 	maxBatchBytes = 256 << 10
-	// batchPause is how long calls go singly to a server that has refused a batch.
-	batchPause = time.Minute
 )
 
 // batchKind separates calls that different faults can hold up. The zero value is for calls that go alone.
@@ -65,7 +63,7 @@ type batches struct {
 
 	mu        sync.Mutex
 	gathering map[batchKey]*batch
-	refusedAt map[serverURL]time.Time
+	pauses    batchPauses
 }
 
 // batch is one request with several parts. Only batches.join changes body and parts, until batches.seal is called.
@@ -120,12 +118,12 @@ func (h *HTTP) sendBatched(
 	return httpResponse(&b.responses[index]), nil
 }
 
-// join adds a call to the batch that is gathering, or begins one. It returns nil if the server takes no batches.
+// join adds a call to the batch that is gathering, or begins one. It returns nil during a pause.
 func (s *batches) join(key batchKey, c *call) (b *batch, index int) {
 	part := appendPart(make([]byte, 0, 256+len(c.body)), c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at, ok := s.refusedAt[key.server]; ok && time.Since(at) < batchPause {
+	if s.pauses.applies(key) {
 		return nil, 0
 	}
 	if s.gathering == nil {
@@ -155,13 +153,15 @@ func (s *batches) seal(key batchKey, b *batch) int {
 	return b.parts
 }
 
-func (s *batches) noteRefusal(server serverURL) {
+// noteResult begins a pause after a batch that has failed, and forgets the failures after one that has not.
+func (s *batches) noteResult(key batchKey, failed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.refusedAt == nil {
-		s.refusedAt = map[serverURL]time.Time{}
+	if failed {
+		s.pauses.begin(key)
+	} else {
+		s.pauses.reset(key)
 	}
-	s.refusedAt[server] = time.Now()
 }
 
 // await waits for the batch's response. The last call to give up ends the request.
@@ -179,48 +179,56 @@ func (b *batch) await(ctx context.Context, c *call) error {
 	if !b.sent.Load() { // withdraw the call; the others then go alone
 		b.hangUp()
 		<-b.done
-	} else if c.acquires { // the request that undoes it must not overtake it
-		select {
-		case <-b.done:
-		case <-time.After(lateRelease):
-		}
+	} else {
+		c.leftBatch = b.done
 	}
 	return ctx.Err()
 }
 
-// sendBatch ends when the response has been read, or all calls have given up.
+// sendBatch follows the rule H8 of writing-a-client.md. It ends when the response has been read, or all calls have given
+// up.
 func (h *HTTP) sendBatch(b *batch, key batchKey) {
 	defer close(b.done)
+	resp, body, err := h.exchangeBatch(b, key)
+	if err != nil {
+		if b.ctx.Err() == nil || b.sent.Load() { // otherwise a call has withdrawn the batch
+			b.err = err
+			h.batches.noteResult(key, true)
+		}
+		return
+	}
+	var all wire.BatchResponses
+	switch status := resp.StatusCode; {
+	case status == http.StatusOK && json.Unmarshal(body, &all) == nil && len(all.Responses) == b.parts:
+		b.responses = all.Responses
+		h.batches.noteResult(key, false)
+		return
+	case status < 300:
+		b.err = foreignResponse(resp, body)
+	case status == http.StatusTooManyRequests || status >= 500:
+		b.responses = make([]wire.BatchResponse, b.parts) // each part would have got the same
+		for i := range b.responses {
+			b.responses[i] = wire.BatchResponse{Status: status, Body: body}
+		}
+	case lacksBatchMemory(body) || errors.Is(problemError(body), ErrUnauthenticated):
+		return // the route works, so only these parts go alone
+	}
+	h.batches.noteResult(key, true)
+}
+
+// exchangeBatch returns the response to a batch, whose body it has read and closed.
+func (h *HTTP) exchangeBatch(b *batch, key batchKey) (*http.Response, []byte, error) {
 	c := newCall(http.MethodPost, "/v1/batch", nil)
 	c.body = append(b.body, "]}"...)
 	c.header.Set("Content-Type", "application/json")
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { b.sent.Store(true) }}
 	resp, err := h.send(httptrace.WithClientTrace(b.ctx, trace), c, key.server, key.token)
 	if err != nil {
-		if b.ctx.Err() == nil || b.sent.Load() { // otherwise a call has withdrawn the batch
-			b.err = err
-		}
-		return
+		return nil, nil, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	var all wire.BatchResponses
-	switch status := resp.StatusCode; {
-	case err != nil:
-		b.err = err
-	case status == http.StatusOK && json.Unmarshal(body, &all) == nil && len(all.Responses) == b.parts:
-		b.responses = all.Responses
-	case status == http.StatusUnauthorized || status == http.StatusTooManyRequests || status >= 500:
-		b.responses = make([]wire.BatchResponse, b.parts) // each part would have got the same
-		for i := range b.responses {
-			b.responses[i] = wire.BatchResponse{Status: status, Body: body}
-		}
-	case status < 300:
-		h.batches.noteRefusal(key.server)
-		b.err = foreignResponse(resp, body)
-	default: // a node of 0.15.0, or a proxy that does not pass the route
-		h.batches.noteRefusal(key.server)
-	}
+	return resp, body, err
 }
 
 // appendPart appends a call as a wire.BatchRequest.
@@ -242,9 +250,11 @@ func appendPart(b []byte, c *call) []byte {
 }
 
 // mustGoAlone reports whether the server has refused a part only because it is in a batch.
-func mustGoAlone(r *wire.BatchResponse) bool {
+func mustGoAlone(r *wire.BatchResponse) bool { return r.Status >= 400 && lacksBatchMemory(r.Body) }
+
+func lacksBatchMemory(problem []byte) bool {
 	var p wire.Problem
-	return r.Status >= 400 && json.Unmarshal(r.Body, &p) == nil && p.Details["limit"] == "batch_bytes"
+	return json.Unmarshal(problem, &p) == nil && p.Details["limit"] == "batch_bytes"
 }
 
 func httpResponse(r *wire.BatchResponse) *http.Response {

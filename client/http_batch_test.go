@@ -13,7 +13,6 @@ import (
 	"runtime"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -246,26 +245,38 @@ func TestHTTP_cancels_one_part_of_a_batch(t *testing.T) {
 	})
 }
 
-func TestHTTP_sends_calls_singly_for_a_time_after_a_refused_batch(t *testing.T) {
-	batchBubble(t, func(t *testing.T, b *batching) {
-		var alone atomic.Int32
-		b.whole = http.NotFound
-		b.part = func(w http.ResponseWriter, r *http.Request, inBatch bool) {
-			if !inBatch {
-				alone.Add(1)
-			}
-			written(w, r)
-		}
-		b.putAll(t, 20)
-		refused := len(b.batches(t))
-		b.putAll(t, 20)
-		if alone.Load() != 40 || len(b.batches(t)) != refused {
-			t.Errorf("%d of 40 puts came alone, and %d more batches", alone.Load(), len(b.batches(t))-refused)
-		}
-		time.Sleep(batchPause)
-		b.putAll(t, 20)
-		if len(b.batches(t)) == refused {
-			t.Error("the client has not tried a batch again")
-		}
-	})
+func TestHTTP_sends_calls_singly_after_a_refused_batch(t *testing.T) {
+	for name, c := range map[string]struct {
+		refusal http.HandlerFunc
+		pauses  bool
+	}{
+		"404":         {http.NotFound, true},
+		"proxy's 401": {func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "log in", 401) }, true},
+		"node's 401":  {refuses(wire.Errorf(wire.Unauthenticated, "expired")), false},
+		"batch_bytes": {func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, `{"code":"limit_exceeded","retry":"never","details":{"limit":"batch_bytes"}}`, 413)
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			batchBubble(t, func(t *testing.T, b *batching) {
+				b.whole = c.refusal
+				b.HTTP.batches.calls.Add(1) // otherwise each put might end before the next one begins
+				triesBatch := func() bool {
+					before := len(b.received)
+					b.putAll(t, 20)
+					return len(b.batches(t)) > before
+				}
+				for _, pause := range []time.Duration{firstBatchPause, 4 * firstBatchPause} {
+					if !triesBatch() {
+						t.Errorf("there is no batch before the pause of %v", pause)
+					}
+					time.Sleep(pause - 1)
+					if triesBatch() == c.pauses {
+						t.Errorf("want a pause of %v: %v", pause, c.pauses)
+					}
+					time.Sleep(1)
+				}
+			})
+		})
+	}
 }

@@ -31,6 +31,7 @@ type call struct {
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take
 	ofWait       bool          // it belongs to a wait for a lock, which has set giveUp
+	patience     time.Duration // it is retried for this long, if that is longer than Config.Patience
 	kind         batchKind     // ticketFor sets it
 	err          error         // the body cannot be encoded
 
@@ -41,6 +42,8 @@ type call struct {
 	session   string    // that the last response has named
 	status    int       // of the last response
 	rev       uint64    // of the last response; 0 if it was a refusal
+
+	leftBatch <-chan struct{} // closed at the end of the batch in which the call has given up; nil if there is none
 
 	giveUp     time.Time // no attempt begins after it
 	failures   int       // attempts in a row that have failed
@@ -105,7 +108,7 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	case h.patience < 0:
 		c.giveUp = time.Now().Add(attemptLimit) // the only attempt may still have to queue
 	case !c.ofWait:
-		c.giveUp = time.Now().Add(h.patience)
+		c.giveUp = time.Now().Add(max(h.patience, c.patience))
 	}
 	ticket := h.ticketFor(c)
 	defer ticket.end()

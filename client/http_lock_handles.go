@@ -18,13 +18,15 @@ type lockHandles struct {
 // ownedLock is the path of a lock, and an owner.
 type ownedLock struct{ path, owner string }
 
-// lockUse is a release in flight, or a call of Lock from its first request to the end of its handle. The mu of
-// lockHandles guards its fields.
+// lockUse is a release or an undo in flight, or a call of Lock from its first request to the end of its handle. The mu
+// of lockHandles guards its fields.
 type lockUse struct {
 	of        ownedLock
 	releasing uint64   // the fence, if this is a release
 	lock      *Lock    // nil until the call has its grant
 	released  []uint64 // the fences whose releases have overlapped with the call, until it has its grant
+
+	undone chan struct{} // if this is an undo, it is closed at its end
 }
 
 // beginLock registers a call of Lock. The caller must call remove when the call has failed or its handle has ended.

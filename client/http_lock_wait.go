@@ -30,8 +30,9 @@ type lockWait struct {
 	o         lockOptions
 	until     time.Time
 	confirms  bool     // a late grant is renewed before it is returned
-	undoes    bool     // it only looks for a grant to release, so it queues as a release
 	use       *lockUse // nil unless the grant gets a handle
+
+	undoesFor time.Duration // if it only looks for a grant to release: how long it tries. It then queues as a release
 
 	call      *call
 	waits     bool      // the requests wait at the server
@@ -118,7 +119,7 @@ func (w *lockWait) newCall() {
 	request.owner = "" // it is in the body
 	request.set(w.call)
 	w.call.settledBy, w.call.acquires, w.call.ofWait = settleLocks, true, w.o.wait > 0
-	w.call.releases = w.undoes
+	w.call.releases, w.call.patience = w.undoesFor > 0, w.undoesFor
 	w.call.giveUp = time.Now().Add(max(w.h.patience, time.Until(w.until)+lastAttempt))
 }
 

@@ -28,6 +28,8 @@ type Grant struct {
 // lease (TTL, otherwise DefaultTTL), which belongs to the owner that LockOwner names. If the
 // connection breaks while the call waits, the call asks again for the rest of its time.
 //
+// The call returns when ctx ends. If it may have got the lock by then, the client releases that in the background.
+//
 // With OpenLasting, the room needs no session yet.
 //
 // Calls with the same LockOwner share one grant, and an Unlock of one of their handles ends the others too. But a call
@@ -58,6 +60,9 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(h.ctx, cancel)()
+	if err := h.handles.awaitUndos(ctx, o.ownedLock(room, key)); err != nil {
+		return nil, err
+	}
 	w := h.newLockWait(room, key, o)
 	w.confirms, w.use = true, h.handles.beginLock(o.ownedLock(room, key))
 	g, err := w.run(ctx)
@@ -66,7 +71,7 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 		h.handles.remove(w.use)
 	}
 	if MayHaveApplied(err) || g != nil && (err != nil || closed) {
-		h.undo(ctx, room, key, o)
+		w.undo(ctx)
 	}
 	if closed {
 		return nil, ErrClosed
@@ -129,9 +134,13 @@ func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption
 	}
 	o.request = h.opening(room, o.request)
 	h.fitToHandles(ctx, heldKey{h, room, lockName{storeName(o.store), key}}, &o)
-	g, err := h.newLockWait(room, key, o).run(ctx)
+	if err := h.handles.awaitUndos(ctx, o.ownedLock(room, key)); err != nil {
+		return nil, err
+	}
+	w := h.newLockWait(room, key, o)
+	g, err := w.run(ctx)
 	if MayHaveApplied(err) && !o.named { // the caller does not know the owner
-		h.undo(ctx, room, key, o)
+		w.undo(ctx)
 	}
 	return g, err
 }
@@ -259,24 +268,6 @@ func lockCall(method, room, key string, in []StoreOption, body any) *call {
 
 // lateRelease bounds the release of a lock after the context of its caller has ended.
 const lateRelease = 2 * time.Second
-
-// undo releases what an acquire may have taken that nobody waits for any more. Others need not wait
-// for the end of the lease then. If it fails, they do. Only a repeated acquire tells the fence of an
-// owner's lock.
-func (h *HTTP) undo(ctx context.Context, room, key string, o lockOptions) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lateRelease)
-	defer cancel()
-	o.wait, o.request.idempotencyKey, o.request.open, o.request.lasting = 0, "", 0, false
-	w := h.newLockWait(room, key, o)
-	w.undoes = true
-	g, err := w.run(ctx)
-	if err == nil && g.Fence != o.inherited {
-		err = h.release(ctx, o.ownedLock(room, key).path, g.Fence, g.Owner, false)
-	}
-	if err != nil {
-		h.log.Debug("a lock may end only with its lease", "room", room, "key", key, "err", err)
-	}
-}
 
 // httpKeeper keeps one lock over HTTP.
 type httpKeeper struct {

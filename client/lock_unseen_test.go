@@ -87,6 +87,7 @@ func TestHTTP_a_cancelled_acquire_releases_its_unseen_grant(t *testing.T) {
 		if _, err := h.Acquire(ctx, "room", "stage"); !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
+		h.Close() // it waits for the release
 		if last := (*asked)[len(*asked)-1]; last.Method != http.MethodDelete || !strings.Contains(last.URI, "fence=9") {
 			t.Errorf("asked %+v", *asked)
 		}

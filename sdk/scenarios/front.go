@@ -17,7 +17,7 @@ import (
 )
 
 // requestKinds are what faults and journal entries call the requests of an HTTP client.
-var requestKinds = []string{"write", "read", "acquire", "renew", "release", "watch"}
+var requestKinds = []string{"write", "read", "acquire", "renew", "release", "watch", "batch"}
 
 // front is the proxy of an HTTP client. It is the client's only address, and keeps each connection at one node, as a TCP
 // load balancer does.
@@ -91,6 +91,8 @@ func (f *front) apply(c command) error {
 func kindOfRequest(r *http.Request) string {
 	ofLock := map[string]string{http.MethodPost: "acquire", http.MethodPut: "renew", http.MethodDelete: "release"}
 	switch {
+	case r.URL.Path == "/v1/batch":
+		return "batch"
 	case strings.HasSuffix(r.URL.Path, "/events"):
 		return "watch"
 	case r.Method == http.MethodGet:
@@ -103,7 +105,8 @@ func kindOfRequest(r *http.Request) string {
 
 func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
-	if err != nil || !strings.Contains(r.URL.Path, f.roomID) { // a client of a finished run may still know this port
+	ofThisRun := strings.Contains(r.RequestURI, f.roomID) || bytes.Contains(body, []byte(f.roomID))
+	if err != nil || !ofThisRun { // a client of a finished run may still know this port
 		panic(http.ErrAbortHandler)
 	}
 	l, kind, key := r.Context().Value(linkKey{}).(*link), kindOfRequest(r), r.Header.Get("Idempotency-Key")
@@ -170,7 +173,7 @@ func (f *front) forward(w http.ResponseWriter, r *http.Request, body []byte, nod
 	silent := r.Context().Value(linkKey{}).(*link).silent
 	f.mu.Unlock()
 	switch {
-	case silent:
+	case silent || x.name == "hold_response":
 		<-r.Context().Done()
 	case x.name == "repeat_elsewhere":
 		return true

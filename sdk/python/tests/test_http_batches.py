@@ -1,6 +1,7 @@
 """The async client sends the calls of one turn of the event loop together."""
 
 import asyncio
+import math
 import os
 import random
 from collections.abc import AsyncIterator
@@ -20,7 +21,7 @@ FIRST = int(os.environ.get("SEED") or 1)
 @pytest.fixture
 async def front(node: Cluster, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Front]:
     monkeypatch.setattr("conclave._http._RESPONSE_TIMEOUT", PATIENCE)
-    monkeypatch.setattr("conclave._http_async._BATCH_PAUSE", PATIENCE)
+    monkeypatch.setattr("conclave._http_batch._FIRST_PAUSE", PATIENCE)
     async with Front(node.servers[0]) as front:
         yield front
 
@@ -220,7 +221,7 @@ async def test_a_stale_read_works_without_a_quorum(tmp_path: Path) -> None:
             await asyncio.wait(stalled)
 
 
-@pytest.mark.parametrize("status", [200, 302, 401, 403, 404, 405, 413, 502, None])
+@pytest.mark.parametrize("status", [200, 302, 401, 403, 404, 405, 413, 429, 502, None])
 async def test_calls_go_singly_behind_a_proxy_that_refuses_batches(
     front: Front, http: AsyncRoom, status: int | None
 ) -> None:
@@ -234,6 +235,16 @@ async def test_calls_go_singly_behind_a_proxy_that_refuses_batches(
     assert front.sizes == [5] + [1] * 10
 
 
+async def test_a_batch_without_memory_goes_singly_and_causes_no_pause(front: Front, http: AsyncRoom) -> None:
+    async def refuse(seen: Seen) -> web.Response | None:
+        problem = {"code": "limit_exceeded", "retry": "never", "details": {"limit": "batch_bytes"}}
+        return web.json_response(problem, status=413) if seen.is_batch else None
+
+    front.before = refuse
+    assert await add_all(http, 2) + await add_all(http, 2) == [1, 2, 3, 4]
+    assert front.sizes == [2, 1, 1] * 2
+
+
 async def test_only_the_node_without_batches_gets_single_calls_and_only_for_a_while(
     node: Cluster, front: Front, backend: BlockingRoom, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -245,7 +256,7 @@ async def test_only_the_node_without_batches_gets_single_calls_and_only_for_a_wh
         for server in (old.url, front.url, old.url):
             transport._server = server
             await add_all(room, 3)
-        transport._no_batches_until[old.url] -= PATIENCE
+        monkeypatch.setattr("conclave._http_batch.now", lambda: math.inf)
         assert await add_all(room, 3) == [10, 11, 12]
     assert (old.sizes, front.sizes, transport._moves) == ([3, 1, 1, 1, 1, 1, 1, 3, 1, 1, 1], [3], 0)
 
@@ -255,7 +266,7 @@ async def test_a_storm_with_lost_batches_applies_each_call_once(
     front: Front, http: AsyncRoom, backend: BlockingRoom, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
     """The one address also leads to nodes without batches, as a load balancer's does during an upgrade."""
-    monkeypatch.setattr("conclave._http_async._BATCH_PAUSE", 0)
+    monkeypatch.setattr("conclave._http_batch._FIRST_PAUSE", 0)
     dice, lost, tickets, inside = random.Random(seed), [], [], set()
 
     async def lose_request(seen: Seen) -> web.Response | None:

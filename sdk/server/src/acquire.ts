@@ -2,7 +2,7 @@ import { ConclaveError } from '@conclave/client'
 import type { RoomApi } from './api.js'
 import { badRequest, hasCode } from './input.js'
 import { settleLocks, verdict } from './outcome.js'
-import { atMost, backoff, sleep, stopwatch, unlessAborted } from './time.js'
+import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
 import { type Call, isSilence, longestTimeout } from './transport.js'
 
 /** The options of a lock that say how it is acquired. */
@@ -117,13 +117,16 @@ class Acquisition {
 
   /** Only another request of the owner reveals a grant whose response was lost. */
   private findGrant(): Promise<Grant> {
-    return this.ask(0, { kind: 'releases', timeout: 1_000 })
+    const timeout = Math.min(Math.max(this.timing.ttl, this.api.transport.options.timeout), longestTimeout)
+    return this.ask(0, { kind: 'releases', timeout })
   }
 
-  /** Releases what a cancelled call has got, also after it has thrown. If that fails, the lock expires by itself. */
-  private async abandon(grant?: Grant | Promise<Grant | undefined>): Promise<never> {
-    const releasing = Promise.resolve(grant).then(held => held?.release())
-    await atMost(1_000, releasing).catch(() => undefined)
+  /** Throws at once, and releases in the background what the cancelled call has got (H9 of writing-a-client.md). */
+  private abandon(grant?: Grant | Promise<Grant | undefined>): never {
+    Promise.resolve(grant).then(
+      held => held?.release(),
+      () => undefined, // there is no grant, or it expires by itself
+    )
     throw this.timing.signal?.reason
   }
 

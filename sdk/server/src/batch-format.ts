@@ -26,6 +26,16 @@ export function decodeBatch(text: string, parts: number): Reply[] | undefined {
 /** Reports whether a part, or its response, did not fit into its batch. It has then changed nothing. */
 export const mustGoAlone = ({ ok, parsed }: Reply) => !ok && Object(parsed).details?.limit === 'batch_bytes'
 
+/** Reports whether a node itself has refused a whole batch, for a reason that the next one need not meet. */
+export function showsWorkingRoute(refusal: string): boolean {
+  try {
+    const { code, retry, details } = JSON.parse(refusal)
+    return details?.limit === 'batch_bytes' || (code === 'unauthenticated' && !!retry)
+  } catch {
+    return false
+  }
+}
+
 interface PartResponse {
   status: number
   headers: Record<string, string>

@@ -1,7 +1,7 @@
 // Automatic batching: the requests of one turn of the event loop go to a node as one `POST /v1/batch`. This is below the
 // queue and the retries, to which a part of a batch looks like any other attempt.
 import { type Attempt, type BatchKind, isForFramework, type Outgoing, type Send, senderFor } from './attempt.js'
-import { decodeBatch, encodeBatch, encodePart, mustGoAlone } from './batch-format.js'
+import { decodeBatch, encodeBatch, encodePart, mustGoAlone, showsWorkingRoute } from './batch-format.js'
 import { Part } from './batch-part.js'
 import type { Fetch, FetchResponse } from './fetch.js'
 import type { Kind } from './queue.js'
@@ -47,19 +47,19 @@ export function batchingSender(fetch: Fetch, server: string): Send {
 
 /**
  * Batches the requests to one server. It does not ask for the feature `batch`, because a proxy may refuse the route, or
- * spread requests over old and new nodes. Instead, the parts of a refused batch go alone.
+ * spread requests over old and new nodes. Instead, it follows the rule H8 of writing-a-client.md.
  */
 class Batcher {
   /** By kind and token. Only groups with open requests are here. */
   private readonly groups = new Map<string, Group>()
-  private pausedUntil = 0
-  private nextPause = firstPause
+  /** The last pause of each kind, until one of its batches succeeds. */
+  private readonly pauses = new Map<BatchKind, { until: number; length: number }>()
 
   constructor(private readonly sendAlone: Send) {}
 
   send(request: Outgoing): Attempt {
     const isLarge = request.path.length + (request.body?.length ?? 0) > maxPartLength
-    if (!request.batch || isLarge || performance.now() < this.pausedUntil) return this.sendAlone(request)
+    if (!request.batch || isLarge || this.isPaused(request.batch)) return this.sendAlone(request)
     const name = `${request.batch} ${request.headers.Authorization}`
     const group = this.groups.get(name) ?? { parts: [], length: 0, open: 0 }
     // A lone request does not even wait for the end of the turn.
@@ -103,7 +103,7 @@ class Batcher {
       const response = await attempt.response
       this.distribute(response, await response.text(), parts)
     } catch (error) {
-      this.pause()
+      this.pause(kindOf(parts))
       for (const part of parts) {
         if (!attempt || isForFramework(error)) part.goAlone()
         else part.fail(error)
@@ -114,27 +114,33 @@ class Batcher {
   private distribute(response: FetchResponse, text: string, parts: Part[]): void {
     const replies = response.ok ? decodeBatch(text, parts.length) : undefined
     if (replies) {
-      this.nextPause = firstPause
+      this.pauses.delete(kindOf(parts))
       for (const [i, reply] of replies.entries()) {
         if (mustGoAlone(reply)) parts[i]!.goAlone()
         else parts[i]!.answer(reply)
       }
       return
     }
-    this.pause()
     // After a refusal no part has run. Any other response means for each part what it would have meant alone.
     const { ok, status, headers } = response
     const isRefused = status >= 300 && status < 500 && status !== 429
+    if (!isRefused || !showsWorkingRoute(text)) this.pause(kindOf(parts))
     for (const part of parts) {
       if (isRefused) part.goAlone()
       else part.answer({ ok, status, headers, text: async () => text })
     }
   }
 
-  private pause(): void {
-    const now = performance.now()
-    if (now < this.pausedUntil) return // batches that fail together count once
-    this.pausedUntil = now + this.nextPause
-    this.nextPause = Math.min(4 * this.nextPause, longestPause)
+  private isPaused(kind: BatchKind): boolean {
+    const pause = this.pauses.get(kind)
+    return !!pause && performance.now() < pause.until
+  }
+
+  private pause(kind: BatchKind): void {
+    if (this.isPaused(kind)) return // batches that fail together count once
+    const length = Math.min(4 * (this.pauses.get(kind)?.length ?? 0) || firstPause, longestPause)
+    this.pauses.set(kind, { until: performance.now() + length, length })
   }
 }
+
+const kindOf = (parts: Part[]) => parts[0]!.request.batch!

@@ -139,3 +139,33 @@ test("each call gets a framework's error from its own context", async () => {
   const digests = [...'abc'].map(key => page.run(key, () => room().get(key).catch(error => error.digest)))
   expect(await Promise.all(digests)).toEqual([1, 'b', 'c'])
 })
+
+test.each([
+  ['batch_bytes', 413, { code: 'limit_exceeded', retry: 'never', details: { limit: 'batch_bytes' } }, 2],
+  ["a proxy's 401", 401, { error: 'log in' }, 1],
+])('after %s the calls go singly', async (_, status, problem, wantedBatches) => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  let batches = 0
+  const fetch = async (url: string) => {
+    await turn()
+    if (!url.endsWith('/v1/batch')) return Response.json(success)
+    batches++
+    return Response.json(problem, { status })
+  }
+  const room = createBackend({ servers: 'http://node.test', fetch, token: 't' }).room('r')
+  for (let round = 0; round < 2; round++) await Promise.all([...'abc'].map(key => room.set(key, 1)))
+  expect(batches).toBe(wantedBatches)
+})
+
+test('a cancelled acquire rejects at once, and is released after a stall', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] })
+  const stall = new Promise(over => setTimeout(over, 9_000))
+  const { requests, room } = fakeNode(() => stall)
+  const stop = new AbortController()
+  const lock = room().acquire('lock', { signal: stop.signal })
+  await turn()
+  stop.abort(new Error('enough'))
+  await expect(lock).rejects.toThrow('enough')
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(requests.at(-1)).toBe('t: DELETE lock')
+})

@@ -16,7 +16,6 @@ from ._nesting import refuse_nesting
 from ._time import now
 
 _LOSS_CHECK = 0.02  # how often a waiter checks the lease if no task on its event loop does
-_WITHDRAWAL_LIMIT = 5  # longer than a node may take, because calls are mostly cancelled when it is slow
 _RENEWAL_GRID = 0.1  # renewals are up to this much early, so that those of many locks share batches
 
 # The last block of each exclusive lock, by client and path. A block can also await a task that it has not started.
@@ -27,7 +26,7 @@ class AsyncLock(HttpLock):
     def __init__(self, transport: AsyncTransport, room_path: str, place: Place, ttl: float, wait: float | None) -> None:
         super().__init__(transport, room_path, place, ttl, wait, lends=False)
         self._unrenewed = asyncio.Event()  # the lock is lost, its block has ended, or its task was cancelled
-        self._clean_up = transport.clean_up
+        self._clean_up, self._start_withdrawal = transport.clean_up, transport.withdraw
         self._keeper: asyncio.Task[None] | None = None
         self._next_check: asyncio.TimerHandle | None = None
 
@@ -38,7 +37,7 @@ class AsyncLock(HttpLock):
             await self._acquire()
         except asyncio.CancelledError:
             self._retire_owner()
-            self._clean_up(self._withdraw())
+            self._start_withdrawal(self._withdraw())
             raise
         self._block = Interrupter() if self._scoped else None
         if self._block and not self._terms.keys() & {"mode", "permits"}:
@@ -86,7 +85,7 @@ class AsyncLock(HttpLock):
             )
 
     async def _withdraw(self) -> None:
-        """Release a grant that was on its way when the call was cancelled."""
+        """Release a grant that was on its way when the call was cancelled (H9 of writing-a-client.md)."""
         rounds = self._rounds
         if not rounds.request:  # nothing was sent
             return
@@ -95,7 +94,7 @@ class AsyncLock(HttpLock):
         with contextlib.suppress(ConclaveError):
             if not self.fence:  # without the response, only asking again reveals it
                 rounds.ends_at = math.inf
-                await self._ask(0, timeout=_WITHDRAWAL_LIMIT, kind="releases")
+                await self._ask(0, timeout=max(self._ttl, self._transport.timeout), kind="releases")
             await self._release()
 
     def _check_lease_in(self, pause: float) -> None:

@@ -17,7 +17,7 @@ from yarl import URL
 
 from ._credentials import Token
 from ._http import CONNECT_TIMEOUT, Transport
-from ._http_batch import Message
+from ._http_batch import Message, Pauses
 from ._http_kinds import Kind
 from ._http_names import Names
 from ._http_outcome import NotSentError, no_connection, no_response
@@ -30,7 +30,7 @@ from ._resolver import Order, Resolver
 from ._time import now
 
 _SLOW_TOKEN = 1  # a token function that takes longer may hang, so its call gives up its slot
-_BATCH_PAUSE = 10  # how long a server gets single calls after it has refused a batch, or left one without a response
+_WITHDRAWAL_AT_CLOSE = 5  # longer than a node may take, because calls are mostly cancelled when it is slow
 
 _connected: WeakSet[asyncio.Task[Any]] = WeakSet()  # the requests that have had a connection, and so may have been sent
 
@@ -105,7 +105,8 @@ class AsyncTransport(Transport):
         super().__init__(servers, token, timeout, tls)
         self._sessions: dict[asyncio.AbstractEventLoop, tuple[_Pool, asyncio.Task[None]]] = {}
         self._cleanups: set[asyncio.Task[None]] = set()
-        self._no_batches_until: dict[str | tuple[str, Kind], float] = {}  # for a server, or for one kind of its calls
+        self._withdrawals: WeakSet[asyncio.Task[None]] = WeakSet()  # those of the cleanups that `close` may cut short
+        self._pauses = Pauses()
 
     async def sleep(self, duration: float) -> None:
         await asyncio.sleep(duration)
@@ -137,8 +138,7 @@ class AsyncTransport(Transport):
         ok = None
         # A batch is as slow as its slowest part. Every POST goes through the log, even one that only reads.
         kind = "writes" if kind and method == "POST" else kind
-        paused = self._no_batches_until
-        if kind and message.is_small and began >= max(paused.get(server, 0), paused.get((server, kind), 0)):
+        if kind and message.is_small and not self._pauses.applies(server, kind):
             newest = self._pool().newest
             if kind not in newest or not newest[kind].takes(server, token):
                 newest[kind] = Request(self, server, token, kind)
@@ -146,9 +146,6 @@ class AsyncTransport(Transport):
         while ok is None:
             ok = await Request(self, server, token).carry(message, began + timeout, rounds)
         return ok
-
-    def _pause_batches(self, server: str, kind: Kind | None = None) -> None:
-        self._no_batches_until[(server, kind) if kind else server] = now() + _BATCH_PAUSE
 
     def _has_connected(self, sending: asyncio.Task[None]) -> bool:
         return sending in _connected
@@ -216,10 +213,18 @@ class AsyncTransport(Transport):
         task.add_done_callback(self._cleanups.discard)
         return task
 
+    def withdraw(self, work: Coroutine[Any, Any, None]) -> None:
+        """Like `clean_up`, for work that may take as long as a lease."""
+        self._withdrawals.add(self.clean_up(work))
+
     async def close(self) -> None:
         loop = asyncio.get_running_loop()
         await self._close_abandoned()
         if cleanups := [task for task in list(self._cleanups) if task.get_loop() is loop]:
+            _, unfinished = await asyncio.wait(cleanups, timeout=_WITHDRAWAL_AT_CLOSE)
+            for task in unfinished:
+                if task in self._withdrawals:
+                    task.cancel()
             await asyncio.wait(cleanups)
         if loop in self._sessions:
             keeper = self._sessions[loop][1]

@@ -1,4 +1,4 @@
-"""Several calls as the parts of one `POST /v1/batch`."""
+"""Several calls as the parts of one `POST /v1/batch`, by the rule H8 of writing-a-client.md."""
 
 from __future__ import annotations
 
@@ -7,12 +7,16 @@ from dataclasses import dataclass
 from json.encoder import encode_basestring_ascii as quoted
 
 from ._errors import ConclaveError
+from ._http_kinds import Kind
 from ._http_outcome import SESSION, decode, interpret_body, wrong_shape
 from ._json import Object
+from ._time import now
 
 # A node takes 256 parts. With fewer, the client prepares the next batch while the node works on this one.
 MAX_PARTS = 64
 _MAX_PART_BYTES = 8 << 10  # so a batch stays below 1 MiB, at which nginx refuses a body by default
+_FIRST_PAUSE = 0.25
+_LONGEST_PAUSE = 60.0
 _OF_BATCH = ("User-Agent", "Authorization", "Content-Type")
 
 
@@ -66,9 +70,26 @@ def _outcome(server: str, response: Object) -> Object | ConclaveError | None:
         return None if error.details.get("limit") == "batch_bytes" else error
 
 
-def is_route_refused(error: ConclaveError) -> bool:
-    """Report whether no part of a batch has run, for a reason that its calls would not meet alone.
+def shows_working_route(error: ConclaveError) -> bool:
+    """Report whether a node itself has refused a whole batch, for a reason that the next one need not meet."""
+    return error.code == "unauthenticated" or error.details.get("limit") == "batch_bytes"
 
-    A node of 0.15.0 responds with `not_found`, and a proxy with a page or a redirect.
-    """
-    return error.retry == "never" and error.code != "unauthenticated"
+
+class Pauses:
+    """After a batch has failed, calls of its server and kind go singly, for longer with each failure in a row."""
+
+    def __init__(self) -> None:
+        self._last: dict[tuple[str, Kind | None], tuple[float, float]] = {}  # the end and the length
+
+    def applies(self, server: str, kind: Kind | None) -> bool:
+        pause = self._last.get((server, kind))
+        return pause is not None and now() < pause[0]
+
+    def begin(self, server: str, kind: Kind | None) -> None:
+        if not self.applies(server, kind):  # batches that fail together count once
+            _, previous = self._last.get((server, kind), (0, 0))
+            length = min(max(4 * previous, _FIRST_PAUSE), _LONGEST_PAUSE)
+            self._last[server, kind] = now() + length, length
+
+    def reset(self, server: str, kind: Kind | None) -> None:
+        self._last.pop((server, kind), None)

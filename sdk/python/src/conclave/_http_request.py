@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from ._errors import ConclaveError
-from ._http_batch import MAX_PARTS, Message, is_route_refused, join, split
+from ._http_batch import MAX_PARTS, Message, Pauses, join, shows_working_route, split
 from ._http_kinds import Kind
 from ._http_liveness import PATIENCE
 from ._http_outcome import NotSentError, interpret, no_response
@@ -28,11 +28,12 @@ Response = tuple[int, bytes, Mapping[str, str]]  # the status, the content and t
 class Carrier(Protocol):
     """What a request needs of its transport."""
 
+    _pauses: Pauses
+
     def _send(self, server: str, message: Message, timeout: float) -> Awaitable[Response]: ...
     def _has_connected(self, sending: asyncio.Task[None]) -> bool: ...
     def _look(self, server: str, sent_at: float, rounds: Rounds | None, hang_up: Callable[[], bool]) -> float: ...
     def _fail_if_silent(self, server: str, sent_at: float) -> float: ...
-    def _pause_batches(self, server: str, kind: Kind | None = None) -> None: ...
 
 
 @dataclass(slots=True)
@@ -116,10 +117,13 @@ class Request:
             response = await self._transport._send(self._server, batch, timeout)
             outcomes = split(self._server, *response, len(attempts))
         except ConclaveError as error:
-            if not is_route_refused(error):
+            if error.retry != "never":
                 raise
-            self._transport._pause_batches(self._server)
-            outcomes = [None] * len(attempts)
+            if not shows_working_route(error):
+                self._transport._pauses.begin(self._server, self._kind)
+            outcomes = [None] * len(attempts)  # no part has run
+        else:
+            self._transport._pauses.reset(self._server, self._kind)
         for attempt, outcome in zip(attempts, outcomes, strict=True):
             attempt.settle(outcome)
 
@@ -156,8 +160,8 @@ class Request:
             own = copy.copy(error)  # each caller adds its traceback
             own.__cause__ = error.__cause__
             attempt.settle(own)
-        if len(self._attempts) > 1 and error.retry == "unknown" and not self._waiting():
-            self._transport._pause_batches(self._server, self._kind)  # it is lost, and a proxy may drop them all
+        if len(self._attempts) > 1 and not self._waiting():
+            self._transport._pauses.begin(self._server, self._kind)  # a proxy may do this to all batches
 
     def _abandon(self) -> None:
         """Hang up if no call is left, or if that withdraws a call that has ended. The others then go alone."""

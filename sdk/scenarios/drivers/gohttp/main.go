@@ -9,8 +9,10 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"conclave/client"
@@ -23,6 +25,7 @@ type call struct {
 	Room            string
 	Servers, Tokens []string
 	Key, Value      string
+	Count           int
 	PatienceMs      int  `json:"patience_ms"`
 	TTLMs           int  `json:"ttl_ms"`
 	WaitMs          *int `json:"wait_ms"`
@@ -35,6 +38,7 @@ type backend struct {
 	http   *client.HTTP
 	room   string
 	unlock func() error
+	cancel atomic.Pointer[context.CancelFunc] // of the newest lock
 }
 
 var output sync.Mutex // keeps lines whole
@@ -96,6 +100,11 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 			ok["sum"] = sum.Value
 		}
 		return err
+	case "burst":
+		return b.burst(ctx, c, ok)
+	case "cancel":
+		(*b.cancel.Load())()
+		return nil
 	case "check":
 		_, err = b.http.Transact(ctx, b.room, func(tx *client.Tx) error {
 			value, _, err := client.GetAs[json.RawMessage](ctx, tx, c.Key)
@@ -113,6 +122,23 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		return b.subscribe(ctx, c)
 	}
 	return fmt.Errorf("there is no call %q", c.Do)
+}
+
+func (b *backend) burst(ctx context.Context, c call, ok fields) error {
+	sums, errs := make([]int, c.Count), make([]error, c.Count)
+	var adds sync.WaitGroup
+	for i := range c.Count {
+		adds.Go(func() {
+			sum, err := b.http.Add(ctx, b.room, c.Key, 1)
+			if err == nil {
+				err = json.Unmarshal(sum.Value, &sums[i])
+			}
+			errs[i] = err
+		})
+	}
+	adds.Wait()
+	ok["span"] = slices.Max(sums) - slices.Min(sums) + 1
+	return cmp.Or(errs...)
 }
 
 func (b *backend) spend(ctx context.Context, c call, ok fields) error {
@@ -136,6 +162,8 @@ func (b *backend) lock(ctx context.Context, c call, ok fields) error {
 	if c.WaitMs != nil {
 		opts = append(opts, client.Wait(millis(*c.WaitMs)))
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	b.cancel.Store(&cancel)
 	granted, leaving, result := make(chan uint64), make(chan struct{}), make(chan error, 1)
 	go func() {
 		result <- b.http.WithLock(ctx, b.room, c.Key, func(_ context.Context, l *client.Lock) error {

@@ -46,6 +46,14 @@ class Client:
     async def add(self, c: Fields) -> Fields:
         return {"sum": await run(self._room.add, c["key"], json.loads(c["value"]))}
 
+    async def burst(self, c: Fields) -> Fields:
+        sums = await asyncio.gather(*(run(self._room.add, c["key"], 1) for _ in range(c["count"])))
+        return {"span": max(sums) - min(sums) + 1}
+
+    async def cancel(self, _: Fields) -> None:
+        if self._scope:
+            self._scope.cancel()
+
     async def _transact(self, key: str, decide: Callable[[Any, Any], object]) -> object:
         """Run a transaction that reads a key, and passes itself and the value to `decide`."""
 
@@ -92,6 +100,8 @@ class Client:
         self._scope = asyncio.ensure_future(hold_async() if ASYNC else asyncio.to_thread(hold))
         either: list[asyncio.Future[Any]] = [granted, self._scope]
         await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
+        if self._scope.cancelled():
+            raise conclave.ConclaveError("unavailable", "the call was cancelled", "safe")
         if not granted.done():
             await self._scope
         return {"fence": granted.result()}

@@ -13,6 +13,7 @@ interface Call {
   tokens: string[]
   key: string
   value: string
+  count: number
   alone?: boolean
   patience_ms?: number
   wait_ms?: number
@@ -25,6 +26,8 @@ class Client {
   private room!: ServerRoom
   /** Ends the scope of the lock that is held, and resolves when `lock` has returned. */
   private unlock?: () => Promise<void>
+  /** Cancels the newest `lock`. */
+  private waiting = new AbortController()
 
   readonly calls: Record<string, (c: Call) => Promise<object | undefined>> = {
     join: async ({ servers, tokens, room, patience_ms }) => {
@@ -34,6 +37,11 @@ class Client {
     leave: async () => void this.unlock?.().catch(() => undefined),
     read: async c => ({ value: JSON.stringify(await this.room.get(c.key)) }),
     add: async c => ({ sum: await this.room.add(c.key, JSON.parse(c.value)) }),
+    burst: async c => {
+      const sums = await Promise.all(Array.from({ length: c.count }, () => this.room.add(c.key, 1)))
+      return { span: Math.max(...sums) - Math.min(...sums) + 1 }
+    },
+    cancel: async () => void this.waiting.abort(new ConclaveError('unavailable', 'the call was cancelled', 'safe')),
     check: async c => ({ value: JSON.stringify(await this.room.transact(tx => tx.get(c.key))) }),
     spend: async ({ key, alone }) => {
       const less = (credit?: number) => {
@@ -59,7 +67,9 @@ class Client {
             }
             granted({ fence })
           })
-        const scope = this.room.lock(c.key, work, { wait: c.wait_ms ?? Infinity, ttl: c.ttl_ms })
+        this.waiting = new AbortController()
+        const options = { wait: c.wait_ms ?? Infinity, ttl: c.ttl_ms, signal: this.waiting.signal }
+        const scope = this.room.lock(c.key, work, options)
         scope.catch(failed)
       }),
     unlock: async () => void (await this.unlock?.()),
