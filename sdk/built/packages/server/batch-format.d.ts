@@ -6,3 +6,5 @@ export declare const encodeBatch: (parts: string[]) => string;
 export declare function decodeBatch(text: string, parts: number): Reply[] | undefined;
 /** Reports whether a part, or its response, did not fit into its batch. It has then changed nothing. */
 export declare const mustGoAlone: ({ ok, parsed }: Reply) => boolean;
+/** Reports whether a node itself has refused a whole batch, for a reason that the next one need not meet. */
+export declare function showsWorkingRoute(refusal: string): boolean;

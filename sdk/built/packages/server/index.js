@@ -338,6 +338,14 @@ function decodeBatch(text, parts) {
   }
 }
 var mustGoAlone = ({ ok, parsed }) => !ok && Object(parsed).details?.limit === "batch_bytes";
+function showsWorkingRoute(refusal) {
+  try {
+    const { code, retry, details } = JSON.parse(refusal);
+    return details?.limit === "batch_bytes" || code === "unauthenticated" && !!retry;
+  } catch {
+    return false;
+  }
+}
 var PartReply = class {
   constructor({ status, headers, body }) {
     __publicField(this, "ok");
@@ -447,12 +455,12 @@ var Batcher = class {
     this.sendAlone = sendAlone;
     /** By kind and token. Only groups with open requests are here. */
     __publicField(this, "groups", /* @__PURE__ */ new Map());
-    __publicField(this, "pausedUntil", 0);
-    __publicField(this, "nextPause", firstPause);
+    /** The last pause of each kind, until one of its batches succeeds. */
+    __publicField(this, "pauses", /* @__PURE__ */ new Map());
   }
   send(request) {
     const isLarge = request.path.length + (request.body?.length ?? 0) > maxPartLength;
-    if (!request.batch || isLarge || performance.now() < this.pausedUntil) return this.sendAlone(request);
+    if (!request.batch || isLarge || this.isPaused(request.batch)) return this.sendAlone(request);
     const name = `${request.batch} ${request.headers.Authorization}`;
     const group = this.groups.get(name) ?? { parts: [], length: 0, open: 0 };
     const attempt = group.open ? this.join(group, request) : this.sendAlone(request);
@@ -492,7 +500,7 @@ var Batcher = class {
       const response = await attempt.response;
       this.distribute(response, await response.text(), parts);
     } catch (error) {
-      this.pause();
+      this.pause(kindOf(parts));
       for (const part of parts) {
         if (!attempt || isForFramework(error)) part.goAlone();
         else part.fail(error);
@@ -502,28 +510,32 @@ var Batcher = class {
   distribute(response, text, parts) {
     const replies = response.ok ? decodeBatch(text, parts.length) : void 0;
     if (replies) {
-      this.nextPause = firstPause;
+      this.pauses.delete(kindOf(parts));
       for (const [i, reply] of replies.entries()) {
         if (mustGoAlone(reply)) parts[i].goAlone();
         else parts[i].answer(reply);
       }
       return;
     }
-    this.pause();
     const { ok, status, headers } = response;
     const isRefused = status >= 300 && status < 500 && status !== 429;
+    if (!isRefused || !showsWorkingRoute(text)) this.pause(kindOf(parts));
     for (const part of parts) {
       if (isRefused) part.goAlone();
       else part.answer({ ok, status, headers, text: async () => text });
     }
   }
-  pause() {
-    const now = performance.now();
-    if (now < this.pausedUntil) return;
-    this.pausedUntil = now + this.nextPause;
-    this.nextPause = Math.min(4 * this.nextPause, longestPause);
+  isPaused(kind) {
+    const pause = this.pauses.get(kind);
+    return !!pause && performance.now() < pause.until;
+  }
+  pause(kind) {
+    if (this.isPaused(kind)) return;
+    const length = Math.min(4 * (this.pauses.get(kind)?.length ?? 0) || firstPause, longestPause);
+    this.pauses.set(kind, { until: performance.now() + length, length });
   }
 };
+var kindOf = (parts) => parts[0].request.batch;
 
 // src/numbers.ts
 import { exactNumber } from "../client/index.js";
@@ -1179,12 +1191,16 @@ var Acquisition = class {
   }
   /** Only another request of the owner reveals a grant whose response was lost. */
   findGrant() {
-    return this.ask(0, { kind: "releases", timeout: 1e3 });
+    const timeout = Math.min(Math.max(this.timing.ttl, this.api.transport.options.timeout), longestTimeout);
+    return this.ask(0, { kind: "releases", timeout });
   }
-  /** Releases what a cancelled call has got, also after it has thrown. If that fails, the lock expires by itself. */
-  async abandon(grant) {
-    const releasing = Promise.resolve(grant).then((held) => held?.release());
-    await atMost(1e3, releasing).catch(() => void 0);
+  /** Throws at once, and releases in the background what the cancelled call has got (H9 of writing-a-client.md). */
+  abandon(grant) {
+    Promise.resolve(grant).then(
+      (held) => held?.release(),
+      () => void 0
+      // there is no grant, or it expires by itself
+    );
     throw this.timing.signal?.reason;
   }
   async ask(wait, limits) {
