@@ -68,7 +68,7 @@ func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 	for _, p := range group {
 		p.deadline = now.Add(b.deadline)
 		first.size += p.command.Size()
-		if no := checkCommand(p.command, first.size); no != nil {
+		if no := checkCommand(b.machine.View(), p.command, first.size); no != nil {
 			return &fsm.Result{Rev: b.machine.View().Rev(), Refusal: no}, nil
 		}
 		if b.link.longWithoutLeader() {
@@ -113,12 +113,15 @@ func (b *batcher) enqueue(l *Lane) {
 }
 
 // checkCommand refuses commands that must not reach the log, because some replica could not read them.
-func checkCommand(c *fsm.Command, size int) *fsm.Refusal {
+func checkCommand(v *fsm.View, c *fsm.Command, size int) *fsm.Refusal {
 	if size > fsm.MaxCommandBytes {
 		return &fsm.Refusal{
 			Code: fsm.CodeLimitExceeded, Message: "the command is too large",
 			Details: fsm.Details{Limit: "command_bytes", Max: fsm.MaxCommandBytes, Actual: int64(size)},
 		}
+	}
+	if v.Rules() < fsm.OtherRoomsRules && c.Txn.NamesOtherRooms() {
+		return fsm.OtherRoomsTooNew()
 	}
 	return c.Check()
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -79,8 +80,9 @@ func (t *tracer) traceApplied(sent *sentBatch, p *fsm.Published) {
 		t.cfg.Traced(Step{c.span, "batch", c.deadline.Add(-t.deadline), sent.firstSent})
 		t.cfg.Traced(Step{c.span, "commit", sent.firstSent, t.applying})
 		t.cfg.Traced(Step{c.span, "apply", t.applying, now})
+		rooms := append(c.command.Txn.OtherWrittenRooms(), c.command.Room)
 		for i := range p.Changed {
-			if p.Changed[i].Room == c.command.Room {
+			if slices.Contains(rooms, p.Changed[i].Room) {
 				p.Changed[i].Spans = append(p.Changed[i].Spans, c.span)
 			}
 		}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 )
 
@@ -110,7 +111,6 @@ func (d *Details) size() int {
 // transaction has changed after the operation was in the state at no revision: its Rev is 0.
 // Sums are kept: they are small, and a caller that draws a ticket cannot learn its number in another way.
 func (c *change) withoutValues(cmd *Command, r Result) Result {
-	s := c.ses
 	if r.Refusal != nil && r.Refusal.Details.Value != nil {
 		no := *r.Refusal
 		no.Details.Value = nil
@@ -121,7 +121,7 @@ func (c *change) withoutValues(cmd *Command, r Result) Result {
 	}
 	r.Ops = slices.Clone(r.Ops)
 	for i, asked := range cmd.Txn.branch(r.Applied) {
-		stored := s.packed(asked.Store, asked.Key)
+		stored := c.sessionOf(cmp.Or(asked.Room, cmd.Room)).packed(asked.Store, asked.Key)
 		op, e := &r.Ops[i], stored.entry()
 		switch {
 		case op.Entry != nil:
@@ -145,9 +145,8 @@ func (c *change) withoutValues(cmd *Command, r Result) Result {
 // withValues adds the values to a remembered result, as far as the entries still have the revisions of that time, and
 // the caller may still read them.
 func (c *change) withValues(cmd *Command, r *Result) {
-	s := c.ses
 	if no := r.Refusal; no != nil {
-		e := s.Entry(no.Details.Store, no.Details.Key)
+		e := c.sessionOf(no.Details.Room).Entry(no.Details.Store, no.Details.Key)
 		if no.Code == CodeConflict && e != nil && e.Rev == no.Details.Rev && c.mayRead(no.Details.Store, e.Key) {
 			full := *no
 			full.Details.Value = e.Value
@@ -159,7 +158,7 @@ func (c *change) withValues(cmd *Command, r *Result) {
 		return
 	}
 	for i, asked := range cmd.Txn.branch(r.Applied) {
-		op, e := &r.Ops[i], s.Entry(asked.Store, asked.Key)
+		op, e := &r.Ops[i], c.sessionOf(cmp.Or(asked.Room, cmd.Room)).Entry(asked.Store, asked.Key)
 		switch {
 		case asked.Kind == OpAdd && op.Value != nil && c.has(sumsAreRemembered):
 			if !c.mayRead(asked.Store, asked.Key) {

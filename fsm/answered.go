@@ -10,11 +10,6 @@ func (s *Session) Answered(cmd *Command) bool {
 	return m != nil && (cmd.Request <= m.forgotten || m.find(cmd.Request) != nil)
 }
 
-// RemembersKey reports whether the session has a response under the idempotency key of a command. s may be nil.
-func (s *Session) RemembersKey(cmd *Command) bool {
-	return s != nil && cmd.Idem != "" && s.remembered.idems.has(cmd.memoryKey())
-}
-
 // OtherRequest refuses the command of a socket's client if another request has its answer under that id. s may be nil.
 func (s *Session) OtherRequest(cmd *Command) *Refusal {
 	if s == nil {

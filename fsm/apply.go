@@ -98,16 +98,28 @@ func (c *change) contain(careful bool, f func()) (ok bool) {
 		f()
 		return true
 	}
-	before, out := c.s.copy(), *c.out
+	before := c.save()
 	defer func() {
 		if recover() != nil {
 			ok = false
-			c.s.restore(before)
-			*c.out = out
+			c.revert(before)
 		}
 	}()
 	f()
 	return true
+}
+
+// savepoint is the whole state and outcome at one moment. Unlike a mark, it can undo changes that have been committed.
+type savepoint struct {
+	state *State
+	out   Outcome
+}
+
+func (c *change) save() savepoint { return savepoint{c.s.copy(), *c.out} }
+
+func (c *change) revert(to savepoint) {
+	c.s.restore(to.state)
+	*c.out = to.out
 }
 
 // skip notes a raft entry that has nothing for the state.

@@ -13,7 +13,7 @@ type change struct {
 	wall int64
 
 	rev    uint64   // its revision, if it changes something
-	room   string   // a command changes one room
+	room   string   // a change has one room
 	ses    *Session // the live session, nil if there is none. Change only what write returns
 	ended  *Session // the session that this change has ended
 	caller Caller
@@ -47,6 +47,8 @@ type change struct {
 	operationAt int          // the index of the operation that runs
 	created     []createdKey // by the operations so far, if there are several
 	stepped     []steppedKey
+
+	earlier usage // zero, except in a multi-room write
 }
 
 // begin prepares c for a command or control in a room.
@@ -57,7 +59,7 @@ func (c *change) begin(room string, caller Caller) {
 	c.events, c.acquired = c.events[:0], c.acquired[:0]
 	c.forgetFences()
 	clear(c.indices)
-	c.answers, c.client = nil, clientFloor{}
+	c.answers, c.client, c.earlier = nil, clientFloor{}, usage{}
 	c.ses, _ = c.s.rooms.get(room)
 	c.policy = c.s.policyFor(room, c.ses)
 	c.rights, c.before = Rights{}, c.ses
@@ -106,7 +108,11 @@ func (c *change) write() *Session {
 		clone := *c.ses
 		clone.gen = c.s.gen
 		c.ses = &clone
-		writable(&c.s.rooms, c.s.gen).Set(c.room, c.ses)
+		if c.room == sharedMemoryRoom {
+			c.s.sharedMemory = c.ses
+		} else {
+			writable(&c.s.rooms, c.s.gen).Set(c.room, c.ses)
+		}
 	}
 	return c.ses
 }

@@ -121,6 +121,9 @@ func (cmd *Command) Check() *Refusal {
 	default:
 		f.check("kind", false)
 	}
+	if f.no == nil {
+		f.otherRooms(cmd)
+	}
 	return f.no
 }
 

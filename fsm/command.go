@@ -322,6 +322,8 @@ type Condition struct {
 
 	Prefix *Prefix `cbor:"6,keyasint,omitempty"`
 	Tests  []byte  `cbor:"7,keyasint,omitempty"` // a JSON patch with only the steps test and absent
+
+	Room string `cbor:"8,keyasint,omitempty"` // "" for the room of the command: see other_rooms.go
 }
 
 // If says what an entry must be. All fields that are set must match. An absent entry has rev 0 and version 0.
@@ -389,6 +391,8 @@ type Operation struct {
 	Options *ComputeOptions `cbor:"17,keyasint,omitempty"` // for OpUpdate to OpAdd
 
 	AsPut bool `cbor:"18,keyasint,omitempty"` // for OpMerge: the keys of Set lose their TTL and their bound peer
+
+	Room string `cbor:"19,keyasint,omitempty"` // "" for the room of the command: see other_rooms.go
 }
 
 // KeyValue is a key and its new value.

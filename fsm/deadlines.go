@@ -5,13 +5,17 @@ import "conclave/lock"
 // Deadlines calls f for every deadline of the state. A new leader starts its timers with them. It looks only at
 // sessions, peers, locks and entries with a TTL, not at other entries. The order is the same on all replicas.
 func (v *View) Deadlines(f func(Deadline)) {
-	v.Rooms("", "", func(s *Session) bool {
+	visit := func(s *Session) bool {
 		s.deadlines(func(d Deadline) {
 			d.Timer.Room, d.Timer.Session = s.Room, s.ID
 			f(d)
 		})
 		return true
-	})
+	}
+	if s := v.s.sharedMemory; s != nil {
+		visit(s)
+	}
+	v.Rooms("", "", visit)
 }
 
 func (s *Session) deadlines(f func(Deadline)) {
@@ -139,6 +143,9 @@ func (v *View) Lease(r LeaseRef) (d Deadline, ok bool) {
 // exists, or does not end by itself.
 func (v *View) Pending(timer Control) (d Deadline, ok bool) {
 	s := v.Session(timer.Room)
+	if timer.Room == sharedMemoryRoom {
+		s = v.s.sharedMemory
+	}
 	if s == nil || timer.Session != "" && timer.Session != s.ID {
 		return Deadline{}, false
 	}

@@ -296,6 +296,8 @@ func (d *decoder) operation(op *Operation) {
 			d.rest(&op.Options)
 		case 18:
 			op.AsPut = d.bool()
+		case 19:
+			op.Room = d.string()
 		default:
 			d.bad = true
 		}

@@ -28,6 +28,14 @@ func (c *change) command(cmd *Command) Result {
 	if no != nil && !cmd.cleansUp() {
 		return c.refused(no)
 	}
+	if cmd.Txn.NamesOtherRooms() {
+		if !c.has(transactionsSpanRooms) {
+			return c.refused(OtherRoomsTooNew())
+		}
+		if cmd.Txn.WritesOtherRooms() {
+			return c.multiRoomCommand(cmd)
+		}
+	}
 	old, no := c.recall(cmd)
 	if no != nil {
 		return c.refused(no)

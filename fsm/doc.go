@@ -16,7 +16,7 @@
 //   - The state: state.go, session*.go, store.go, packed_entry.go, tree.go. Readers use view.go, of_room.go and
 //     tally.go.
 //   - Writes: txn.go, edit.go (several keys), field_condition.go, prefix_condition.go. Computed values: compute*.go,
-//     add.go, patch*.go.
+//     add.go, patch*.go. Several rooms: other_rooms.go, multi_room.go.
 //   - Responses kept for retries: remembered*.go, departed_clients.go, answer*.go, *_floor.go, ending.go. Their
 //     memory: client_reservation.go, surplus.go.
 //   - Locks, with the rules of package lock: locking.go, lock_*.go, short_grace.go.

@@ -104,6 +104,7 @@ func (e *writeEncoder) operation(op *Operation) {
 		e.rest(17, op.Options)
 	}
 	e.bool(18, op.AsPut)
+	e.string(19, op.Room)
 }
 
 // begin begins a map of fewer than 24 members. Pass its result to end.

@@ -37,6 +37,9 @@ func (c *change) control(ctl *Control) {
 		c.out.Hashes = append(c.out.Hashes, HashRequest{ctl.Rev, ctl.Part, ctl.Parts, c.s.Publish()})
 		return
 	}
+	if ctl.Room == sharedMemoryRoom {
+		c.enterSharedMemory()
+	}
 	if c.ses == nil || ctl.Session != "" && ctl.Session != c.ses.ID {
 		return
 	}

@@ -12,4 +12,10 @@ var features = []string{
 }
 
 // Features returns the names of the features that clients may use.
-func (*View) Features() []string { return slices.Clone(features) }
+func (v *View) Features() []string {
+	names := slices.Clone(features)
+	if v.s.has(transactionsSpanRooms) {
+		names = append(names, "other_rooms")
+	}
+	return names
+}

@@ -22,7 +22,7 @@ func (c *change) testFields(conditions []Condition) (bool, *Refusal) {
 		if no != nil {
 			return false, no
 		}
-		passed = passed && c.passes(steps, c.ses.Entry(cond.Store, cond.Key))
+		passed = passed && c.passes(steps, c.sessionOf(cond.Room).Entry(cond.Store, cond.Key))
 	}
 	return passed, nil
 }

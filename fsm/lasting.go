@@ -240,7 +240,7 @@ func (c *change) tidy() {
 	c.dropUnusedClients()
 	if !c.ses.Lasting {
 		c.write().tidyAt = 0
-		if c.ses.hasUnusedClient() {
+		if c.ses.hasUnusedClient() || c.room == sharedMemoryRoom && c.ses.remembered.idems.len() > 0 {
 			c.scheduleTidy()
 		}
 		return

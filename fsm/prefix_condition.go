@@ -13,9 +13,9 @@ type Prefix struct {
 }
 
 // prefixHolds checks a condition on a prefix. Each entry that it looks at counts as work.
-func (c *change) prefixHolds(cond *Condition) bool {
+func (c *change) prefixHolds(cond *Condition, s *Session) bool {
 	found, unchanged := uint64(0), true
-	c.ses.scan(cond.Store, cond.Key, "", func(_ string, e packedEntry) bool {
+	s.scan(cond.Store, cond.Key, "", func(_ string, e packedEntry) bool {
 		found++
 		unchanged = c.work.spend(scanCost) && e.rev() <= cond.Prefix.MaxRev && found <= cond.Prefix.Count
 		return unchanged

@@ -32,7 +32,7 @@ func forgotten() *Refusal {
 func (r *Result) size() int {
 	n := 64 + len(r.Session) + len(r.Peer) + len(r.Key)
 	if r.Refusal != nil {
-		n += 128 + len(r.Refusal.Message) + len(r.Refusal.Details.Value)
+		n += 128 + len(r.Refusal.Message) + len(r.Refusal.Details.Value) + len(r.Refusal.Details.Room)
 	}
 	for i := range r.Ops {
 		op := &r.Ops[i]

@@ -171,7 +171,7 @@ func (c *change) admit(cmd *Command) *Refusal {
 	}
 	c.dropExpiredIdems()
 	c.raiseFloor(cmd, false)
-	return c.roomForIdem(cmd.Caller.payer())
+	return c.roomForIdem(c.payer(cmd))
 }
 
 // givesBack reports whether a command only ends something that the caller has. It is applied even if its answer cannot
@@ -192,7 +192,7 @@ func (c *change) remember(cmd *Command, r Result) {
 	a := newAnswer(cmd.Request, &r)
 	if cmd.Client == "" {
 		c.raiseFloor(cmd, true)
-		c.setIdem(c.request, &idem{a, cmd.Hash, c.s.now + rememberFor, cmd.Caller.payer()})
+		c.setIdem(c.request, &idem{a, cmd.Hash, c.s.now + rememberFor, c.payer(cmd)})
 		return
 	}
 	m, _ := c.ses.remembered.clients.get(c.request)

@@ -95,6 +95,12 @@ func replicasAgree(t *rapid.T, oneClient bool) {
 			}
 			return true
 		})
+		if m := w.s.sharedMemory; m != nil {
+			for _, x := range charges(m)[1:] { // it is no room
+				held = held.plus(1, x.Totals)
+				callers[x.address] = callers[x.address].plus(1, x.Totals)
+			}
+		}
 		delete(callers, "")
 		held.Bytes += outboxBytes(w.s.Publish())
 		fresh := *w.s
@@ -322,6 +328,9 @@ func (g *generator) command() Command {
 			cmd.Txn.If = []Condition{{Store: DefaultStore, Key: "a", If: If{Exists: true}, Fence: g.fence()}}
 			cmd.Txn.Else = []Operation{g.operation()}
 		}
+		if !g.alone && !cmd.Txn.Single && g.n("other rooms", 1) == 0 {
+			g.spread(&cmd)
+		}
 	case CommandAcquire:
 		cmd.Acquire = &Acquire{
 			Store: DefaultStore, Key: pick(g, "key", []string{"a", "b", "c"}), Lock: g.lock(), Wait: int64(pick(g, "wait", []int{0, 2000, 60_000})),
@@ -365,6 +374,21 @@ func (g *generator) command() Command {
 		}
 	}
 	return cmd
+}
+
+// spread makes a transaction one of a backend, and moves some of its conditions and operations to other rooms.
+func (g *generator) spread(cmd *Command) {
+	rooms := []string{"", map[string]string{"a": "b", "b": "a"}[cmd.Room]}
+	cmd.Client, cmd.Request, cmd.Open = "", 0, nil
+	cmd.Caller = Caller{User: "u", Owner: "o1", Address: pick(g, "address", []string{"", "1.1.1.1"})}
+	for i := range cmd.Txn.If {
+		cmd.Txn.If[i].Room = pick(g, "in", rooms)
+	}
+	for _, ops := range [][]Operation{cmd.Txn.Then, cmd.Txn.Else} {
+		for i := range ops {
+			ops[i].Room = pick(g, "in", rooms)
+		}
+	}
 }
 
 // claim draws a command by which a peer takes a key, or gives it back.

@@ -85,6 +85,6 @@ func (c *change) raiseFloor(cmd *Command, admitted bool) {
 	}
 	c.client.known = cmd.Floor
 	c.setIdem(c.client.key, &idem{
-		answer: answer{rev: cmd.Floor}, expires: c.s.now + rememberFor, payer: cmd.Caller.payer(),
+		answer: answer{rev: cmd.Floor}, expires: c.s.now + rememberFor, payer: c.payer(cmd),
 	})
 }

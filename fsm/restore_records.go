@@ -44,8 +44,10 @@ func (r *recordReader) record(kind byte, data []byte) error {
 		return r.endedKey(data)
 	case recordSession:
 		return r.session(data)
+	case recordSharedMemory:
+		return r.sharedMemory(data)
 	}
-	if r.in.ses == nil {
+	if r.in.ses == nil || !r.inRoom() && kind != recordIdem {
 		return errOrder
 	}
 	switch kind {
@@ -221,7 +223,7 @@ func (r *recordReader) entry(data []byte) error {
 
 // addEntry adds an entry, of which p is the packed form. It does not keep the value of x.
 func (r *recordReader) addEntry(x *entryRecord, p packedEntry) error {
-	if r.in.ses == nil {
+	if !r.inRoom() {
 		return errOrder
 	}
 	if r.backup != nil && x.Entry.Expires != 0 { // it keeps the time that it had left, so its date moves

@@ -59,6 +59,8 @@ type Details struct {
 	RetryAfter int64 `cbor:"20,keyasint,omitempty"` // ms; forbidden, with the reason every
 
 	Constraint string `cbor:"21,keyasint,omitempty"` // forbidden, with the reason value: see access.Mismatch
+
+	Room string `cbor:"22,keyasint,omitempty"` // that has refused a multi-room write
 }
 
 // Error makes *Refusal an error.

@@ -143,6 +143,8 @@ const (
 
 	stepsRefuseTies         = 12 // writing the number that a key has is a step of 0, which a rule must allow
 	overdueKeysMatchNothing = 12 // see asOf.Is
+
+	transactionsSpanRooms = 13 // see other_rooms.go
 )
 
 // has reports whether a rule is in force.

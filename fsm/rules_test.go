@@ -70,7 +70,9 @@ var storedTypes = []any{
 }
 
 // laterTypes are records that only the newest rules write.
-var laterTypes = []any{Webhook{}, noticeRecord{}, KeptMessage{}, lastSendRecord{}, EndedKey{}, goneRecord{}}
+var laterTypes = []any{
+	Webhook{}, noticeRecord{}, KeptMessage{}, lastSendRecord{}, EndedKey{}, goneRecord{}, sharedMemoryRecord{},
+}
 
 // TestRules_EveryMemberHasANumber: an earlier version stops at a member that it does not know. So a new one must be
 // left out while it is empty, and whoever adds it must see to it that it stays empty until its rules begin.

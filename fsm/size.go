@@ -132,7 +132,7 @@ func (t *Txn) size() int {
 	n := txnHeads
 	for i := range t.If {
 		c := &t.If[i]
-		n += conditionHeads + len(c.Store) + len(c.Key) + len(c.If.Value) + len(c.Session) + len(c.Tests)
+		n += conditionHeads + len(c.Store) + len(c.Key) + len(c.If.Value) + len(c.Session) + len(c.Tests) + len(c.Room)
 	}
 	for i := range t.Then {
 		n += t.Then[i].size()
@@ -145,7 +145,7 @@ func (t *Txn) size() int {
 
 func (op *Operation) size() int {
 	n := operationHeads + len(op.Store) + len(op.Key) + len(op.Value) + len(op.Bind) + listSize(op.Delete)
-	n += op.Options.size()
+	n += op.Options.size() + len(op.Room)
 	if op.If != nil {
 		n += ifHeads + len(op.If.Value)
 	}

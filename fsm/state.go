@@ -31,6 +31,8 @@ type State struct {
 	replicas tree[struct{}]
 	endings  endings
 
+	sharedMemory *Session // see remembered_shared.go; nil before its first use
+
 	chosen Totals // the limits that an operator has set; 0: it follows the memory of the nodes
 
 	policies    tree[*policyRecord] // by the pattern of their rooms

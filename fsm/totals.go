@@ -217,6 +217,8 @@ func (v *View) Excess(cmd *Command) *Refusal {
 	switch {
 	case cmd.Txn == nil, cmd.Idem != "": // the latter may be a repeat, which gets the answer of the first request
 		return nil
+	case cmd.Txn.WritesOtherRooms():
+		return nil // one room may shrink by what another grows
 	case s == nil && (cmd.Open == nil || cmd.Session != ""), s != nil && cmd.Session != "" && cmd.Session != s.ID:
 		return nil // there is another reason to refuse it
 	case s != nil && cmd.Kind == CommandOpen:

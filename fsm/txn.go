@@ -15,8 +15,8 @@ const maxResultBytes = MaxCommandBytes
 // txn runs the branch that the conditions choose. If a branch has more than one operation, the caller has set
 // a mark and undoes a refused transaction.
 func (c *change) txn(t *Txn, r *Result) *Refusal {
-	c.most = worksFor(&c.ses.Limits)
-	c.work = c.most
+	c.most = max(worksFor(&c.ses.Limits), c.earlier.work)
+	c.work = c.most - c.earlier.work
 	for i := range t.If {
 		if no := c.mayAsk(&t.If[i]); no != nil {
 			return no
@@ -33,7 +33,7 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 	if len(ops) > 0 {
 		r.Ops = make([]OpResult, len(ops))
 	}
-	total := 0
+	total := c.earlier.returned
 	c.several, c.blindFault, c.created, c.stepped = len(ops) > 1, false, nil, nil
 	for i := range ops {
 		c.operationAt = i
@@ -96,9 +96,10 @@ func (c *change) allHold(conditions []Condition) bool {
 	standIns := map[packedEntry]*Entry{}
 	for i := range conditions {
 		cond := &conditions[i]
-		stored := c.ses.packed(cond.Store, cond.Key)
+		s := c.sessionOf(cond.Room)
+		stored := s.packed(cond.Store, cond.Key)
 		e := cmp.Or(standIns[stored], stored.entry())
-		if !c.holds(cond, e) {
+		if !c.holds(cond, s, e) {
 			return false
 		}
 		if value := cond.If.Value; cond.Session == "" && value != nil && len(value) < len(e.Value)/4 {
@@ -109,15 +110,16 @@ func (c *change) allHold(conditions []Condition) bool {
 	return true
 }
 
-// holds reports whether a condition is true of its entry. One on a fence is true only for the owner of that grant.
-func (c *change) holds(cond *Condition, e *Entry) bool {
+// holds reports whether a condition is true of its session and entry. One on a fence is true only for the owner of that
+// grant.
+func (c *change) holds(cond *Condition, s *Session, e *Entry) bool {
 	if cond.Session != "" {
-		return cond.Session == c.ses.ID
+		return cond.Session == s.ID
 	}
 	if cond.Prefix != nil {
-		return c.prefixHolds(cond)
+		return c.prefixHolds(cond, s)
 	}
-	if cond.Fence != 0 && !c.ses.Lock(cond.Store, cond.Key).Guards(c.caller.LockOwner(), cond.Fence) {
+	if cond.Fence != 0 && !s.Lock(cond.Store, cond.Key).Guards(c.caller.LockOwner(), cond.Fence) {
 		return false
 	}
 	return c.matches(&cond.If, e)
@@ -166,7 +168,7 @@ func (c *change) operation(op *Operation, r *OpResult) *Refusal {
 		if no := c.allow(access.Read, op.Store, op.Key); no != nil {
 			return no
 		}
-		r.Entry = c.ses.Entry(op.Store, op.Key)
+		r.Entry = c.sessionOf(op.Room).Entry(op.Store, op.Key)
 		return nil
 	case OpPut:
 		return c.opPut(op, r)

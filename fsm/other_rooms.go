@@ -1,0 +1,153 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Conditions and operations of a backend's transaction may name other rooms than that of its command. Room is "" for
+// the command's own room, and never its name.
+//
+//   - If other rooms are only read, it is an ordinary transaction of its own room.
+//   - If either branch writes another room, it is a multi-room write: see multi_room.go.
+
+// MaxRooms is how many rooms a transaction may name, including that of its command.
+const MaxRooms = 16
+
+// OtherRoomsRules are the rules from which on a transaction may name other rooms.
+const OtherRoomsRules = transactionsSpanRooms
+
+// OtherRoomsTooNew refuses a transaction that names other rooms before those rules have begun.
+func OtherRoomsTooNew() *Refusal {
+	return badRequest("room", "room is not known to the rules of this cluster")
+}
+
+// emptyRoom stands for a room without a session. Nothing may write to it.
+var emptyRoom = &Session{Limits: StandardLimits()}
+
+// sessionOf returns the session that a condition or a get reads. It is emptyRoom if the room has none.
+func (c *change) sessionOf(room string) *Session {
+	if room == "" || room == c.room {
+		return c.ses
+	}
+	s, _ := c.s.rooms.get(room)
+	return cmp.Or(s, emptyRoom)
+}
+
+// NamesOtherRooms reports whether a condition or an operation names another room. t may be nil.
+func (t *Txn) NamesOtherRooms() bool {
+	found := false
+	t.eachOtherRoom(func(string, bool) { found = true })
+	return found
+}
+
+// WritesOtherRooms reports whether either branch writes another room. t may be nil.
+func (t *Txn) WritesOtherRooms() bool {
+	found := false
+	t.eachOtherRoom(func(_ string, writes bool) { found = found || writes })
+	return found
+}
+
+// OtherRooms returns the other rooms that the transaction names, in order of first mention. t may be nil.
+func (t *Txn) OtherRooms() (rooms []string) {
+	t.eachOtherRoom(func(room string, _ bool) { rooms = appendNew(rooms, room) })
+	return rooms
+}
+
+// OtherWrittenRooms is like OtherRooms, for those that either branch writes.
+func (t *Txn) OtherWrittenRooms() (rooms []string) {
+	t.eachOtherRoom(func(room string, writes bool) {
+		if writes {
+			rooms = appendNew(rooms, room)
+		}
+	})
+	return rooms
+}
+
+func (t *Txn) eachOtherRoom(f func(room string, writes bool)) {
+	if t == nil {
+		return
+	}
+	for i := range t.If {
+		if room := t.If[i].Room; room != "" {
+			f(room, false)
+		}
+	}
+	for _, ops := range [...][]Operation{t.Then, t.Else} {
+		for i := range ops {
+			if room := ops[i].Room; room != "" {
+				f(room, ops[i].Kind != OpGet)
+			}
+		}
+	}
+}
+
+func appendNew(rooms []string, room string) []string {
+	if slices.Contains(rooms, room) {
+		return rooms
+	}
+	return append(rooms, room)
+}
+
+// RoomTxn is the part of a transaction that concerns one room.
+type RoomTxn struct {
+	Room string
+	Txn  *Txn
+}
+
+// AppendByRoom splits the command's transaction by room, so that a node can check and estimate each part against its
+// own session. The first part is that of the command's room. Its Txn is nil if the command has none.
+func (cmd *Command) AppendByRoom(parts []RoomTxn) []RoomTxn {
+	others := cmd.Txn.OtherRooms()
+	if others == nil {
+		return append(parts, RoomTxn{cmd.Room, cmd.Txn})
+	}
+	parts = append(parts, RoomTxn{cmd.Room, cmd.Txn.only("")})
+	for _, room := range others {
+		parts = append(parts, RoomTxn{room, cmd.Txn.only(room)})
+	}
+	return parts
+}
+
+// only returns the conditions and operations that have this Room.
+func (t *Txn) only(room string) *Txn {
+	part := &Txn{Then: operationsIn(room, t.Then), Else: operationsIn(room, t.Else), SumsOnly: t.SumsOnly}
+	for i := range t.If {
+		if t.If[i].Room == room {
+			part.If = append(part.If, t.If[i])
+		}
+	}
+	return part
+}
+
+func operationsIn(room string, ops []Operation) (found []Operation) {
+	for i := range ops {
+		if ops[i].Room == room {
+			found = append(found, ops[i])
+		}
+	}
+	return found
+}
+
+// otherRooms checks a transaction that names other rooms. Package api has refused all of this with better messages.
+func (f *form) otherRooms(cmd *Command) {
+	rooms := cmd.Txn.OtherRooms()
+	if rooms == nil {
+		return
+	}
+	f.check("room", cmd.Kind == CommandTxn && !cmd.Txn.Single && cmd.Caller.IsBackend() && cmd.Client == "")
+	f.check("room", len(rooms) < MaxRooms && !slices.Contains(rooms, cmd.Room))
+	for _, room := range rooms {
+		f.name("room", room, MaxKeyBytes)
+	}
+	if cmd.Txn.WritesOtherRooms() {
+		f.check("open", cmd.Open == nil)
+		f.check("do", !cmd.Txn.ChangesLocks())
+	}
+}
+
+// ChangesLocks reports whether either branch acquires or releases a lock.
+func (t *Txn) ChangesLocks() bool {
+	isOfLock := func(op Operation) bool { return op.Kind == OpAcquire || op.Kind == OpRelease }
+	return slices.ContainsFunc(t.Then, isOfLock) || slices.ContainsFunc(t.Else, isOfLock)
+}
