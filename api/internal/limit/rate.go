@@ -123,7 +123,7 @@ func (d *Draw) reserve() []Draw {
 	}
 }
 
-// MaxDraws is the largest number of buckets for one request: two for writes, and four for work.
+// MaxDraws is the largest number of buckets for a request in one room: two for writes, and four for work.
 const MaxDraws = 6
 
 // Meter has the buckets of a node that are not full. Its methods may be called from any goroutine.
@@ -164,20 +164,21 @@ func NewMeter(clock func() time.Duration, refused *prometheus.CounterVec) *Meter
 func (m *Meter) Take(slack int, draws ...Draw) *wire.Error {
 	now := m.clock()
 	m.mu.Lock()
-	var next [MaxDraws]Level
+	next := make([]Level, 0, MaxDraws)
 	var longest time.Duration
 	var empty Draw
 	var reserve []Draw
-	for i, d := range draws {
+	for _, d := range draws {
 		slack := slack
 		if d.Work > 0 && slack > 0 {
 			slack = d.Quota.Burst
 		}
 		after, wait := m.levels[d.From].Take(now, d.Quota, slack)
 		if wait > 0 && m.allHave(now, d.reserve()) {
-			reserve, wait = d.reserve(), 0
+			reserve, wait = append(reserve, d.reserve()...), 0
 		}
-		if next[i] = after + Level(d.Quota.every())*Level(max(d.Work-1, 0)); wait > longest {
+		next = append(next, after+Level(d.Quota.every())*Level(max(d.Work-1, 0)))
+		if wait > longest {
 			longest, empty = wait, d
 		}
 	}

@@ -14,6 +14,8 @@ func messageOf(r *fsm.Refusal) string {
 	switch { // advice is added here, because the messages of the state machine are part of its rules
 	case message == "":
 		message = string(code)
+	case code == wire.NoSession && r.Details.Room != "":
+		message += "; a transaction that writes other rooms opens none, so open it first with PUT /v1/rooms/{room}"
 	case code == wire.NoSession:
 		message = "the room has no live session; add ?lasting=true to a write to open a persistent one, " +
 			"or ?open_ms= for a temporary one, or use PUT /v1/rooms/{room}"

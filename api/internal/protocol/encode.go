@@ -358,11 +358,15 @@ func AppendTxnResult(b []byte, t *fsm.Txn, r *fsm.Result) []byte {
 	b = strconv.AppendBool(append(b, `{"applied":`...), r.Applied)
 	b = AppendNumber(b, "rev", r.Rev)
 	b = append(b, `,"results":[`...)
+	multiRoom := t.WritesOtherRooms()
 	for i := range r.Ops {
 		if i > 0 {
 			b = append(b, ',')
 		}
 		b = appendOpResult(b, ops[i].Kind, &r.Ops[i])
+		if multiRoom {
+			b = appendEntryRev(b, ops[i].Kind, &r.Ops[i])
+		}
 	}
 	return append(b, ']', '}')
 }

@@ -58,6 +58,9 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 	}
 	e := wire.Errorf(code, "%s", messageOf(r))
 	d := &r.Details
+	if d.Room != "" {
+		e.Message = fmt.Sprintf("room %q: %s", d.Room, e.Message)
+	}
 	switch {
 	case d.Exists != nil: // a conflict over an entry
 		e.With("exists", *d.Exists).With("version", d.Version).With("rev", d.Rev)
@@ -71,6 +74,7 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 		e.Retry = wire.RetryNever // the id is older than what is remembered, so a repeat cannot help
 	}
 	for _, s := range []struct{ name, value string }{
+		{"room", d.Room},
 		{"store", d.Store},
 		{"key", d.Key},
 		{"owner", d.Owner},

@@ -171,22 +171,28 @@ func (o *Object) LockRequest(by fsm.Caller) *fsm.LockRequest {
 	return l
 }
 
-// Transaction takes the members of a transaction.
-func (o *Object) Transaction(by fsm.Caller) *fsm.Txn {
+// Transaction takes the members of a transaction over a socket.
+func (o *Object) Transaction(by fsm.Caller) *fsm.Txn { return o.TransactionIn("", by) }
+
+// TransactionIn takes the members of a transaction over HTTP, which may name other rooms than that of its URL.
+func (o *Object) TransactionIn(room string, by fsm.Caller) *fsm.Txn {
 	t := &fsm.Txn{SumsOnly: o.Flag("sums_only")}
 	for _, c := range o.objects("if", MaxOperations) {
-		t.If = append(t.If, c.txnCondition())
+		cond := c.txnCondition()
+		cond.Room = c.otherRoom(room)
+		t.If = append(t.If, cond)
 		c.Done()
 	}
-	t.Then = o.operations("then", by)
-	t.Else = o.operations("else", by)
+	t.Then = o.operations("then", room, by)
+	t.Else = o.operations("else", room, by)
 	if !o.Has("then") {
 		o.Refuse("then", "is missing")
 	}
+	o.checkOtherRooms(t)
 	return t
 }
 
-func (o *Object) operations(branch string, by fsm.Caller) (ops []fsm.Operation) {
+func (o *Object) operations(branch, room string, by fsm.Caller) (ops []fsm.Operation) {
 	named := 0 // by merge and replace, which could otherwise write the same keys again and again
 	for _, item := range o.objects(branch, MaxOperations) {
 		do, ok := item.Str("do")
@@ -194,6 +200,7 @@ func (o *Object) operations(branch string, by fsm.Caller) (ops []fsm.Operation) 
 			item.Refuse("do", "is missing")
 		}
 		op := item.Operation(do, by)
+		op.Room = item.otherRoom(room)
 		item.Done()
 		named += len(op.Set) + len(op.Delete) + len(op.Fences)
 		if named > fsm.MaxStoreKeys {

@@ -51,9 +51,11 @@ func (r *Records) Refused(v *fsm.View, c *fsm.Command, err error) {
 	at, size := r.wall(), int64(c.Size())
 	if r.waiting.Add(size) > queuedBytes || !r.enqueue(func() {
 		r.waiting.Add(-size)
-		if w := describe(v, c, protocol.WireError(err)); w.Do != "" {
+		e := protocol.WireError(err)
+		room := cmp.Or(detailOf(e, "room"), c.Room) // whoever may inspect one room must not learn the keys of another
+		if w := describe(v, room, c, e); w.Do != "" {
 			w.Node = r.node
-			r.noteRefusal(strings.Clone(c.Room), &refusal{w, at, 1, strings.Clone(c.Caller.Address)})
+			r.noteRefusal(strings.Clone(room), &refusal{w, at, 1, strings.Clone(c.Caller.Address)})
 		}
 	}) {
 		r.waiting.Add(-size)
@@ -116,7 +118,7 @@ func (r *Records) Refusals(room string) (writes []wire.RefusedWrite) {
 }
 
 // describe says who has tried what. It never has a value. Do is "" if the command is of no interest.
-func describe(v *fsm.View, c *fsm.Command, e *wire.Error) wire.RefusedWrite {
+func describe(v *fsm.View, room string, c *fsm.Command, e *wire.Error) wire.RefusedWrite {
 	if e.Code == wire.Unavailable || e.Code == wire.UnknownOutcome { // they say nothing about the write
 		return wire.RefusedWrite{}
 	}
@@ -128,14 +130,14 @@ func describe(v *fsm.View, c *fsm.Command, e *wire.Error) wire.RefusedWrite {
 		w.Message = "over the limit " + limit
 	}
 	w.Store, w.Key, w.Topic = cmp.Or(detail("store"), w.Store), cmp.Or(detail("key"), w.Key), cmp.Or(detail("topic"), w.Topic)
-	rights, _ := v.Rights(c.Room, &c.Caller)
+	rights, _ := v.Rights(room, &c.Caller)
 	w.Role = rights.Who.Role
-	if s := v.Session(c.Room); s != nil {
+	if s := v.Session(room); s != nil {
 		if w.Session = s.ID; s.Peer(w.Peer) != nil {
 			w.Name = s.Peer(w.Peer).Name
 		}
 	}
-	w.Why = Explain(v, c.Room, &c.Caller, e)
+	w.Why = Explain(v, room, &c.Caller, e)
 	for _, text := range textsOf(&w) {
 		*text = strings.Clone(*text) // it may be a part of a large request
 	}

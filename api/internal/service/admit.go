@@ -34,6 +34,10 @@ type Ticket struct {
 	logWork int  // the part of that for its bytes in the log
 	used    int  // of PlainWork, which a request gets only once
 	part    bool // of a request with several commands
+
+	own     *fsm.Txn      // the part of its transaction in its own room; nil without one
+	others  []fsm.RoomTxn // the parts in other rooms
+	written []string      // those of these rooms that it may write
 }
 
 // Admit checks a well-formed command of HTTP or of a socket before the log, in this order: overload, size,
@@ -52,14 +56,18 @@ func (s *Service) Admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket,
 
 func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket, error) {
 	size := c.Size()
+	written := c.Txn.OtherWrittenRooms()
 	a.From.Wrote(c.Room, c.Caller.User, size)
+	for _, room := range written {
+		a.From.Wrote(room, c.Caller.User, size)
+	}
 	if size > fsm.MaxCommandBytes {
 		return Ticket{}, protocol.CheckSize(c)
 	}
 	if no := s.checkValues(c, size); no != nil {
 		return Ticket{}, no
 	}
-	t := Ticket{session: a.Session, logWork: max(size-plainBytes, 0) / 2, part: a.Place > 0}
+	t := Ticket{session: a.Session, logWork: max(size-plainBytes, 0) / 2, part: a.Place > 0, written: written}
 	if a.Parts > fewParts {
 		t.logWork, t.used = size/2, PlainWork
 	}

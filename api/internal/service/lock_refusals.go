@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -22,7 +23,7 @@ func (s *Service) ExplainLocked(ctx context.Context, room string, err error) err
 		return no
 	}
 	e := protocol.Refusal(no)
-	if left, known := s.holderTimeLeft(ctx, room, &no.Details); known {
+	if left, known := s.holderTimeLeft(ctx, cmp.Or(no.Details.Room, room), &no.Details); known {
 		e.With("expires_in_ms", max(left.Milliseconds(), 0))
 	}
 	return e

@@ -59,9 +59,10 @@ func (s *Service) shed(c *fsm.Command, a Arrival) *wire.Error {
 // mayShed reports whether a refusal would only delay a command. Clients reconnect after a refused repeat, and the
 // commands that keep or end a peer or a lock must not wait.
 func (s *Service) mayShed(c *fsm.Command, a Arrival) bool {
-	session := s.node.View().Session(c.Room)
+	v := s.node.View()
+	session := v.Session(c.Room)
 	switch {
-	case a.Repeat, releasesLock(c), session.RemembersKey(c), session != nil && continuesLock(session, c):
+	case a.Repeat, releasesLock(c), v.RemembersKey(c), session != nil && continuesLock(session, c):
 		return false
 	case c.Kind == fsm.CommandTxn, c.Kind == fsm.CommandAcquire, c.Kind == fsm.CommandSetPeer:
 		return true

@@ -12,14 +12,22 @@ func (s *Service) checkValues(c *fsm.Command, size int) *fsm.Refusal {
 	if c.Txn == nil || size <= s.largestValue {
 		return nil
 	}
-	most := s.largestValue
-	if c.Open != nil {
-		most = c.Open.Limits.ValueBytes
+	for _, part := range c.AppendByRoom(nil) {
+		most := s.largestValue
+		if c.Open != nil {
+			most = c.Open.Limits.ValueBytes
+		}
+		if session := s.node.View().Session(part.Room); session != nil {
+			most = session.Limits.ValueBytes
+		}
+		if no := part.Txn.ValueOver(max(most, s.largestValue), most); no != nil {
+			if c.Txn.WritesOtherRooms() {
+				no.Details.Room = part.Room
+			}
+			return no
+		}
 	}
-	if session := s.node.View().Session(c.Room); session != nil {
-		most = session.Limits.ValueBytes
-	}
-	return c.Txn.ValueOver(max(most, s.largestValue), most)
+	return nil
 }
 
 func largestValue(profiles map[string]protocol.Profile) (most int) {

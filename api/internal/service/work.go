@@ -41,9 +41,15 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 	}
 	v := s.node.View()
 	sess := v.Session(c.Room)
-	t.work = sess.Cost(c.Txn, func(store, key string) int {
-		return s.limits.Meter.Pending(c.Room, store, key)
-	}) + v.PolicyCost(c) + t.logWork
+	t.own = c.Txn
+	if c.Txn.NamesOtherRooms() {
+		parts := c.AppendByRoom(nil)
+		t.own, t.others = parts[0].Txn, parts[1:]
+	}
+	t.work = s.estimate(sess, c.Room, t.own) + v.PolicyCost(c) + t.logWork
+	for _, part := range t.others {
+		t.work += s.estimate(v.Session(part.Room), part.Room, part.Txn)
+	}
 	t.backend = v.BackendPeer(sess, by)
 	payer := payerOf(by, t.backend)
 	var draws [limit.MaxDraws]limit.Draw
@@ -56,6 +62,10 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		list = limit.AppendWrites(list, by, c.Room, a.Session, quota, s.tokenQuotaOf(&payer), false)
 	}
 	list = s.AppendWork(list, &payer, c.Room, a.Session, t.used, t.used+t.work)
+	for _, room := range t.written { // each sees the write, with the work of the whole transaction
+		list = limit.AppendWrites(list, by, room, "", limit.Quota{}, s.tokenQuotaOf(&payer), false)
+		list = append(list, roomWork(room, by, t.work))
+	}
 	key, most := backlogOf(c, &payer, t.work, a.Pipelined, slack > 0)
 	if most > 0 && !s.backlog.take(key, t.work, most) {
 		bad := s.limits.Meter.Refuse(limit.CountTokenWork, RoomWork, backlogPause)
@@ -69,10 +79,23 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		return bad
 	}
 	t.inBacklog, t.bulk = most > 0, key.bulk
-	if c.Txn != nil {
-		s.limits.Meter.TrackPending(c.Room, c.Txn, 1)
-	}
+	s.trackPending(c, t, 1)
 	return nil
+}
+
+// estimate returns the work of a command in one room. The session and the transaction may be nil.
+func (s *Service) estimate(sess *fsm.Session, room string, t *fsm.Txn) int {
+	return sess.Cost(t, func(store, key string) int { return s.limits.Meter.Pending(room, store, key) })
+}
+
+// trackPending notes what a charged command may add to values, or with the sign -1 removes the note.
+func (s *Service) trackPending(c *fsm.Command, t *Ticket, sign int) {
+	if t.own != nil {
+		s.limits.Meter.TrackPending(c.Room, t.own, sign)
+	}
+	for _, part := range t.others {
+		s.limits.Meter.TrackPending(part.Room, part.Txn, sign)
+	}
 }
 
 // payerOf returns the caller whose budgets a command draws on. A backend that has joined the room draws on the same ones
@@ -103,9 +126,7 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 	if t.inBacklog {
 		s.backlog.give(backlogKey{payer.Token.Key, t.bulk}, charged)
 	}
-	if charged > 0 && c.Txn != nil {
-		s.limits.Meter.TrackPending(c.Room, c.Txn, -1)
-	}
+	s.trackPending(c, &t, -1)
 	if charged == 0 || r == nil || r.Cost == 0 {
 		return
 	}
@@ -114,7 +135,11 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 	}
 	if work := r.Cost + t.logWork; work != charged {
 		var draws [limit.MaxDraws]limit.Draw
-		s.limits.Meter.Correct(s.AppendWork(draws[:0], &payer, c.Room, session, t.used+charged, t.used+work)...)
+		list := s.AppendWork(draws[:0], &payer, c.Room, session, t.used+charged, t.used+work)
+		for _, room := range t.written {
+			list = append(list, roomWork(room, &payer, work-charged))
+		}
+		s.limits.Meter.Correct(list...)
 	}
 }
 
@@ -189,10 +214,12 @@ func (s *Service) AppendWork(draws []limit.Draw, by *fsm.Caller, room, session s
 	if more != 0 {
 		draws = append(draws, limit.Draw{From: limit.Bucket{Kind: limit.CountNodeWork}, Quota: NodeWork, Work: more})
 	}
-	return append(draws, limit.Draw{
-		From: limit.Bucket{Kind: limit.CountRoomWork, In: room}, Quota: RoomWork,
-		Work: work - before, User: by.User,
-	})
+	return append(draws, roomWork(room, by, work-before))
+}
+
+// roomWork returns the draw from the bucket that all callers of a room share.
+func roomWork(room string, by *fsm.Caller, work int) limit.Draw {
+	return limit.Draw{From: limit.Bucket{Kind: limit.CountRoomWork, In: room}, Quota: RoomWork, Work: work, User: by.User}
 }
 
 // releasesLock reports whether a command may free a lock that others wait for. It is charged, but may

@@ -65,7 +65,9 @@ func (s *Front) auditInRoom(in *Input, c *fsm.Command, r *fsm.Result) {
 		action, what = otherAct(in, c)
 	}
 	if action != "" {
-		s.AuditHTTP(in, action, &c.Caller, r.Rev, append([]any{"room", c.Room}, what...)...)
+		for _, room := range append([]string{c.Room}, c.Txn.OtherWrittenRooms()...) {
+			s.AuditHTTP(in, action, &c.Caller, r.Rev, append([]any{"room", room}, what...)...)
+		}
 	}
 }
 

@@ -67,8 +67,16 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 	if err = cmp.Or(err, s.MayAudit(in)); err != nil {
 		return nil, err
 	}
-	if cmd.Caller = by; by.Address != "" && by.Kind != fsm.CallerPeer {
-		pause(in.Request().Context(), s.limits.Throttle.Debt(limit.WritersOf(cmd.Room)))
+	cmd.Caller = by
+	if err := s.svc.MayNameRooms(in.Request().Context(), s.SenderOf(in.Request()), cmd); err != nil {
+		return nil, err
+	}
+	if by.Address != "" && by.Kind != fsm.CallerPeer {
+		debt := s.limits.Throttle.Debt(limit.WritersOf(cmd.Room))
+		for _, room := range cmd.Txn.OtherWrittenRooms() {
+			debt = max(debt, s.limits.Throttle.Debt(limit.WritersOf(room)))
+		}
+		pause(in.Request().Context(), debt)
 	}
 	if bad := s.reserveAhead(in, cmd); bad != nil {
 		return nil, bad

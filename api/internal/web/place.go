@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,13 +50,14 @@ func (s *Front) reserveAhead(in *Input, cmd *fsm.Command) *wire.Error {
 	}
 	v := s.node.View()
 	sight, err := s.svc.SightOf(v, cmd.Room, &cmd.Caller)
-	session := v.Session(cmd.Room)
-	if err != nil || session == nil {
+	if err != nil {
 		return nil // this view may be behind, so the log decides
 	}
 	values := func(ops []fsm.Operation) (size int) {
 		for i := range ops {
-			if op := &ops[i]; (op.Kind == fsm.OpGet || op.Kind.Computes()) && sight.Reads(op.Store, op.Key) {
+			op := &ops[i]
+			session := v.Session(cmp.Or(op.Room, cmd.Room))
+			if session != nil && (op.Kind == fsm.OpGet || op.Kind.Computes()) && sight.Reads(op.Store, op.Key) {
 				if e := session.Entry(op.Store, op.Key); e != nil {
 					size += len(e.Value)
 				}
