@@ -71,7 +71,7 @@ func (l *leadership) renew(ctx context.Context, ref fsm.LeaseRef) (time.Duration
 		if d.TTL == 0 { // it lasts as long as its peer or the peer's socket: nothing to extend
 			return 0, l.confirmLeading(ctx)
 		}
-		if no := view.Session(ref.Room).RefuseLease(l.clusterTime(), d.TTL); no != nil {
+		if no := view.RefuseLease(view.Session(ref.Room), l.clusterTime(), d.TTL); no != nil {
 			return 0, cmp.Or[error](l.confirmLeading(ctx), no)
 		}
 		left, ending, held := l.timers.renew(d)

@@ -97,8 +97,8 @@ func TestG5_TheLingerCutsNoLeaseShort(t *testing.T) {
 		after(w, linger)
 		return w
 	}
-	if after(visited(FifthRules, linger), 1) != nil || after(visited(NewestRules, 0), 1) != nil {
-		t.Fatal("earlier rules and a linger of 0 must end the session")
+	if after(visited(FifthRules, linger), 1) != nil || after(visited(TwelfthRules, 0), 1) != nil {
+		t.Fatal("earlier rules must end the session")
 	}
 
 	w := visited(NewestRules, linger)
@@ -106,7 +106,7 @@ func TestG5_TheLingerCutsNoLeaseShort(t *testing.T) {
 	if r := w.one(leaseCommand("k", "other", "", ttl, 0)); code(r) != CodeLocked {
 		t.Fatalf("another caller: %+v", r)
 	}
-	if no := w.one(leaseCommand("k", "backend", "", ttl, 0)).Refusal; no == nil || !strings.Contains(no.Message, "--lasting") {
+	if no := w.one(leaseCommand("k", "backend", "", ttl, 0)).Refusal; no == nil || !strings.Contains(no.Message, "is ending") {
 		t.Fatalf("acquiring again: %v", no)
 	}
 	w.must(leaseCommand("short", "other", "", 1000, 0))

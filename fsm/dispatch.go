@@ -1,6 +1,10 @@
 package fsm
 
-import "conclave/access"
+import (
+	"slices"
+
+	"conclave/access"
+)
 
 // command applies one command and returns its answer. It checks in the protocol's order: form, session, rights, limits,
 // lock, condition.
@@ -111,8 +115,8 @@ func (c *change) operate(cmd *Command) Result {
 func (c *change) perform(cmd *Command) Result {
 	opens := c.ses == nil
 	var before mark
-	marked := opens || cmd.Kind == CommandTxn && c.judgesResults() ||
-		cmd.compound() || c.makesLasting(cmd) || c.choosesKeep(cmd)
+	setsUp := opens || c.makesLasting(cmd) || c.choosesKeep(cmd)
+	marked := setsUp || cmd.Kind == CommandTxn && c.judgesResults() || cmd.compound()
 	if marked {
 		before = c.mark()
 	} else {
@@ -144,6 +148,8 @@ func (c *change) perform(cmd *Command) Result {
 			c.rollback(before)
 		}
 		r, no = Result{}, c.s.nameCondition(no, &c.rights, c.before)
+	} else if setsUp && cmd.Kind == CommandTxn && cmd.Txn.onlyRead(r.Applied) && c.has(failedTxnOpensNothing) {
+		c.rollback(before)
 	}
 	r.Rev, r.Refusal, r.Changed = c.s.rev, no, c.changed
 	if c.changed {
@@ -155,8 +161,14 @@ func (c *change) perform(cmd *Command) Result {
 	case c.ended != nil:
 		r.Session = c.ended.ID
 	}
-	r.Created = opens && no == nil
+	r.Created = opens && r.Session != "" && no == nil
 	return r
+}
+
+// onlyRead reports whether the transaction's conditions have failed, and its other branch has written nothing. Such a
+// transaction neither opens a session nor makes one persistent: its sender may hold a lock that has ended with the room.
+func (t *Txn) onlyRead(applied bool) bool {
+	return !applied && !slices.ContainsFunc(t.Else, func(op Operation) bool { return op.Kind != OpGet })
 }
 
 // dispatch runs the command in the session. Only CommandCancel may change something and return a refusal: that

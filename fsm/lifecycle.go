@@ -95,17 +95,17 @@ func (c *change) end(reason string) {
 	c.emit(&Event{Type: EventSession, State: "ended", Session: ses.ID, Reason: reason})
 }
 
-// empty starts the linger or the silence of a session that its last peer has left, or ends it.
+// empty starts the linger or the silence of a session that its last peer has left.
 func (c *change) empty() {
 	s := c.write()
 	if s.Lasting {
 		c.beginSilence()
 		return
 	}
+	s.emptySince, s.emptyUntil = c.rev, c.s.now+s.Linger
 	if s.Linger == 0 {
-		c.end("empty")
+		c.lingerEnd()
 		return
 	}
-	s.emptySince, s.emptyUntil = c.rev, c.s.now+s.Linger
 	c.deadline(lingerDeadline(s))
 }

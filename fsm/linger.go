@@ -53,20 +53,29 @@ func (s *Session) lingers() bool {
 	return s.emptySince != 0 && (s.leasesUntil == 0 || s.locks.len() == 0)
 }
 
-// needsLinger reports whether the end of a call must leave the session to its linger, because of a lease.
+// needsLinger reports whether a lease keeps the session from ending at once with its call or its last peer.
 func (c *change) needsLinger() bool {
-	return c.has(leasesOutlastLinger) && c.ses.Linger > 0 && (c.ses.leasesUntil != 0 || c.ses.longestLease() > 0)
+	return c.has(leasesOutlastLinger) && (c.ses.Linger > 0 || c.has(zeroLingerWaits)) &&
+		(c.ses.leasesUntil != 0 || c.ses.longestLease() > 0)
 }
 
 // RefuseLease refuses a lease that begins, or is renewed, at a cluster time, if it would postpone the end of a session
 // whose linger is over.
-func (s *Session) RefuseLease(now, ttl int64) *Refusal {
-	if s.leasesUntil == 0 || now+ttl <= s.leasesUntil {
+func (v *View) RefuseLease(ses *Session, now, ttl int64) *Refusal {
+	return v.s.refuseLease(ses, now, ttl)
+}
+
+func (s *State) refuseLease(ses *Session, now, ttl int64) *Refusal {
+	if ses.leasesUntil == 0 || now+ttl <= ses.leasesUntil {
 		return nil
 	}
-	no := overLimit("linger", int(max(s.leasesUntil-now, 0)), int(ttl))
-	no.Message = "the room is empty and its linger is over, so it ends with its current leases; " +
-		"make it persistent with --lasting, or ?lasting=true on a write"
+	no := overLimit("linger", int(max(ses.leasesUntil-now, 0)), int(ttl))
+	if s.has(endingRoomSaysSo) {
+		no.Message = "the room is ending: everybody has left, and it waits only for its current leases"
+	} else {
+		no.Message = "the room is empty and its linger is over, so it ends with its current leases; " +
+			"make it persistent with --lasting, or ?lasting=true on a write"
+	}
 	return no
 }
 

@@ -82,7 +82,7 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	}
 	// Locks are immutable: the session's lock changes only with setLock.
 	l, a := old.Acquire(w, wait > 0, c.moment(store, key))
-	if no := c.ses.RefuseLease(c.s.now, w.TTL); no != nil && a.Outcome != lock.Refused {
+	if no := c.s.refuseLease(c.ses, c.s.now, w.TTL); no != nil && a.Outcome != lock.Refused {
 		return a, no
 	}
 	switch a.Outcome {

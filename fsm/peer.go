@@ -231,7 +231,8 @@ func (c *change) leave(p *Peer, reason string) {
 		reason = "removed"
 	}
 	last := c.ses.peers.len() == 1
-	if !last || c.ses.Linger > 0 || c.ses.Lasting { // otherwise the session ends now, with all of this
+	sessionStays := !last || c.ses.Linger > 0 || c.ses.Lasting || c.needsLinger()
+	if sessionStays { // otherwise the session ends now, with all of this
 		c.unbind(p.ID)
 		c.endPeerLocks(p.ID, reason, false)
 		c.releaseClient(p)
@@ -250,7 +251,9 @@ func (c *change) leave(p *Peer, reason string) {
 	left := *p // for the event
 	left.Attached, left.TTL, left.Gen = false, 0, c.rev
 	c.emit(&Event{Type: EventPeer, State: "left", Peer: &left, Reason: reason, Denied: c.denialOf(p, "left")})
-	if last {
+	if !sessionStays {
+		c.end("empty")
+	} else if last {
 		c.empty()
 	}
 }

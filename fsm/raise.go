@@ -24,6 +24,9 @@ func (s *State) raise(to int) {
 			}
 		}
 	}
+	if from < defaultSilenceEnds && to >= defaultSilenceEnds {
+		s.clearDefaultSilence()
+	}
 	s.rules = to
 	s.updateTotals()
 	if from < responsesGiveWay && to >= responsesGiveWay {
@@ -40,6 +43,29 @@ func (s *State) raise(to int) {
 	if from == FirstRules { // all nodes were stopped, so nobody asks for these results
 		for id, n := range itemsOf(&s.nodes) {
 			writable(&s.nodes, s.gen).Set(id, &node{NodeInfo: n.NodeInfo, last: n.last})
+		}
+	}
+}
+
+// formerDefaultSilence is the inactivity timeout that releases up to 0.15.0 gave to persistent rooms unasked, in ms.
+const formerDefaultSilence = 90 * 24 * 3_600_000
+
+// Silence returns the inactivity timeout that a persistent session has under the newest rules, in ms.
+func (v *View) Silence(ses *Session) int64 {
+	if ses.hasDefaultSilence() && !v.s.has(defaultSilenceEnds) {
+		return 0
+	}
+	return ses.Idle
+}
+
+func (s *Session) hasDefaultSilence() bool { return s.Lasting && s.Idle == formerDefaultSilence }
+
+// clearDefaultSilence lets the persistent rooms stay that have the former default. A timer that is set finds no timeout.
+func (s *State) clearDefaultSilence() {
+	for room, ses := range itemsOf(&s.rooms) {
+		if ses.hasDefaultSilence() {
+			c := change{s: s, room: room, ses: ses}
+			c.write().Idle = 0
 		}
 	}
 }

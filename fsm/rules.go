@@ -145,6 +145,11 @@ const (
 	overdueKeysMatchNothing = 12 // see asOf.Is
 
 	transactionsSpanRooms = 13 // see other_rooms.go
+
+	zeroLingerWaits       = 13 // for leases, as any other linger does
+	failedTxnOpensNothing = 13 // see Txn.onlyRead
+	defaultSilenceEnds    = 13 // see State.clearDefaultSilence
+	endingRoomSaysSo      = 13 // in the refusal of a lease
 )
 
 // has reports whether a rule is in force.

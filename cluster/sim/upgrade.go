@@ -56,12 +56,12 @@ func (p *programs) upgraded() bool {
 	return p.allNew
 }
 
-// Upgrades keeps making a request that the last release's rules and the newest ones apply differently: only the newest
-// refuse a tied bid. Once the last nodes are being upgraded, it also tries to finish the upgrade.
+// Upgrades keeps making a request that the last release's rules and the newest ones apply differently: under the newest,
+// a failed transaction opens no room. Once the last nodes are being upgraded, it also tries to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	for i := 0; !stopped(stop); i++ {
 		if i%4 == 0 {
-			k.bidTwice(fmt.Sprint("annex", i))
+			k.failToOpen(fmt.Sprint("annex", i))
 		}
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -72,26 +72,11 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 	}
 }
 
-// bidTwice joins a room whose policy demands higher bids, makes the same bid twice, and leaves.
-func (k *Client) bidTwice(room string) {
-	const auction = `{"roles":{"guest":{"join":true,"read":true,"write":{"key":"bid","step":{"min":1}}}}}`
-	k.perform(&fsm.Command{Kind: fsm.CommandPolicy, Policy: &fsm.SetPolicy{Rooms: "annex*", Text: []byte(auction)}})
-	k.request++
-	amount := fmt.Sprint(1<<40 + k.request) // the checkers identify a write by its text
-	bid := single(room, fsm.Operation{Kind: fsm.OpPut, Key: "bid", Value: []byte(amount)})
-	_, joined := k.perform(&fsm.Command{
-		Kind: fsm.CommandJoin, Room: room, Caller: fsm.Caller{User: k.Name, Token: &fsm.Token{Role: "guest"}},
-		Client: k.Name, Request: k.request, Open: bid.Open, Join: &fsm.Join{Key: room, TTL: 60_000},
-	})
-	if joined == nil || joined.Refusal != nil {
-		return
-	}
-	for _, text := range []string{amount, amount + ".0"} {
-		bid = single(room, fsm.Operation{Kind: fsm.OpPut, Key: "bid", Value: []byte(text)})
-		bid.Open, bid.Caller = nil, fsm.Caller{Kind: fsm.CallerPeer, Peer: joined.Peer, Gen: joined.Gen, User: k.Name}
-		k.request++
-		bid.Client, bid.Request = k.Name, k.request
-		k.perform(bid)
-	}
-	k.perform(&fsm.Command{Kind: fsm.CommandLeave, Room: room, Target: joined.Peer, Caller: bid.Caller})
+// failToOpen sends a transaction that may open a room, and whose condition fails. Then it ends whatever was opened.
+func (k *Client) failToOpen(room string) {
+	cmd := single(room, fsm.Operation{Kind: fsm.OpGet, Key: "k"})
+	cmd.Txn.Single = false
+	cmd.Txn.If = []fsm.Condition{{Store: fsm.DefaultStore, Key: "k", If: fsm.If{Version: new(uint64(1))}}}
+	k.perform(cmd)
+	k.perform(&fsm.Command{Kind: fsm.CommandEnd, Room: room})
 }

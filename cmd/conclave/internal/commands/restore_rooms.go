@@ -188,7 +188,7 @@ const unusedFor = time.Hour
 
 // restoreRequest returns what can be restored of a session.
 func restoreRequest(view *fsm.View, s *fsm.Session, replace bool) roomfile.Request {
-	file := roomfile.New(s.Profile, s.Lasting, s.Idle)
+	file := roomfile.New(s.Profile, s.Lasting, view.Silence(s))
 	for _, store := range s.Stores() {
 		s.Entries(store.Store, "", "", func(e *fsm.Entry) bool {
 			if e.Bound == "" && e.Expires == 0 {
