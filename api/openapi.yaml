@@ -768,7 +768,8 @@ paths:
       summary: Run a transaction
       description: >-
         If all conditions hold, `then` runs, and otherwise `else`. The branch's operations are applied atomically, at
-        one revision.
+        one revision for each changed room. If either branch writes another room than that of the URL, each written room
+        needs a session, and `lasting`, `open_ms`, `acquire` and `release` are refused.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
@@ -2204,6 +2205,7 @@ components:
             `max`, `max_bytes` or `max_items`; or that a field is `missing`, `unknown` or a `duplicate`.
         reason: {type: string}
         action: {type: string}
+        room: {type: string, description: "The room that has refused a transaction which names several."}
         store: {$ref: "#/components/schemas/Store"}
         key: {type: string}
         topic: {type: string}
@@ -2247,7 +2249,8 @@ components:
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write), `merge_as_put`, `socket_floors`.
             Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
-            (LiveKit's `DeleteRoom` and shutdown), `webhook_conditions`. Backends: `raise`, `lock_instances`, `request_floors`.
+            (LiveKit's `DeleteRoom` and shutdown), `webhook_conditions`. Backends: `raise`, `lock_instances`, `request_floors`,
+            `other_rooms` (in transactions).
             The features `batch` and `prefix_events` belong to this node, so during an upgrade other nodes may lack them.
         cluster: {type: string, description: "The id of the node's cluster, once it is in one."}
         former: {type: array, items: {type: string}, description: The ids of the clusters from which it was restored or recovered.}
@@ -2639,16 +2642,26 @@ components:
         value: {$ref: "#/components/schemas/Value"}
       minProperties: 1
       additionalProperties: false
+    OtherRoom:
+      description: >-
+        The room of a condition or an operation. Default: the room of the URL. Other rooms are for `server` and `operator`
+        tokens that cover them, over HTTP, and need rules 13. A transaction names at most 16 rooms, including that of the
+        URL. A room without a session has no keys and no lock holders, and cannot be written.
+      type: string
+      minLength: 1
+      maxLength: 256
     Condition:
       oneOf:
         - type: object
           properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
             session: {$ref: "#/components/schemas/ID"}
           required: [session]
           additionalProperties: false
         - type: object
           properties:
             <<: *condition
+            room: {$ref: "#/components/schemas/OtherRoom"}
             store: {$ref: "#/components/schemas/Store"}
             key: {$ref: "#/components/schemas/Key"}
             fence: {$ref: "#/components/schemas/Fence"}
@@ -2660,6 +2673,7 @@ components:
         - type: object
           description: Holds if exactly `count` keys have the prefix, and none was written after `max_rev`.
           properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
             store: {$ref: "#/components/schemas/Store"}
             prefix: {type: string}
             count: {type: integer, format: int64, minimum: 0}
@@ -2707,125 +2721,151 @@ components:
       description: An operation, identified by its verb. Unknown fields are refused.
       oneOf:
         - type: object
-          properties: &get
-            do: {const: get}
-            store: {$ref: "#/components/schemas/Store"}
-            key: {$ref: "#/components/schemas/Key"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &get
+              do: {const: get}
+              store: {$ref: "#/components/schemas/Store"}
+              key: {$ref: "#/components/schemas/Key"}
           required: [do, key]
           additionalProperties: false
         - type: object
-          properties: &put
-            <<: &keyOperation
-              store: {$ref: "#/components/schemas/Store"}
-              key: {$ref: "#/components/schemas/Key"}
-              if: {$ref: "#/components/schemas/If"}
-              fence: {$ref: "#/components/schemas/Fence"}
-              ttl_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000}
-              bind: {oneOf: [{type: boolean, const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission."}
-            do: {const: put}
-            value: {$ref: "#/components/schemas/Value"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &put
+              <<: &keyOperation
+                store: {$ref: "#/components/schemas/Store"}
+                key: {$ref: "#/components/schemas/Key"}
+                if: {$ref: "#/components/schemas/If"}
+                fence: {$ref: "#/components/schemas/Fence"}
+                ttl_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000}
+                bind: {oneOf: [{type: boolean, const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission."}
+              do: {const: put}
+              value: {$ref: "#/components/schemas/Value"}
           required: [do, key, value]
           additionalProperties: false
         - type: object
-          properties: &update
-            <<: *keyOperation
-            do: {const: update}
-            value: {$ref: "#/components/schemas/Value"}
-            initial: {$ref: "#/components/schemas/Initial"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &update
+              <<: *keyOperation
+              do: {const: update}
+              value: {$ref: "#/components/schemas/Value"}
+              initial: {$ref: "#/components/schemas/Initial"}
           required: [do, key, value]
           additionalProperties: false
         - type: object
-          properties: &append
-            <<: *keyOperation
-            do: {const: append}
-            values: {type: array, items: {}}
-            unique: {type: boolean}
-            initial: {$ref: "#/components/schemas/Initial"}
-            path: {$ref: "#/components/schemas/FieldPath"}
-            max_length: {$ref: "#/components/schemas/MaxLength"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &append
+              <<: *keyOperation
+              do: {const: append}
+              values: {type: array, items: {}}
+              unique: {type: boolean}
+              initial: {$ref: "#/components/schemas/Initial"}
+              path: {$ref: "#/components/schemas/FieldPath"}
+              max_length: {$ref: "#/components/schemas/MaxLength"}
           required: [do, key, values]
           additionalProperties: false
         - type: object
-          properties: &remove
-            <<: *keyOperation
-            do: {const: remove}
-            values: {type: array, items: {}}
-            initial: {$ref: "#/components/schemas/Initial"}
-            path: {$ref: "#/components/schemas/FieldPath"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &remove
+              <<: *keyOperation
+              do: {const: remove}
+              values: {type: array, items: {}}
+              initial: {$ref: "#/components/schemas/Initial"}
+              path: {$ref: "#/components/schemas/FieldPath"}
           required: [do, key, values]
           additionalProperties: false
         - type: object
-          properties: &add
-            <<: *keyOperation
-            do: {const: add}
-            by: {type: number}
-            initial: {$ref: "#/components/schemas/Initial"}
-            path: {$ref: "#/components/schemas/FieldPath"}
-            min: {$ref: "#/components/schemas/Bound"}
-            max: {$ref: "#/components/schemas/Bound"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &add
+              <<: *keyOperation
+              do: {const: add}
+              by: {type: number}
+              initial: {$ref: "#/components/schemas/Initial"}
+              path: {$ref: "#/components/schemas/FieldPath"}
+              min: {$ref: "#/components/schemas/Bound"}
+              max: {$ref: "#/components/schemas/Bound"}
           required: [do, key, by]
           additionalProperties: false
         - type: object
-          properties: &patch
-            <<: *keyOperation
-            do: {const: patch}
-            merge: {$ref: "#/components/schemas/Value"}
-            ops: {$ref: "#/components/schemas/JSONPatch"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &patch
+              <<: *keyOperation
+              do: {const: patch}
+              merge: {$ref: "#/components/schemas/Value"}
+              ops: {$ref: "#/components/schemas/JSONPatch"}
           required: [do, key]
           if: {oneOf: [{required: [merge]}, {required: [ops]}]}
           else: false
           additionalProperties: false
         - type: object
-          properties: &delete
-            do: {const: delete}
-            store: {$ref: "#/components/schemas/Store"}
-            key: {$ref: "#/components/schemas/Key"}
-            if: {$ref: "#/components/schemas/If"}
-            fence: {$ref: "#/components/schemas/Fence"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &delete
+              do: {const: delete}
+              store: {$ref: "#/components/schemas/Store"}
+              key: {$ref: "#/components/schemas/Key"}
+              if: {$ref: "#/components/schemas/If"}
+              fence: {$ref: "#/components/schemas/Fence"}
           required: [do, key]
           additionalProperties: false
         - type: object
-          properties: &deletePrefix
-            do: {const: delete}
-            store: {$ref: "#/components/schemas/Store"}
-            prefix: {type: string, maxLength: 256}
-            fences: {$ref: "#/components/schemas/Fences"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &deletePrefix
+              do: {const: delete}
+              store: {$ref: "#/components/schemas/Store"}
+              prefix: {type: string, maxLength: 256}
+              fences: {$ref: "#/components/schemas/Fences"}
           required: [do, prefix]
           additionalProperties: false
         - type: object
-          properties: &merge
-            do: {const: merge}
-            store: {$ref: "#/components/schemas/Store"}
-            set: {$ref: "#/components/schemas/Values"}
-            delete: {type: array, maxItems: 20000, items: {$ref: "#/components/schemas/Key"}}
-            fences: {$ref: "#/components/schemas/Fences"}
-            as_put: {$ref: "#/components/schemas/AsPut"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &merge
+              do: {const: merge}
+              store: {$ref: "#/components/schemas/Store"}
+              set: {$ref: "#/components/schemas/Values"}
+              delete: {type: array, maxItems: 20000, items: {$ref: "#/components/schemas/Key"}}
+              fences: {$ref: "#/components/schemas/Fences"}
+              as_put: {$ref: "#/components/schemas/AsPut"}
           required: [do]
           if: {anyOf: [{required: [set]}, {required: [delete]}]}
           else: false
           additionalProperties: false
         - type: object
-          properties: &replace
-            do: {const: replace}
-            store: {$ref: "#/components/schemas/Store"}
-            data: {$ref: "#/components/schemas/Values"}
-            fences: {$ref: "#/components/schemas/Fences"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &replace
+              do: {const: replace}
+              store: {$ref: "#/components/schemas/Store"}
+              data: {$ref: "#/components/schemas/Values"}
+              fences: {$ref: "#/components/schemas/Fences"}
           required: [do, data]
           additionalProperties: false
         - type: object
-          properties: &deleteMessage
-            do: {const: delete_message}
-            topic: {$ref: "#/components/schemas/Key"}
-            message: {$ref: "#/components/schemas/MessageID"}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &deleteMessage
+              do: {const: delete_message}
+              topic: {$ref: "#/components/schemas/Key"}
+              message: {$ref: "#/components/schemas/MessageID"}
           required: [do, topic, message]
           additionalProperties: false
         - type: object
-          properties: &send
-            do: {const: send}
-            topic: {$ref: "#/components/schemas/Key"}
-            data: {$ref: "#/components/schemas/Value"}
-            to: {$ref: "#/components/schemas/To"}
-            echo: {type: boolean}
+          properties:
+            room: {$ref: "#/components/schemas/OtherRoom"}
+            <<: &send
+              do: {const: send}
+              topic: {$ref: "#/components/schemas/Key"}
+              data: {$ref: "#/components/schemas/Value"}
+              to: {$ref: "#/components/schemas/To"}
+              echo: {type: boolean}
           required: [do, topic, data]
           additionalProperties: false
         - type: object
@@ -2867,7 +2907,12 @@ components:
               existed: {type: boolean}
               fence: {$ref: "#/components/schemas/Fence"}
               entry: {oneOf: [{$ref: "#/components/schemas/Entry"}, {type: "null"}]}
-              rev: {$ref: "#/components/schemas/Rev", description: The revision of a `get` that has no `entry`.}
+              rev:
+                $ref: "#/components/schemas/Rev"
+                description: >-
+                  The revision of a `get` that has no `entry`. In a transaction that writes other rooms, also that of
+                  the keys which the operation has written, or 0 for a deleted key. The transaction's own `rev` is then
+                  that of its last room.
       required: [applied, rev, results]
 
     Mode: {type: string, enum: [exclusive, shared], description: "Any number of owners can hold a shared lock at the same time. Default: `exclusive`."}

@@ -179,6 +179,7 @@ type If struct {
 // Cond is a condition of a transaction: on a key (If and Fence) or on the
 // session.
 type Cond struct {
+	Room    string  `json:"room,omitempty"` // over HTTP, another room than that of the transaction
 	Store   string  `json:"store,omitempty"`
 	Key     string  `json:"key,omitempty"`
 	Fence   *uint64 `json:"fence,omitempty"`
@@ -192,12 +193,16 @@ type Cond struct {
 
 	// Tests is a JSON patch with only the steps "test" and "absent", which the key's value must pass.
 	Tests json.RawMessage `json:"tests,omitempty"`
+
+	// Owner is not sent. The Go client notes in it whose lock Fence is, because a fence counts only for its owner.
+	Owner string `json:"-"`
 }
 
 // Op is one operation of a transaction, and the body of a request for one operation. Which members it has
 // depends on Do (docs/websocket.md, "WebSocket").
 type Op struct {
 	Do       string          `json:"do"`
+	Room     string          `json:"room,omitempty"` // over HTTP, another room than that of the transaction
 	Store    string          `json:"store,omitempty"`
 	Key      string          `json:"key,omitempty"`
 	Prefix   *string         `json:"prefix,omitempty"`

@@ -397,6 +397,7 @@ export interface components {
             do: "txn";
         };
         Condition: {
+            room?: components["schemas"]["OtherRoom"];
             session: components["schemas"]["ID"];
         } | {
             rev?: components["schemas"]["Rev"];
@@ -406,25 +407,31 @@ export interface components {
             /** @constant */
             exists?: true;
             value?: components["schemas"]["Value"];
+            room?: components["schemas"]["OtherRoom"];
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             fence?: components["schemas"]["Fence"];
             /** @description Only the steps `test` and `absent`. Holds if the entry exists and passes them all. */
             tests?: components["schemas"]["JSONPatch"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             store?: components["schemas"]["Store"];
             prefix: string;
             /** Format: int64 */
             count: number;
             max_rev: components["schemas"]["Rev"];
         };
+        /** @description The room of a condition or an operation. Default: the room of the URL. Other rooms are for `server` and `operator` tokens that cover them, over HTTP, and need rules 13. A transaction names at most 16 rooms, including that of the URL. A room without a session has no keys and no lock holders, and cannot be written. */
+        OtherRoom: string;
         /** @description An operation, identified by its verb. Unknown fields are refused. */
         Operation: {
+            room?: components["schemas"]["OtherRoom"];
             /** @constant */
             do: "get";
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
@@ -437,6 +444,7 @@ export interface components {
             do: "put";
             value: components["schemas"]["Value"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
@@ -450,6 +458,7 @@ export interface components {
             value: components["schemas"]["Value"];
             initial?: components["schemas"]["Initial"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
@@ -466,6 +475,7 @@ export interface components {
             path?: components["schemas"]["FieldPath"];
             max_length?: components["schemas"]["MaxLength"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
@@ -480,6 +490,7 @@ export interface components {
             initial?: components["schemas"]["Initial"];
             path?: components["schemas"]["FieldPath"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
@@ -496,6 +507,7 @@ export interface components {
             min?: components["schemas"]["Bound"];
             max?: components["schemas"]["Bound"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
@@ -509,6 +521,7 @@ export interface components {
             merge?: components["schemas"]["Value"];
             ops?: components["schemas"]["JSONPatch"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             /** @constant */
             do: "delete";
             store?: components["schemas"]["Store"];
@@ -516,12 +529,14 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             /** @constant */
             do: "delete";
             store?: components["schemas"]["Store"];
             prefix: string;
             fences?: components["schemas"]["Fences"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             /** @constant */
             do: "merge";
             store?: components["schemas"]["Store"];
@@ -530,17 +545,20 @@ export interface components {
             fences?: components["schemas"]["Fences"];
             as_put?: components["schemas"]["AsPut"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             /** @constant */
             do: "replace";
             store?: components["schemas"]["Store"];
             data: components["schemas"]["Values"];
             fences?: components["schemas"]["Fences"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             /** @constant */
             do: "delete_message";
             topic: components["schemas"]["Key"];
             message: components["schemas"]["MessageID"];
         } | {
+            room?: components["schemas"]["OtherRoom"];
             /** @constant */
             do: "send";
             topic: components["schemas"]["Key"];
@@ -903,6 +921,8 @@ export interface components {
             constraint?: string;
             reason?: string;
             action?: string;
+            /** @description The room that has refused a transaction which names several. */
+            room?: string;
             store?: components["schemas"]["Store"];
             key?: string;
             topic?: string;
@@ -1385,7 +1405,7 @@ export interface components {
                 existed?: boolean;
                 fence?: components["schemas"]["Fence"];
                 entry?: components["schemas"]["Entry"] | null;
-                /** @description The revision of a `get` that has no `entry`. */
+                /** @description The revision of a `get` that has no `entry`. In a transaction that writes other rooms, also that of the keys which the operation has written, or 0 for a deleted key. The transaction's own `rev` is then that of its last room. */
                 rev?: components["schemas"]["Rev"];
             }[];
         };
