@@ -39,6 +39,9 @@ func (c *change) command(cmd *Command) Result {
 		if cmd.Txn.WritesOtherRooms() {
 			return c.multiRoomCommand(cmd)
 		}
+		if c.ses == nil && cmd.Open == nil && cmd.Session == "" && cmd.Txn.onlyReads() {
+			return c.readRooms(cmd.Txn)
+		}
 	}
 	old, no := c.recall(cmd)
 	if no != nil {

@@ -50,7 +50,10 @@ func (m *naiveRooms) bytes() (n int) {
 // apply runs a transaction on a copy, which replaces the model unless an operation is refused.
 func (m *naiveRooms) apply(cmd *Command) naiveOutcome {
 	multiRoom := cmd.Txn.WritesOtherRooms()
-	if !multiRoom && m.rooms[cmd.Room] == nil {
+	onlyReads := !slices.ContainsFunc(slices.Concat(cmd.Txn.Then, cmd.Txn.Else), func(op Operation) bool {
+		return op.Kind != OpGet
+	})
+	if m.rooms[cmd.Room] == nil && !multiRoom && (!onlyReads || !cmd.Txn.NamesOtherRooms()) {
 		return naiveOutcome{Code: CodeNoSession}
 	}
 	out := naiveOutcome{Applied: !slices.ContainsFunc(cmd.Txn.If, func(c Condition) bool {

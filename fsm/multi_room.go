@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"cmp"
-	"slices"
-)
+import "cmp"
 
 // A multi-room write is a transaction that may write another room than that of its command. Its conditions are checked
 // first. Then each room's operations run as one ordinary change, with a revision and a frame of its own. A refusal
@@ -96,10 +93,10 @@ func (c *change) runIn(room string, cmd *Command, whole *Result) *Refusal {
 	}
 	c.nextRoom(part.Room, whole)
 	var r Result
-	if slices.ContainsFunc(part.Txn.Then, func(op Operation) bool { return op.Kind != OpGet }) {
-		r = c.writeRoom(&part, cmd.Txn)
-	} else {
+	if part.Txn.onlyReads() {
 		r.Refusal = c.read(part.Txn, &r)
+	} else {
+		r = c.writeRoom(&part, cmd.Txn)
 	}
 	if no := r.Refusal; no != nil {
 		if no.Details.Index != nil {

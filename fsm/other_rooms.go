@@ -34,6 +34,22 @@ func (c *change) sessionOf(room string) *Session {
 	return cmp.Or(s, emptyRoom)
 }
 
+// readRooms runs a transaction that names other rooms and writes nothing, while its own room has no session. Otherwise
+// nobody could read several rooms at one moment without knowing one that is live. Its response is not remembered.
+func (c *change) readRooms(t *Txn) Result {
+	r := Result{Rev: c.s.rev}
+	if no := c.read(t, &r); no != nil {
+		return c.refused(no)
+	}
+	return r
+}
+
+// onlyReads reports whether neither branch has another operation than get.
+func (t *Txn) onlyReads() bool {
+	writes := func(op Operation) bool { return op.Kind != OpGet }
+	return !slices.ContainsFunc(t.Then, writes) && !slices.ContainsFunc(t.Else, writes)
+}
+
 // NamesOtherRooms reports whether a condition or an operation names another room. t may be nil.
 func (t *Txn) NamesOtherRooms() bool {
 	found := false
