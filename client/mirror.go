@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 )
@@ -31,10 +30,10 @@ type Mirror struct {
 	early   earlyMessages  // guarded by turn
 
 	mu      sync.RWMutex
-	rev     uint64                      // guarded by mu, as all below
-	session string                      // "" while the room has none
-	stores  map[string]map[string]Entry // by store and key
-	peers   map[string]Peer             // by id
+	rev     uint64                    // guarded by mu, as all below
+	session string                    // "" while the room has none
+	stores  map[string]*mirroredStore // by name
+	peers   map[string]Peer           // by id
 	locks   map[lockName]MirroredLock
 	kept    map[string][]Event // by topic
 	older   map[string]*older  // the topics whose lists may lack older messages
@@ -195,7 +194,9 @@ func (m *Mirror) Get(key string, in ...StoreOption) (entry Entry, ok bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	store, _ := storeOf(in) // an empty name has no entries
-	entry, ok = m.stores[store][key]
+	if s := m.stores[store]; s != nil {
+		entry, ok = s.entries[key]
+	}
 	return entry, ok
 }
 
@@ -203,15 +204,11 @@ func (m *Mirror) Get(key string, in ...StoreOption) (entry Entry, ok bool) {
 func (m *Mirror) Entries(prefix string, in ...StoreOption) []Entry {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	var found []Entry
 	store, _ := storeOf(in) // an empty name has no entries
-	for key, e := range m.stores[store] {
-		if strings.HasPrefix(key, prefix) {
-			found = append(found, e)
-		}
+	if s := m.stores[store]; s != nil {
+		return s.under(prefix)
 	}
-	slices.SortFunc(found, func(a, b Entry) int { return cmp.Compare(a.Key, b.Key) })
-	return found
+	return nil
 }
 
 // Peers returns the peers, sorted by id.

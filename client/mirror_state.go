@@ -22,12 +22,12 @@ func (m *Mirror) apply(u *Update) {
 
 // load replaces the state.
 func (m *Mirror) load(s *Snapshot) {
-	m.session, m.stores = s.Session, map[string]map[string]Entry{}
+	m.session, m.stores = s.Session, map[string]*mirroredStore{}
 	m.peers, m.locks = map[string]Peer{}, map[lockName]MirroredLock{}
 	for store, entries := range s.Stores {
-		m.stores[store] = make(map[string]Entry, len(entries))
+		m.stores[store] = &mirroredStore{entries: make(map[string]Entry, len(entries))}
 		for _, e := range entries {
-			m.stores[store][e.Key] = e
+			m.stores[store].put(e)
 		}
 	}
 	m.kept = map[string][]Event{}
@@ -48,11 +48,13 @@ func (m *Mirror) event(e *Event) {
 	switch e.Type {
 	case EventPut:
 		if m.stores[store] == nil {
-			m.stores[store] = map[string]Entry{}
+			m.stores[store] = &mirroredStore{entries: map[string]Entry{}}
 		}
-		m.stores[store][e.Key] = entryOf(e)
+		m.stores[store].put(entryOf(e))
 	case EventDelete:
-		delete(m.stores[store], e.Key)
+		if s := m.stores[store]; s != nil {
+			s.delete(e.Key)
+		}
 	case EventPeer:
 		if e.Peer == nil {
 			return
