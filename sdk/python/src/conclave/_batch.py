@@ -102,7 +102,7 @@ class Batch:
 
     def entries(self, store: str, prefix: str) -> tuple[list[Object], int]:
         self.core.selection.check_key((store, f"{prefix}*"))
-        found = [e for (s, key), e in self.core.replica.entries.items() if s == store and key.startswith(prefix)]
+        found = [self.core.replica.entries[place] for place in self.core.replica.under(store, prefix)]
         return found, max((entry["rev"] for entry in found), default=0)
 
     def request(self) -> str | None:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from ._json import Object
 from ._model import Place
+from ._sorted_places import SortedPlaces
 
 
 @dataclass
@@ -24,6 +25,14 @@ class Replica:
         self.holders: dict[Place, dict[int, str]] = {}  # the owners of each lock, by fence
         self.kept: dict[str, dict[str, Object]] = {}  # the messages of each topic by id, oldest first
         self.older: dict[str, Older] = {}  # the topics whose lists may lack older messages
+        self._index: SortedPlaces | None = None  # from the first read of a prefix on, which follows all pages
+
+    def under(self, store: str, prefix: str) -> list[Place]:
+        """Return the places of the entries whose keys start with `prefix`, sorted. A whole store needs no index."""
+        if not prefix:
+            return sorted(place for place in self.entries if place[0] == store)
+        self._index = self._index or SortedPlaces(self.entries)
+        return self._index.under(store, prefix)
 
     def add_page(self, page: Object) -> None:
         for store, entries in page["stores"].items():
@@ -48,9 +57,13 @@ class Replica:
     def apply(self, event: Object) -> None:
         match event["type"], event.get("state"):
             case "put", _:
-                self.entries[place_of(event)] = event
+                place = place_of(event)
+                if self._index and place not in self.entries:
+                    self._index.add(place)
+                self.entries[place] = event
             case "delete", _:
-                self.entries.pop(place_of(event), None)
+                if self.entries.pop(place_of(event), None) and self._index:
+                    self._index.remove(place_of(event))
             case "peer", "left":
                 self.peers.pop(event["peer"]["peer"], None)
             case "peer", _:
@@ -71,6 +84,7 @@ class Replica:
                         deleted.add(event["id"])
             case "session", "ended":  # everything ends with it, without events of its own
                 self.entries, self.peers, self.holders, self.kept, self.older = {}, {}, {}, {}, {}
+                self._index = None
 
 
 def place_of(event: Object) -> Place:

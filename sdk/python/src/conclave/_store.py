@@ -90,8 +90,7 @@ class Store:
     def to_dict(self, prefix: str = "") -> dict[str, Any]:
         """Return the values of all keys that start with `prefix`, sorted by key."""
         self._watched(f"{prefix}*")
-        keys = [key for store, key in self._core.replica.entries if store == self._store and key.startswith(prefix)]
-        return {key: self.get(key) for key in sorted(keys)}
+        return {key: self.get(key) for _, key in self._core.replica.under(self._store, prefix)}
 
     def watch(self, key: str, default: Any = None) -> Stream[Any]:
         """Yield the present value of a key, and then each different one. An absent key yields `default`."""
@@ -110,7 +109,11 @@ class Store:
             keys = [key for store, key in places if store == self._store and matches(pattern, key)]
             return [Change(key, self.entry(key)) for key in keys]
 
-        return self._core.changes.subscribe(select, lambda change: change.key, [sorted(self._core.replica.entries)])
+        if pattern.endswith("*"):
+            present = self._core.replica.under(self._store, pattern[:-1])
+        else:
+            present = [(self._store, pattern)] if pattern in self else []
+        return self._core.changes.subscribe(select, lambda change: change.key, [present])
 
     def tally(self, prefix: str) -> Stream[Tally | None]:
         """Yield the counts by value of the keys under a prefix, and each change. The keys need not be watched.
