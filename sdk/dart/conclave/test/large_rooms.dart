@@ -19,6 +19,20 @@ Future<void> testLargeRooms(Node node) async {
     expect(room.toMap(), {'q/1': 1});
   });
 
+  await test('a prefix follows the writes after its first read', () async {
+    final room = await node.join('prefixes');
+    Future<List<String>> keys() => room.transact((tx) => tx.toMap('b').keys.toList());
+    await Future.wait([
+      for (final key in ['c', 'b2', 'a', 'b1']) room.set(key, 1),
+    ]);
+    expect(await keys(), ['b1', 'b2']);
+    await Future.wait([room.set('b', 1), room.delete('b1'), room.set('b2', 2), room.set('b3', 1)]);
+    expect(await keys(), ['b', 'b2', 'b3']);
+    await room.transact((tx) => tx.deletePrefix('b'));
+    await Future.wait([room.delete('a'), room.delete('c'), room.set('b4', 1)]);
+    expect(await keys(), ['b4']);
+  });
+
   await test('a tally ends with its listener, and reports a refusal', () async {
     final room = await node.join('tallies');
     // One connection may have only 32 at a time.

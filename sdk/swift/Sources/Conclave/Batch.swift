@@ -54,7 +54,7 @@ struct Batch {
         operations.append((place, key != nil, operation))
       }
     }
-    self.replica = Replica()  // Otherwise the next event would copy a whole store.
+    self.replica = Replica()  // Otherwise the next event would copy a store's list of blocks.
   }
 
   func request() -> JSONValue {

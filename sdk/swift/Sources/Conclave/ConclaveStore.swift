@@ -74,8 +74,7 @@ public class ConclaveStore: @unchecked Sendable {
   /// All watched keys with their values, as an object that is sorted by key.
   public var contents: JSONValue {
     guard core.passes({ try $0.check(store: storeName) }) else { return [:] }
-    let entries = core.sync { core.replica.stores[storeName] ?? [:] }
-    let sorted = entries.sorted { $0.key.text.utf8.lexicographicallyPrecedes($1.key.text.utf8) }
+    let sorted = core.sync { core.replica.stores[storeName] }?.under(Name("")) ?? []
     return JSONValue(fields: sorted.map { ($0.key.text, $0.value.value) })
   }
 

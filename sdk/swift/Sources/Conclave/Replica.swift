@@ -7,7 +7,18 @@ package struct Name: Hashable, Comparable, Sendable {
   package init(_ text: String) { self.text = text }
 
   package static func == (left: Name, right: Name) -> Bool { left.text.utf8.elementsEqual(right.text.utf8) }
-  package static func < (left: Name, right: Name) -> Bool { left.text.utf8.lexicographicallyPrecedes(right.text.utf8) }
+
+  /// Each read of the local copy compares several names, so this avoids the slower iteration over `utf8`.
+  package static func < (left: Name, right: Name) -> Bool {
+    var (left, right) = (left.text, right.text)
+    return left.withUTF8 { first in
+      right.withUTF8 { second in
+        guard let one = first.baseAddress, let other = second.baseAddress else { return first.count < second.count }
+        let order = memcmp(one, other, min(first.count, second.count))
+        return order == 0 ? first.count < second.count : order < 0
+      }
+    }
+  }
 
   func starts(with prefix: Name) -> Bool { text.utf8.starts(with: prefix.text.utf8) }
 }
@@ -42,7 +53,7 @@ extension Place {
 struct Replica {
   typealias Entry = ConclaveStore.Entry
 
-  private(set) var stores: [String: [Name: Entry]] = [:]
+  private(set) var stores: [String: SortedEntries] = [:]
   private(set) var peers: [String: ConclaveRoom.Peer] = [:]
   /// The owners of each lock, by fence.
   private(set) var holders: [Place: [Int: String]] = [:]
@@ -58,12 +69,14 @@ struct Replica {
   /// The condition that a key is still as it is here.
   func unchanged(_ place: Place) -> JSONValue { self[place].map { ["rev": JSONValue($0.rev)] } ?? ["absent": true] }
 
-  var places: [Place] { stores.flatMap { store, entries in entries.keys.map { Place(store: store, key: $0) } } }
+  var places: [Place] {
+    stores.flatMap { store, entries in entries.under(Name("")).map { Place(store: store, key: $0.key) } }
+  }
 
   mutating func add(page: JSONValue) {
     for (store, entries) in page["stores"]?.fields ?? [] {
       for entry in entries.array ?? [] {
-        if let key = entry["key"]?.string { stores[store, default: [:]][Name(key)] = Entry(wire: entry) }
+        if let key = entry["key"]?.string { stores[store, default: .init()][Name(key)] = Entry(wire: entry) }
       }
     }
     for peer in (page["peers"]?.array ?? []).compactMap(ConclaveRoom.Peer.init) { peers[peer.id] = peer }
@@ -89,7 +102,7 @@ struct Replica {
 
   mutating func apply(event: JSONValue, type: String, at place: Place?) {
     switch (type, place) {
-    case ("put", let place?): stores[place.store, default: [:]][place.key] = Entry(wire: event)
+    case ("put", let place?): stores[place.store, default: .init()][place.key] = Entry(wire: event)
     case ("delete", let place?):
       stores[place.store]?[place.key] = nil
       if stores[place.store]?.isEmpty == true { stores[place.store] = nil }

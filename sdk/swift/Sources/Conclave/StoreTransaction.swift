@@ -144,8 +144,8 @@ public struct StoreTransaction {
 
   private func place(_ key: Name) -> Place { Place(store: store, key: key) }
 
-  private func entries(under prefix: Name) -> [Name: ConclaveStore.Entry] {
-    (batch.replica.stores[store] ?? [:]).filter { $0.key.starts(with: prefix) }
+  private func entries(under prefix: Name) -> [SortedEntries.Element] {
+    batch.replica.stores[store]?.under(prefix) ?? []
   }
 
   private func isOverwritten(_ key: Name) -> Bool { written[key] != nil || cleared.contains(where: key.starts) }

@@ -104,7 +104,7 @@ final class Draft {
   Map<String, Object?> readAll(String store, String prefix) {
     _selection.checkKey((store: store, key: '$prefix*'));
     if (_earlier.any((operation) => operation.overlaps((store: store, key: prefix)))) _postpone();
-    final entries = _replica.store(store).values.where((entry) => entry.key.startsWith(prefix)).toList();
+    final entries = _replica.under(store, prefix);
     final rev = entries.fold(0, (rev, entry) => entry.rev > rev ? entry.rev : rev);
     _lists[(store: store, key: prefix)] = {'store': store, 'prefix': prefix, 'count': entries.length, 'max_rev': rev};
     final keys = {

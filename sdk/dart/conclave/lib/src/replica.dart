@@ -1,3 +1,5 @@
+import 'dart:collection';
+
 import 'digits.dart';
 import 'hub.dart';
 import 'json.dart';
@@ -30,6 +32,9 @@ final class _State {
   final stores = <String, Map<String, ConclaveEntry>>{};
   final peers = <String, ConclavePeer>{};
 
+  /// The sorted keys of each store of which a prefix has been read. Only the map can find the key after another one.
+  final indexes = <String, SplayTreeMap<String, void>>{};
+
   /// The owner of each grant, by lock and fence.
   final grants = <(Place, int), Object?>{};
 
@@ -43,6 +48,7 @@ final class _State {
 
   void put(String store, Json json) {
     final entry = (stores[store] ??= {})[json['key'] as String] = ConclaveEntry.fromJson(json);
+    indexes[store]?[entry.key] = null;
     if (entry.expiresAt != null) _writtenAt[entry] = DateTime.parse(json['at'] as String);
     if (unrounded(json) case final exact when !identical(exact, json)) _exactValues[entry] = exact['value'];
   }
@@ -109,6 +115,20 @@ final class Replica {
   Map<String, ConclavePeer> get peers => _state.peers;
 
   Map<String, ConclaveEntry> store(String name) => _state.stores[name] ?? const {};
+
+  /// Returns the entries whose keys start with [prefix]. A whole store needs no index.
+  List<ConclaveEntry> under(String name, String prefix) {
+    final entries = store(name);
+    if (prefix.isEmpty || entries.isEmpty) return entries.values.toList();
+    final index = _state.indexes[name] ??= SplayTreeMap.fromIterable(entries.keys, value: (_) {});
+    final found = <ConclaveEntry>[];
+    var key = entries.containsKey(prefix) ? prefix : index.firstKeyAfter(prefix);
+    while (key != null && key.startsWith(prefix)) {
+      found.add(entries[key]!);
+      key = index.firstKeyAfter(key);
+    }
+    return found;
+  }
 
   ConclaveEntry? entry(Place at) => _state.stores[at.store]?[at.key];
 
@@ -185,7 +205,11 @@ final class Replica {
       case {'type': 'delete'}:
         final at = _place(event);
         _state.stores[at.store]?.remove(at.key);
-        if (store(at.store).isEmpty) _state.stores.remove(at.store);
+        _state.indexes[at.store]?.remove(at.key);
+        if (store(at.store).isEmpty) {
+          _state.stores.remove(at.store);
+          _state.indexes.remove(at.store);
+        }
         changed.add(at);
       case {'type': 'lock', 'state': 'acquired', 'fence': final int fence}:
         _state.grants[(_place(event), fence)] = event['owner'];
