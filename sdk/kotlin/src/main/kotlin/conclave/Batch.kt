@@ -12,7 +12,7 @@ private const val MOST_CONDITIONS = 128
  *
  * @property session that of an observer's local copy, outside of which the servers must not apply its writes.
  */
-internal class Batch(val state: State, private var lengthLeft: Long, private val session: String? = null) {
+internal class Batch(val state: EntrySource, private var lengthLeft: Long, private val session: String? = null) {
     val writes = mutableListOf<Write>()
     private val bodies = mutableListOf<JsonObject>()
     private val operations = mutableListOf<JsonObject>()
@@ -36,7 +36,7 @@ internal class Batch(val state: State, private var lengthLeft: Long, private val
             .map { it.place.condition(fields("fence" to it.fence)) }
         // The first write of a batch has seen the outcomes of all earlier writes. If the local copy is also up to date,
         // its reads need no confirmation (W13).
-        val isFinal = write.isCaughtUp && writes.isEmpty() && then.isEmpty()
+        val isFinal = write.isCaughtUp && !write.hasFetchedReads && writes.isEmpty() && then.isEmpty()
         if (isFinal && guards.isEmpty()) return false
         val conditions = if (isTransaction && !isFinal) own.objects("if") + guards else guards
         val needsSession = session != null && write.isData && then.isNotEmpty()

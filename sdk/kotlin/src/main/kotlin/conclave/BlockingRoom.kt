@@ -1,8 +1,9 @@
 package conclave
 
-import conclave.realtimekit.toPlain
 import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Deferred
+import kotlinx.coroutines.flow.filter
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.runBlocking
 import kotlinx.serialization.json.JsonNull
@@ -10,16 +11,26 @@ import kotlinx.serialization.json.JsonObject
 import java.io.Closeable
 import java.util.concurrent.Callable
 import java.util.concurrent.TimeUnit
+import java.util.logging.Level
+import java.util.logging.Logger
 import kotlin.time.Duration
 import kotlin.time.Duration.Companion.nanoseconds
 
 /**
- * A room for plain Java. It is a peer, like [ConclaveRoom], but its calls block, and it keeps no local copy. Any thread
- * may use it.
+ * A room for plain Java. It is a peer, like [ConclaveRoom], but its calls block, and it keeps no local copy except
+ * for its watches. Any thread may use it.
  */
-public class BlockingRoom private constructor(private val room: ConclaveRoom) :
-    BlockingStore(room, BlockingLocks(room)),
+public class BlockingRoom private constructor(
+    private val room: ConclaveRoom,
+    private val observe: suspend (Watch) -> ConclaveRoom,
+) : BlockingStore(room, BlockingLocks(room)),
     Closeable {
+    /** Like `Runnable`, but it may throw, as the calls of a room do. */
+    public fun interface Action {
+        @Throws(Exception::class)
+        public fun run()
+    }
+
     /** Whether the room has ended for good, after [close] or for the reason in [closeCause]. */
     public val isClosed: Boolean get() = room.status.value is Status.Closed
 
@@ -27,8 +38,44 @@ public class BlockingRoom private constructor(private val room: ConclaveRoom) :
     public val closeCause: ConclaveException? get() = (room.status.value as? Status.Closed)?.error
 
     /**
+     * Follows the keys that begin with [prefix], until the watch or this room is closed. It returns when the current
+     * entries have arrived.
+     *
+     * The listener runs on a background thread. It gets a snapshot first, and then each write or transaction as one
+     * update, in order, also across reconnects. It gets another snapshot if the servers no longer have the missed
+     * changes, if the session ends, or if it falls about 16 MB of changes behind. What it throws is logged.
+     */
+    @Throws(ConclaveException::class, InterruptedException::class)
+    public fun watch(prefix: String, listener: BlockingWatch.Listener): BlockingWatch {
+        if (isClosed) throw room.core.endError()
+        val keys = Watch(keys = listOf("$prefix*"), topics = emptyList(), peerCount = true, ownLocks = true)
+        var watch: BlockingWatch? = null
+        try {
+            return blocking { BlockingWatch(observe(keys), listener).also { watch = it }.apply { start(room.core) } }
+        } catch (e: InterruptedException) {
+            watch?.close()
+            throw e
+        }
+    }
+
+    /**
+     * Runs [action] on a background thread whenever this client has joined again as a new peer, after an outage that
+     * was longer than the grace period, or in a new session. Its bound keys are gone then, so set them again here.
+     * What it throws is logged.
+     */
+    public fun onRejoin(action: Action) {
+        val threads = CoroutineScope(unlimitedThreads)
+        threads.launch(start = CoroutineStart.UNDISPATCHED) {
+            room.statusChanges.filter { it is Status.Connected && it.newPeer }.collect {
+                threads.launch { logFailure("the action after a rejoin", action::run) }
+            }
+        }
+    }
+
+    /**
      * Refuses new locks, ends the waits for locks, and interrupts the work of `withLock`. That work keeps its lock
-     * until it ends, for up to 15 seconds. Then this leaves the room, once earlier writes have completed.
+     * until it ends, for up to 15 seconds. Then this leaves the room, once earlier writes have completed, and
+     * closes its watches.
      *
      * It does not wait for handles from `acquire`, which lose their locks. If work under a lock calls it, it returns
      * without waiting for that work, and the client leaves when the work has ended.
@@ -60,14 +107,24 @@ public class BlockingRoom private constructor(private val room: ConclaveRoom) :
             heartbeatTimeout: Long,
             unit: TimeUnit,
         ): BlockingRoom = blocking {
-            val joined = joinRoom(room) {
-                servers(servers)
+            val urls = servers.toList()
+            suspend fun connect(configure: RoomOptions.() -> Unit) = joinRoom(room) {
+                servers(urls)
+                if (token != null) token { token.call() }
+                configure()
+            }
+            val joined = connect {
                 this.lasting = lasting
                 this.heartbeatTimeout = unit.durationOf(heartbeatTimeout)
                 isBlocking = true
-                if (token != null) token { token.call() }
             }
-            BlockingRoom(joined)
+            BlockingRoom(joined) { keys ->
+                connect {
+                    observe = true
+                    watch = keys
+                    isBlocking = true
+                }
+            }
         }
     }
 }
@@ -82,7 +139,11 @@ public class BlockingRoom private constructor(private val room: ConclaveRoom) :
 public sealed class BlockingStore(private val store: ConclaveStore, internal val locks: BlockingLocks) {
     /** Reads a value from the servers (linearizable). Returns `null` if the key is absent. */
     @Throws(ConclaveException::class, InterruptedException::class)
-    public fun get(key: String): Any? = blocking { store.fetch(key) }?.value.toPlain(String::toLongOrNull)
+    public fun get(key: String): Any? = entry(key).value
+
+    /** Like [get], but with the key's revision. An absent key has the revision 0. */
+    @Throws(ConclaveException::class, InterruptedException::class)
+    public fun entry(key: String): BlockingEntry = blocking { store.fetch(key) }.toBlocking(key)
 
     /**
      * Reads the keys that begin with [prefix] from the servers, in their order, with their values. A long list is read
@@ -90,21 +151,11 @@ public sealed class BlockingStore(private val store: ConclaveStore, internal val
      */
     @Throws(ConclaveException::class, InterruptedException::class)
     public fun list(prefix: String): Map<String, Any?> {
-        val values = LinkedHashMap<String, Any?>()
         val sessionsBefore = store.core.sessionsLost
-        val first = fields("do" to "list", "prefix" to prefix.ifEmpty { null }, "limit" to 1000)
-        var after: String? = null
-        do {
-            val body = JsonObject(first + fields("after" to after))
-            val read = Write(store.writeTimeout, isConcurrent = true) { body }
-            blocking { store.core.perform(read) }
-            if (store.core.sessionsLost != sessionsBefore) throw sessionEnded()
-            for (entry in read.response?.objects("entries").orEmpty()) {
-                values[entry.string("key").orEmpty()] = entry["value"].toPlain(String::toLongOrNull)
-            }
-            after = read.response?.string("next")
-        } while (after != null)
-        return values
+        val entries = readPages(prefix) { request ->
+            store.readBlocking(request).also { if (store.core.sessionsLost != sessionsBefore) throw sessionEnded() }
+        }
+        return entries.associateTo(LinkedHashMap()) { it.key to it.value.toJava() }
     }
 
     /** Replaces a value. */
@@ -117,6 +168,15 @@ public sealed class BlockingStore(private val store: ConclaveStore, internal val
     @Throws(ConclaveException::class, InterruptedException::class)
     public fun set(key: String, value: Any, ttl: Long, unit: TimeUnit) {
         write("put", key, "value" to value, "ttl_ms" to unit.toMillis(ttl))
+    }
+
+    /**
+     * Replaces a value, and binds the key to this client: it is deleted when the room is closed, or when a disconnected
+     * client's grace period ends. See also [BlockingRoom.onRejoin]. A plain [set] removes the binding.
+     */
+    @Throws(ConclaveException::class, InterruptedException::class)
+    public fun setBound(key: String, value: Any) {
+        write("put", key, "value" to value, "bind" to true)
     }
 
     /** Deletes a key. An absent key is not an error. */
@@ -135,18 +195,46 @@ public sealed class BlockingStore(private val store: ConclaveStore, internal val
         swap(key, expected, value, unit.toMillis(ttl))
 
     private fun swap(key: String, expected: Any?, value: Any, ttlMillis: Long?): Boolean {
-        fun setIf(condition: JsonObject): Boolean {
-            try {
-                write("put", key, "value" to value, "if" to condition, "ttl_ms" to ttlMillis)
-            } catch (e: ConclaveException) {
-                if (e.code == "conflict" && e.retry == Retry.NEVER) return false
-                throw e
-            }
-            return true
-        }
+        fun setIf(condition: JsonObject) = writeIf(condition, "put", key, "value" to value, "ttl_ms" to ttlMillis)
         if (expected == null && setIf(fields("absent" to true))) return true
         return setIf(fields("value" to (expected ?: JsonNull)))
     }
+
+    /** Replaces a value only if the key has the revision [rev], and reports whether it did. 0 matches an absent key. */
+    @Throws(ConclaveException::class, InterruptedException::class)
+    public fun setIfRev(key: String, rev: Long, value: Any): Boolean =
+        writeIf(hasRev(rev), "put", key, "value" to value)
+
+    /** Like the other `setIfRev`. If it writes, the key is deleted after [ttl]. */
+    @Throws(ConclaveException::class, InterruptedException::class)
+    public fun setIfRev(key: String, rev: Long, value: Any, ttl: Long, unit: TimeUnit): Boolean =
+        writeIf(hasRev(rev), "put", key, "value" to value, "ttl_ms" to unit.toMillis(ttl))
+
+    /** Deletes a key only if it has the revision [rev], and reports whether it had. */
+    @Throws(ConclaveException::class, InterruptedException::class)
+    public fun deleteIfRev(key: String, rev: Long): Boolean = writeIf(hasRev(rev), "delete", key)
+
+    private fun hasRev(rev: Long) = if (rev == 0L) unchanged(null) else fields("rev" to rev)
+
+    private fun writeIf(condition: JsonObject, verb: String, key: String, vararg more: Pair<String, Any?>): Boolean {
+        try {
+            write(verb, key, "if" to condition, *more)
+        } catch (e: ConclaveException) {
+            if (e.code == "conflict" && e.retry == Retry.NEVER) return false
+            throw e
+        }
+        return true
+    }
+
+    /**
+     * Runs [work] on the calling thread, and returns its result. Its writes are applied together, and only if nothing
+     * that it has read has changed. Otherwise it runs again, so it should have no other effects. If the conflicts do
+     * not end, this throws `conflict`. If [work] throws, nothing is written, and this throws the same exception.
+     *
+     * Only the calls of the [BlockingTransaction] are part of it, not those of the room or of a lock.
+     */
+    @Throws(Exception::class)
+    public fun <T> transact(work: BlockingTransaction.Work<T>): T = FetchingTransaction(store, work).run()
 
     /**
      * Adds to a number, and returns the sum. An absent key counts as 0. If the sum is no `long`, or the caller may not
@@ -272,13 +360,23 @@ public class AcquiredLock internal constructor(
 }
 
 /** `toNanos` saturates at 292 years, which only a caller without a limit asks for. */
-private fun TimeUnit.durationOf(amount: Long): Duration =
+internal fun TimeUnit.durationOf(amount: Long): Duration =
     toNanos(amount).let { if (it == Long.MAX_VALUE) Duration.INFINITE else it.nanoseconds }
 
 /** The coroutine runs on another thread, so that it can clean up while an interrupted caller carries on. */
 internal fun <T> blocking(call: suspend () -> T): T {
     if (Thread.interrupted()) throw InterruptedException()
     return runBlocking(unlimitedThreads) { call() }
+}
+
+/** Runs a callback of the application on a thread of the pool, where no caller could catch its exception. */
+internal fun logFailure(what: String, callback: () -> Unit) {
+    try {
+        callback()
+    } catch (e: Throwable) {
+        Logger.getLogger("conclave").log(Level.WARNING, "$what has failed", e)
+    }
+    Thread.interrupted() // The callback may have left the flag set.
 }
 
 /** Waits for the result. An interrupt does not end the wait, but remains set. */

@@ -9,8 +9,6 @@ import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.serializer
 import kotlin.time.Duration
 
-private const val MAX_CONFLICTS = 30
-
 /**
  * The keys of one store. Values are [JsonElement]s, or of any type that kotlinx.serialization can convert.
  *
@@ -27,7 +25,7 @@ public open class ConclaveStore internal constructor(
     internal val guards: List<Guard> = emptyList(),
 ) : SharedStore {
     private val entryList: StateFlow<List<Entry>> = View(core.state, listOf("entries", store), { it.stores[store] }) {
-        it.orEmpty().values.sortedWith(oldestFirst)
+        it?.under("").orEmpty().sortedWith(oldestFirst)
     }
 
     /** All watched entries, in the order of their creation. */
@@ -225,7 +223,7 @@ public open class ConclaveStore internal constructor(
             guards,
             mayShare = true,
             isConditional = true,
-            maxConflicts = MAX_CONFLICTS,
+            limitsConflicts = true,
             runsAppCode = true,
         ) {
             val draft = Draft(core, it, store, fences)

@@ -31,7 +31,7 @@ private val defaultHttp by lazy { OkHttpClient() }
 internal class Connection(private val core: Core, private val urls: List<HttpUrl>, options: RoomOptions) {
     private val hello = options.hello() + fields("client" to UUID.randomUUID().toString())
     private val tokens = Tokens(core.scope, options)
-    private val outlastsSession = options.isBlocking && options.lasting
+    private val outlastsSession = options.isBlocking && (options.lasting || options.observe)
     private val factory = options.webSocketFactory
 
     // An open socket occupies a slot of OkHttp's dispatcher, so each room has its own.

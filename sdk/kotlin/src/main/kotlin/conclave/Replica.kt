@@ -5,7 +5,7 @@ import kotlinx.serialization.json.JsonObject
 
 /** The room at one revision. It is immutable, so any thread can read it. */
 internal data class State(
-    val stores: Map<String, Map<String, Entry>> = emptyMap(),
+    val stores: Map<String, EntryTree> = emptyMap(),
     val peers: Map<String, Peer> = emptyMap(),
     /** The number of peers, if the node sends it instead of their list. */
     val peerCount: Int? = null,
@@ -18,8 +18,20 @@ internal data class State(
     val trusted: Boolean = true,
     /** The claims whose deadline has passed. See [Deadlines]. */
     val overdue: Set<Place> = emptySet(),
-) {
-    operator fun get(place: Place) = stores[place.store]?.get(place.key)
+) : EntrySource {
+    override fun get(place: Place) = stores[place.store]?.get(place.key)
+
+    override fun list(prefix: Place): Listing {
+        val entries = stores[prefix.store]?.under(prefix.key).orEmpty()
+        return Listing(entries, entries.maxOfOrNull { it.rev } ?: 0)
+    }
+}
+
+/** Is told on the room's dispatcher about each snapshot, and about each revision that changes entries. */
+internal interface Follower {
+    fun replaced(state: State)
+
+    fun changed(state: State, changes: List<Change>)
 }
 
 /** Builds the local copy from snapshots and events. */
@@ -32,6 +44,7 @@ internal class Replica(private val core: Core) {
 
     /** The fences of the locks that this peer holds, according to the stream. */
     val grants = HashMap<Place, Long>()
+    var follower: Follower? = null
 
     fun reset() {
         rev = null
@@ -64,12 +77,11 @@ internal class Replica(private val core: Core) {
 
     private fun replace(rev: Long) {
         val old = core.state.value
-        val stores = HashMap<String, MutableMap<String, Entry>>()
+        val entries = HashMap<String, MutableList<Entry>>()
         for (page in pages.mapNotNull { it.obj("stores") }) {
-            for (name in page.keys) {
-                page.objects(name).map { it.toEntry() }.associateByTo(stores.getOrPut(name) { HashMap() }) { it.key }
-            }
+            for (name in page.keys) page.objects(name).mapTo(entries.getOrPut(name, ::ArrayList)) { it.toEntry() }
         }
+        val stores = entries.mapValues { EntryTree.of(it.value) }
         val peers = pages.flatMap { it.objects("peers") }.map { it.toPeer() }.associateBy { it.id }
         val kept = pages.flatMap { it.objects("messages") }.groupBy({ it.string("topic").orEmpty() }, { it.toKept() })
         grants.clear()
@@ -81,12 +93,14 @@ internal class Replica(private val core: Core) {
         pages.clear()
         this.rev = rev
         val changes = (old.stores.keys + stores.keys).flatMap { name ->
-            val before = old.stores[name].orEmpty()
-            val after = stores[name].orEmpty()
-            (before.keys + after.keys).filter { before[it] != after[it] }.map { Change(name, it, after[it]) }
+            val before = old.stores[name] ?: EntryTree.EMPTY
+            val after = stores[name] ?: EntryTree.EMPTY
+            before.under("").filter { after[it.key] == null }.map { Change(name, it.key, null) } +
+                after.under("").filter { before[it.key] != it }.map { Change(name, it.key, it) }
         }
         val next = old.copy(stores = stores, peers = peers, kept = kept, older = core.older.replaced(kept))
         core.publish(next, changes.sortedBy { it.entry?.rev })
+        follower?.replaced(next)
         core.locks.replaced(rev)
         core.presence.replaced()
     }
@@ -95,15 +109,15 @@ internal class Replica(private val core: Core) {
         val old = core.state.value
         var peers = old.peers
         val lists = HashMap<String, MutableList<KeptMessage<JsonElement>>>()
-        val stores = HashMap<String, MutableMap<String, Entry>>()
+        val stores = HashMap<String, EntryTree>()
         val changes = mutableListOf<Change>()
         for (event in events) {
             when (val type = event.string("type")) {
                 "put", "delete" -> {
                     val (name, key) = event.toPlace()
-                    val store = stores.getOrPut(name) { HashMap(old.stores[name].orEmpty()) }
+                    val store = stores[name] ?: old.stores[name] ?: EntryTree.EMPTY
                     val entry = if (type == "put") event.toEntry() else null
-                    if (entry == null) store.remove(key) else store[key] = entry
+                    stores[name] = if (entry == null) store - key else store + entry
                     changes += Change(name, key, entry)
                 }
 
@@ -122,8 +136,9 @@ internal class Replica(private val core: Core) {
             }
         }
         if (changes.isEmpty() && lists.isEmpty() && peers === old.peers) return
-        val remaining = (old.stores + stores).filterValues { it.isNotEmpty() }
+        val remaining = (old.stores + stores).filterValues { !it.isEmpty }
         core.publish(old.copy(stores = remaining, peers = peers, kept = old.kept + lists), changes)
+        if (changes.isNotEmpty()) follower?.changed(core.state.value, changes)
     }
 
     private fun announce(event: JsonObject) {

@@ -15,7 +15,7 @@ public class RoomOptions internal constructor() {
     internal var fixedToken: String? = null
     internal var fetchToken: (suspend () -> String)? = null
 
-    /** The room is for a [BlockingRoom], which reads from the servers, and has no flow that reports its end. */
+    /** The room is for a [BlockingRoom] or for one of its watches, so no flow reports its end. */
     internal var isBlocking = false
 
     /** The name that the other peers see. */
@@ -119,5 +119,5 @@ public class RoomOptions internal constructor() {
         "keep" to keep,
         "lasting" to true.takeIf { lasting },
         "observe" to true.takeIf { observe },
-    ) + if (isBlocking) watchWithoutEntries else watch.hello()
+    ) + if (isBlocking && !observe) watchWithoutEntries else watch.hello()
 }

@@ -38,14 +38,13 @@ public inline fun <reified T> Transaction.set(
     bind: Boolean = false,
 ): Unit = set(key, serializer<T>(), value, ttl, bind)
 
-/** One run of a transaction's block, on the local copy at one revision and the writes that are sent before it. */
+/** One run of a transaction's block, on the entries of its batch and the writes that are sent before it. */
 internal class Draft(
     private val core: Core,
     private val batch: Batch,
     private val store: String,
     private val fences: Map<Place, Long>,
 ) : Transaction {
-    private val stored = batch.state.stores[store].orEmpty()
     private val read = LinkedHashSet<String>()
     private val listed = LinkedHashSet<String>()
     private val cleared = LinkedHashSet<String>()
@@ -73,7 +72,8 @@ internal class Draft(
         checkNotComputed { it.startsWith(prefix) }
         batch.checkUnwritten(Place(store, prefix))
         listed += prefix
-        val keys = under(prefix).sortedWith(oldestFirst).map { it.key } + written.keys.filter { it.startsWith(prefix) }
+        val stored = under(prefix).entries.sortedWith(oldestFirst)
+        val keys = stored.map { it.key } + written.keys.filter { it.startsWith(prefix) }
         return keys.mapNotNull { key -> current(key)?.let { key to core.values.decodeValue(key, serializer, it) } }
             .toMap()
             .onEach { noteRead(it.key, serializer, it.value) }
@@ -114,9 +114,8 @@ internal class Draft(
     /** Returns the conditions under which all that the block has read is right. */
     fun reads(): List<JsonObject> {
         val lists = listed.map { prefix ->
-            val entries = under(prefix)
-            val newest = entries.maxOfOrNull { it.rev } ?: 0
-            fields("store" to store, "prefix" to prefix, "count" to entries.size, "max_rev" to newest)
+            val listing = under(prefix)
+            fields("store" to store, "prefix" to prefix, "count" to listing.entries.size, "max_rev" to listing.maxRev)
         }
         val keys = read.filter { listed.none(it::startsWith) }.map { Place(store, it) }
             .map { it.condition(batch.condition(it)) }
@@ -147,7 +146,7 @@ internal class Draft(
         if (!isOverwritten(key)) current(key)?.let { moves.read(key, serializer, it, value) }
     }
 
-    private fun under(prefix: String) = stored.values.filter { it.key.startsWith(prefix) }
+    private fun under(prefix: String) = batch.state.list(Place(store, prefix))
 
     private fun isOverwritten(key: String) = key in written || cleared.any(key::startsWith)
 

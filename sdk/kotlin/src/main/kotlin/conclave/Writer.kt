@@ -9,7 +9,6 @@ import kotlinx.coroutines.delay
 import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.launch
 import kotlinx.serialization.json.JsonObject
-import kotlin.random.Random
 import kotlin.time.Duration
 
 /** How long after its timeout a write that conflicts have held up waits for the response to its last attempt. */
@@ -17,14 +16,16 @@ private const val OVERTIME = 2_000L
 
 /** How many requests are in flight together: half of the responses that the servers remember for a client. */
 private const val LARGEST_GROUP = 128
-private const val REMEDIES = "use an atomic operation such as add, or a lock, whose queue is fair"
 
 /**
  * A call in the queue of writes.
  *
  * @property guards the locks that must be held when the write is applied.
  * @property mayShare whether it may go in one request with its neighbours.
- * @property isConditional after a conflict, the request is built and sent again, up to [maxConflicts] times.
+ * @property isConditional after a conflict, the request is built and sent again.
+ * @property limitsConflicts it gives up after too many conflicts, and before its deadline.
+ * @property hasFetchedReads its conditions come from the servers instead of the local copy. If they fail, the caller
+ *   gets that response.
  * @property isConcurrent its request commutes with others of its kind, so they can be in flight together.
  * @property runsAppCode [build] calls a function of the application, so it must not run on the room's dispatcher.
  * @property build makes the request from the local copy and the batch so far, or returns `null` if there is none.
@@ -34,7 +35,8 @@ internal class Write(
     val guards: List<Guard> = emptyList(),
     var mayShare: Boolean = false,
     val isConditional: Boolean = false,
-    val maxConflicts: Int? = null,
+    val limitsConflicts: Boolean = false,
+    val hasFetchedReads: Boolean = false,
     val isForLock: Boolean = false,
     val isConcurrent: Boolean = false,
     val runsAppCode: Boolean = false,
@@ -62,10 +64,6 @@ internal class Write(
 
     /** An observer has seen the end of its session during the attempt in flight, so the write is not retried. */
     var isOfEndedSession = false
-
-    /** It gives up before its deadline, at which a request would be in flight and its outcome unknown. */
-    val isOutOfAttempts
-        get() = maxConflicts != null && (conflicts >= maxConflicts || age > timeout.inWholeMilliseconds * 0.75)
 }
 
 /**
@@ -240,15 +238,15 @@ internal class Writer(private val core: Core) {
             writes.filter { it.isOverdue && !it.isSent }.forEach(::expire)
         }
         val conflicts = writes.find { it.done.isActive }?.conflicts ?: 0
-        if (conflicts > 2) delay(Random.nextLong(5L shl minOf(conflicts, 7)))
+        delay(pauseAfter(conflicts))
     }
 
     private fun answered(write: Write, ok: JsonObject?) {
-        if (ok == null || "applied" !in ok || ok.flag("applied")) {
+        if (ok == null || "applied" !in ok || ok.flag("applied") || write.hasFetchedReads) {
             write.response = ok
             write.done.complete(Unit)
         } else if (write.isConditional) {
-            refused(write, ConclaveException("conflict", "others have changed what this transaction has read"))
+            refused(write, staleReads())
         } else {
             refused(write, write.guards.run { find { it.isLost } ?: lastOrNull() }?.lost() ?: sessionEnded())
         }
@@ -261,11 +259,11 @@ internal class Writer(private val core: Core) {
         if (write.isOfEndedSession) {
             write.done.completeExceptionally(if (error.retry == Retry.UNKNOWN) error else sessionEnded())
         } else if (isStale && write.isConditional && !error.isHiddenConflict) {
-            val contention = ConclaveException(error.code, "${error.message}; $REMEDIES", Retry.SAFE)
+            val contention = contention(error)
             write.refusal = contention
             allConflicts++
             write.conflicts++
-            if (!write.isOutOfAttempts) return
+            if (!write.limitsConflicts || !isOutOfAttempts(write.conflicts, write.age, write.timeout)) return
             write.done.completeExceptionally(contention)
         } else if (error.retry != Retry.SAFE) {
             write.done.completeExceptionally(error)

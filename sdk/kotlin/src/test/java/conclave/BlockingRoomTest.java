@@ -11,82 +11,20 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.auth0.jwt.JWT;
-import com.auth0.jwt.algorithms.Algorithm;
 import java.io.IOException;
 import java.math.BigDecimal;
-import java.net.HttpURLConnection;
-import java.net.URL;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Date;
 import java.util.Map;
-import java.util.Scanner;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.function.Executable;
 
-/** Uses the node with tokens that the script `check` has started. */
-@Timeout(120)
-class BlockingRoomTest {
-    private final String server = System.getenv("CONCLAVE_SERVER_WITH_TOKENS");
-    private final String name = UUID.randomUUID().toString();
-    private final ExecutorService threads = Executors.newCachedThreadPool();
-    private BlockingRoom room;
-    private BlockingRoom rival;
-
-    @BeforeEach
-    void join() throws Exception {
-        room = BlockingRoom.join(Collections.singletonList(server), name, true, BlockingRoomTest::token);
-        rival = BlockingRoom.join(Collections.singletonList(server), name, true, BlockingRoomTest::token);
-    }
-
-    @AfterEach
-    void leave() {
-        threads.shutdownNow();
-        room.close();
-        rival.close();
-    }
-
-    private static String token() {
-        return JWT.create().withKeyId("app").withSubject("backend").withClaim("role", "server").withClaim("room", "*")
-            .withIssuedAt(new Date()).withExpiresAt(new Date(System.currentTimeMillis() + 600_000))
-            .sign(Algorithm.HMAC256(System.getenv("CONCLAVE_SECRET")));
-    }
-
-    /** Makes a request of the HTTP API about the test's room. An interrupt does not end it. */
-    private String request(String method, String path, String body) throws IOException {
-        HttpURLConnection request = (HttpURLConnection) new URL(server + "/v1/rooms/" + name + path).openConnection();
-        request.setRequestMethod(method);
-        request.setRequestProperty("Authorization", "Bearer " + token());
-        if (body != null) {
-            request.setDoOutput(true);
-            request.setRequestProperty("Content-Type", "application/json");
-            request.getOutputStream().write(body.getBytes("UTF-8"));
-        }
-        try (Scanner response = new Scanner(request.getInputStream(), "UTF-8").useDelimiter("\\A")) {
-            return response.hasNext() ? response.next() : "";
-        }
-    }
-
-    private void breakLock(String key) throws IOException {
-        request("DELETE", "/locks/default/" + key + "?break=true", null);
-    }
-
-    private static void assertRefused(String code, Executable call) {
-        assertEquals(code, assertThrows(ConclaveException.class, call).getCode());
-    }
-
+class BlockingRoomTest extends TwoRooms {
     @Test
     void valuesArePlainJava() throws Exception {
         assertNull(room.get("k"));
