@@ -161,8 +161,8 @@ export class Core extends Emitter implements Base, Handler {
     return this.replica.entries.get(placeId(at))
   }
 
-  entriesUnder({ store, key }: Place): Entry[] {
-    return [...this.replica.entries.values()].filter(e => e.store === store && e.key.startsWith(key))
+  entriesUnder(at: Place): Entry[] {
+    return this.replica.placesUnder(placeId(at)).map(place => this.replica.entries.get(place)!)
   }
 
   /** The value that the app sees: the servers' state with the unanswered writes. */

@@ -1,6 +1,7 @@
 import { patched } from './delta.js'
 import { freeze, getOrMake } from './json.js'
 import type { Schemas } from './protocol.js'
+import { SortedNames } from './sorted-names.js'
 import type { LockEvent, MessageEvent, WireEvent } from './wire.js'
 
 /** Who has written something. */
@@ -92,6 +93,8 @@ export interface Older {
 export class Replica {
   session: string | null = null
   readonly entries = new Map<string, Entry>()
+  /** The places of `entries`, from the first read of a prefix on. A snapshot's pages all come before that. */
+  private sortedPlaces?: SortedNames
   readonly peers = new Map<string, Peer>()
   readonly locks = new Map<string, Lock>()
   /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
@@ -106,6 +109,13 @@ export class Replica {
   readonly byAge = (a: string, b: string) => {
     const [x, y] = [this.entries.get(a), this.entries.get(b)]
     return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y)
+  }
+
+  /** Returns the places of the entries that begin with `start`, in any order. A whole store needs no index. */
+  placesUnder(start: string): string[] {
+    if (start.endsWith('\0')) return [...this.entries.keys()].filter(place => place.startsWith(start))
+    this.sortedPlaces ??= new SortedNames(this.entries.keys())
+    return this.sortedPlaces.startingWith(start)
   }
 
   /** Adds a page of a snapshot. */
@@ -142,7 +152,7 @@ export class Replica {
         this.older.get(e.topic)?.deleted?.add(e.id)
         return void this.keptByTopic.set(e.topic, this.keptOf(e.topic).filter(m => m.id !== e.id))
       case 'delete':
-        return void this.entries.delete(at)
+        return void (this.entries.delete(at) && this.sortedPlaces?.drop(at))
       case 'lock':
         return this.applyLock(at, e)
       case 'session':
@@ -161,6 +171,7 @@ export class Replica {
       e.value = patched(this.entries.get(at)!.value, e.delta)
       delete e.delta
     }
+    if (!this.entries.has(at)) this.sortedPlaces?.insert(at)
     this.entries.set(at, e)
   }
 

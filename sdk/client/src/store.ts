@@ -164,7 +164,7 @@ export class Store<S extends object> {
     const { entries, byAge } = core.replica
     const { running } = core.writer
     const start = placeId({ store, key: prefix })
-    const places = [...entries.keys(), ...(running?.keys.keys() ?? []), ...core.shown.keys()]
+    const places = [...core.replica.placesUnder(start), ...(running?.keys.keys() ?? []), ...core.shown.keys()]
     return [...new Set(places.filter(place => place.startsWith(start)))]
       .sort(byAge)
       .map((place): Item => {

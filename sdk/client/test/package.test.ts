@@ -8,11 +8,11 @@ import { expect, test } from 'vitest'
 
 const inPackage = (path: string) => join(import.meta.dirname, '..', path)
 
-test('the client is about 29 kB minified and gzipped, and has no dependency', async () => {
+test('the client is about 30 kB minified and gzipped, and has no dependency', async () => {
   const entryPoints = [inPackage('dist/index.js')]
   const options = { bundle: true, minify: true, format: 'esm', target: 'es2020', write: false, metafile: true } as const
   const { outputFiles, metafile } = await build({ entryPoints, ...options })
-  expect(gzipSync(outputFiles[0]!.contents, { level: 9 }).length).toBeLessThan(29_500)
+  expect(gzipSync(outputFiles[0]!.contents, { level: 9 }).length).toBeLessThan(29_800)
   expect(Object.keys(metafile.inputs)).toHaveLength(1)
   const manifest = JSON.parse(readFileSync(inPackage('package.json'), 'utf8'))
   expect(Object.keys(manifest).filter(field => /dependencies/i.test(field))).toEqual([])
