@@ -3,6 +3,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -98,13 +99,15 @@ type contender struct {
 	handle  string
 	journal *journal
 
+	sharedRoom string // replaces the room of its own, if it is set
+
 	joins, writes []float64       // in microseconds
 	before, after float64         // in bytes
 	slowLink      []time.Duration // sorted
 	silentNode    time.Duration
 }
 
-func (b *contender) room() string { return "bench-" + b.driver.spec.Name }
+func (b *contender) room() string { return cmp.Or(b.sharedRoom, "bench-"+b.driver.spec.Name) }
 
 func (b *contender) call(do string, args object) object {
 	ctx, cancel := context.WithTimeout(b.t.Context(), 2*patience)
@@ -145,14 +148,17 @@ func (b *contender) timeJoins() {
 		if i > 0 {
 			b.call("leave", nil)
 		}
-		b.journal = newJournal(b.room(), &trace{begun: time.Now()})
-		b.handle = b.driver.newClient(b.journal)
-		ok := b.call("join", object{
-			"room": encode(b.room()), "servers": encode([]string{b.server}), "name": encode("ada"),
-			"tokens": encode([]string{b.cluster.token(b.room(), "host", time.Hour)}),
-		})
-		b.joins = append(b.joins, b.figure(ok, "took_us"))
+		b.joins = append(b.joins, b.figure(b.join("host"), "took_us"))
 	}
+}
+
+func (b *contender) join(role string) object {
+	b.journal = newJournal(b.room(), &trace{begun: time.Now()})
+	b.handle = b.driver.newClient(b.journal)
+	return b.call("join", object{
+		"room": encode(b.room()), "servers": encode([]string{b.server}), "name": encode("ada"),
+		"tokens": encode([]string{b.cluster.token(b.room(), role, time.Hour)}),
+	})
 }
 
 // timeScenario runs a scenario, and returns how long its paced writes took.

@@ -178,6 +178,8 @@ class Client {
         return {'mine': room.claim(key).mine};
       case 'time_writes':
         return timeWrites(key, call['count'] as int);
+      case 'time_prefix':
+        return timePrefix(key, call['prefix'] as String, call['count'] as int);
       case 'memory':
         return {'bytes': ProcessInfo.currentRss}; // a compiled program can neither measure nor collect its heap
       default:
@@ -261,5 +263,15 @@ class Client {
       times.add(watch.elapsedMicroseconds);
     }
     return {'p50_us': (times..sort())[count ~/ 2]};
+  }
+
+  Future<Json> timePrefix(String key, String prefix, int count) async {
+    final times = <int>[];
+    for (var i = 0; i < count; i++) {
+      final watch = Stopwatch()..start();
+      await room.transact((tx) => tx.set(key, tx.toMap(prefix).length + i));
+      times.add(watch.elapsedMicroseconds);
+    }
+    return {'transact_ns': 1000 * (times..sort())[count ~/ 2]};
   }
 }

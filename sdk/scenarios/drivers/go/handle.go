@@ -117,6 +117,8 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		var p50 time.Duration
 		p50, err = room.timeWrites(ctx, c)
 		ok["p50_us"] = p50.Microseconds()
+	case "time_prefix":
+		err = room.timePrefix(ctx, c, ok)
 	case "memory":
 		ok["bytes"] = liveHeap()
 	default:

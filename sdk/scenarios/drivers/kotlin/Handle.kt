@@ -172,6 +172,13 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
                 return fields("p50_us" to times[times.size / 2].inWholeMicroseconds)
             }
 
+            "time_prefix" -> {
+                val times = List(call.long("count")!!.toInt()) {
+                    measureTime { room.transact { tx -> tx.set(key, tx.entries<Int>(call.text("prefix")).size + it) } }
+                }
+                return fields("transact_ns" to times.sorted()[times.size / 2].inWholeNanoseconds)
+            }
+
             "memory" -> {
                 System.gc()
                 return fields("bytes" to Runtime.getRuntime().run { totalMemory() - freeMemory() })

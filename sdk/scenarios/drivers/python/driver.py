@@ -302,6 +302,23 @@ class Client:
             took.append(microseconds_since(begun))
         return {"p50_us": statistics.median_high(took)}
 
+    async def time_prefix(self, c: Fields) -> Fields:
+        def write(tx: conclave.Transaction) -> None:
+            tx.set(c["key"], len(tx.to_dict(c["prefix"])))
+
+        took: dict[str, list[int]] = {"transact_ns": [], "read_ns": [], "changes_ns": []}
+        for _ in range(c["count"]):
+            begun = time.perf_counter_ns()
+            await self.room.transact(write)
+            written = time.perf_counter_ns()
+            self.room.to_dict(c["prefix"])
+            read = time.perf_counter_ns()
+            await anext(self.room.changes(c["prefix"] + "*"))
+            took["changes_ns"].append(time.perf_counter_ns() - read)
+            took["read_ns"].append(read - written)
+            took["transact_ns"].append(written - begun)
+        return {name: statistics.median_high(times) for name, times in took.items()}
+
     async def memory(self, _: Fields) -> Fields:
         """Report the resident memory. CPython knows its heap's size only with tracemalloc, which slows it down."""
         gc.collect()

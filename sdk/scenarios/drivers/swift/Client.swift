@@ -133,6 +133,9 @@ final class Client {
     case "unclaim": try await room.releaseClaim(key)
     case "mine": return ["mine": JSONValue(room.claimState(key) == .mine)]
     case "time_writes": return ["p50_us": JSONValue(try await timeWrites(room, key, count: call["count"]?.int ?? 1))]
+    case "time_prefix":
+      let (prefix, count) = (call["prefix"]?.string ?? "", call["count"]?.int ?? 1)
+      return ["transact_ns": JSONValue(try await timePrefix(room, key, prefix: prefix, count: count))]
     default:
       let handle = call["under"]?.string.flatMap { scopes[$0]?.first(where: \.isHeld)?.handle }
       try await write(verb, call, to: key, in: handle?.store ?? store)
@@ -320,6 +323,19 @@ private func timeWrites(_ room: ConclaveRoom, _ key: String, count: Int) async t
     times.append(now() - start)
   }
   return Int(times.sorted()[times.count / 2] * 1e6)
+}
+
+private func timePrefix(_ room: ConclaveRoom, _ key: String, prefix: String, count: Int) async throws -> Int {
+  var times: [TimeInterval] = []
+  for number in 0..<max(1, count) {
+    let start = now()
+    try await room.transact { transaction in
+      let found = try transaction.entries(prefix, as: JSONValue.self).count
+      try transaction.set(key, found + number)
+    }
+    times.append(now() - start)
+  }
+  return Int(times.sorted()[times.count / 2] * 1e9)
 }
 
 /// Swift's runtime cannot tell the size of the live heap, so this is the resident memory.

@@ -149,6 +149,20 @@ class Client {
     return { p50_us: took.sort((a, b) => a - b)[c.count >> 1] }
   }
 
+  private async timePrefix(c: Call) {
+    const [transactions, reads]: [number[], number[]] = [[], []]
+    for (let i = 0; i < c.count; i++) {
+      const begun = performance.now()
+      await this.room.transact((state, tx) => void (state[c.key] = tx.entries(c.prefix).length + i))
+      const written = performance.now()
+      this.room.entries(c.prefix)
+      reads.push(performance.now() - written)
+      transactions.push(written - begun)
+    }
+    const median = (took: number[]) => Math.ceil(1e6 * took.sort((a, b) => a - b)[c.count >> 1]!)
+    return { transact_ns: median(transactions), read_ns: median(reads) }
+  }
+
   private lock(c: Call) {
     const wait = new AbortController()
     this.waits.set(c.key, wait)
@@ -280,6 +294,7 @@ class Client {
     mine: c => ({ mine: this.room.claim(c.key).mine }),
 
     time_writes: c => this.timeWrites(c),
+    time_prefix: c => this.timePrefix(c),
     memory: () => ({ bytes: liveHeap() }),
   }
 }
