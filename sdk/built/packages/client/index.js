@@ -152,7 +152,7 @@ async function probe(url, options, signal) {
   } catch (e) {
     const code = e?.cause?.code;
     return {
-      ns: url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code),
+      is: url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code),
       error: unreachable(options, await isDenied())
     };
   }
@@ -163,7 +163,7 @@ async function probe(url, options, signal) {
     ...problem,
     message: problem.detail
   })), {
-    ns: answer.status < 500,
+    is: answer.status < 500,
     error
   };
 }
@@ -175,7 +175,7 @@ async function ask(core, body) {
   advise(error, core.t.options);
   try {
     return await core.t.request(body, {
-      Ke: {
+      We: {
         signal: stop.signal,
         error
       }
@@ -194,7 +194,7 @@ async function askInOrder(core, body) {
 async function askAsWrite(core, body) {
   let response;
   checkJSON(body), await core.n.call(() => {}, {}, {
-    rs: () => (response = ask(core, body)).catch(() => {})
+    os: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -205,10 +205,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Dr - (steady - last.Nr) : 0;
+  const gap = last ? wall - last.Jr - (steady - last.Ur) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Dr: wall,
-    Nr: steady
+    Jr: wall,
+    Ur: steady
   }, steady + slept;
 }
 
@@ -288,6 +288,15 @@ function patched(old, delta) {
   return next;
 }
 
+function search(length, isBefore) {
+  let low = 0;
+  for (;low < length; ) {
+    const middle = low + length >> 1;
+    isBefore(middle) ? low = middle + 1 : length = middle;
+  }
+  return low;
+}
+
 function checkRead(holder, member) {
   if (isRounded(holder, member, unsafe)) throw inexactError();
 }
@@ -361,17 +370,17 @@ function refuseLate() {
 
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.rs || call._i;
+  const staysApart = call => call.os || call.Li;
   const end = waiting.findIndex((c, i) => i > 0 && (c.E !== first.E || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
     const {U: tx} = flight;
-    const body = tx.Ce();
+    const body = tx.Te();
     calls = flight.g;
-    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Ds + (first?.E?.length ?? 0);
-    const length = 2 * body.then.length > calls.length && packing.Ve || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.Ri);
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Bs + (first?.E?.length ?? 0);
+    const length = 2 * body.then.length > calls.length && packing.Be || 1048576;
+    const fits = Math.min(length / JSON.stringify(body).length, tx.qi);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -382,22 +391,22 @@ function runAll(calls, packing) {
     g: [],
     U: new Transaction(packing.c),
     results: [],
-    Vt: []
+    zt: []
   };
   for (const call of calls) {
     const {length} = flight.g;
-    const mayBeFinal = packing.Mi && call.tt > 0 && (!length || flight.Bt);
-    if (flight.U.size >= 100 || flight.Bt && !mayBeFinal) break;
-    const tx = flight.Bt ? new Transaction(packing.c) : flight.U;
+    const mayBeFinal = packing.Ki && call.st > 0 && (!length || flight.Jt);
+    if (flight.U.size >= 100 || flight.Jt && !mayBeFinal) break;
+    const tx = flight.Jt ? new Transaction(packing.c) : flight.U;
     const before2 = tx.D.length;
     const run = call.H ? {} : packing.r(tx, call);
-    const isFinal = mayBeFinal && !tx.Ce().then.length;
-    if (flight.Bt && !isFinal) break;
-    const mustSplit = tx.Ci || tx.tr && packing.zs();
-    const mustWait = !isFinal && call.tt > (packing.$i ? 0 : 1) && tx.Ti;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ai(), runAll(flight.g, packing);
-    if (packing.st(tx, call, run), flight.g.push(call), flight.results.push(run.S), 
-    flight.Vt.push(call.H ? [] : [ ...tx.F, ...tx.D.slice(before2) ]), isFinal && (flight.Bt = !0, 
+    const isFinal = mayBeFinal && !tx.Te().then.length;
+    if (flight.Jt && !isFinal) break;
+    const mustSplit = tx.Mi || tx.or && packing.Hs();
+    const mustWait = !isFinal && call.st > (packing.Wi ? 0 : 1) && tx.$i;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ii(), runAll(flight.g, packing);
+    if (packing.nt(tx, call, run), flight.g.push(call), flight.results.push(run.S), 
+    flight.zt.push(call.H ? [] : [ ...tx.F, ...tx.D.slice(before2) ]), isFinal && (flight.Jt = !0, 
     flight.U = new Transaction(packing.c)), mustSplit) break;
   }
   return flight;
@@ -408,7 +417,7 @@ function judge(flight, e, pace, contention = 0) {
   const isFinal = isAtomicRefusal(flight, e);
   return isOutdated(e) && !isFinal ? afterConflict(flight, open, pace, contention) : "safe" === e.retry || "wrong_type" === e.code && !isFinal && pace.V < 3 ? {
     M: [],
-    zt: open,
+    Ut: open,
     cause: "retry",
     q: {
       ...pace,
@@ -416,30 +425,30 @@ function judge(flight, e, pace, contention = 0) {
     }
   } : "never" !== e.retry || "session_ended" === e.code || "unknown_outcome" === e.code || flight.g.length < 2 ? {
     M: [ [ open, e ] ],
-    zt: [],
+    Ut: [],
     q: pace
   } : afterRefusalOfOne(flight, open, e, pace);
 }
 
 function afterConflict(flight, open, pace, contention) {
-  const {g: calls, Vt: uses} = flight;
-  const spent = open.filter(c => c.tt > 1 && c.ir <= contention);
-  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Js(c) ]))).size < 2 ? spent : [];
+  const {g: calls, zt: uses} = flight;
+  const spent = open.filter(c => c.st > 1 && c.lr <= contention);
+  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Gs(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
   return {
     M: bad.length ? [ [ bad, contentionError() ] ] : [],
-    zt: repeated,
+    Ut: repeated,
     cause: "conflict",
-    or: without(spent, bad),
+    dr: without(spent, bad),
     q: {
       V: bad.length ? 0 : pace.V + 1,
-      nt: blind > 0 ? blind : pace.nt
+      rt: blind > 0 ? blind : pace.rt
     }
   };
 }
 
-function afterRefusalOfOne(flight, open, e, {V: retries, nt: company}) {
+function afterRefusalOfOne(flight, open, e, {V: retries, rt: company}) {
   const {g: calls} = flight;
   const bad = condemned(flight, e);
   const isTooLarge = /^(result|work)_bytes$/.test(e.details.limit);
@@ -448,13 +457,13 @@ function afterRefusalOfOne(flight, open, e, {V: retries, nt: company}) {
   const repeated = without(open, bad);
   return {
     M: bad.length ? [ [ bad, e ] ] : [],
-    zt: repeated,
+    Ut: repeated,
     cause: "neighbour",
-    or: bad.length || isTooLarge ? [] : repeated,
-    qi: repeated.filter(c => c.me && "step" === e.details.reason),
+    dr: bad.length || isTooLarge ? [] : repeated,
+    Fi: repeated.filter(c => c.me && "step" === e.details.reason),
     q: {
       V: retries,
-      nt: company
+      rt: company
     }
   };
 }
@@ -465,7 +474,7 @@ function without(calls, others) {
 }
 
 function condemned(flight, e) {
-  const {g: calls, Vt: uses, ar: operations} = flight;
+  const {g: calls, zt: uses, ur: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -478,7 +487,7 @@ function condemned(flight, e) {
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.kn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.Sn);
 }
 
 function checkOptions(call, options, known) {
@@ -492,13 +501,13 @@ function checkOptions(call, options, known) {
   }
 }
 
-async function loadOlder(core, topic, limit = core.watch.Ae.messages) {
+async function loadOlder(core, topic, limit = core.watch.qe.messages) {
   const older = core.s.le.get(topic);
-  older && await (older.Rr ?? (older.Rr = loadPage(core, topic, older, limit)));
+  older && await (older.qr ?? (older.qr = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Es = /* @__PURE__ */ new Set;
+  const deleted = older.Ms = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -506,13 +515,13 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.Rr = older.Es = void 0, e;
+    throw older.qr = older.Ms = void 0, e;
   });
-  older.Rr = older.Es = void 0;
+  older.qr = older.Ms = void 0;
   const {s: replica} = core;
   if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.Z.set(topic, [ ...page, ...replica._t(topic) ]), next ? older.before = next : replica.le.delete(topic), 
+  replica.Z.set(topic, [ ...page, ...replica.$t(topic) ]), next ? older.before = next : replica.le.delete(topic), 
   core.h(`kept ${topic}`);
 }
 
@@ -573,7 +582,7 @@ function recall(room, self) {
 
 function warnBeforeUnload(core, signal) {
   addEventListener("beforeunload", e => {
-    !core.n.ot || core.$e && !core.t.ri || (e.preventDefault(), e.returnValue = !0);
+    !core.n.ht || core.Ae && !core.t.hi || (e.preventDefault(), e.returnValue = !0);
   }, {
     signal
   });
@@ -598,27 +607,27 @@ function watchPage(room, core, self, putBack) {
   const stop = new AbortController;
   const {signal} = stop;
   return warnBeforeUnload(core, signal), /Gecko\//.test(globalThis.navigator?.userAgent) && addEventListener("beforeunload", () => {
-    writer.ht(!0), setTimeout(() => writer.ht(!1));
+    writer.ct(!0), setTimeout(() => writer.ct(!1));
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    core.rn = !1, writer.ht(!0), connection.options.xs && putBack(), save();
+    core.hn = !1, writer.ct(!0), connection.options.Ps && putBack(), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.ht(!1), takeStored(room), connection.wake();
+    writer.ct(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.ci, {
+  }), addEventListener("offline", connection.fi, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("freeze", () => core.h("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection._n = !1);
+    "connect-src" === e.effectiveDirective && (connection.An = !1);
   }, {
     signal
   }), () => {
@@ -649,7 +658,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Vi: warned2} = core;
+  const {Hi: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -672,7 +681,7 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Xr: given => id = given
+      si: given => id = given
     };
     connection.request({
       ...scope,
@@ -719,7 +728,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.yn(draft.u), draft;
+    return core.watch.bn(draft.f), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -728,9 +737,9 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.Pi(under(prefix)), freeze(list(prefix)));
+  const entries = prefix => (tx.Ri(under(prefix)), freeze(list(prefix)));
   const atomic = verb => (key, operand, options) => (checkOptions(`tx.${verb}`, options, ofVerb[verb]), 
-  tx.add(toWrite(placeOf(store2, key).key).Yn(operation(verb, operand, options))));
+  tx.add(toWrite(placeOf(store2, key).key).nr(operation(verb, operand, options))));
   return [ new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -742,7 +751,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.Ye = tx.je = !0;
+      draft.Ze = tx.Ce = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -775,8 +784,8 @@ function precondition(values, placeOf2, base) {
   return tx => {
     for (const [at, value] of wanted) {
       const {key} = at;
-      const found = tx.Ns(at);
-      if (tx.key(at).qt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Dt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+      const found = tx.zs(at);
+      if (tx.key(at).Kt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Vt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
       });
@@ -797,7 +806,7 @@ function refusePromise(returned) {
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const {timeout: timeout2 = 1e4} = options;
-  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.Zi(), timeout2);
+  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.io(), timeout2);
   try {
     return await room.ready;
   } finally {
@@ -854,7 +863,7 @@ var unavailable = message => new ConclaveError("unavailable", message, "safe");
 
 var isLocal = host => /(^|\.)localhost$|^127\.|^\[::1]$/.test(host);
 
-var isBlind = call => !(!call.kn && !call.me || call.is);
+var isBlind = call => !(!call.Sn && !call.me || call.as);
 
 var slept = 0;
 
@@ -862,60 +871,60 @@ var last;
 
 var Liveness = class {
   constructor(watched) {
-    this.pt = watched, this.os = 0, this.as = 0, this.B = 1 / 0, this.ye = 1 / 0, this.We = -1 / 0, 
-    this.On = 0, this.xn = -1 / 0;
+    this.mt = watched, this.hs = 0, this.cs = 0, this.B = 1 / 0, this.ye = 1 / 0, this.Ie = -1 / 0, 
+    this.Pn = 0, this.jn = -1 / 0;
   }
-  get cs() {
-    return now() - this.as < 1.25 * this.os;
+  get ds() {
+    return now() - this.cs < 1.25 * this.hs;
   }
-  get Vr() {
+  get Hr() {
     return this.B < 1 / 0;
   }
-  get Sn() {
-    return now() < this.xn + 6e4 ? this.On : 0;
+  get Cn() {
+    return now() < this.jn + 6e4 ? this.Pn : 0;
   }
-  get ls() {
-    return Math.min(3e3, Math.max(400, 4 * this.pt.Q()) * 2 ** this.Sn);
+  get us() {
+    return Math.min(3e3, Math.max(400, 4 * this.mt.Q()) * 2 ** this.Cn);
   }
-  ds(pingEvery) {
-    this.os = pingEvery, this.We = 1 / 0, this.Pn();
+  fs(pingEvery) {
+    this.hs = pingEvery, this.Ie = 1 / 0, this.Tn();
   }
-  us() {
-    this.jn(), this.We = -1 / 0, clearTimeout(this.b);
+  ps() {
+    this.En(), this.Ie = -1 / 0, clearTimeout(this.b);
   }
-  jn() {
-    this.as = now(), this.B = this.ye = 1 / 0, this.hs?.(), this.hs = void 0;
+  En() {
+    this.cs = now(), this.B = this.ye = 1 / 0, this.ls?.(), this.ls = void 0;
   }
-  Pn() {
-    this.mt(now() + this.ls);
+  Tn() {
+    this.yt(now() + this.us);
   }
-  Ie(timeout2) {
-    const leavesAt = now() + this.pt.fs();
-    this.B === 1 / 0 && (this.ye = leavesAt + this.ls, this.pt.Br()), this.B = Math.min(this.B, leavesAt + timeout2), 
-    this.mt(Math.min(this.ye, this.B));
+  Fe(timeout2) {
+    const leavesAt = now() + this.mt.ms();
+    this.B === 1 / 0 && (this.ye = leavesAt + this.us, this.mt.Gr()), this.B = Math.min(this.B, leavesAt + timeout2), 
+    this.yt(Math.min(this.ye, this.B));
   }
-  zr() {
-    this.On = this.Sn + 1, this.xn = now();
+  Qr() {
+    this.Pn = this.Cn + 1, this.jn = now();
   }
-  mt(time) {
-    time >= this.We || (clearTimeout(this.b), this.We = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
+  yt(time) {
+    time >= this.Ie || (clearTimeout(this.b), this.Ie = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
   }
   j() {
-    const {as: heardAt, pt: watched} = this;
+    const {cs: heardAt, mt: watched} = this;
     const time = now();
-    if (this.We = 1 / 0, time >= this.B) return watched.Jr();
-    if (time >= this.ye && (this.ye = 1 / 0, this.hs = watched.Ur()), this.B < 1 / 0) return this.mt(Math.min(this.ye, this.B));
-    const pingAt = Math.min(Math.max(heardAt, watched.ps()) + this.ls, heardAt + this.os + 1e3);
-    time >= pingAt ? this.Ie(5e3) : this.mt(pingAt);
+    if (this.Ie = 1 / 0, time >= this.B) return watched.Xr();
+    if (time >= this.ye && (this.ye = 1 / 0, this.ls = watched.Yr()), this.B < 1 / 0) return this.yt(Math.min(this.ye, this.B));
+    const pingAt = Math.min(Math.max(heardAt, watched.ys()) + this.us, heardAt + this.hs + 1e3);
+    time >= pingAt ? this.Fe(5e3) : this.yt(pingAt);
   }
 };
 
 var Requests = class {
   constructor(line) {
-    this.L = line, this.ms = 0, this.yt = 8, this.O = /* @__PURE__ */ new Set;
+    this.L = line, this.gs = 0, this.gt = 8, this.O = /* @__PURE__ */ new Set;
   }
-  ys() {
-    return ++this.ms;
+  vs() {
+    return ++this.gs;
   }
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
@@ -926,53 +935,53 @@ var Requests = class {
         resolve,
         reject
       };
-      const {Ke: stop} = options;
-      this.O.add(r), this.L.vt() && this.Fe(r), stop?.signal.addEventListener("abort", () => {
+      const {We: stop} = options;
+      this.O.add(r), this.L.bt() && this.De(r), stop?.signal.addEventListener("abort", () => {
         this.O.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.a.id
         }, {
-          Cn: !0
+          Rn: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Hr() {
-    for (const r of this.O) r.a && "acquire" === r.X.do && this.bt({
+  Zr() {
+    for (const r of this.O) r.a && "acquire" === r.X.do && this.wt({
       do: "cancel",
       request: r.a.id
     });
   }
-  bt(body) {
-    this.L.vt() && this.K(stringify({
-      id: this.ys(),
+  wt(body) {
+    this.L.bt() && this.K(stringify({
+      id: this.vs(),
       ...body
     }), e => this.L._(e));
   }
-  Gr() {
-    this.gt = void 0, this.yt = 8;
-    const order = r => r.a?.id ?? this.ms + 1;
-    for (const r of [ ...this.O ].sort((a, b) => order(a) - order(b))) this.Fe(r);
+  ei() {
+    this.vt = void 0, this.gt = 8;
+    const order = r => r.a?.id ?? this.gs + 1;
+    for (const r of [ ...this.O ].sort((a, b) => order(a) - order(b))) this.De(r);
   }
-  Fe(r) {
-    if (r.a) r.a.Tn++; else {
-      const id = this.ys();
+  De(r) {
+    if (r.a) r.a._n++; else {
+      const id = this.vs();
       let text = stringify({
         id,
         ...r.X
       });
-      !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.Qr(id)}}`), 
+      !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.ti(id)}}`), 
       r.a = {
         id,
-        gs: text,
-        Tn: 0
-      }, r.Xr?.(id);
+        bs: text,
+        _n: 0
+      }, r.si?.(id);
     }
-    r.x = now(), this.K(r.a.gs, e => this.O.delete(r) && r.reject(e));
+    r.x = now(), this.K(r.a.bs, e => this.O.delete(r) && r.reject(e));
   }
-  Qr(id) {
+  ti(id) {
     let floor = id;
     let oldest = id;
     for (const r of this.O) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.x < 1 / 0 && (floor = Math.min(floor, r.a.id)));
@@ -981,39 +990,39 @@ var Requests = class {
   K(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  Yr(frame) {
+  ni(frame) {
     const r = [ ...this.O ].find(r2 => r2.a?.id === frame.id);
     if (r) if (frame.waiting) r.x = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.De(r, e), "unavailable" !== e.code || r.once || !this.L.vt()) return;
-      this.gt ?? (this.gt = this.ms), frame.id > this.gt && this.L.En(e, 0);
-    } else r.once || (this.gt = void 0), "txn" === r.X.do && (this.yt = Math.min(512, Math.max(8, r.a.gs.length / (now() - r.x + 1)))), 
+      if (this.Ne(r, e), "unavailable" !== e.code || r.once || !this.L.bt()) return;
+      this.vt ?? (this.vt = this.gs), frame.id > this.vt && this.L.Mn(e, 0);
+    } else r.once || (this.vt = void 0), "txn" === r.X.do && (this.gt = Math.min(512, Math.max(8, r.a.bs.length / (now() - r.x + 1)))), 
     this.O.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L._(fromWire(frame.error));
   }
-  De(r, e) {
-    const {Tn: repeats} = r.a;
+  Ne(r, e) {
+    const {_n: repeats} = r.a;
     const wait = Number(e.details.retry_after_ms ?? 0);
-    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.En(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.Mn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.X.do) {
       r.a = void 0, r.x = 1 / 0;
-      const again = () => this.L.vt() && this.O.has(r) && !r.a && this.Fe(r);
-      return this.L.Ne(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.L.bt() && this.O.has(r) && !r.a && this.De(r);
+      return this.L.Ve(again, (50 + wait) * (1 + Math.random()));
     }
     this.O.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
     repeats && "txn" === r.X.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  ps() {
+  ys() {
     return [ ...this.O ].reduce((oldest, r) => Math.min(oldest, r.x), 1 / 0);
   }
-  Ve() {
-    return 2e3 * this.yt;
+  Be() {
+    return 2e3 * this.gt;
   }
-  fs() {
-    const length = [ ...this.O ].reduce((sum, r) => sum + (r.a && r.x < 1 / 0 ? r.a.gs.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.yt / 2)));
+  ms() {
+    const length = [ ...this.O ].reduce((sum, r) => sum + (r.a && r.x < 1 / 0 ? r.a.bs.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.gt / 2)));
   }
-  f(which, e) {
+  u(which, e) {
     for (const r of this.O) which(r) && this.O.delete(r) && r.reject(e);
   }
 };
@@ -1024,13 +1033,13 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.ie = source, this.Be = !0, this.vs = !1, this.Rn = !1;
+    this.ie = source, this.ze = !0, this.ws = !1, this.$n = !1;
   }
   async get(resumes) {
     const {ie: source} = this;
     let token = source;
     if ("function" == typeof source) {
-      if (resumes && !this.Be) return;
+      if (resumes && !this.ze) return;
       try {
         token = await (this.Y = Promise.race(this.Y ? [ this.Y, source() ] : [ source() ]));
       } catch (e) {
@@ -1038,19 +1047,19 @@ var Tokens = class {
       } finally {
         this.Y = void 0;
       }
-      if (this.Rn || (this.Rn = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.$n || (this.$n = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
-    return this.ze = tokenUser(token) ?? this.ze, this.bs ?? (this.bs = this.ze), token?.trim();
+    return this.Je = tokenUser(token) ?? this.Je, this.ks ?? (this.ks = this.Je), token?.trim();
   }
-  Zr() {
-    const isOtherUser = this.bs !== this.ze;
-    return this.bs = this.ze, this.Be = this.vs = !1, isOtherUser;
+  ri() {
+    const isOtherUser = this.ks !== this.Je;
+    return this.ks = this.Je, this.ze = this.ws = !1, isOtherUser;
   }
-  De(e) {
-    return "function" != typeof this.ie ? e : this.Be && this.Rn && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  Ne(e) {
+    return "function" != typeof this.ie ? e : this.ze && this.$n && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.vs ? e : (this.vs = this.Be, void (this.Be = !0));
+    }) : this.ws ? e : (this.ws = this.ze, void (this.ze = !0));
   }
 };
 
@@ -1059,121 +1068,121 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 var Connection = class {
   constructor(options, handler) {
     this.options = options, this.W = handler, this.status = "connecting", this.client = randomId(), 
-    this.Ue = 0, this.ge = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.ws = 0, 
-    this.kt = !1, this.ks = 0, this.Ot = 0, this._n = !0, this.An = now(), this.Os = /* @__PURE__ */ new Set, 
-    this.St = !1, this.ci = () => {
+    this.He = 0, this.ge = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.Os = 0, 
+    this.Ot = !1, this.xs = 0, this.xt = 0, this.An = !0, this.Kn = now(), this.Ss = /* @__PURE__ */ new Set, 
+    this.Pt = !1, this.fi = () => {
       "connected" === this.status && this.ve(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.z.Ie(2e3) : ("reconnecting" === status ? this.oe || this.wt : "connecting" !== status || !this.di) || this.He();
-    }, this.Je = new Tokens(options.token), this.w = new Requests({
-      vt: () => "connected" === this.status,
+      "connected" === status ? this.z.Fe(2e3) : ("reconnecting" === status ? this.oe || this.kt : "connecting" !== status || !this.mi) || this.Ge();
+    }, this.Ue = new Tokens(options.token), this.w = new Requests({
+      bt: () => "connected" === this.status,
       send: text => this.send(text),
-      En: (e, pause) => this.St || this.retry(e, pause),
-      Ne: (f, ms) => this.Ne(f, ms),
+      Mn: (e, pause) => this.Pt || this.retry(e, pause),
+      Ve: (f, ms) => this.Ve(f, ms),
       _: e => handler._(e)
     }), this.z = new Liveness({
       Q: () => this.Q,
-      ps: () => this.w.ps(),
-      fs: () => this.w.fs(),
-      Br: () => this.Ln(0),
-      Ur: () => this.race(this.ae + 1, socket => this.ei(socket)),
-      Jr: () => this.ve()
-    }), this.ae = Math.floor(Math.random() * options.servers.length), this.qn = setInterval(() => this.j(), 1e3), 
+      ys: () => this.w.ys(),
+      ms: () => this.w.ms(),
+      Gr: () => this.In(0),
+      Yr: () => this.race(this.ae + 1, socket => this.ii(socket)),
+      Xr: () => this.ve()
+    }), this.ae = Math.floor(Math.random() * options.servers.length), this.Wn = setInterval(() => this.j(), 1e3), 
     queueMicrotask(() => {
-      this.Pt();
+      this.jt();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.he ?? roomLeft) : (this.Kn(), 
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.he ?? roomLeft) : (this.Fn(), 
     this.w.add(body, options));
   }
-  Kn() {
-    this.kt && this.after(0, () => this.He()), this.kt = !1;
+  Fn() {
+    this.Ot && this.after(0, () => this.Ge()), this.Ot = !1;
   }
-  bt(body) {
-    this.w.bt(body);
+  wt(body) {
+    this.w.wt(body);
   }
-  get cs() {
-    return "connected" === this.status && this.z.cs;
+  get ds() {
+    return "connected" === this.status && this.z.ds;
   }
   send(text) {
     const {oe: socket} = this;
-    this.z.Pn();
+    this.z.Tn();
     try {
       socket?.send(text);
     } catch {
       queueMicrotask(() => this.oe === socket && this.ve());
     }
   }
-  Wn(server) {
-    const {ti: room, servers} = this.options;
+  Dn(server) {
+    const {room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async Pt(opened) {
+  async jt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
-    opened ? this.In(opened) : this.ae++;
-    const url = this.Wn(this.ae);
+    opened ? this.Nn(opened) : this.ae++;
+    const url = this.Dn(this.ae);
     this.r = new AbortController;
     const {signal} = this.r;
     let found = {
-      ns: !0,
+      is: !0,
       error: unreachable(options)
     };
-    if (this.Ot >= 3) {
+    if (this.xt >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, options, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.Ot;
-    if (!found.ns && this._n && 7 !== tries && tries % 16) return this.retry(found.error);
+    const tries = ++this.xt;
+    if (!found.is && this.An && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.Ot--, "safe" === e.retry ? this.retry(e) : this.close(e));
-    const noToken = () => this.$n?.() ?? unavailable("the app's token function has not returned");
+    const failed2 = e => (this.xt--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const noToken = () => this.Ln?.() ?? unavailable("the app's token function has not returned");
     this.after(1e4, () => failed2(noToken()));
     try {
-      token = await this.Je.get(!!this.resume?.key);
+      token = await this.Ue.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.xs?.(token)), options.xs = void 0, opened) return this.Fn(token);
+    if (this.resume ?? (this.resume = options.Ps?.(token)), options.Ps = void 0, opened) return this.Vn(token);
     this.after(1e4, () => this.retry(found.error));
     const endRace = this.race(this.ae, socket => {
-      this.In(socket), this.Fn(token);
+      this.Nn(socket), this.Vn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.wt = endRace);
+    signal.aborted || (this.kt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Wn(first + index).replace(/^http/, "ws")), (socket, index) => {
+    return race(servers.length, index => new WebSocket(this.Dn(first + index).replace(/^http/, "ws")), (socket, index) => {
       this.ae = first + index, won(socket);
     }, failed2, globalThis.location && this.M % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  ei(socket) {
-    if (this.St) return socket.close(4e3);
-    this.z.zr(), this.f(), this.Pt(socket), this.Dn(unavailable("the server has stopped responding"));
+  ii(socket) {
+    if (this.Pt) return socket.close(4e3);
+    this.z.Qr(), this.u(), this.jt(socket), this.Bn(unavailable("the server has stopped responding"));
   }
-  Fn(token) {
+  Vn(token) {
     const {options, client, resume} = this;
-    this.after(this.M ? 1e4 : 5e3, () => this.ve()), this.Ot = 0;
-    const reason = this.Mn?.();
+    this.after(this.M ? 1e4 : 5e3, () => this.ve()), this.xt = 0;
+    const reason = this.qn?.();
     if (reason) return this.retry(reason);
-    const rev = this.ks < 2 ? this.W.rev() : void 0;
+    const rev = this.xs < 2 ? this.W.rev() : void 0;
     this.hello ?? (this.hello = {
-      id: this.w.ys(),
+      id: this.w.vs(),
       ...resume && {
         resume: {
           ...resume,
           rev
         }
       }
-    }), this.Ue = now();
+    }), this.He = now();
     const fixed = {
       do: "hello",
       v: 1,
@@ -1188,43 +1197,43 @@ var Connection = class {
       token
     }));
   }
-  In(socket) {
+  Nn(socket) {
     this.oe = socket;
     const isCurrent = () => this.oe === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.W.Ss(), this.z.jn();
+        this.W.js(), this.z.En();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.W.si(frame) : frame.id === this.hello?.id ? this.ni(frame) : this.w.Yr(frame), 
-          frame.rev && (this.ks = 0);
+          void 0 === frame.id ? this.W.oi(frame) : frame.id === this.hello?.id ? this.ai(frame) : this.w.ni(frame), 
+          frame.rev && (this.xs = 0);
         } catch (e2) {
-          this.Ps(e2);
+          this.Cs(e2);
         }
       }
-    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Ps(e.error), 
-    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Ps(e.reason) : this.ve(e.code, e.reason));
+    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Cs(e.error), 
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Cs(e.reason) : this.ve(e.code, e.reason));
   }
-  get ri() {
-    return this.z.Vr;
+  get hi() {
+    return this.z.Hr;
   }
-  Ps(cause) {
+  Cs(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
-    "connected" === this.status && ++this.ks > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
+    "connected" === this.status && ++this.xs > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
-    clearTimeout(this.xt), this.xt = setTimeout(f, ms);
+    clearTimeout(this.St), this.St = setTimeout(f, ms);
   }
-  ni(frame) {
-    if (clearTimeout(this.xt), frame.error) return this.ii(fromWire(frame.error));
+  ai(frame) {
+    if (clearTimeout(this.St), frame.error) return this.ci(fromWire(frame.error));
     const ok = frame.ok;
     if ("connecting" === this.status && !ok.features?.includes("socket_floors")) return this.close(badRequest("the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"));
-    if (this.hello = void 0, this.Je.Zr()) {
+    if (this.hello = void 0, this.Ue.ri()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.W.oi(e), this.w.f(() => !0, mayBeApplied(e));
+      this.W.li(e), this.w.u(() => !0, mayBeApplied(e));
     }
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.w.f(r => r.Cn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.w.u(r => r.Rn, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -1232,94 +1241,94 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.z.ds(ok.ping_ms ?? 2e4), this.M = 0, this.ws = Math.min(300, (ok.grace_ms ?? 0) / 50), 
+    } : void 0, this.z.fs(ok.ping_ms ?? 2e4), this.M = 0, this.Os = Math.min(300, (ok.grace_ms ?? 0) / 50), 
     this.ae += Math.floor(Math.random() * (this.options.servers.length - 1)), this.he = void 0, 
-    this.status = "connected", this.w.Gr(), this.Nn(ok.now, this.Ue, 5), this.W.ai(ok, anew), 
+    this.status = "connected", this.w.ei(), this.zn(ok.now, this.He, 5), this.W.di(ok, anew), 
     this.W.status("connected");
   }
-  Nn(time, sentAt, more) {
+  zn(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
     (most - took > this.ge || most < this.ge || took < this.Q) && (this.Q = took, this.ge = most - took / 2), 
-    more && this.Q > 250 && this.Ln(more - 1);
+    more && this.Q > 250 && this.In(more - 1);
   }
-  Ln(more) {
+  In(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Nn(ok.now, sentAt, more), () => {});
+    }).then(ok => this.zn(ok.now, sentAt, more), () => {});
   }
-  ii(e) {
+  ci(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.f(() => !0, sessionEnded), this.W.hi(sessionEnded), this.He();
-    const error = "unauthenticated" === e.code ? this.Je.De(e) : e;
-    if (!error) return this.He();
+    this.w.u(() => !0, sessionEnded), this.W.ui(sessionEnded), this.Ge();
+    const error = "unauthenticated" === e.code ? this.Ue.Ne(e) : e;
+    if (!error) return this.Ge();
     const mayBeBack = "call" === e.details.action && !resume && this.M < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error, Number(e.details.retry_after_ms ?? 0)) : this.close(error);
   }
   ve(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.St) {
+    if ("closed" !== this.status && !this.Pt) {
       if (4105 === code && this.resume) return this.resume = {
         session: this.resume.session
       }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
       if (code >= 4100 && code < 4200) return this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`));
-      4002 === code && (this.ws = 0), this.retry(unavailable(reason || "the servers could not be reached"));
+      4002 === code && (this.Os = 0), this.retry(unavailable(reason || "the servers could not be reached"));
     }
   }
   retry(e, atLeast = 0) {
-    if (this.f(), "closed" === this.status) return;
+    if (this.u(), "closed" === this.status) return;
     const {W: handler} = this;
-    const delay = "connected" === this.status && this.ws;
-    const pause = this.M++ ? Math.min(handler.jt() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
+    const delay = "connected" === this.status && this.Os;
+    const pause = this.M++ ? Math.min(handler.Ct() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      !delay || handler.jt() || handler.li() || this.w.O.size ? this.Pt() : (this.kt = !0, 
-      this.after(delay, () => this.He()));
-    }), this.Dn(e);
+      !delay || handler.Ct() || handler.pi() || this.w.O.size ? this.jt() : (this.Ot = !0, 
+      this.after(delay, () => this.Ge()));
+    }), this.Bn(e);
   }
-  Dn(e) {
+  Bn(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.he?.message;
-    this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.w.f(r => r.once, unavailable(e.message)), 
+    this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.w.u(r => r.once, unavailable(e.message)), 
     isNew && this.W.status(this.status, e);
   }
-  f(code = 4e3) {
+  u(code = 4e3) {
     const {oe: socket} = this;
-    this.oe = void 0, this.kt = !1, this.z.us(), this.wt?.(), this.wt = void 0, this.r?.abort(), 
-    clearTimeout(this.xt), socket?.close(code);
+    this.oe = void 0, this.Ot = !1, this.z.ps(), this.kt?.(), this.kt = void 0, this.r?.abort(), 
+    clearTimeout(this.St), socket?.close(code);
   }
-  He() {
-    this.f(), this.Pt();
+  Ge() {
+    this.u(), this.jt();
   }
-  get di() {
+  get mi() {
     return !!this.r?.signal.aborted;
   }
   j() {
     const time = now();
-    const slept2 = time > this.An + 3e3;
-    this.An = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.Kn + 3e3;
+    this.Kn = time, slept2 && "connected" === this.status && this.wake();
   }
-  Ne(f, ms) {
+  Ve(f, ms) {
     const timer = setTimeout(() => {
-      this.Os.delete(timer), f();
+      this.Ss.delete(timer), f();
     }, ms);
-    this.Os.add(timer);
+    this.Ss.add(timer);
   }
   async leave() {
-    if (this.St = !0, "connected" === this.status) {
+    if (this.Pt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.Ne(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.Ve(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.qn), this.Os.forEach(clearTimeout), 
-    this.f(1e3), this.he = error, this.w.f(() => !0, error ?? roomLeft), this.W.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.Wn), this.Ss.forEach(clearTimeout), 
+    this.u(1e3), this.he = error, this.w.u(() => !0, error ?? roomLeft), this.W.status("closed", error));
   }
 };
 
@@ -1350,73 +1359,73 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.t = connection, this.T = changed, this.pi = isDetached, this.we = !1, this.grace = 15e3, 
-    this.k = 0, this.Ct = -1 / 0, this.Ge = -1 / 0, this.ce = 1 / 0, this.J = /* @__PURE__ */ new Map, 
+    this.t = connection, this.T = changed, this.vi = isDetached, this.we = !1, this.grace = 15e3, 
+    this.k = 0, this.Tt = -1 / 0, this.Qe = -1 / 0, this.ce = 1 / 0, this.J = /* @__PURE__ */ new Map, 
     this.C = !1;
   }
-  get Tt() {
+  get Et() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
   get ke() {
-    return this.we || now() >= this.k && !this.ui;
+    return this.we || now() >= this.k && !this.yi;
   }
-  get jt() {
+  get Ct() {
     return this.J.size > 0 && !this.ke;
   }
-  get ui() {
-    return this.Ge <= this.Ct && this.t.cs;
+  get yi() {
+    return this.Qe <= this.Tt && this.t.ds;
   }
-  fi(sentAt) {
-    return now() - sentAt < this.Tt / 2;
+  gi(sentAt) {
+    return now() - sentAt < this.Et / 2;
   }
-  get js() {
-    return this.Tt / 3;
+  get Ts() {
+    return this.Et / 3;
   }
-  Et(name, probe2) {
-    this.J.size || (this.Ge = Math.max(this.Ge, this.Ct)), this.J.set(name, probe2), 
+  Rt(name, probe2) {
+    this.J.size || (this.Qe = Math.max(this.Qe, this.Tt)), this.J.set(name, probe2), 
     this.j();
   }
-  f(name) {
+  u(name) {
     this.J.delete(name) && this.j();
   }
-  Rt(sentAt) {
-    this.C || sentAt <= this.Ct || this.pi() || (this.Ct = sentAt, this.k = Math.max(this.k, sentAt + this.Tt), 
-    this.Cs(this.we && now() >= this.k), this.j());
+  _t(sentAt) {
+    this.C || sentAt <= this.Tt || this.vi() || (this.Tt = sentAt, this.k = Math.max(this.k, sentAt + this.Et), 
+    this.Es(this.we && now() >= this.k), this.j());
   }
-  ds(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.we && this.J.size || this.Rt(helloSentAt), this.Vn(), this.j();
+  fs(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.we && this.J.size || this._t(helloSentAt), this.Jn(), this.j();
   }
-  us() {
+  ps() {
     this.k = Math.min(this.k, now() + this.grace), this.j();
   }
   end(forGood = !1) {
-    this.C || (this.C = forGood), this.k = 0, this.Cs(!0), this.j();
+    this.C || (this.C = forGood), this.k = 0, this.Es(!0), this.j();
   }
-  Ss() {
+  js() {
     now() >= this.ce && this.j();
   }
   j() {
     if (clearTimeout(this.b), this.ce = 1 / 0, this.C || !this.J.size) return;
     const time = now();
-    this.ke ? this.Cs(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.Tt));
-    const askAt = () => this.Ge + this.js;
-    time >= askAt() && this.Vn(), this.ce = Math.min(this.we ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0);
+    this.ke ? this.Es(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.Et));
+    const askAt = () => this.Qe + this.Ts;
+    time >= askAt() && this.Jn(), this.ce = Math.min(this.we ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.J.values() ]) {
-      const left = probe2.Qe?.() ?? 1 / 0;
-      left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Qe = void 0, this.T());
+      const left = probe2.Xe?.() ?? 1 / 0;
+      left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Xe = void 0, this.T());
     }
     clearTimeout(this.b), this.ce < 1 / 0 && !this.C && (this.b = setTimeout(() => this.j(), this.ce - time));
   }
-  Vn() {
+  Jn() {
     if ("connected" !== this.t.status || !this.J.size) return;
-    const sentAt = this.Ge = now();
-    for (const probe2 of this.J.values()) this.Ie(probe2.X, {
+    const sentAt = this.Qe = now();
+    for (const probe2 of this.J.values()) this.Fe(probe2.X, {
       once: !0
     }).then(valid => {
-      valid || probe2.mi?.(), this.Rt(sentAt);
+      valid || probe2.bi?.(), this._t(sentAt);
     }, () => {});
   }
-  async Ie(body, options) {
+  async Fe(body, options) {
     try {
       const ok = await this.t.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -1433,8 +1442,38 @@ var Lease = class {
       return !1;
     }
   }
-  Cs(lapsed) {
+  Es(lapsed) {
     lapsed !== this.we && (this.we = lapsed, this.T());
+  }
+};
+
+var SortedNames = class {
+  constructor(names) {
+    this.Oe = [ [] ];
+    for (const name of [ ...names ].sort()) this.Un(name);
+  }
+  Rs(name) {
+    const {Oe: blocks} = this;
+    const b = search(blocks.length - 1, i => blocks[i + 1][0] <= name);
+    return [ b, search(blocks[b].length, i => blocks[b][i] < name) ];
+  }
+  Un(name) {
+    const [b, i] = this.Rs(name);
+    const block = this.Oe[b];
+    block.splice(i, 0, name), block.length > 512 && this.Oe.splice(b + 1, 0, block.splice(256));
+  }
+  u(name) {
+    const {Oe: blocks} = this;
+    const [b, i] = this.Rs(name);
+    blocks[b].splice(i, 1), !blocks[b].length && blocks.length > 1 && blocks.splice(b, 1);
+  }
+  wi(prefix) {
+    const found = [];
+    for (let [b, i] = this.Rs(prefix); b < this.Oe.length; b++, i = 0) for (const block = this.Oe[b]; i < block.length; i++) {
+      if (!block[i].startsWith(prefix)) return found;
+      found.push(block[i]);
+    }
+    return found;
   }
 };
 
@@ -1456,10 +1495,14 @@ var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
     this.locks = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
-    this.Bn = (a, b) => {
+    this.Hn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
+  }
+  Gn(start) {
+    return start.endsWith("\0") ? [ ...this.entries.keys() ].filter(place => place.startsWith(start)) : (this.Mt ?? (this.Mt = new SortedNames(this.entries.keys())), 
+    this.Mt.wi(start));
   }
   add(page) {
     this.session = page.session;
@@ -1475,28 +1518,28 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  yi(last2) {
+  ki(last2) {
     for (const [topic, list] of this.Z) list.length === last2 && this.le.set(topic, {
       before: list[0].id
     });
   }
-  Ts(e) {
+  _s(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.gi(at, e);
+      return this.Oi(at, e);
 
      case "message":
-      return void (e.id && this.Z.set(e.topic, [ ...this._t(e.topic), keptMessage(e) ]));
+      return void (e.id && this.Z.set(e.topic, [ ...this.$t(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.le.get(e.topic)?.Es?.add(e.id), void this.Z.set(e.topic, this._t(e.topic).filter(m => m.id !== e.id));
+      return this.le.get(e.topic)?.Ms?.add(e.id), void this.Z.set(e.topic, this.$t(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
-      return void this.entries.delete(at);
+      return void (this.entries.delete(at) && this.Mt?.u(at));
 
      case "lock":
-      return this.vi(at, e);
+      return this.xi(at, e);
 
      case "session":
       return this.Z.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
@@ -1505,14 +1548,14 @@ var Replica = class {
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  gi(at, e) {
+  Oi(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
-    this.entries.set(at, e);
+    this.entries.has(at) || this.Mt?.Un(at), this.entries.set(at, e);
   }
-  _t(topic) {
+  $t(topic) {
     return this.Z.get(topic) ?? none;
   }
-  vi(at, e) {
+  xi(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -1529,13 +1572,13 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.A = own, this.name = name, this.value = copy(own, name), this.Rs = this.$ = copy(own, name);
+    this.A = own, this.name = name, this.value = copy(own, name), this.$s = this.$ = copy(own, name);
   }
-  Mt() {
-    this.Rs = copy(this.value);
+  At() {
+    this.$s = copy(this.value);
   }
-  $t() {
-    this.value = copy(this.Rs), this.A = this.$ = 0;
+  qt() {
+    this.value = copy(this.$s), this.A = this.$ = 0;
   }
   I() {
     const own = copy(this.A, this.name);
@@ -1549,12 +1592,12 @@ var inexactError = () => badRequest("a number with more digits than JavaScript c
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.c = base, this.$s = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this._s = /* @__PURE__ */ new Set, this.xe = /* @__PURE__ */ new Map, this.Ms = /* @__PURE__ */ new Map, 
-    this.Jn = !1;
+    this.c = base, this.Ls = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.As = /* @__PURE__ */ new Set, this.Se = /* @__PURE__ */ new Map, this.qs = /* @__PURE__ */ new Map, 
+    this.Xn = !1;
   }
-  get At() {
-    if (this.Oe) return this.Oe.At;
+  get Lt() {
+    if (this.xe) return this.xe.Lt;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.l.get(k),
       set: (_, k, v) => lent.l.set(k, v),
@@ -1573,82 +1616,82 @@ var Draft = class _Draft {
       }
     });
     const lent = {
-      At: proxy,
+      Lt: proxy,
       l: this
     };
-    return this.Oe = lent, proxy;
+    return this.xe = lent, proxy;
   }
   get(k, onlyOwn) {
     if (this.i.has(k)) return this.i.get(k)?.value;
-    if (!has(this.c, k)) return this._s.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    if (!has(this.c, k)) return this.As.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.c[k];
-    return isObject(v) ? getOrMake(this.xe, k, () => new _Draft(v, this.$s)).At : (checkRead(this.c, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.Ms, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.Se, k, () => new _Draft(v, this.Ls)).Lt : (checkRead(this.c, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.qs, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.$s?.(), this.i.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.Ls?.(), this.i.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.$s?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
-    this._s.add(k))), !0;
+    return "symbol" == typeof k || (this.Ls?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
+    this.As.add(k))), !0;
   }
   keys() {
-    return this.Jn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]) ].filter(k => !this.i.has(k) || this.i.get(k));
+    return this.Xn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]) ].filter(k => !this.i.has(k) || this.i.get(k));
   }
-  As() {
+  Ks() {
     const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.Ms) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
+    for (const [k, {value}] of this.qs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
-  get qs() {
-    return [ ...this.xe.values(), ...this.Ms.values(), ...this.i.values() ];
+  get Ws() {
+    return [ ...this.Se.values(), ...this.qs.values(), ...this.i.values() ];
   }
-  Mt() {
-    this.zn = new Map(this.i);
-    for (const part of this.qs) part?.Mt();
+  At() {
+    this.Qn = new Map(this.i);
+    for (const part of this.Ws) part?.At();
   }
-  $t() {
-    this.i = new Map(this.zn);
-    for (const part of this.qs) part?.$t();
+  qt() {
+    this.i = new Map(this.Qn);
+    for (const part of this.Ws) part?.qt();
   }
   I() {
-    for (const part of this.qs) part?.I();
-    this.Oe && (this.Oe.l = new _Draft(this.value())), this.Oe = void 0;
+    for (const part of this.Ws) part?.I();
+    this.xe && (this.xe.l = new _Draft(this.value())), this.xe = void 0;
   }
   get T() {
-    return this.As().size > 0 || [ ...this.xe ].some(([k, d]) => !this.i.has(k) && d.T);
+    return this.Ks().size > 0 || [ ...this.Se ].some(([k, d]) => !this.i.has(k) && d.T);
   }
   value() {
     if (!this.T) return this.c;
     const result = {
       ...this.c
     };
-    for (const [k, d] of this.xe) put(result, k, d.value());
-    for (const [k, v] of this.As()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, d] of this.Se) put(result, k, d.value());
+    for (const [k, v] of this.Ks()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Un(patch, path, tested = !1, isReplaced = !1) {
+  Yn(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
-      tested || (isInexact(value) ? patch.Xe = !0 : patch.tests.push({
+      tested || (isInexact(value) ? patch.Ye = !0 : patch.tests.push({
         op: "test",
         path: path2,
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.As() ];
-    const used = [ ...this.read, ...this.xe.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this._s ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Jn || missing.length > patch.Hn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Xe = !0, 
+    const changes = isReplaced ? [] : [ ...this.Ks() ];
+    const used = [ ...this.read, ...this.Se.keys(), ...changes.map(([k]) => k) ];
+    const missing = [ ...this.As ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Xn || missing.length > patch.Zn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ye = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Hn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Zn--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.xe) d.Un(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
-    for (const [k, value] of changes) patch.Gn.push({
+    for (const [k, d] of this.Se) d.Yn(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
+    for (const [k, value] of changes) patch.er.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1669,78 +1712,78 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
-    this.u = place, this.entry = entry, this.Wt = fallback, this.U = tx, this.options = {}, 
-    this.read = !1, this.qt = !1, this.Ye = !1, this.Lt = !1, this.Qn = !1, this.de = [], 
-    this.Ze = 0, this.Se = !1, this.Kt = !1;
+    this.f = place, this.entry = entry, this.Ft = fallback, this.U = tx, this.options = {}, 
+    this.read = !1, this.Kt = !1, this.Ze = !1, this.Wt = !1, this.tr = !1, this.de = [], 
+    this.et = 0, this.Pe = !1, this.It = !1;
   }
-  bi() {
-    const {entry, l: draft, value, i: written, Pe: writtenBefore, options, fence} = this;
-    const {ee: predicted, Ze: computations, Se: expectsRefusal} = this;
-    return draft?.Mt(), value?.Mt(), () => {
+  Si() {
+    const {entry, l: draft, value, i: written, je: writtenBefore, options, fence} = this;
+    const {ee: predicted, et: computations, Pe: expectsRefusal} = this;
+    return draft?.At(), value?.At(), () => {
       this.entry = entry, this.l ?? (this.l = draft), this.value = value, this.i = written, 
-      this.Pe = writtenBefore, this.options = options, this.ee = predicted, this.Ze = computations, 
-      this.Se = expectsRefusal, this.fence = fence, this.de = [], value?.$t(), this.l?.$t(), 
+      this.je = writtenBefore, this.options = options, this.ee = predicted, this.et = computations, 
+      this.Pe = expectsRefusal, this.fence = fence, this.de = [], value?.qt(), this.l?.qt(), 
       this.l?.I();
     };
   }
-  get Ls() {
-    return this.entry ? this.entry.value : this.Wt;
+  get Is() {
+    return this.entry ? this.entry.value : this.Ft;
   }
-  Yn(own) {
+  nr(own) {
     const op = {
-      initial: initialFor(own, this.Wt),
+      initial: initialFor(own, this.Ft),
       ...own,
-      ...this.u,
+      ...this.f,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.Ls), 1 === this.de.push(op) && (this.Xn = this.Ks()), 
-    this.Ze++, op;
+    return "remove" === own.do && checkRemoval(own, this.Is), 1 === this.de.push(op) && (this.sr = this.Fs()), 
+    this.et++, op;
   }
-  get wi() {
-    return this.Ze && this.Ze * byteLength(JSON.stringify([ this.S() ]));
+  get Pi() {
+    return this.et && this.et * byteLength(JSON.stringify([ this.S() ]));
   }
-  Ws() {
-    if (this.de.length) throw badRequest(`${this.u.key} cannot be used after an atomic operation on it`);
+  Ds() {
+    if (this.de.length) throw badRequest(`${this.f.key} cannot be used after an atomic operation on it`);
   }
   te() {
-    if (this.Ws(), !this.ee) return;
+    if (this.Ds(), !this.ee) return;
     const {value} = this.ee;
-    this.ee = void 0, this.Kt = !0, void 0 !== value && this.assign(value);
+    this.ee = void 0, this.It = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.U.je = !0, this.te(), "deleted" === this.i && "deleted" === this.Pe && void 0 !== this.Wt && (this.i = this.Pe = this.entry = this.l = void 0, 
-    this.Kt = !0);
-    const {entry, Ls: old} = this;
-    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.Wt), !this.i) {
+    this.U.Ce = !0, this.te(), "deleted" === this.i && "deleted" === this.je && void 0 !== this.Ft && (this.i = this.je = this.entry = this.l = void 0, 
+    this.It = !0);
+    const {entry, Is: old} = this;
+    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.Ft), !this.i) {
       const beforeWrite = () => {
-        refuseLate(), this.Ws();
+        refuseLate(), this.Ds();
       };
-      if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite))).At;
-      this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.u.key)));
+      if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite))).Lt;
+      this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.f.key)));
     }
     return this.value?.value;
   }
-  ki() {
-    return this.te(), this.entry && !this.i && (this.Lt = !0), this.exists;
+  ji() {
+    return this.te(), this.entry && !this.i && (this.Wt = !0), this.exists;
   }
   set(value, options) {
     if (this.te(), options.absent) {
-      if (this.exists) throw keyExists(this.u.key);
+      if (this.exists) throw keyExists(this.f.key);
       this.read = !0;
     }
-    this.i = "set", this.value = new Assigned(value, this.u.key), this.options = options;
+    this.i = "set", this.value = new Assigned(value, this.f.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
     this.te(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
-    this.value = new Assigned(value, this.u.key);
+    this.value = new Assigned(value, this.f.key);
   }
   delete(dependOnAll = !1) {
     this.te(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
     this.options = {};
   }
   I(hasOperations) {
-    this.Kt || (this.Kt = hasOperations && !this.entry && "set" === this.Pe), this.Pe = this.i, 
-    this.de.length && !equal(this.Xn, this.Ks()) && this.Ws(), this.l?.I(), this.value?.I(), 
+    this.It || (this.It = hasOperations && !this.entry && "set" === this.je), this.je = this.i, 
+    this.de.length && !equal(this.sr, this.Fs()) && this.Ds(), this.l?.I(), this.value?.I(), 
     this.de.length && (this.ee = {
       value: this.S()
     }), this.de = [];
@@ -1748,42 +1791,42 @@ var KeyDraft = class {
   get exists() {
     return void 0 !== this.S();
   }
-  et(time) {
+  tt(time) {
     const {ttl} = this.options;
     return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get Oi() {
+  get Ci() {
     if ("set" === this.i) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
-  Is(peer, self = peer) {
-    this.te(), this.read = this.Qn = !0;
+  Ns(peer, self = peer) {
+    this.te(), this.read = this.tr = !0;
     const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get Zn() {
-    return !this.i && (this.l ? this.l.T : !!this.value && !equal(this.value.value, this.Ls));
+  get rr() {
+    return !this.i && (this.l ? this.l.T : !!this.value && !equal(this.value.value, this.Is));
   }
   S() {
-    let value = this.ee ? this.ee.value : this.Ks();
+    let value = this.ee ? this.ee.value : this.Fs();
     for (const op of this.de) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.Se || (this.Se = "remove" !== op.do);
+      void 0 !== next ? value = next : this.Pe || (this.Pe = "remove" !== op.do);
     }
     return value;
   }
-  Ks() {
+  Fs() {
     if (this.l && !this.i) return this.l.value();
-    const value = this.i || this.Zn ? this.value?.value : this.entry?.value;
+    const value = this.i || this.rr ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  xi(ifs) {
+  Ti(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.qt || this.Qn || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.Kt || this.tr || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
-  Ce(ifs, then, peeks, absentLeft) {
-    const {entry, l: draft, options, fence, i: written, Zn: changedInPlace} = this;
+  Te(ifs, then, peeks, absentLeft) {
+    const {entry, l: draft, options, fence, i: written, rr: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.xi(ifs) ? {
+    const unchanged = entry ? this.Ti(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1792,42 +1835,42 @@ var KeyDraft = class {
     };
     const patch = {
       tests: [],
-      Gn: [],
-      Xe: this.read || this.Ye || !(!written || !draft),
-      Hn: absentLeft
+      er: [],
+      Ye: this.read || this.Ze || !(!written || !draft),
+      Zn: absentLeft
     };
-    if (draft?.Un(patch, "", patch.Xe), this.qt && ifs.push({
-      ...this.u,
+    if (draft?.Yn(patch, "", patch.Ye), this.Kt && ifs.push({
+      ...this.f,
       ...unchanged
     }), !written && !changedInPlace) {
-      if (this.qt) return;
+      if (this.Kt) return;
       const {tests} = patch;
-      return void (tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft && !patch.Xe ? ifs.push({
-        ...this.u,
+      return void (tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft && !patch.Ye ? ifs.push({
+        ...this.f,
         tests
       }) : this.read || draft ? ifs.push({
-        ...this.u,
+        ...this.f,
         ...unchanged
-      }) : this.Lt && !this.Ye ? ifs.push({
-        ...this.u,
+      }) : this.Wt && !this.Ze ? ifs.push({
+        ...this.f,
         exists: !0
-      }) : this.Ye && (this.Lt ? ifs : peeks).push({
-        ...this.u,
+      }) : this.Ze && (this.Wt ? ifs : peeks).push({
+        ...this.f,
         ...unchanged
       }));
     }
-    this.Lt && ifs.push({
-      ...this.u,
+    this.Wt && ifs.push({
+      ...this.f,
       exists: !0
     });
     const rest = {
-      ...this.u,
-      if: patch.Xe ? unchanged : void 0,
+      ...this.f,
+      if: patch.Ye ? unchanged : void 0,
       fence
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Gn ],
+      ops: [ ...patch.tests, ...patch.er ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1857,36 +1900,36 @@ var placeId = p => `${p.store}\0${p.key}`;
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.c = base, this.je = !1, this.keys = /* @__PURE__ */ new Map, this.F = /* @__PURE__ */ new Set, 
-    this.D = [], this.It = /* @__PURE__ */ new Map, this.Te = /* @__PURE__ */ new Map, 
-    this.$ = /* @__PURE__ */ new Map, this.Fs = [], this.er = 0, this.Si = /* @__PURE__ */ new Map, 
-    this.tr = !1, this.Ds = 0;
+    this.c = base, this.Ce = !1, this.keys = /* @__PURE__ */ new Map, this.F = /* @__PURE__ */ new Set, 
+    this.D = [], this.Dt = /* @__PURE__ */ new Map, this.Ee = /* @__PURE__ */ new Map, 
+    this.$ = /* @__PURE__ */ new Map, this.Vs = [], this.ir = 0, this.Ei = /* @__PURE__ */ new Map, 
+    this.or = !1, this.Bs = 0;
   }
   key(at, fence) {
     const id = placeId(at);
     const isNew = !this.F.has(id);
-    isNew && this.$.set(id, this.Ft(at)), this.F.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.N(at), this.c.Dt(at), this));
-    return isNew && this.Fs.push(k.bi()), k.fence = fence ?? k.fence, k;
+    isNew && this.$.set(id, this.Nt(at)), this.F.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.N(at), this.c.Vt(at), this));
+    return isNew && this.Vs.push(k.Si()), k.fence = fence ?? k.fence, k;
   }
-  Ft(at) {
+  Nt(at) {
     const id = placeId(at);
-    return this.F.has(id) ? this.$.get(id) : this.sr(at);
+    return this.F.has(id) ? this.$.get(id) : this.ar(at);
   }
-  sr(at) {
+  ar(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.S() : this.c.N(at)?.value;
   }
-  Ns(at) {
+  zs(at) {
     const key = this.key(at);
-    return key.te(), key.Ye = this.je = !0, freeze(this.Ft(at));
+    return key.te(), key.Ze = this.Ce = !0, freeze(this.Nt(at));
   }
-  Pi(at) {
-    this.je = !0;
+  Ri(at) {
+    this.Ce = !0;
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.te();
-    const entries = this.c.Nt(at);
+    const entries = this.c.Bt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.It.set(placeId(at), {
+    this.Dt.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1896,58 +1939,58 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.c.Nt(at)) this.key({
+    for (const {key} of this.c.Bt(at)) this.key({
       store: store2,
       key
     });
-    for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.u).delete();
+    for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.f).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.Te.set(start, {
+    this.Ee.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  Vs(call) {
-    this.F.clear(), this.$.clear(), this.Fs = [], this.je = !1;
-    const cleared = new Map(this.Te);
-    const length = this.er = this.D.length;
+  Js(call) {
+    this.F.clear(), this.$.clear(), this.Vs = [], this.Ce = !1;
+    const cleared = new Map(this.Ee);
+    const length = this.ir = this.D.length;
     _Transaction.P = !0;
     try {
       const result = call(this);
       for (const id of this.F) this.keys.get(id).I(this.D.length > length);
-      return this.ji(), result;
+      return this._i(), result;
     } catch (e) {
-      for (const undo of this.Fs) undo();
-      throw this.D.length = length, this.Te = cleared, e;
+      for (const undo of this.Vs) undo();
+      throw this.D.length = length, this.Ee = cleared, e;
     } finally {
       _Transaction.P = !1;
     }
   }
-  ji() {
-    const {Si: created} = this;
+  _i() {
+    const {Ei: created} = this;
     const keys = [ ...this.F ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
-    this.tr || (this.tr = keys.some(k => k.entry || k.u.key < (created.get(k.u.store) ?? "")));
-    for (const {u: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
+    this.or || (this.or = keys.some(k => k.entry || k.f.key < (created.get(k.f.store) ?? "")));
+    for (const {f: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
     this.D.push(op);
   }
-  get Bs() {
-    return this.It.size + this.Te.size;
+  get Us() {
+    return this.Dt.size + this.Ee.size;
   }
-  get Ci() {
-    return [ ...this.keys.values() ].some(k => k.Kt);
+  get Mi() {
+    return [ ...this.keys.values() ].some(k => k.It);
   }
-  get Ti() {
-    return this.D.length === this.er && [ ...this.F ].every(id => equal(this.$.get(id), this.keys.get(id).S()));
+  get $i() {
+    return this.D.length === this.ir && [ ...this.F ].every(id => equal(this.$.get(id), this.keys.get(id).S()));
   }
-  Ei() {
+  Ai() {
     const {c: base, keys} = this;
     return {
-      Dt: at => base.Dt(at),
-      Nt: at => base.Nt(at).map(e => ({
+      Vt: at => base.Vt(at),
+      Bt: at => base.Bt(at).map(e => ({
         ...e,
         rev: 0
       })),
@@ -1962,26 +2005,26 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.D.length + this.Bs;
+    return this.keys.size + this.D.length + this.Us;
   }
-  get Ri() {
-    return (4 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.wi, 0);
+  get qi() {
+    return (4 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Pi, 0);
   }
-  Ce() {
-    const ifs = [ ...this.It.values() ];
-    const then = [ ...this.Te.values() ];
+  Te() {
+    const ifs = [ ...this.Dt.values() ];
+    const then = [ ...this.Ee.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.It) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this.Dt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.Ce(ownIfs, ops, ownPeeks, 100);
-      for (const op of ops) isUnder(this.Te) && (op.if && ownIfs.push({
-        ...k.u,
+      k.Te(ownIfs, ops, ownPeeks, 100);
+      for (const op of ops) isUnder(this.Ee) && (op.if && ownIfs.push({
+        ...k.f,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Ds = peeks.length, then.push(...this.D), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Bs = peeks.length, then.push(...this.D), 
     {
       ...ifs.length && {
         if: ifs
@@ -1998,16 +2041,16 @@ var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.nr = 0;
+    this.refs = /* @__PURE__ */ new Map, this.hr = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.nr) {
+    if (refs.size > this.hr) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.nr = 2 * refs.size;
+      this.hr = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -2017,23 +2060,23 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.rr = !1;
+    super(...arguments), this.cr = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.rr = !0, super.then(ok, failed2);
+    return this.cr = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.rr || report(e));
+      setTimeout(() => answer.cr || report(e));
     }), answer;
   }
 };
 
-var mustPrecede = (earlier, {U: tx, g: calls}) => earlier.D.length + earlier.Bs + tx.Bs > 0 || [ ...earlier.F ].some(id => tx.keys.has(id)) || calls.some(c => c.rs || c.pe);
+var mustPrecede = (earlier, {U: tx, g: calls}) => earlier.D.length + earlier.Us + tx.Us > 0 || [ ...earlier.F ].some(id => tx.keys.has(id)) || calls.some(c => c.os || c.pe);
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
@@ -2041,34 +2084,34 @@ var contentionError = () => new ConclaveError("conflict", "others keep changing 
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({ar: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({ur: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.c = base, this.R = link, this.d = [], this.Ee = [], this.Re = !1, this.ue = !1, 
+    this.c = base, this.R = link, this.d = [], this.Re = [], this._e = !1, this.ue = !1, 
     this.q = {
       V: 0
-    }, this.Us = 0, this.it = 0, this.hr = [], this.ot = 0, this.cr = /* @__PURE__ */ new Set, 
-    this.Js = call => {
+    }, this.Qs = 0, this.ot = 0, this.fr = [], this.ht = 0, this.pr = /* @__PURE__ */ new Set, 
+    this.Gs = call => {
       const tx = new Transaction(this.c);
       this.r(tx, call);
-      const body = tx.Ce();
+      const body = tx.Te();
       const isTest = step => /^(test|absent)$/.test(step.op);
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get lr() {
+  get mr() {
     return this.ue;
   }
   get Y() {
     return this.ue || this.d.length > 0;
   }
   get a() {
-    return this.Ee.flatMap(f => f.g);
+    return this.Re.flatMap(f => f.g);
   }
-  Hs(place) {
+  Xs(place) {
     return this.p.keys.get(place);
   }
   call(run, options = {}, traits) {
@@ -2077,43 +2120,43 @@ var Writer = class {
     return Answer.of((resolve, reject) => {
       if (Transaction.P) throw badRequest("the function that changes the state must not be async, or write elsewhere");
       if (this.C) throw this.C;
-      if (checkDeadline(defaultDeadline), hasDefault && this.ot >= 1e4) throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", {
+      if (checkDeadline(defaultDeadline), hasDefault && this.ht >= 1e4) throw new ConclaveError("limit_exceeded", "too many writes are waiting", "safe", {
         limit: "waiting_writes",
         max: 1e4
       });
       const call = {
         ...traits,
-        Vs: run,
-        Jt: this.Jt,
-        tt: 0,
-        ir: hasDefault ? this.Us + 1e4 : void 0,
+        Js: run,
+        Ht: this.Ht,
+        st: 0,
+        lr: hasDefault ? this.Qs + 1e4 : void 0,
         optimistic,
         H: !1,
         k: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Gs(), deadline)), this.Y || (this.it = 0, 
-      this.rt = void 0), this.d.push(call), this.R.Li?.(), call.pe || this.Qs(1), optimistic && this.Xs(call), 
+      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Ys(), deadline)), this.Y || (this.ot = 0, 
+      this.it = void 0), this.d.push(call), this.R.Di?.(), call.pe || this.Zs(1), optimistic && this.en(call), 
       call.H || this.fe();
     }, e => this.R._(e));
   }
-  Qs(change) {
-    this.ot += change, this.R.Ki?.();
+  Zs(change) {
+    this.ht += change, this.R.Ni?.();
   }
   r(tx, call) {
     this.P = tx;
-    const run = part => tx.Vs(() => {
+    const run = part => tx.Js(() => {
       const result = part(tx);
-      if (call.dr?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.yr?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
       return run(() => {
-        for (const {Me: loss} of call.E ?? []) if (loss) throw loss;
-        call.is?.(tx);
+        for (const {$e: loss} of call.E ?? []) if (loss) throw loss;
+        call.as?.(tx);
       }), {
-        S: run(call.Vs)
+        S: run(call.Js)
       };
     } catch (e) {
       return {
@@ -2123,80 +2166,80 @@ var Writer = class {
       this.P = void 0;
     }
   }
-  st(tx, call, {se: thrown}) {
+  nt(tx, call, {se: thrown}) {
     if (call.se = thrown, !thrown) return;
     const [e] = thrown;
-    call.optimistic = !1, (!tx.je || e instanceof ConclaveError && "bad_request" === e.code) && this.G([ call ], e);
+    call.optimistic = !1, (!tx.Ce || e instanceof ConclaveError && "bad_request" === e.code) && this.G([ call ], e);
   }
-  Xs(call) {
-    this.st(this.p, call, this.r(this.p, call)), call.se || this.R.T(this.p.F);
+  en(call) {
+    this.nt(this.p, call, this.r(this.p, call)), call.se || this.R.T(this.p.F);
   }
-  Ys() {
+  tn() {
     const before2 = this.p;
     const tx = new Transaction(this.c);
     for (const call of this.a) call.optimistic && this.r(tx, call);
-    for (const call of this.d) call.optimistic && this.st(tx, call, this.r(tx, call));
+    for (const call of this.d) call.optimistic && this.nt(tx, call, this.r(tx, call));
     this.p = tx, this.R.T(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   fe() {
-    const isReady = this.R.$e();
-    if (isReady || (this.rt = void 0), isReady && this.d.length) return this.Re ? queueMicrotask(() => this.ht(this.Re)) : void (this.ue || this._e || (this.ue = !0, 
+    const isReady = this.R.Ae();
+    if (isReady || (this.it = void 0), isReady && this.d.length) return this._e ? queueMicrotask(() => this.ct(this._e)) : void (this.ue || this.Me || (this.ue = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.Wi || this.q.nt && this.Se(call);
-      for (;this.Ee.length < 32 && isWary(this.d[0]); ) this.Zs(!0);
-      this.Ee.length || this.Zs();
+      const isWary = call => call?.Vi || this.q.rt && this.Pe(call);
+      for (;this.Re.length < 32 && isWary(this.d[0]); ) this.sn(!0);
+      this.Re.length || this.sn();
     })));
   }
-  Se(call) {
+  Pe(call) {
     const tx = new Transaction(this.c);
-    return !(!call || this.r(tx, call).se) && [ ...tx.keys.values() ].some(k => k.Se);
+    return !(!call || this.r(tx, call).se) && [ ...tx.keys.values() ].some(k => k.Pe);
   }
-  ht(on) {
-    for (this.Re = on; on && this.R.$e() && this.d.length; ) this.Zs();
-    this.Ut(), this.fe();
+  ct(on) {
+    for (this._e = on; on && this.R.Ae() && this.d.length; ) this.sn();
+    this.Gt(), this.fe();
   }
-  async Zs(expectsRefusal) {
-    const {Ee: flights, q: pace} = this;
-    const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.nt), {
-      c: !expectsRefusal && flights[flights.length - 1]?.U.Ei() || this.c,
-      Mi: !flights.length,
-      $i: pace.V > 0,
-      Ve: this.Re ? void 0 : this.R.Ve?.(),
+  async sn(expectsRefusal) {
+    const {Re: flights, q: pace} = this;
+    const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.rt), {
+      c: !expectsRefusal && flights[flights.length - 1]?.U.Ai() || this.c,
+      Ki: !flights.length,
+      Wi: pace.V > 0,
+      Be: this._e ? void 0 : this.R.Be?.(),
       r: (tx, call) => this.r(tx, call),
-      st: (tx, call, run) => this.st(tx, call, run),
-      zs: () => this.zs(),
-      Ai: () => {
-        this.it++;
+      nt: (tx, call, run) => this.nt(tx, call, run),
+      Hs: () => this.Hs(),
+      Ii: () => {
+        this.ot++;
       }
     });
-    this.ue = !0, this.rt ?? (this.rt = performance.now()), flights.push(flight), this.d = without(this.d, flight.g);
+    this.ue = !0, this.it ?? (this.it = performance.now()), flights.push(flight), this.d = without(this.d, flight.g);
     try {
-      const response = flight.g[0]?.rs?.() ?? this.send(flight);
+      const response = flight.g[0]?.os?.() ?? this.send(flight);
       response && await response;
     } catch (e) {
       flight.error = e;
     }
-    flight.en = !0, flights.every(f => f.en) && this.Ii();
+    flight.nn = !0, flights.every(f => f.nn) && this.Bi();
   }
-  zs() {
-    const {it: splits, d: unsent} = this;
+  Hs() {
+    const {ot: splits, d: unsent} = this;
     const hasTime = call => call.k > performance.now() + 5e3;
-    const isEndless = !unsent[0].b && !this.Re;
-    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.cr ].every(writer => writer.d.every(hasTime)))();
+    const isEndless = !unsent[0].b && !this._e;
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.pr ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
-    const {g: calls, U: tx, Vt: uses, results} = flight;
-    const body = tx.Ce();
+    const {g: calls, U: tx, zt: uses, results} = flight;
+    const body = tx.Te();
     const guards = calls[0]?.E;
     const hasRead = body.if;
-    if (flight.ar = body.then, calls.every(c => c.H) || !(body.then.length || hasRead || guards)) return;
+    if (flight.ur = body.then, calls.every(c => c.H) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    if (tx.Ds && !calls[0].se) throw badRequest("a transaction can read at most 128 keys; read a list with tx.entries");
+    if (tx.Bs && !calls[0].se) throw badRequest("a transaction can read at most 128 keys; read a list with tx.entries");
     return this.R.send({
       do: "txn",
       ...body
@@ -2208,11 +2251,11 @@ var Writer = class {
       }
     });
   }
-  Ii() {
-    const flights = this.Ee.splice(0);
+  Bi() {
+    const flights = this.Re.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
-    isContended && (this.Us += time - (this.rt ?? time)), this.rt = isContended ? time : void 0;
+    isContended && (this.Qs += time - (this.it ?? time)), this.it = isContended ? time : void 0;
     for (const {g: calls, results} of flights.filter(f => !f.error)) {
       this.q = {
         V: 0
@@ -2222,87 +2265,87 @@ var Writer = class {
     const maybeApplied = [];
     for (const flight of flights.reverse()) {
       const {error} = flight;
-      error && this.De(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
+      error && this.Ne(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
     }
     this.ue = !1;
     const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
-    this.R.en(wentAsShown && this.d.length > 1e3), this.d.some(c => c.ur) && this.Gs(), 
-    this.fe(), this.Ut();
+    this.R.nn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.gr) && this.Ys(), 
+    this.fe(), this.Gt();
   }
-  De(flight, e, later) {
+  Ne(flight, e, later) {
     if (later.length && "safe" === e.retry) return this.G(flight.g, e);
     const verdict = judge({
       ...flight,
-      Js: this.Js
-    }, e, this.q, this.Us);
-    const {zt: repeated, cause} = verdict;
+      Gs: this.Gs
+    }, e, this.q, this.Qs);
+    const {Ut: repeated, cause} = verdict;
     this.q = verdict.q, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.dr = later.concat(c.dr ?? []);
+    for (const c of repeated) c.yr = later.concat(c.yr ?? []);
     for (const [calls, error] of verdict.M) this.G(calls, error);
-    flight.fr && this.G(repeated, flight.fr);
-    for (const c of verdict.or ?? []) c._i = !0;
-    for (const c of verdict.qi ?? []) c.Wi = !0;
-    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.tt++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.ur = !0;
-    "neighbour" === cause ? this.it = Math.max(this.it, 10) : cause && this.Fi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    flight.vr && this.G(repeated, flight.vr);
+    for (const c of verdict.dr ?? []) c.Li = !0;
+    for (const c of verdict.Fi ?? []) c.Vi = !0;
+    if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.st++;
+    if (cause && "retry" !== cause) for (const c of this.d) c.gr = !0;
+    "neighbour" === cause ? this.ot = Math.max(this.ot, 10) : cause && this.zi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  Fi(wait) {
+  zi(wait) {
     const {V: retries} = this.q;
-    !wait && retries <= 3 || (clearTimeout(this._e), this._e = setTimeout(() => {
-      this._e = void 0, this.fe();
+    !wait && retries <= 3 || (clearTimeout(this.Me), this.Me = setTimeout(() => {
+      this.Me = void 0, this.fe();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
   I(call, how) {
-    call.H || (call.H = !0, clearTimeout(call.b), call.pe || this.Qs(-1), call.se ? call.reject(call.se[0]) : how());
+    call.H || (call.H = !0, clearTimeout(call.b), call.pe || this.Zs(-1), call.se ? call.reject(call.se[0]) : how());
   }
   G(calls, e) {
-    for (const c of calls) c.is && "forbidden" === e?.code && (c.se = void 0), this.I(c, () => c.reject(e));
-    this.d = this.d.filter(c => !c.H), this.Ut();
+    for (const c of calls) c.as && "forbidden" === e?.code && (c.se = void 0), this.I(c, () => c.reject(e));
+    this.d = this.d.filter(c => !c.H), this.Gt();
   }
-  Gs() {
+  Ys() {
     const due = c => performance.now() + 5 >= c.k;
-    const isHealthy = this.R.$e();
-    const advise2 = e => this.R.Di?.(e) ?? e;
+    const isHealthy = this.R.Ae();
+    const advise2 = e => this.R.Ji?.(e) ?? e;
     this.G(this.a.filter(due).filter(c => {
       const left = c.k + 2e3 - performance.now();
-      return !(!c.H && c.ur && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Gs(), left), 
+      return !(!c.H && c.gr && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Ys(), left), 
       1));
     }), advise2(new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")));
     const waiting = this.d.filter(due);
-    waiting.length && (this.G(waiting.filter(c => c.tt > (isHealthy ? 0 : 3)), contentionError()), 
-    this.G(waiting, advise2(notApplied())), this.Ys());
+    waiting.length && (this.G(waiting.filter(c => c.st > (isHealthy ? 0 : 3)), contentionError()), 
+    this.G(waiting, advise2(notApplied())), this.tn());
   }
-  f(e, matches2) {
-    for (const flight of this.Ee) flight.fr = e;
-    this.tn(e, matches2);
+  u(e, matches2) {
+    for (const flight of this.Re) flight.vr = e;
+    this.rn(e, matches2);
   }
-  tn(e, matches2 = () => !0) {
-    this.G(this.d.filter(matches2), e), this.Ys();
+  rn(e, matches2 = () => !0) {
+    this.G(this.d.filter(matches2), e), this.tn();
   }
   end(e) {
-    this.C = e, clearTimeout(this._e), this._e = void 0, this.G(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.tn(e);
+    this.C = e, clearTimeout(this.Me), this.Me = void 0, this.G(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.rn(e);
   }
-  Ni() {
+  Ui() {
     return new Promise(done => {
-      this.hr.push(done), this.Ut();
+      this.fr.push(done), this.Gt();
     });
   }
-  Ut() {
-    !this.Re && this.ue || this.d.length || this.hr.splice(0).forEach(done => done());
+  Gt() {
+    !this._e && this.ue || this.d.length || this.fr.splice(0).forEach(done => done());
   }
 };
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
-    super(), this.watch = watch, this.Dt = defaultAt, this.defaultDeadline = defaultDeadline, 
-    this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.nn = new WeakCache, 
-    this.versions = /* @__PURE__ */ new Map, this.pr = new WeakCache, this.mr = /* @__PURE__ */ new WeakSet, 
-    this.yr = /* @__PURE__ */ new Set, this.Ht = /* @__PURE__ */ new Set, this.Gt = !1, 
-    this.node = "", this.Vi = /* @__PURE__ */ new Set, this.Qt = 0, this.p = /* @__PURE__ */ new Map, 
-    this.ct = /* @__PURE__ */ new Map, this.gr = 0, this.lt = [], this.Xt = !1, this.re = !1, 
-    this.dt = {}, this.n = new Writer(this, {
-      Ve: () => this.t.w.Ve(),
+    super(), this.watch = watch, this.Vt = defaultAt, this.defaultDeadline = defaultDeadline, 
+    this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.an = new WeakCache, 
+    this.versions = /* @__PURE__ */ new Map, this.br = new WeakCache, this.wr = /* @__PURE__ */ new WeakSet, 
+    this.kr = /* @__PURE__ */ new Set, this.Qt = /* @__PURE__ */ new Set, this.Xt = !1, 
+    this.node = "", this.Hi = /* @__PURE__ */ new Set, this.Yt = 0, this.p = /* @__PURE__ */ new Map, 
+    this.lt = /* @__PURE__ */ new Map, this.Or = 0, this.dt = [], this.Zt = !1, this.re = !1, 
+    this.ut = {}, this.n = new Writer(this, {
+      Be: () => this.t.w.Be(),
       send: async body => {
         try {
           const sentAt = now();
@@ -2312,94 +2355,94 @@ var Core = class extends Emitter {
             session
           } ] : body.session = session);
           const ok = await this.t.request(body);
-          return this.m.Rt(sentAt), ok;
+          return this.m._t(sentAt), ok;
         } finally {
           this.re || await new Promise(done => {
             const stop = this.o("complete", () => done(stop()));
           });
         }
       },
-      $e: () => this.$e,
-      Li: () => this.t.Kn(),
-      Di: e => advise(e, this.t.options),
+      Ae: () => this.Ae,
+      Di: () => this.t.Fn(),
+      Ji: e => advise(e, this.t.options),
       _: e => this._(e),
-      Ki: () => queueMicrotask(() => {
-        this.Gt !== this.n.ot > 0 && (this.Gt = !this.Gt, this.h("saving", this.Gt));
+      Ni: () => queueMicrotask(() => {
+        this.Xt !== this.n.ht > 0 && (this.Xt = !this.Xt, this.h("saving", this.Xt));
       }),
       T: places => this.update(() => {
-        for (const p of places) this.Xs(p);
+        for (const p of places) this.en(p);
       }),
-      en: keepsShown => this.update(() => {
-        this.Xt = !1;
-        const ignoresOwn = keepsShown && !!this.self && !this.watch.an;
-        this.vr(!ignoresOwn, ignoresOwn);
+      nn: keepsShown => this.update(() => {
+        this.Zt = !1;
+        const ignoresOwn = keepsShown && !!this.self && !this.watch.ln;
+        this.xr(!ignoresOwn, ignoresOwn);
       })
     }), this.t = new Connection(options, this), this.m = new Lease(this.t, () => this.h("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
   }
-  get $e() {
-    return "connected" === this.t?.status && this.re && !this.rn;
+  get Ae() {
+    return "connected" === this.t?.status && this.re && !this.hn;
   }
   N(at) {
     return this.s.entries.get(placeId(at));
   }
-  Nt({store: store2, key}) {
-    return [ ...this.s.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
+  Bt(at) {
+    return this.s.Gn(placeId(at)).map(place => this.s.entries.get(place));
   }
   value(place) {
     return this.p.has(place) ? this.p.get(place) : this.s.entries.get(place)?.value;
   }
-  br(peer) {
+  Sr(peer) {
     const self = this.s.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  Xs(place) {
-    this.hn(place);
-    const written = this.n.Hs(place);
+  en(place) {
+    this.dn(place);
+    const written = this.n.Xs(place);
     written ? this.p.set(place, written.S()) : this.p.delete(place);
   }
-  hn(place) {
-    this.ct.has(place) || this.ct.set(place, [ this.value(place), this.s.entries.get(place) ]), 
-    this.wr(place);
+  dn(place) {
+    this.lt.has(place) || this.lt.set(place, [ this.value(place), this.s.entries.get(place) ]), 
+    this.Pr(place);
   }
-  wr(place) {
+  Pr(place) {
     const store2 = storeOf(place);
     this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
-    for (const length of this.yr) this.mr.delete(this.pr.get(place.slice(0, length)));
+    for (const length of this.kr) this.wr.delete(this.br.get(place.slice(0, length)));
   }
   update(change) {
-    this.gr++;
+    this.Or++;
     try {
       change();
     } finally {
-      --this.gr || this.Bi();
+      --this.Or || this.Gi();
     }
   }
-  Bi() {
+  Gi() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.ct) {
+    for (const [place, [old, entry]] of this.lt) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.s.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.s.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.wr(place);
+      this.Pr(place);
     }
-    const touched = [ ...this.ct.keys() ];
-    this.ct.clear();
+    const touched = [ ...this.lt.keys() ];
+    this.lt.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.nn.get(p)?.Yt();
+    for (const p of touched) this.an.get(p)?.es();
     for (const p of changed) this.h(`key ${p}`);
     for (const p of touched) this.h(`entry ${p}`);
     for (const s of stores) this.h(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.h(`metadata ${s}`);
   }
-  jt() {
-    return this.m.jt;
+  Ct() {
+    return this.m.Ct;
   }
-  li() {
+  pi() {
     return this.n.Y;
   }
-  kr(what) {
+  jr(what) {
     if ("connected" !== this.t.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
@@ -2409,85 +2452,85 @@ var Core = class extends Emitter {
     this.be.has("error") ? this.h("error", e) : console.error(e);
   }
   rev() {
-    return !this.re || this.self && !this.t.resume?.peer ? void 0 : this.on;
+    return !this.re || this.self && !this.t.resume?.peer ? void 0 : this.cn;
   }
-  ai(ok, anew) {
+  di(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.Qt++, anew && before2 && (this.dt.newPeer = !0, 
-    this.zi(before2), this.h("locks lost")), !before2 && ok.peer || !this.dt.newSession || this.n.f(sessionEnded, c => c.ir), 
-    ok.stream_resumed || (this.re = !1, this.lt.push({
+    this.self = ok.peer, this.node = ok.node, this.Yt++, anew && before2 && (this.ut.newPeer = !0, 
+    this.Qi(before2), this.h("locks lost")), !before2 && ok.peer || !this.ut.newSession || this.n.u(sessionEnded, c => c.lr), 
+    ok.stream_resumed || (this.re = !1, this.dt.push({
       reset: "reconnected"
-    })), this.Xt = this.n.lr, this.m.ds(this.t.Ue, ok.grace_ms), this.Or(ok.rights);
+    })), this.Zt = this.n.mr, this.m.fs(this.t.He, ok.grace_ms), this.Cr(ok.rights);
   }
-  zi(before2) {
+  Qi(before2) {
     const {peers} = this.s;
     const old = peers.get(before2);
-    old && this.self && (this.sn = before2, peers.delete(before2), peers.set(this.self, {
+    old && this.self && (this.on = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
       peer: this.self,
       state: "attached"
     }), this.h("peers"));
   }
-  Or(rights) {
+  Cr(rights) {
     this.rights = rights, this.h("rights");
   }
-  Ss() {
-    this.m.Ss();
+  js() {
+    this.m.js();
   }
-  hi(e) {
-    this.dt.newSession = !0, this.m.end(), this.n.f(e), this.re = !1, this.lt = [], 
-    this.Xt = !1;
+  ui(e) {
+    this.ut.newSession = !0, this.m.end(), this.n.u(e), this.re = !1, this.dt = [], 
+    this.Zt = !1;
   }
-  oi(e) {
-    this.n.f(e);
+  li(e) {
+    this.n.u(e);
   }
-  xr() {
+  Tr() {
     if (this.self) return;
     const {session} = this.s;
     const before2 = this.t.resume?.session;
     this.t.resume = session ? {
       session
-    } : void 0, before2 && before2 !== session && this.n.f(sessionEnded);
+    } : void 0, before2 && before2 !== session && this.n.u(sessionEnded);
   }
   status(status, error) {
-    "closed" !== status && this.t.resume?.peer ? "reconnecting" === status && this.m.us() : this.m.end("closed" === status), 
+    "closed" !== status && this.t.resume?.peer ? "reconnecting" === status && this.m.ps() : this.m.end("closed" === status), 
     "closed" === status && this.n.end(error ?? roomLeft);
-    const detail = this.dt;
-    "connecting" !== status && (this.dt = {}), this.h("status", status, {
+    const detail = this.ut;
+    "connecting" !== status && (this.ut = {}), this.h("status", status, {
       ...detail,
       ...error && {
         error
       }
     }), this.n.fe();
   }
-  si(frame) {
-    if (frame.rights) return this.Or(frame.rights);
+  oi(frame) {
+    if (frame.rights) return this.Cr(frame.rights);
     if (frame.tally) return this.h("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this._(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.h("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
-    this.lt.push(frame), frame.reset && (this.re = !1), "number" != typeof frame.rev || frame.more || (this.on = frame.rev, 
-    frame.snapshot && (this.re = !0)), this.update(() => this.vr()), frame.snapshot && this.re && (this.h("complete"), 
+    this.dt.push(frame), frame.reset && (this.re = !1), "number" != typeof frame.rev || frame.more || (this.cn = frame.rev, 
+    frame.snapshot && (this.re = !0)), this.update(() => this.xr()), frame.snapshot && this.re && (this.h("complete"), 
     this.n.fe());
   }
-  Ji(frame) {
-    return !!this.n.lr && (this.Xt || this.watch.an || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Xi(frame) {
+    return !!this.n.mr && (this.Zt || this.watch.ln || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  vr(below, ignoresOwn) {
+  xr(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.lt[0]) && !this.Ji(frame); ) this.lt.shift(), below = this.Ts(frame, ignoresOwn) || below;
-    below && this.n.Ys();
+    for (;(frame = this.dt[0]) && !this.Xi(frame); ) this.dt.shift(), below = this._s(frame, ignoresOwn) || below;
+    below && this.n.tn();
   }
-  Ts(frame, ignoresOwn) {
+  _s(frame, ignoresOwn) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.hn(at);
+        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.dn(at);
         const own = this.s.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.s = next, 
-        this.sn = void 0, next.yi(this.watch.Ae.messages), this.Qt++, this.xr(), this.h("replaced", frame.rev), 
+        this.on = void 0, next.ki(this.watch.qe.messages), this.Yt++, this.Tr(), this.h("replaced", frame.rev), 
         this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2498,13 +2541,13 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.s.entries.get(at), this.hn(at), below || (below = !(!this.n.Hs(at) || ignoresOwn && e.by?.peer === this.self));
+        before2 = this.s.entries.get(at), this.dn(at), below || (below = !(!this.n.Xs(at) || ignoresOwn && e.by?.peer === this.self));
       }
-      return "peer" === e.type && this.Qt++, "peer" === e.type && (e.peer.peer === this.sn || "left" === e.state && e.peer.peer === this.self) || this.s.Ts(e), 
+      return "peer" === e.type && this.Yt++, "peer" === e.type && (e.peer.peer === this.on || "left" === e.state && e.peer.peer === this.self) || this.s._s(e), 
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.xr(), 
+    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.Tr(), 
     this.h("session")), "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
     "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
     return below;
@@ -2518,7 +2561,7 @@ var Core = class extends Emitter {
         data: peer.data
       }
     };
-    const early = this.Ht;
+    const early = this.Qt;
     if (early && !m.id && !this.be.has(`message ${m.topic}`)) {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
@@ -2550,37 +2593,37 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.qe = /* @__PURE__ */ new Map, this.Le = /* @__PURE__ */ new Map, 
-    this.Sr = 0, this.cn = 0, core.o("locks lost", () => this.Pr(notInRoom)), core.o("freeze", () => {
-      this.qe.size && (this.cn++, core.t.w.Hr(), core.t.ve());
+    this.e = core, this.Le = /* @__PURE__ */ new Map, this.Ke = /* @__PURE__ */ new Map, 
+    this.Er = 0, this.un = 0, core.o("locks lost", () => this.Rr(notInRoom)), core.o("freeze", () => {
+      this.Le.size && (this.un++, core.t.w.Zr(), core.t.ve());
     }), core.o("lease", () => {
       const {status} = core.t;
-      core.m.ke && this.Pr("closed" === status || core.n.C ? notInRoom : unconfirmed);
+      core.m.ke && this.Rr("closed" === status || core.n.C ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
-      const held = this.Le.get(placeId(e));
-      endsGrant(e) && held?.fence === e.fence && held.ln(`the lock was ${e.state}`);
+      const held = this.Ke.get(placeId(e));
+      endsGrant(e) && held?.fence === e.fence && held.fn(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this.Sr = rev;
-      for (const [place, held] of this.Le) this.jr(place, held.fence) && held.ln(gone);
-      for (const place of core.s.locks.keys()) this.dn(place);
-    }), core.o("locks", e => e && this.dn(placeId(e)));
+      this.Er = rev;
+      for (const [place, held] of this.Ke) this._r(place, held.fence) && held.fn(gone);
+      for (const place of core.s.locks.keys()) this.pn(place);
+    }), core.o("locks", e => e && this.pn(placeId(e)));
   }
-  Cr(place, fence) {
+  Mr(place, fence) {
     return !!this.e.s.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  jr(place, fence) {
-    return fence <= this.Sr && !this.Cr(place, fence);
+  _r(place, fence) {
+    return fence <= this.Er && !this.Mr(place, fence);
   }
-  Pr(why) {
-    for (const h of this.Le.values()) h.ln(why);
+  Rr(why) {
+    for (const h of this.Ke.values()) h.fn(why);
   }
-  dn(place) {
+  pn(place) {
     const {s: replica, self} = this.e;
-    const stray = !this.qe.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Tr(place, this.release(place, stray.fence));
+    const stray = !this.Le.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
+    stray && this.$r(place, this.release(place, stray.fence));
   }
-  async Tr(place, turn) {
-    this.qe.set(place, turn), await turn, this.qe.get(place) === turn && this.qe.delete(place);
+  async $r(place, turn) {
+    this.Le.set(place, turn), await turn, this.Le.get(place) === turn && this.Le.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
@@ -2598,13 +2641,13 @@ var Locks = class {
       ("not_holder" === e.code || writer.C && e !== roomLeft) && wasLost?.();
     });
   }
-  async Er(at, work, {wait = 1 / 0, signal}, lends) {
+  async Ar(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.qe.get(place);
+    const before2 = this.Le.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Tr(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.$r(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2620,7 +2663,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Ne(() => queued && this.Ui(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Ve(() => queued && this.Yi(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.Y && !signal?.aborted) {
@@ -2633,32 +2676,32 @@ var Locks = class {
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !fence || endedFence >= fence || replica !== this.e.s && this.jr(place, fence); ) {
+      for (timer = abortIn(left() + 2e3); !fence || endedFence >= fence || replica !== this.e.s && this._r(place, fence); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.s;
         const askedAt = now();
-        const {cn: freezes} = this;
+        const {un: freezes} = this;
         fence = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.cn || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.un || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.dn(place)), e;
+      throw release(), turnOver.then(() => this.pn(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.Et(at, fence, stop, work, release, lends);
+    return this.Rt(at, fence, stop, work, release, lends);
   }
-  Ui(at) {
-    this.Le.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+  Yi(at) {
+    this.Ke.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {t: connection, m: lease} = this.e;
     const options = {
-      Cn: !0,
-      Ke: {
+      Rn: !0,
+      We: {
         signal,
         error: timeout
       }
@@ -2666,7 +2709,7 @@ var Locks = class {
     let sentAt = now();
     let probes;
     let aliveAt = sentAt;
-    const {Ue: helloSentAt} = connection;
+    const {He: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -2677,7 +2720,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.js));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Ts));
     let fence;
     try {
       fence = (await connection.request({
@@ -2692,19 +2735,19 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.Ue || now() - sentAt > lease.js) || !this.Cr(placeId(at), fence);
-    for (;unsure || !lease.fi(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.He || now() - sentAt > lease.Ts) || !this.Mr(placeId(at), fence);
+    for (;unsure || !lease.gi(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.Ie({
+      if (sentAt = now(), !await lease.Fe({
         do: "validate",
         ...at,
         fence
       }, options)) return;
       unsure = !1;
     }
-    return lease.Rt(sentAt), fence;
+    return lease._t(sentAt), fence;
   }
-  async Et(at, fence, stop, work, endTurn, lends) {
+  async Rt(at, fence, stop, work, endTurn, lends) {
     const {e: core} = this;
     const place = placeId(at);
     const guard = {
@@ -2712,25 +2755,25 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.Le.delete(place), core.m.f(place), released ?? (released = this.release(place, fence, () => guard.Me ?? (guard.Me = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Ke.delete(place), core.m.u(place), released ?? (released = this.release(place, fence, () => guard.$e ?? (guard.$e = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.Me = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.$e = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
-    this.Le.set(place, {
+    this.Ke.set(place, {
       fence,
-      ln: lose
-    }), lends && core.ne.set(place, fence), core.m.Et(place, {
+      fn: lose
+    }), lends && core.ne.set(place, fence), core.m.Rt(place, {
       X: {
         do: "validate",
         ...at,
         fence
       },
-      mi: () => lose(gone)
+      bi: () => lose(gone)
     }), core.m.ke && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
@@ -2739,11 +2782,11 @@ var Locks = class {
         signal: stop.signal
       }, guard), core.m.ke && lose(unconfirmed);
     } catch (e) {
-      throw guard.Me ?? e;
+      throw guard.$e ?? e;
     } finally {
-      guard.Hi = !0, core.ne.delete(place), await core.kr(release().then(endTurn));
+      guard.Zi = !0, core.ne.delete(place), await core.jr(release().then(endTurn));
     }
-    if (guard.Me) throw guard.Me;
+    if (guard.$e) throw guard.$e;
     return result;
   }
 };
@@ -2756,7 +2799,7 @@ var before = /* @__PURE__ */ new Map;
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.x = -1 / 0, this.Zt = !1, 
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.x = -1 / 0, this.ts = !1, 
     core.o("message ~presence", (data, {peer}) => {
       peer && core.s.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
       this.T());
@@ -2765,7 +2808,7 @@ var Presence = class {
       const {list} = this;
       const shown = this.p();
       (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.T();
-    }), core.o("status", status => "connected" === status ? this.send() : "closed" === status && this.Ke()), 
+    }), core.o("status", status => "connected" === status ? this.send() : "closed" === status && this.We()), 
     core.o("snapshot", () => this.retry()), core.o("event", e => {
       "peer" === e.type && e.peer.peer === core.self && this.retry();
     });
@@ -2774,7 +2817,7 @@ var Presence = class {
     return this.list ?? (this.list = this.p());
   }
   p() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.br(this.e.s.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.Sr(this.e.s.peers.get(peer))));
   }
   T() {
     this.list = void 0, this.e.h("presence");
@@ -2784,14 +2827,14 @@ var Presence = class {
     equal(own, this.A) || (this.A = own, this.send());
   }
   retry() {
-    this.Zt && this.send();
+    this.ts && this.send();
   }
   send(pause = this.x + 50 - now()) {
-    void 0 !== this.A && "connected" === this.e.t.status && (this.b ?? (this.b = setTimeout(() => this.Fe(), Math.max(0, pause))));
+    void 0 !== this.A && "connected" === this.e.t.status && (this.b ?? (this.b = setTimeout(() => this.De(), Math.max(0, pause))));
   }
-  Fe() {
+  De() {
     const {e: core} = this;
-    this.Ke(), this.x = now();
+    this.We(), this.x = now();
     const body = {
       do: "send",
       topic: "~presence",
@@ -2800,13 +2843,13 @@ var Presence = class {
     };
     core.t.request(body, {
       once: !0
-    }).then(() => this.Zt = !1, e => {
+    }).then(() => this.ts = !1, e => {
       if ("safe" === e.retry) return this.send(Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.t.status && ("forbidden" === e.code && this.Zt || core._(e), 
-      this.Zt || (this.Zt = "forbidden" === e.code));
+      "connected" === core.t.status && ("forbidden" === e.code && this.ts || core._(e), 
+      this.ts || (this.ts = "forbidden" === e.code));
     });
   }
-  Ke() {
+  We() {
     clearTimeout(this.b), this.b = void 0;
   }
 };
@@ -2820,26 +2863,26 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.r = attempt, this.un = free, this._r = !1, this.Yt = () => {
+    this.e = core, this.at = at, this.r = attempt, this.mn = free, this.Lr = !1, this.es = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
-      core.self && core.N(at)?.bound_to === core.self ? core.m.Et(name, {
+      core.self && core.N(at)?.bound_to === core.self ? core.m.Rt(name, {
         X: {
           do: "locks",
           ...at
         },
-        Qe: () => this.Qe,
-        eo: this
-      }) : core.m.f(name);
+        Xe: () => this.Xe,
+        oo: this
+      }) : core.m.u(name);
     }, this.getState = () => {
-      const holder = this.Mr(this.e.N(this.at));
+      const holder = this.Kr(this.e.N(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.m.ke || this.Qe <= 0) ? free : {
+      const now2 = mine && (this.e.m.ke || this.Xe <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.un) || (this.un = now2), this.un;
+      return equal(now2, this.mn) || (this.mn = now2), this.mn;
     }, this.take = (value, options) => this.r(async () => {
       const own = void 0 === value || isEvent(value) ? void 0 : copy(value, this.at.key);
       isEvent(value) || checkOptions("take", options, "ttl");
@@ -2849,9 +2892,9 @@ var Claim = class {
       const taken = await this.K((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Is(self.peer);
-        const holder = this.Mr(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.pn) && sending(this.bind(key, key.exists ? key.S() : self.user ?? !0, ttl)), 
+        const mine = key.Ns(self.peer);
+        const holder = this.Kr(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.gn) && sending(this.bind(key, key.exists ? key.S() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2868,51 +2911,51 @@ var Claim = class {
       });
       return taken.mine && !this.mine ? this.getState() : taken;
     }), this.release = () => this.r(() => this.K((key, sending) => {
-      key.Is(this.e.self) && (key.delete(), sending(0));
+      key.Ns(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Xi(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.no(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.o(topic, tell));
       return queueMicrotask(tell), () => {
         for (const stop of stops.splice(0)) stop();
       };
-    }, queueMicrotask(this.Yt);
+    }, queueMicrotask(this.es);
   }
-  get Qe() {
+  get Xe() {
     const {a: sent} = this;
-    const unanswered = sent ? sent.x + .999 * (sent.es - sent.x) - now() : 1 / 0;
-    return Math.min(this.fn, unanswered);
+    const unanswered = sent ? sent.x + .999 * (sent.ss - sent.x) - now() : 1 / 0;
+    return Math.min(this.yn, unanswered);
   }
-  get fn() {
+  get yn() {
     const expiry = this.e.N(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
     const {ge: ahead, Q: roundTrip} = this.e.t;
-    const counted = this.ut?.et === expiry ? this.ut.k : 1 / 0;
+    const counted = this.ft?.tt === expiry ? this.ft.k : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, a: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.N(this.at) ?? {};
-    sent && sent.Gi !== rev && (this.a = void 0, expiry && expiry !== this.ut?.et && by?.peer === core.self && (this.ut = {
-      et: expiry,
+    sent && sent.eo !== rev && (this.a = void 0, expiry && expiry !== this.ft?.tt && by?.peer === core.self && (this.ft = {
+      tt: expiry,
       k: sent.x + .999 * (Date.parse(expiry) - Date.parse(at)),
-      es: sent.es
+      ss: sent.ss
     }));
   }
-  get pn() {
-    return this.fn < this.e.t.Q + 250;
+  get gn() {
+    return this.yn < this.e.t.Q + 250;
   }
-  get Qi() {
-    const {ut: counted} = this;
-    return counted && counted.et === this.e.N(this.at)?.expires_at ? counted.es - now() : this.fn;
+  get so() {
+    const {ft: counted} = this;
+    return counted && counted.tt === this.e.N(this.at)?.expires_at ? counted.ss - now() : this.yn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.Oi ?? (key.exists && !this.pn ? this.Qi : 1 / 0);
+    const kept = key.Ci ?? (key.exists && !this.gn ? this.so : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2927,11 +2970,11 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Xi() {
-    if (this._r || !this.self) return;
-    this._r = !0;
+  no() {
+    if (this.Lr || !this.self) return;
+    this.Lr = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Is(holder.peer, this.e.self) && !this.pn && this.bind(key, key.S()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Ns(holder.peer, this.e.self) && !this.gn && this.bind(key, key.S()));
   }
   K(run) {
     const {e: core, at} = this;
@@ -2939,22 +2982,22 @@ var Claim = class {
     let sent;
     const attempt = key => run(key, ttl => {
       key.entry === core.N(at) && (this.a = sent = {
-        Gi: key.entry?.rev,
+        eo: key.entry?.rev,
         x: now(),
-        es: now() + ttl
-      }, queueMicrotask(this.Yt));
+        ss: now() + ttl
+      }, queueMicrotask(this.es));
     });
     return this.r(() => core.n.call(tx => attempt(tx.key(at, fence)), {
       optimistic: !1
     }).catch(e => {
       throw this.a === sent && "unknown" !== e.retry && "unknown_outcome" !== e.code && (this.a = void 0, 
-      this.Yt(), core.h("lease")), e;
+      this.es(), core.h("lease")), e;
     }));
   }
   get self() {
     return this.e.s.peers.get(this.e.self ?? "");
   }
-  Mr(entry) {
+  Kr(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2968,8 +3011,8 @@ var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.sta
 
 var Watch = class {
   constructor(options = {}) {
-    this.Ae = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.Ae;
+    this.qe = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.qe;
     if (![ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ].every(Array.isArray) || "count" !== (peers ?? "count") || "own" !== (locks ?? "own") || Object.keys(unknown).length) throw badRequest("watch: expected { keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval, messages }");
     if (keys && stores?.default) throw badRequest("watch: use keys or stores.default, not both");
     const patterns = (keys || stores) && {
@@ -2990,7 +3033,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.mn = patterns, this.an = !!interval2, this.hello = {
+    }), this.vn = patterns, this.ln = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -3002,21 +3045,21 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.mn || !!matches(this.mn[at.store], at.key);
+    return !this.vn || !!matches(this.vn[at.store], at.key);
   }
-  yn(at) {
+  bn(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  ts(topic) {
-    if (!matches(this.Ae.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  ns(topic) {
+    if (!matches(this.qe.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  $r() {
-    if (this.Ae.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  Wr() {
+    if (this.qe.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Yi() {
-    this.$r(), this.ts("~presence");
+  ro() {
+    this.Wr(), this.ns("~presence");
   }
 };
 
@@ -3028,11 +3071,11 @@ var Store = class _Store {
     this.E = guards, !storeName || "string" != typeof storeName) throw badRequest(`${JSON.stringify(storeName)} is not the name of a store; the room itself is the default one`);
   }
   at(key) {
-    return this.e.watch.yn(placeOf(this.y, key));
+    return this.e.watch.bn(placeOf(this.y, key));
   }
   get(key) {
     const {P: running} = this.e.n;
-    const value = running ? running.Ns(this.at(key)) : this.e.value(placeId(this.at(key)));
+    const value = running ? running.zs(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value && warnIfHidden(this.e, this.y, key), void 0 === value ? this.defaults?.[key] : value;
   }
   can(action, name) {
@@ -3063,7 +3106,7 @@ var Store = class _Store {
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.qr(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Fr(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3079,14 +3122,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.P) return this.list(prefix).map(item2 => this.qr(item2, "value", item2.key));
-    const {pr: lists, mr: freshLists, yr: prefixLengths} = this.e;
+    if (this.e.n.P) return this.list(prefix).map(item2 => this.Fr(item2, "value", item2.key));
+    const {br: lists, wr: freshLists, kr: prefixLengths} = this.e;
     const start = placeId({
       store: this.y,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Ar = !0, freshLists.has(old)) return old;
+    if (this.Ir = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3098,17 +3141,17 @@ var Store = class _Store {
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, y: store2} = this;
-    core.watch.yn({
+    core.watch.bn({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Bn: byAge} = core.s;
+    const {entries, Hn: byAge} = core.s;
     const {P: running} = core.n;
     const start = placeId({
       store: store2,
       key: prefix
     });
-    const places = [ ...entries.keys(), ...running?.keys.keys() ?? [], ...core.p.keys() ];
+    const places = [ ...core.s.Gn(start), ...running?.keys.keys() ?? [], ...core.p.keys() ];
     return [ ...new Set(places.filter(place => place.startsWith(start))) ].sort(byAge).map(place => {
       const key = place.slice(store2.length + 1);
       const entry = entries.get(place);
@@ -3118,12 +3161,12 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.n.Hs(place);
-      const expires_at = draft ? draft.et(now() + core.t.ge) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.sr({
+      const draft = running ? running.keys.get(place) : core.n.Xs(place);
+      const expires_at = draft ? draft.tt(now() + core.t.ge) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.ar({
         store: store2,
         key
-      }) : running?.Ft({
+      }) : running?.Nt({
         store: store2,
         key
       });
@@ -3138,26 +3181,26 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  qr(holder, field, key) {
+  Fr(holder, field, key) {
     const {n: writer} = this.e;
     const tx = writer.P;
     const at = {
       store: this.y,
       key
     };
-    const value = tx.Ft(at);
+    const value = tx.Nt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.P === tx && tx.Ns(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.P === tx && tx.zs(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Lr(`key ${place}`, () => listener(this.get(key)));
+    return this.Dr(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Lr(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Ar && listener()) ];
+    const stops = [ this.Dr(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Ir && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -3167,7 +3210,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Lr(topic, listener) {
+  Dr(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3186,7 +3229,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.K(key, tx => options.absent && tx.ki() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.K(key, tx => options.absent && tx.ji() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
@@ -3208,18 +3251,18 @@ var Store = class _Store {
     return this.r(() => (checkOptions("change", options, ofWrite), this.K(key, run, options)));
   }
   add(key, by, options) {
-    return this.ss("add", key, by, options);
+    return this.rs("add", key, by, options);
   }
   append(key, items, options) {
-    return this.ss("append", key, items, options);
+    return this.rs("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.ss("remove", key, items, options);
+    return this.rs("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.ss("update", key, fields, options);
+    return this.rs("update", key, fields, options);
   }
-  ss(verb, key, operand, options) {
+  rs(verb, key, operand, options) {
     return this.r(async () => {
       const at = placeOf(this.y, key);
       checkOptions(verb, options, `${ofVerb[verb]} ${ofWrite}`);
@@ -3228,7 +3271,7 @@ var Store = class _Store {
         while: void 0
       });
       const fence = this.ne().get(placeId(at));
-      const value = await this.ft(tx => tx.add(tx.key(at, fence).Yn(op)), options, {
+      const value = await this.pt(tx => tx.add(tx.key(at, fence).nr(op)), options, {
         me: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
@@ -3239,12 +3282,12 @@ var Store = class _Store {
       const at = placeOf(this.y, key);
       const place = placeId(at);
       const fence = this.ne().get(place);
-      return this.ft(tx => run(tx.key(at, fence)), options, {
-        kn: isBlind2 ? place : void 0
+      return this.pt(tx => run(tx.key(at, fence)), options, {
+        Sn: isBlind2 ? place : void 0
       });
     });
   }
-  ft(run, options, traits) {
+  pt(run, options, traits) {
     const how = {
       ...options,
       defaultDeadline: options?.defaultDeadline ?? this.e.defaultDeadline
@@ -3252,12 +3295,12 @@ var Store = class _Store {
     return this.e.n.call(run, how, {
       ...traits,
       E: this.E,
-      is: precondition(options?.while, key => this.at(key), this.e)
+      as: precondition(options?.while, key => this.at(key), this.e)
     });
   }
   ne() {
     const fences = new Map(this.e.ne);
-    for (const {at, fence, Me: loss, Hi: hasEnded} of this.E ?? []) {
+    for (const {at, fence, $e: loss, Zi: hasEnded} of this.E ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3272,7 +3315,7 @@ var Store = class _Store {
     return this.r(() => {
       checkOptions("transact", options, ofWrite);
       const fences = this.ne();
-      return this.ft(tx => {
+      return this.pt(tx => {
         const [state, more] = txArguments(this.e, tx, this.y, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(refuseGenerator(change)(state, more));
         return isContainer(result) ? copy(result) : result;
@@ -3283,7 +3326,7 @@ var Store = class _Store {
     if (checkOptions("claim", options, ""), this.E) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.nn.get(placeId(at)) ?? core.nn.set(placeId(at), new Claim(core, at, make => this.r(make)));
+    return core.an.get(placeId(at)) ?? core.an.set(placeId(at), new Claim(core, at, make => this.r(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, y: storeName, defaults} = this;
@@ -3296,10 +3339,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.r(() => locks.Er(this.Kr("fenced", key, work, options), run, options, !1).then(refuseGenerator));
+    return this.r(() => locks.Ar(this.Nr("fenced", key, work, options), run, options, !1).then(refuseGenerator));
   }
   lock(key, work, options = {}) {
-    return this.r(() => this.locks.Er(this.Kr("lock", key, work, options), lock => work(lock), options, !0).then(refuseGenerator));
+    return this.r(() => this.locks.Ar(this.Nr("lock", key, work, options), lock => work(lock), options, !0).then(refuseGenerator));
   }
   breakLock(key, options) {
     return this.r(async () => {
@@ -3318,7 +3361,7 @@ var Store = class _Store {
       }
     });
   }
-  Kr(call, key, work, options) {
+  Nr(call, key, work, options) {
     checkOptions(call, options, "wait signal"), refuseGenerator(work);
     const at = this.at(key);
     const isHeld = this.E?.some(g => placeId(g.at) === placeId(at));
@@ -3359,7 +3402,7 @@ var Room = class extends Store {
     });
     const recalled = recall(name, self);
     const core = new Core({
-      ti: name,
+      room: name,
       servers,
       WebSocket,
       token: options.token,
@@ -3368,24 +3411,24 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      xs: token => {
+      Ps: token => {
         const saved = recalled.peerFor(token);
-        if (!saved?.user || saved.user === (this.Wr ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
+        if (!saved?.user || saved.user === (this.Vr ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
         saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.A = self, this.wn = copy({
+    this.A = self, this.xn = copy({
       name: options.name,
       ref,
       data
-    }), this.vn = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.kn = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Ht = void 0)), 
-    this.bn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Ir({
+    }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Qt = void 0)), 
+    this.On = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Br({
       name: "",
       data: null,
-      ...this.wn
+      ...this.xn
     }).catch(() => {}));
   }
   get status() {
@@ -3395,34 +3438,34 @@ var Room = class extends Store {
     return this.e.t.he;
   }
   get saving() {
-    return this.e.n.ot > 0;
+    return this.e.n.ht > 0;
   }
   checkOptions(call, options, known) {
     checkOptions(call, options, known);
   }
   countDraft(change) {
-    this.e.n.Qs(change);
+    this.e.n.Zs(change);
   }
   setGate(check) {
-    this.e.t.Mn = check;
+    this.e.t.qn = check;
   }
   explainMissingToken(reason) {
-    this.e.t.$n = reason;
+    this.e.t.Ln = reason;
   }
   holdWrites(on) {
-    this.e.rn = on, this.e.n.fe();
+    this.e.hn = on, this.e.n.fe();
   }
   addSuccessor(next) {
-    this.e.n.cr.add(next.e.n);
+    this.e.n.pr.add(next.e.n);
   }
   expectUser(user) {
-    this.Wr = user;
+    this.Vr = user;
   }
   setAuthor(author) {
-    this.e.n.Jt = author;
+    this.e.n.Ht = author;
   }
   failWrites(error, matches2) {
-    this.e.n.tn(error, call => !call.pe && matches2(call.Jt));
+    this.e.n.rn(error, call => !call.pe && matches2(call.Ht));
   }
   endWrites(error = roomLeft) {
     this.e.n.C = error;
@@ -3434,7 +3477,7 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.on ?? 0;
+    return this.e.cn ?? 0;
   }
   get time() {
     return Math.round(now() + this.e.t.ge);
@@ -3452,25 +3495,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Fr().peers;
+    return this.zr().peers;
   }
   get others() {
-    return this.e.watch.$r(), this.Fr().others;
+    return this.e.watch.Wr(), this.zr().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.s.peers.size;
   }
-  Fr() {
-    const {Qt: version, s: replica} = this.e;
-    if (this.gn?.version !== version) {
+  zr() {
+    const {Yt: version, s: replica} = this.e;
+    if (this.wn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.gn = {
+      this.wn = {
         version,
         peers,
-        others: peers.filter(p => this.e.br(p))
+        others: peers.filter(p => this.e.Sr(p))
       };
     }
-    return this.gn;
+    return this.wn;
   }
   get self() {
     return this.e.s.peers.get(this.e.self);
@@ -3485,7 +3528,7 @@ var Room = class extends Store {
     return this.e.s.session;
   }
   allEntries() {
-    const {entries, Bn: byAge} = this.e.s;
+    const {entries, Hn: byAge} = this.e.s;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3495,11 +3538,11 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.r(() => this.Ir(self));
+    return this.r(() => this.Br(self));
   }
-  async Ir(self) {
+  async Br(self) {
     const own = copy(self, "self");
-    Object.assign(this.wn, own), await ask(this.e, {
+    Object.assign(this.xn, own), await ask(this.e, {
       ...own,
       do: "set_self"
     }), Object.assign(this.A, own);
@@ -3507,7 +3550,7 @@ var Room = class extends Store {
   auth(token) {
     return this.r(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
-      const {Je: tokens2} = this.e.t;
+      const {Ue: tokens2} = this.e.t;
       const before2 = tokens2.ie;
       const user = tokenUser(token);
       "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.ie = token);
@@ -3559,9 +3602,9 @@ var Room = class extends Store {
         to,
         echo
       };
-      if (!ephemeral) return this.ft(tx => tx.add(op), rest);
+      if (!ephemeral) return this.pt(tx => tx.add(op), rest);
       if (rest.while) throw badRequest("while: an ephemeral message cannot have it");
-      this.e.t.bt({
+      this.e.t.wt({
         ...op,
         ephemeral
       });
@@ -3569,10 +3612,10 @@ var Room = class extends Store {
   }
   onMessage(topic, listener) {
     const {e: core} = this;
-    core.watch.ts(topic);
-    const missed = [ ...core.Ht ?? [] ].filter(m => m[0] === topic);
+    core.watch.ns(topic);
+    const missed = [ ...core.Qt ?? [] ].filter(m => m[0] === topic);
     const catchUp = () => {
-      for (;missed.length; ) core.Ht?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
+      for (;missed.length; ) core.Qt?.delete(missed[0]), callListener(listener, missed.shift().slice(1));
     };
     queueMicrotask(catchUp);
     const stops = [ catchUp, listener ].map(f => core.o(`message ${topic}`, f));
@@ -3581,7 +3624,7 @@ var Room = class extends Store {
     };
   }
   messages(topic) {
-    return this.e.watch.ts(topic), this.e.s._t(topic);
+    return this.e.watch.ns(topic), this.e.s.$t(topic);
   }
   keptTopics() {
     return [ ...this.e.s.Z ].filter(([, list]) => list.length).map(([topic]) => topic);
@@ -3594,7 +3637,7 @@ var Room = class extends Store {
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.ts(topic);
+    core.watch.ns(topic);
     const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.o(event, listener));
     return () => stops.forEach(stop => stop());
   }
@@ -3606,25 +3649,25 @@ var Room = class extends Store {
         topic,
         message: id
       });
-      await this.ft(tx => tx.add(op), options);
+      await this.pt(tx => tx.add(op), options);
     });
   }
   setPresence(value) {
-    this.vn.set(value);
+    this.kn.set(value);
   }
   get presence() {
-    return this.e.watch.Yi(), this.vn.others;
+    return this.e.watch.ro(), this.kn.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
-  Zi() {
+  io() {
     const {t: connection} = this.e;
     connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options)), 
-    this.bn();
+    this.On();
   }
   async leave() {
-    this.endWrites(), await this.e.kr(this.e.n.Ni()), this.e.m.end(!0), this.bn(), await this.e.t.leave();
+    this.endWrites(), await this.e.jr(this.e.n.Ui()), this.e.m.end(!0), this.On(), await this.e.t.leave();
   }
 };
 
