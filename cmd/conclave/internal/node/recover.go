@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,9 +18,9 @@ import (
 
 	"conclave/cluster"
 	"conclave/cluster/disk"
+	"conclave/cluster/tcp"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/fsm"
-	"conclave/internal/dialer"
 )
 
 // RecoverCommand makes `conclave recover`.
@@ -142,19 +141,12 @@ func describeStopped(out io.Writer, node *cluster.Stopped, responding []cluster.
 	}
 }
 
-// respondingMembers returns the other members whose peer port accepts a connection. Without the node's certificate,
-// nothing more can be asked.
+// respondingMembers returns the other members at whose peer address a node may be running.
 func respondingMembers(ctx context.Context, node *cluster.Stopped) []cluster.Member {
 	var asking sync.WaitGroup
 	others := node.Others()
 	for i, m := range others {
-		asking.Go(func() {
-			d := dialer.Dialer{Names: dialer.System, Connect: (&net.Dialer{Timeout: 2 * time.Second}).DialContext}
-			if conn, _, err := d.Dial(ctx, "tcp", m.PeerAddr); err == nil {
-				conn.Close()
-				others[i].Healthy = true
-			}
-		})
+		asking.Go(func() { others[i].Healthy = tcp.MayBeNode(ctx, m.PeerAddr) })
 	}
 	asking.Wait()
 	return slices.DeleteFunc(others, func(m cluster.Member) bool { return !m.Healthy })
