@@ -105,12 +105,24 @@ func Decode(raw []byte) ([]byte, error) {
 		return nil, fmt.Errorf("this is %s, not text", kind)
 	}
 	text, _, err := transform.Bytes(textunicode.BOMOverride(encoding.UTF8Validator), raw)
-	// The decoders that a mark selects replace what they cannot read. Text without a mark may have that character.
-	isReplaced := !utf8.Valid(raw) && bytes.ContainsRune(text, utf8.RuneError)
-	if err != nil || isReplaced || bytes.IndexByte(text, 0) >= 0 {
+	if err != nil || isReplaced(raw, text) || bytes.IndexByte(text, 0) >= 0 {
 		return nil, errors.New("this is not text in UTF-8, or in UTF-16 with a byte-order mark: save it as UTF-8")
 	}
 	return bytes.TrimLeft(text, Mark), nil
+}
+
+// isReplaced reports whether the decoder that a mark has selected has put U+FFFD in place of what it could not read.
+// Then the text does not give the same bytes again.
+func isReplaced(raw, text []byte) bool {
+	order := textunicode.LittleEndian
+	switch {
+	case bytes.HasPrefix(raw, []byte{0xfe, 0xff}):
+		order = textunicode.BigEndian
+	case !bytes.HasPrefix(raw, []byte{0xff, 0xfe}):
+		return !utf8.Valid(raw)
+	}
+	again, err := textunicode.UTF16(order, textunicode.IgnoreBOM).NewEncoder().Bytes(text)
+	return err != nil || !bytes.Equal(again, raw[2:])
 }
 
 // Packing names the kind of archive that begins with these bytes, "" if there is none. 512 bytes are enough.

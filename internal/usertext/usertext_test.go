@@ -15,6 +15,8 @@ func TestRead(t *testing.T) {
 		"ü\r\n":                            "ü\r\n",
 		Mark + Mark + "ü":                  "ü",
 		"\xff\xfe\xfc\x00\x3d\xd8\x00\xde": "ü😀",
+		"\xff\xfe\xfd\xff":                 "\ufffd",
+		"\xfe\xff\xff\xfd":                 "\ufffd",
 		"\xfe\xff\x00\xfc\xd8\x3d\xde\x00": "ü😀",
 	} {
 		if got, err := Read(strings.NewReader(raw)); string(got) != want || err != nil {
