@@ -14,7 +14,6 @@ import (
 const adminConns = 100
 
 // AdminHandler serves the routes for operators, and those of rooms. With Config.Admin, Handler has only the latter.
-// Callers on this machine need no token.
 func (s *Server) AdminHandler() http.Handler {
 	g := s.engine(func(c *gin.Context) { c.Set(web.OnAdminPort, true) })
 	s.clientRoutes(g)

@@ -20,7 +20,7 @@ func (strict) Verify(context.Context, string) (*token.Identity, error) {
 	return nil, &token.Error{Reason: token.Missing, Message: "a token is needed"}
 }
 
-// With a port for operators, their routes are there and nowhere else, and this machine needs no token.
+// With a port for operators, their routes are there and nowhere else. Each needs a token, also on this machine.
 func TestAdminHandler_HasTheOperatorsRoutesAlone(t *testing.T) {
 	memnet.Bubble(t, testAdminHandler_HasTheOperatorsRoutesAlone)
 }
@@ -29,6 +29,8 @@ func testAdminHandler_HasTheOperatorsRoutesAlone(t *testing.T) {
 	s := newTestServer(t, Config{Admin: true, Auth: strict{}})
 	h := s.startAdminHTTP()
 	defer h.Close()
+	own := serve(t, &http.Server{Handler: s.AdminHandler(), ConnContext: InProcessContext}, s.AdminListener)
+	defer own.Close()
 	ask := func(server *httptest.Server, method, path string, header http.Header) (status int) {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), method, server.URL+path, strings.NewReader("{}"))
@@ -64,7 +66,10 @@ func testAdminHandler_HasTheOperatorsRoutesAlone(t *testing.T) {
 		if got := ask(s.http, method, path, nil); got != http.StatusNotFound {
 			t.Errorf("%s on the clients' port: %d", route, got)
 		}
-		if got := ask(h, method, path, nil); got == http.StatusNotFound && !strings.Contains(path, "n9") || got == http.StatusUnauthorized {
+		if got := ask(h, method, path, nil); got != http.StatusUnauthorized && !strings.HasPrefix(path, "/console") {
+			t.Errorf("%s without a token: %d", route, got)
+		}
+		if got := ask(own, method, path, nil); got == http.StatusNotFound && !strings.Contains(path, "n9") || got == http.StatusUnauthorized {
 			t.Errorf("%s on the operators' port: %d", route, got)
 		}
 		// A web page of a foreign name, or one that was pointed to this machine, gets nowhere.
@@ -81,23 +86,7 @@ func testAdminHandler_HasTheOperatorsRoutesAlone(t *testing.T) {
 	if want := len(clients) + len(operators) - shared; len(all) != want {
 		t.Errorf("without --admin there are %d routes, want %d", len(all), want)
 	}
-	if got := ask(h, "PUT", "/v1/rooms/r", nil); got != http.StatusCreated {
+	if got := ask(own, "PUT", "/v1/rooms/r", nil); got != http.StatusCreated {
 		t.Errorf("a room on the operators' port: %d", got)
-	}
-}
-
-// Only this machine is trusted without a token.
-func TestAdminHandler_WantsATokenFromOthers(t *testing.T) {
-	memnet.Bubble(t, testAdminHandler_WantsATokenFromOthers)
-}
-
-func testAdminHandler_WantsATokenFromOthers(t *testing.T) {
-	s := newTestServer(t, Config{Admin: true, Auth: strict{}})
-	for _, path := range []string{"/metrics", "/v1/cluster", "/v1/rooms/r", "/debug/pprof/heap"} {
-		w := httptest.NewRecorder()
-		s.AdminHandler().ServeHTTP(w, httptest.NewRequestWithContext(context.Background(), "GET", path, nil)) // over no connection
-		if w.Code != http.StatusUnauthorized {
-			t.Errorf("%s: %d", path, w.Code)
-		}
 	}
 }

@@ -129,7 +129,7 @@ func testG13_AChangeIsAuditedOnRequest(t *testing.T) {
 		{s, "POST", "/v1/rooms/r/messages", `{"topic":"t","data":"private"}`, "action=send_message"},
 		{s, "POST", "/v1/rooms/r/messages", `{"topic":"t","data":"private","ephemeral":true}`, "action=send_message"},
 		{s, "POST", "/v1/rooms/r/txn?owner=private", `{"then":[{"do":"put","key":"k","value":1}]}`, "action=change_room"},
-		{s.atAdminPort(), "DELETE", "/v1/rooms/r", "", "action=end_session"}, // it needs no token, but names its user
+		{s.atAdminPort(), "DELETE", "/v1/rooms/r", "", "action=end_session"},
 	} {
 		before := len(log.String())
 		c.at.do(c.method, c.path, c.body, noted...)

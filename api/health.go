@@ -124,7 +124,7 @@ func (s *Server) answerReady(c *gin.Context, reasons []string) {
 
 // mayHearReasons reports whether the caller is an operator. Probes send no token.
 func (s *Server) mayHearReasons(c *gin.Context) bool {
-	if !s.svc.ChecksTokens() || web.OnThisMachine(c) || s.front.Monitors(c) {
+	if !s.svc.ChecksTokens() || s.front.Monitors(c) {
 		return true
 	}
 	who, err := s.svc.Identify(c.Request.Context(), service.Credentials{Token: service.Bearer(c.Request.Header)})

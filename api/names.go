@@ -57,5 +57,11 @@ func ParseOrigin(text string) (string, error) { return web.ParseOrigin(text) }
 // ConnContext is for the http.Server that serves the Handler. With it, a wait for a lock ends when its client closes
 // the connection, even if the client has sent more than the request: then net/http does not notice.
 func ConnContext(ctx context.Context, conn net.Conn) context.Context {
-	return rooms.ConnContext(web.NoteProxyHeader(ctx, conn), conn)
+	return rooms.ConnContext(ctx, conn)
+}
+
+// InProcessContext takes the place of ConnContext for a connection within this process. Its requests need no token, so
+// never use it for a listener on the network.
+func InProcessContext(ctx context.Context, conn net.Conn) context.Context {
+	return ConnContext(web.MarkInProcess(ctx), conn)
 }

@@ -163,11 +163,11 @@ func testG13_ARevokedTokenIsIgnoredBesideAResumeKey(t *testing.T) {
 	}
 }
 
-func TestAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
-	memnet.Bubble(t, testAdminHandler_TrustsNoPageAndNoProxy)
+func TestAdminHandler_TrustsNoAddress(t *testing.T) {
+	memnet.Bubble(t, testAdminHandler_TrustsNoAddress)
 }
 
-func testAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
+func testAdminHandler_TrustsNoAddress(t *testing.T) {
 	const app = "https://app.example"
 	admin := func(auth service.Authenticator) *httptest.Server {
 		s := newTestServer(t, Config{Admin: true, Auth: auth, Origins: []string{app}, Dev: true, Hosts: []string{"n1.internal"}})
@@ -184,29 +184,14 @@ func testAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
 		{"GET", "/v1/caller", "", nil},
 	}
 	for _, a := range asks {
-		for _, headers := range [][]string{nil, {"Origin", h.URL}, {"Host", "localhost:9", "Origin", "http://localhost:9"}} {
-			if got, body := status(t, h, a, headers...); got >= 400 {
-				t.Errorf("%v with %v: %d %s", a, headers, got, body)
-			}
-		}
-		for _, headers := range [][]string{
-			{"Origin", app},
-			{"Origin", "http://localhost:5173"},
-			{"Host", "app.example"},
-			{"Host", "n1.internal"},
-			{"Host", "app.example", "Origin", app},
-			{"Forwarded", "for=192.0.2.1"},
-			{"X-Forwarded-For", "192.0.2.1"},
-			{"X-Forwarded-For", ""},
-			{"X-Real-IP", "192.0.2.1"},
-		} {
-			if got, body := status(t, h, a, headers...); got != http.StatusUnauthorized || !strings.Contains(body, "because it") {
+		for _, headers := range [][]string{nil, {"Origin", h.URL}, {"Origin", app}, {"X-Forwarded-For", "192.0.2.1"}} {
+			if got, body := status(t, h, a, headers...); got != http.StatusUnauthorized {
 				t.Errorf("%v with %v: %d %s", a, headers, got, body)
 			}
 		}
 	}
 	page := &socketServer{t: t, http: h}
-	page.dialWith("r", http.Header{"Origin": {app}}, nil).fails(wire.Unauthenticated, "hello", `"v":1`)
+	page.dialWith("r", nil, nil).fails(wire.Unauthenticated, "hello", `"v":1`)
 
 	h = admin(nil) // without tokens, pages get the rooms and nothing else
 	for i, want := range []int{403, 403, 201} {

@@ -22,9 +22,9 @@ const (
 	upgrade = "helm upgrade conclave repo/deploy/helm --reuse-values --set "
 	// This client connects from another address.
 	asClient = "nsenter --net=/run/netns/client ./conclave --ca certs/ca.crt --server conclave.conclave.svc:7400 "
-	// This is what the manual runs with kubectl exec, without a token.
+	// This is what the manual runs through kubectl port-forward.
 	asOperator = `nsenter --net="/run/netns/$(kubectl get pod conclave-0 -o jsonpath='{.metadata.uid}')" \
-		./conclave --ca certs/ca.crt --server localhost:7600 `
+		./conclave --ca certs/ca.crt --server localhost:7600 --operator-key operator.key `
 	withToken = " --token-file app.token"
 )
 

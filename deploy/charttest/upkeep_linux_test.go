@@ -11,19 +11,13 @@ import (
 
 const readme = "deploy/README.md"
 
-// standIns replace what only a real kubelet offers. kubectl exec runs the binary in the pod's network, with the pod's
-// paths. conclave runs in the network of conclave-0, where kubectl port-forward would connect from.
+// standIns replace kubectl port-forward, which only a real kubelet offers: conclave runs in the network of conclave-0.
 const standIns = `
 in_pod() {
 	net=/run/netns/$(kubectl get pod "$1" -o jsonpath='{.metadata.uid}'); shift
 	nsenter --net="$net" ./conclave "$@"
 }
 conclave() { in_pod conclave-0 "$@"; }
-kubectl() {
-	if [ "$1" != exec ]; then command kubectl "$@"; return; fi
-	pod=$4; shift 6
-	in_pod "$pod" $(echo "$@" | sed "s| /| volumes/$pod/|g")
-}
 `
 
 func TestChart_on_one_machine_gets_new_certificates_keys_and_policies(t *testing.T) {
@@ -35,8 +29,8 @@ func TestChart_on_one_machine_gets_new_certificates_keys_and_policies(t *testing
 	createSecrets(t)
 	pods := []string{"conclave-0", "conclave-1", "conclave-2"}
 	inPod := func(pod, args string) string {
-		return standIns + "kubectl exec -n conclave " + pod + " -- /conclave " + args +
-			" --server localhost:7600 --ca /certs/ca.crt"
+		return standIns + "in_pod " + pod + " " + args +
+			" --server localhost:7600 --ca certs/ca.crt --operator-key operator.key"
 	}
 
 	t.Log("== install on one small machine")
@@ -44,6 +38,8 @@ func TestChart_on_one_machine_gets_new_certificates_keys_and_policies(t *testing
 	steps := regexp.MustCompile("(?s)```sh\n(helm install .*?)```").FindStringSubmatch(read(t, "repo/"+readme))[1]
 	flags := inlineOf(t, readme, "Kubernetes", "--set antiAffinity")
 	run(t, standIns+strings.Replace(steps, " --wait", " --wait --set minReadySeconds=0 "+flags, 1))
+
+	run(t, standIns+regexp.MustCompile("(?m)^conclave cluster status --server localhost.*").FindString(read(t, "repo/"+readme)))
 
 	t.Log("== reach each pod by its name")
 	servers := run(t, "helm get notes conclave | grep -o 'https://conclave-0[^ ]*'")
@@ -113,7 +109,7 @@ func TestChart_on_one_machine_gets_new_certificates_keys_and_policies(t *testing
 		t.Errorf("the policy was not applied: %s", out)
 	}
 	status := inPod("conclave-0", "cluster status")
-	eventually(t, "the warning names the directory", prints(t, status, "conclave apply volumes/conclave-0/access"))
+	eventually(t, "the warning asks for the operator's copy", prints(t, status, "your own, current copy"))
 	k.syncSecrets()
 	eventually(t, "the warning ends", func() error {
 		out, err := try(t, status)

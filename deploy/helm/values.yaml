@@ -95,8 +95,8 @@ httpRoute:
   caConfigMap: ""
 
 # Each node writes scheduled backups. Without a url, they stay in the cluster. To save one outside of it, run
-#   kubectl port-forward -n conclave conclave-0 7600
-#   conclave snapshot save rooms.backup --server localhost:7600 --ca certs/ca.crt   # in a second terminal
+#   kubectl port-forward -n conclave conclave-0 7600   # and in a second terminal:
+#   conclave snapshot save rooms.backup --server localhost:7600 --ca certs/ca.crt --operator-key operator.key
 backups:
   enabled: true
   every: 1h

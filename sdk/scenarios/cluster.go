@@ -114,8 +114,8 @@ func (c *cluster) start(i int) error {
 		"--join", strings.Join(advertised, ","), "--bootstrap-expect", "3",
 		"--auth", "jwt", "--keys", filepath.Join(c.dir, "keys.yaml"), "--timeout", c.timeout.String(),
 		"--profiles", "{tight: {writes_per_s: 40, writes_burst: 4}}",
-		"--address-share", "100", "--log-level", "warn", "--until-stdin-ends")
-	cmd.Env = []string{"SCENARIOS_SECRET=" + c.secret, "CONCLAVE_DEVELOPMENT=true"} // and no variable of the developer
+		"--address-share", "100", "--log-level", "warn", "--until-stdin-ends", "--development")
+	cmd.Env = []string{"SCENARIOS_SECRET=" + c.secret} // and no variable of the developer
 	node, err := startProcess(cmd, filepath.Join(c.dir, id+".log"))
 	if err == nil {
 		c.nodes[i] = node

@@ -32,9 +32,9 @@ func (s *Handlers) GetCaller(c *gin.Context, in *web.Input) error {
 	if forOperators && operates {
 		out.May = append(out.May, wire.MayOperate)
 	}
-	if shown := s.front.ShownSender(c); shown != nil {
-		user, role, expires := shown.Describe()
-		if out.User, out.Role = user, role; who == shown && !expires.IsZero() { // otherwise it goes on without the token
+	if who.HasToken() {
+		user, role, expires := who.Describe()
+		if out.User, out.Role = user, role; !expires.IsZero() {
 			out.ExpiresAt = protocol.FormatTime(expires.UnixMilli())
 		}
 	}

@@ -50,8 +50,8 @@ func (t SealedToken) IsOneOf(secrets []string) bool {
 
 // Credentials are all that a request says about its sender.
 type Credentials struct {
-	Token SealedToken
-	Local bool // the request needs no token: it came to the port for operators from this machine
+	Token     SealedToken
+	InProcess bool // the request needs no token, because it is from the node's own client
 
 	// The peer that the request acts as, if any, and the session that it names.
 	Room, Session, Peer, Key string
@@ -86,7 +86,7 @@ func (s *Service) identify(ctx context.Context, c Credentials) (*Principal, erro
 }
 
 func (s *Service) verify(ctx context.Context, c Credentials) (*token.Identity, error) {
-	if s.auth == nil || c.Local {
+	if s.auth == nil || c.InProcess {
 		return Anybody, nil
 	}
 	return s.auth.Verify(ctx, c.Token.text)
@@ -156,18 +156,6 @@ func (s *Service) HolderOf(
 	}
 	by, err := callerIn(room, id, from)
 	return &Principal{id: id}, by, err
-}
-
-// Named returns who a token names, nil if it is not valid. That gives a caller who needs no token a name, and no right.
-func (s *Service) Named(ctx context.Context, t SealedToken) *Principal {
-	if s.auth == nil || t.text == "" {
-		return nil
-	}
-	id, err := s.auth.Verify(ctx, t.text)
-	if err != nil || id == Anybody {
-		return nil
-	}
-	return &Principal{id: id}
 }
 
 // liveKitVerifier is an Authenticator that also checks LiveKit's webhooks, as *token.Verifier does.

@@ -66,7 +66,7 @@ func (h *handshake) keyWasReplaced(err error) bool {
 // resume key.
 func (h *handshake) authenticate() error {
 	k := h.k
-	shown := service.Credentials{Token: h.token.Or(k.reader.token), Local: k.reader.local, Room: k.room}
+	shown := service.Credentials{Token: h.token.Or(k.reader.token), Room: k.room}
 	if from := h.resume; from != nil {
 		shown.Session, shown.Peer, shown.Key = from.session, from.peer, from.key
 	}

@@ -33,7 +33,6 @@ type reader struct {
 	k *Socket
 
 	token       service.SealedToken // of the upgrade request
-	local       bool                // the client needs none: see web.OnThisMachine
 	helloBucket limit.Level         // bounds the rate of hellos
 	helloDone   bool
 	awaitsPong  bool // the answer to a join is on its way: see noteGreeted

@@ -122,7 +122,7 @@ func (s *Handler) ServeSocket(c *gin.Context) {
 	if !s.cfg.MetersBackends {
 		k.remote.UnmeteredNow = &k.isBackend
 	}
-	k.reader.k, k.reader.token, k.reader.local = k, service.Bearer(c.Request.Header), web.OnThisMachine(c)
+	k.reader.k, k.reader.token = k, service.Bearer(c.Request.Header)
 	k.writer.k, k.attachment.k = k, k
 	k.reader.ctx, k.writer.ctx = k.reader.In(s.hub.Ctx), k.writer.In(s.hub.Ctx)
 	k.writer.out = outbox{

@@ -43,12 +43,6 @@ func (in *Input) requestID() string {
 
 // AuditHTTP writes a line about a request over HTTP.
 func (s *Front) AuditHTTP(in *Input, action string, by *fsm.Caller, rev uint64, what ...any) {
-	if by.User == "" && OnThisMachine(in.c) {
-		if shown := s.ShownSender(in.c); shown != nil {
-			named := shown.OutsideRooms(in.Remote.Addr)
-			named.Peer, by = by.Peer, &named
-		}
-	}
 	if note := in.AuditNote(); note != "" {
 		what = append(what, "note", note)
 	}

@@ -29,13 +29,13 @@ func (s *Front) Authenticate(c *gin.Context) {
 	if !s.svc.ChecksTokens() && !asPeer {
 		return
 	}
-	if shown.Token, shown.Local = service.Bearer(r.Header), OnThisMachine(c); asPeer {
+	if shown.Token, shown.InProcess = service.Bearer(r.Header), InProcess(c); asPeer {
 		shown.Session = r.Header.Get(protocol.HeaderSession)
 	}
 	who, err := s.svc.Identify(r.Context(), shown)
 	if err != nil {
 		c.Abort()
-		s.RefuseEvents(c, explainAdminToken(c, err)) // an ordinary error, except for an EventSource
+		s.RefuseEvents(c, err) // an ordinary error, except for an EventSource
 		return
 	}
 	setSender(c, who)
@@ -56,16 +56,4 @@ func (s *Front) SenderOf(r *http.Request) *service.Principal {
 // Caller returns the caller of a request in a room. owner is the name under which one that is no peer owns locks.
 func (s *Front) Caller(r *http.Request, room, owner string) (fsm.Caller, error) {
 	return s.svc.CallerOf(r.Context(), s.SenderOf(r), room, owner, s.limits.ClientAddress(r))
-}
-
-// ShownSender returns who the token of a request says that the caller is, nil without a valid one. A caller on this
-// machine needs no token at the port for operators. If it shows one, that gives it a name, and changes no right.
-func (s *Front) ShownSender(c *gin.Context) *service.Principal {
-	switch who := s.SenderOf(c.Request); {
-	case who.HasToken():
-		return who
-	case who.IsBackend():
-		return s.svc.Named(c.Request.Context(), service.Bearer(c.Request.Header))
-	}
-	return nil
 }

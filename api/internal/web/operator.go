@@ -2,12 +2,10 @@ package web
 
 import (
 	"context"
-	"net"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
 
-	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -28,47 +26,16 @@ func (s *Front) AuthenticateOperator(c *gin.Context) {
 	}
 }
 
-// OnThisMachine reports whether a request came to the port for operators from this machine. It needs no token.
-func OnThisMachine(c *gin.Context) bool {
-	return c.GetBool(OnAdminPort) && overLoopback(c.Request) && whyNotLocal(c.Request) == ""
+// inProcessKey marks the context of a connection that the node has made to itself, without a network.
+type inProcessKey struct{}
+
+// MarkInProcess returns the context for a connection of the node's own client.
+func MarkInProcess(ctx context.Context) context.Context {
+	return context.WithValue(ctx, inProcessKey{}, true)
 }
 
-// proxyHeaders show that a request has passed through a reverse proxy.
-var proxyHeaders = []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Via"}
-
-// proxyHeaderKey marks the context of a connection that began with a PROXY protocol header.
-type proxyHeaderKey struct{}
-
-// NoteProxyHeader returns the context for a connection. If it began with a PROXY header, its requests are never local.
-func NoteProxyHeader(ctx context.Context, conn net.Conn) context.Context {
-	if c, ok := conn.(interface{ HadProxyHeader() bool }); ok && c.HadProxyHeader() {
-		return context.WithValue(ctx, proxyHeaderKey{}, true)
-	}
-	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		return NoteProxyHeader(ctx, wrapper.NetConn())
-	}
-	return ctx
-}
-
-// whyNotLocal says why a request over loopback may be somebody else's than this machine's operator, or "". A browser
-// sends requests on behalf of any page, also through an SSH tunnel, and a proxy on behalf of anybody.
-func whyNotLocal(r *http.Request) string {
-	if r.Context().Value(proxyHeaderKey{}) != nil {
-		return "it came through a proxy (PROXY protocol)"
-	}
-	for _, name := range proxyHeaders {
-		if _, ok := r.Header[name]; ok {
-			return "it came through a proxy (" + name + ")"
-		}
-	}
-	if r.Host != "" && !isLoopbackName(Hostname(r.Host)) {
-		return "its Host is not localhost or a loopback address"
-	}
-	if origin := r.Header.Get("Origin"); origin != "" && !isOwnOrigin(origin, r) {
-		return "it came from a page of another origin"
-	}
-	return ""
-}
+// InProcess reports whether a request came from the node's own client. No other request is exempt from tokens.
+func InProcess(c *gin.Context) bool { return c.Request.Context().Value(inProcessKey{}) != nil }
 
 // isOwnOrigin reports whether an origin is that of the pages which the request's port serves.
 func isOwnOrigin(origin string, r *http.Request) bool {
@@ -82,19 +49,9 @@ func fromOtherOrigin(r *http.Request) bool {
 	return origin != "" && !isOwnOrigin(origin, r) && r.Header.Get("Sec-Fetch-Site") != "same-origin"
 }
 
-// explainAdminToken adds to the refusal of a missing token why this request needs one, although others to the same
-// address do not.
-func explainAdminToken(c *gin.Context, err error) error {
-	if protocol.WireError(err).Details["reason"] != "missing" || !c.GetBool(OnAdminPort) || !overLoopback(c.Request) {
-		return err
-	}
-	return wire.Errorf(wire.Unauthenticated, "this request needs a token, because %s", whyNotLocal(c.Request)).
-		With("reason", "missing")
-}
-
 // MayOperate returns an error if the caller may not manage the cluster.
 func (s *Front) MayOperate(c *gin.Context) error {
-	if OnThisMachine(c) || s.Monitors(c) {
+	if InProcess(c) || s.Monitors(c) {
 		return nil
 	}
 	ctx, who := c.Request.Context(), s.SenderOf(c.Request)

@@ -46,11 +46,21 @@ func signed(t *testing.T, keys, user, role string, lifetime time.Duration) strin
 func withAuth(t *testing.T) (n *testNode, keys string) {
 	t.Helper()
 	keys = testKeys(t)
-	_, n = one(t, "--auth", "jwt", "--keys", keys, "--development") // users have the built-in roles
+	_, n = one(t, "--auth", "jwt", "--keys", keys, "--policy", openPolicy(t))
 	n.token = client.StaticToken(signed(t, keys, "test", "operator", time.Hour))
 	n.start()
-	n.ready()
+	n.logs("n1 ready")
 	return n, keys
+}
+
+// openPolicy returns a file with a policy under which guests may do all that concerns no other user.
+func openPolicy(t *testing.T) (path string) {
+	path = filepath.Join(t.TempDir(), "policy.yaml")
+	saveFile(t, path, `roles:
+  host: {all: true}
+  guest: {join: true, peers: true, read: true, write: true, lock: true, send: true, receive: true}
+  viewer: {observe: true, peers: true, read: true}`)
+	return path
 }
 
 // dialAs returns a client that joins rooms of the node as the user of a token.

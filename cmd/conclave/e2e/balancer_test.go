@@ -50,7 +50,7 @@ func TestServe_behind_a_TCP_balancer(t *testing.T) {
 	})
 }
 
-func TestServe_a_PROXY_header_on_the_admin_port_is_optional_and_never_local(t *testing.T) {
+func TestServe_a_PROXY_header_on_the_admin_port_is_optional(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	admin, dir := freeAddr(t), t.TempDir()
@@ -82,10 +82,7 @@ func TestServe_a_PROXY_header_on_the_admin_port_is_optional_and_never_local(t *t
 		version2 + "\x21\x11\x00\x0c\xc0\x00\x02\x08\xc0\x00\x02\x01\x13\x88\x01\xbb",
 	} {
 		eventually(t, "the health check passes", func() bool { return strings.Contains(get(header, "/readyz"), "200 OK") })
-		want := "needs a token, because it came through a proxy (PROXY protocol)"
-		if header == "" {
-			want = "200 OK"
-		}
+		const want = "401 Unauthorized"
 		for _, path := range []string{"/v1/cluster", "/v1/rooms"} {
 			if got := get(header, path); !strings.Contains(got, want) {
 				t.Errorf("%q, %s: got %s, want %s", header, path, got, want)

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"conclave/client"
-	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
 
@@ -124,10 +123,7 @@ func TestServe_warnings_about_files_name_a_command_that_applies_them(t *testing.
 	hook := readFile(t, g.in("webhooks/results.yaml"))
 	follow := func(warning string, args ...string) {
 		t.Helper()
-		g.says(operator, warning+".* run "+regexp.QuoteMeta("conclave "+cli.ShellWords(args...)), "cluster", "status")
-		if args[0] == "apply" {
-			args = append(args, "--yes")
-		}
+		g.says(operator, warning+".* with conclave "+args[0]+" set FILE, where FILE is your own", "cluster", "status")
 		g.says(operator, "", args...)
 		eventually(t, "the warning ends", func() bool {
 			out, _, code := g.c.conclave(g.c.urls(0), "cluster", "status", "--token", operator)
@@ -137,12 +133,12 @@ func TestServe_warnings_about_files_name_a_command_that_applies_them(t *testing.
 
 	saveFile(t, g.in("webhooks/results.yaml"), strings.Replace(hook, "key: hook", "key: missing", 1))
 	g.restart("--policy", g.in("policy.yaml"), "--webhooks", g.in("webhooks"))
-	g.says(operator, "was refused.* run conclave apply "+regexp.QuoteMeta(cli.ShellWords(g.dir)), "cluster", "status")
+	g.says(operator, "was refused.* run conclave webhook set FILE", "cluster", "status")
 	saveFile(t, g.in("webhooks/results.yaml"), hook)
 	saveFile(t, g.in("policy.yaml"), "roles: {guest: {join: true}}")
-	follow("the policy in the cluster differs", "apply", g.dir)
+	follow("the policy in the cluster differs", "policy", "set", g.in("policy.yaml"))
 	g.says(operator, "", "webhook", "delete", "results")
-	follow("the webhook results was deleted", "apply", g.dir)
+	follow("the webhook results was deleted", "webhook", "set", g.in("webhooks/results.yaml"))
 
 	saveFile(t, g.in("my rules.yaml"), "roles: {guest: {observe: true}}")
 	g.says(operator, "", "policy", "set", g.in("my rules.yaml"), "--yes") // so both sides have changed

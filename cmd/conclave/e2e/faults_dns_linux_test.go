@@ -83,7 +83,8 @@ func (c *namedCluster) command(ctx context.Context, scheme string, first *testNo
 func (c *namedCluster) holdLock(scheme string, first *testNode) (finish func()) {
 	c.t.Helper()
 	var out lockedBuffer
-	job := c.command(c.t.Context(), scheme, first, "lock", "jobs", scheme, "--", "sh", "-c", "echo started; cat")
+	job := c.command(c.t.Context(), scheme, first, "lock", "jobs", scheme, "--lasting", "--",
+		"sh", "-c", "echo started; cat")
 	job.Stdout, job.Stderr = &out, &out
 	stdin, err := job.StdinPipe()
 	if err == nil {

@@ -221,8 +221,8 @@ func (n *testNode) start() {
 	command := slices.Concat(n.within, []string{cmp.Or(n.program, binary)}, args)
 	n.cmd = exec.Command(command[0], command[1:]...)
 	n.cmd.SysProcAttr = cli.ChildAttr()
-	if !slices.Contains(args, "--auth") { // such a node bootstraps without a pause
-		n.cmd.Env = append(os.Environ(), cli.Variable("auth")+"=none", cli.Variable(cli.Development)+"=true")
+	if !slices.Contains(args, "--auth") {
+		n.cmd.Env = append(os.Environ(), cli.Variable("auth")+"=none")
 	}
 	n.began = len(n.log.String())
 	n.cmd.Stdout, n.cmd.Stderr = &n.log, &n.log
@@ -253,6 +253,15 @@ func (n *testNode) ready() {
 		_, err := h.Rooms(ctx, client.Limit(1)) // a linearizable read
 		return err == nil
 	})
+}
+
+// openRoom opens a persistent room, such as one for the locks of jobs.
+func (n *testNode) openRoom(room string) {
+	n.t.Helper()
+	h := n.http1()
+	defer h.Close()
+	_, err := h.OpenRoom(n.t.Context(), room, client.Lasting())
+	noError(n.t, err)
 }
 
 // kill ends the process as a power failure would.

@@ -64,6 +64,7 @@ func TestLock_the_whole_job(t *testing.T) {
 	c, n := one(t)
 	n.start()
 	n.ready()
+	n.openRoom("jobs")
 	h := c.http(0)
 	// start runs a script whose child does the work, and returns that child's process id.
 	start := func(t *testing.T, key, trap string, flags ...string) (*lockRun, string) {

@@ -23,6 +23,7 @@ func TestLock_no_process_outlives_the_lock(t *testing.T) {
 	c, n := one(t)
 	n.start()
 	n.ready()
+	n.openRoom("jobs")
 	h := c.http(0)
 	work := filepath.Join(t.TempDir(), "work")
 	if err := os.WriteFile(work, []byte(lockWorker), 0o600); err != nil {

@@ -65,6 +65,7 @@ func TestLock_agrees_with_flock(t *testing.T) {
 	_, n := one(t)
 	n.start()
 	n.ready()
+	n.openRoom("jobs")
 	for name, job := range everydayJobs {
 		for _, mode := range []string{"cron", "script", "typed"} {
 			t.Run(name+" "+mode, func(t *testing.T) {

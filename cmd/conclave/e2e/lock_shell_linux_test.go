@@ -20,6 +20,7 @@ func TestLock_in_a_terminal(t *testing.T) {
 	c, n := one(t)
 	n.start()
 	n.ready()
+	n.openRoom("jobs")
 	h := c.http(0)
 	const sleeps = `echo job $PPID.; exec sleep 60`
 	for name, job := range map[string]string{
@@ -84,6 +85,7 @@ func TestLock_a_job_under_su(t *testing.T) {
 	c, n := one(t)
 	n.start()
 	n.ready()
+	n.openRoom("jobs")
 	h := c.http(0)
 	// Only root may use the real ones. This one opens a session and waits, as they do.
 	imitation := filepath.Join(t.TempDir(), "su")

@@ -19,6 +19,7 @@ func TestLock_a_job_ends_with_its_lease_while_the_wrapper_is_stopped(t *testing.
 	_, n := one(t)
 	n.start()
 	n.ready()
+	n.openRoom("jobs")
 	// stopped runs a job that handles SIGTERM with trap, and stops its wrapper. The wrapper forwards a signal only once
 	// it has told the watchdog of the job.
 	stopped := func(t *testing.T, key, grace, trap string) (r *lockRun, worker string) {

@@ -28,8 +28,9 @@ func TestOperator_a_support_call_Both(t *testing.T) {
 	secret := file("secret", "\ufeff"+strings.Repeat("0123", 8)+"\r\n")
 	c := prepareCluster(t, 3)
 	n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
+	operator := signed(t, keys, "test", "operator", time.Hour)
 	for _, n := range c.nodes {
-		n.token = client.StaticToken(signed(t, keys, "test", "operator", time.Hour))
+		n.token = client.StaticToken(operator)
 	}
 	n1.args = append(n1.args, "--admin", admin, "--log-format", "json")
 	c.found("--auth", "jwt", "--keys", keys, "--monitor-secret-file", secret)
@@ -37,7 +38,7 @@ func TestOperator_a_support_call_Both(t *testing.T) {
 	says := func(pattern string, args ...string) {
 		t.Helper()
 		if !strings.Contains(strings.Join(args, " "), "--server") {
-			args = append(args, "--server", admin)
+			args = append(args, "--server", admin, "--token", operator)
 		}
 		out, want := "", regexp.MustCompile("(?m)"+pattern)
 		if !within(patience, func() bool { out, _ = inProcess(t, args...); return want.MatchString(out) }) {
@@ -88,7 +89,7 @@ func TestOperator_a_support_call_Both(t *testing.T) {
 	says(`^No figures from n3`, "top")
 	says(`the majority needs this node`, "cluster", "can-stop")
 	says(`^n3: a new machine at `+successor.peer+` waits`, "cluster", "status")
-	says(`that of --http and not of --peer`, "health", "--server", lostAdmin)
+	says(`that of --http and not of --peer`, "health", "--server", lostAdmin, "--token", operator)
 
 	n1.kill()
 	refused, _ := inProcess(t, "serve", "--log-format", "json")

@@ -35,7 +35,7 @@ clients() {
   running=($!)
   for _ in 1 2; do
     (until [ -e "$WORK/stop" ]; do
-      conclave lock life turn --ttl 5s --wait 5s --patience 5s 2>/dev/null -- \
+      conclave lock life turn --lasting --ttl 5s --wait 5s --patience 5s 2>/dev/null -- \
         sh -c 'echo $CONCLAVE_LOCK_FENCE >>"$WORK/fences"; sleep 0.7' || sleep 1
     done) &
     running+=($!)

@@ -113,7 +113,7 @@ func backupOf(t *testing.T, data string) (path string) {
 	return path
 }
 
-// awaitWritableRules waits until an old cluster has left its rules by itself. It must not go further than that.
+// awaitWritableRules waits until an old cluster has writable rules. It must not begin the newest by itself.
 func (n *testNode) awaitWritableRules() {
 	n.t.Helper()
 	eventually(n.t, n.id+" has the oldest writable rules", func() bool {
@@ -123,7 +123,7 @@ func (n *testNode) awaitWritableRules() {
 		noError(n.t, err)
 		defer res.Body.Close()
 		info, err := fsm.CheckBackup(res.Body)
-		return err == nil && info.Format == fsm.OldestWritableRules
+		return err == nil && info.Format >= fsm.OldestWritableRules && info.Format < fsm.NewestRules
 	})
 }
 

@@ -148,8 +148,8 @@ func TestServe_begins_a_new_cluster_with_a_backup(t *testing.T) {
 		}
 		first.start()
 		first.ready()
-		if !strings.Contains(first.since(), "--restore is ignored") {
-			t.Errorf("no warning: %s", first.since())
+		if log := first.since(); !strings.Contains(log, "--restore is ignored") && !strings.Contains(log, "--restore are ignored") {
+			t.Errorf("no warning: %s", log)
 		}
 		if e, err := first.http1().Get(t.Context(), "demo", "x"); err != nil || string(e.Value) != `"after"` {
 			t.Errorf("with a lost disk %v: %+v, %v", lost, e, err)

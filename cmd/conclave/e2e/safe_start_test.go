@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/cluster/tcp"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/tier"
 )
@@ -39,24 +41,37 @@ func TestServe_requires_a_choice_of_auth_and_a_long_secret(t *testing.T) {
 	}
 }
 
-func TestServe_an_upgrade_stops_before_it_locks_users_out(t *testing.T) {
+func TestServe_development_counts_only_on_the_command_line(t *testing.T) {
+	t.Parallel()
+	g := prepareGuarded(t)
+	saveFile(t, g.in("app.secret"), "short")
+	saveFile(t, g.in("node.yaml"), "development: true")
+	g.within, g.args = []string{"env", "CONCLAVE_DEVELOPMENT=true"}, append(g.args, "--config", g.in("node.yaml"))
+	g.start()
+	if code := g.wait(); code != cli.ExitUsage {
+		t.Errorf("exit code %d", code)
+	}
+	g.logs("the secret has 5 bytes")
+	g.restart("--development")
+	g.logs("for development only")
+}
+
+func TestServe_says_that_users_are_refused_without_a_policy_for_all_rooms(t *testing.T) {
 	t.Parallel()
 	g := prepareGuarded(t)
 	noError(t, unpack(filepath.Join(releases, "70f9a3f", "data-snapshot-stopped.tar.gz"), g.data))
-	g.args = append(g.args, "--accept-copy")
-	for range 2 { // a supervisor's restart must not get past it
-		g.start()
-		if code, log := g.wait(), g.log.String()[g.began:]; code != cli.ExitUsage ||
-			!strings.Contains(log, "--policy FILE") || strings.Contains(log, "n1 ready") {
-			t.Fatalf("exit code %d", code)
-		}
-	}
-	g.cmd = nil
-	plain := g.args
-	g.restart("--policy", g.in("policy.yaml"))
-	g.args = plain
+	const refused = "users are refused in rooms that no policy covers"
+	operator := g.sign("ops", "operator")
+	g.restart("--accept-copy")
+	g.says(operator, "rev", "policy", "set", g.in("policy.yaml"), "--rooms", "exam-*")
 	g.restart()
-	g.says(g.sign("app", "guest"), "^not_found", "get", "call", "public/k")
+	g.logs(refused)
+	g.says(operator, refused, "cluster", "status")
+	g.says(operator, "rev", "policy", "set", g.in("policy.yaml"))
+	eventually(t, "the advice ends", func() bool {
+		out, _, code := g.c.conclave(g.c.urls(0), "cluster", "status", "--token", operator)
+		return code == cli.ExitDone && !strings.Contains(out, refused)
+	})
 }
 
 func TestServe_applies_a_policy_file_that_alone_has_changed(t *testing.T) {
@@ -109,7 +124,7 @@ func TestServe_users_are_refused_and_disconnected_without_a_policy(t *testing.T)
 func TestG4_AFormerFirstNodeJoinsInsteadOfBootstrapping(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	c, first := one(t, "--auth", "none")
+	c, first := one(t, "--auth", "none", "--timeout", "1s")
 	first.start()
 	first.ready()
 	for _, id := range []string{"n2", "n3"} {
@@ -174,6 +189,54 @@ func TestG4_RecoverIsRefusedBesideAMajority(t *testing.T) {
 	c.nodes[1].kill()
 	if out, err := recoverNode(); err != nil {
 		t.Errorf("without a majority: %v, %s", err, out)
+	}
+}
+
+func TestRecover_takes_a_proxy_without_a_server_for_no_member(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	c.nodes[2].stop()
+	for _, n := range c.nodes[:2] {
+		n.kill()
+		proxy, err := new(net.ListenConfig).Listen(t.Context(), "tcp", n.peer)
+		noError(t, err)
+		defer proxy.Close()
+		go func() {
+			for conn, err := proxy.Accept(); err == nil; conn, err = proxy.Accept() {
+				conn.Close()
+			}
+		}()
+	}
+	out, err := exec.CommandContext(t.Context(), binary, "recover", "--data", c.nodes[2].data, "--yes").CombinedOutput()
+	if err != nil {
+		t.Errorf("%v, %s", err, out)
+	}
+}
+
+func TestRecover_counts_a_node_with_which_TLS_fails(t *testing.T) {
+	t.Parallel()
+	certs := newCertificates(t, "n1")
+	_, n := one(t, "--cert", filepath.Join(certs, "n1.pem"))
+	n.start()
+	n.logs("n1 ready")
+	if !tcp.MayBeNode(t.Context(), n.peer) {
+		t.Error("it is taken for no member")
+	}
+}
+
+func TestLock_guards_only_the_room_of_its_own_cluster(t *testing.T) {
+	t.Parallel()
+	ours, theirs := startCluster(t, 1).nodes[0], startCluster(t, 1).nodes[0]
+	for job, want := range map[string]string{
+		"conclave put a k 1 --lasting --server THEIRS":                                                                          "version",
+		"conclave lock a k --lasting --server THEIRS -- conclave put a k 2":                                                     "version",
+		"conclave lock a k --lasting --server THEIRS -- sh -c 'trap \"\" TERM; conclave locks a k --break; conclave put a x 3'": "nothing was written",
+	} {
+		job = "trap '' TERM; " + strings.ReplaceAll(job, "THEIRS", theirs.url())
+		out, _ := ours.shell(binary, "conclave lock a k --lasting --delay 0 --grace 1m -- sh -c "+cli.ShellWords(job))
+		if !strings.Contains(out, want) {
+			t.Errorf("%s: got %s, want %s", job, out, want)
+		}
 	}
 }
 

@@ -12,11 +12,11 @@ import (
 func TestClients_AddressUsers(t *testing.T) {
 	tier.Long(t)
 	keys := testKeys(t)
-	c, n := one(t, "--auth", "jwt", "--keys", keys, "--development")
+	c, n := one(t, "--auth", "jwt", "--keys", keys, "--policy", openPolicy(t))
 	operator := signed(t, keys, "test", "operator", time.Hour)
 	n.token = client.StaticToken(operator)
 	n.start()
-	n.ready()
+	n.logs("n1 ready")
 	join := func(t *testing.T, user string) *client.Room {
 		t.Helper()
 		token := client.StaticToken(signed(t, keys, user, "host", time.Hour))

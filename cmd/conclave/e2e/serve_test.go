@@ -21,7 +21,8 @@ import (
 // one makes a cluster of one node, which is not started.
 func one(t *testing.T, args ...string) (*testCluster, *testNode) {
 	c := &testCluster{t: t}
-	return c, c.add("n1", append([]string{"--bootstrap-expect", "1"}, args...)...)
+	// Before it bootstraps, the node listens for a leader for three timeouts.
+	return c, c.add("n1", append([]string{"--bootstrap-expect", "1", "--timeout", "300ms"}, args...)...)
 }
 
 // serveAgain runs a second `serve` to its end and returns its exit code and output.

@@ -137,10 +137,14 @@ func TestServe_refuses_misspelt_variables_and_warns_of_unknown_ones(t *testing.T
 	if err != nil {
 		t.Fatal(err)
 	}
+	noError(t, serve.ParseFlags([]string{"--id", "n1", "--data", "data"}))
 	for entry, want := range map[string]string{
 		"CONCLAVE_BOOTSTRAP_EXPECTED=3":          "did_you_mean=CONCLAVE_BOOTSTRAP_EXPECT",
 		"CONCLAVE_JION=n1":                       "no setting: write CONCLAVE_JOIN",
 		"CONCLAVE_BACKUPS_DIR=/b":                "no setting: write CONCLAVE_BACKUP_DIR",
+		"CONCLAVE_IP=10.0.0.1":                   "is ignored",
+		"CONCLAVE_DATE=today":                    "is ignored",
+		"CONCLAVE_DEVELOPMENT=true":              "is ignored",
 		"CONCLAVE_CERTS=a-secret":                "",
 		"CONCLAVE_URL=https://rooms.example.com": "is ignored",
 		"CONCLAVE_SOMETHING_ELSE_ALTOGETHER=1":   "variable=CONCLAVE_SOMETHING_ELSE_ALTOGETHER\n",

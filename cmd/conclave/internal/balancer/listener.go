@@ -158,7 +158,7 @@ func (l *listener) readHeader(ctx context.Context, conn net.Conn) net.Conn {
 		})
 		return nil
 	}
-	client := &clientConn{Conn: conn, remote: conn.RemoteAddr(), hadHeader: !omitted}
+	client := &clientConn{Conn: conn, remote: conn.RemoteAddr()}
 	if !l.optional && header.Command.IsProxy() { // the balancer's own health checks name no client
 		if source, _, ok := header.TCPAddrs(); ok {
 			client.remote = source
@@ -169,13 +169,11 @@ func (l *listener) readHeader(ctx context.Context, conn net.Conn) net.Conn {
 	return client
 }
 
-// clientConn is a connection after its header. It keeps its LocalAddr, so a header cannot make it look local.
+// clientConn is a connection after its header.
 type clientConn struct {
 	net.Conn
 	remote net.Addr
 	unread []byte // arrived together with the header
-
-	hadHeader bool
 }
 
 func (c *clientConn) Read(b []byte) (int, error) {
@@ -189,9 +187,6 @@ func (c *clientConn) Read(b []byte) (int, error) {
 }
 
 func (c *clientConn) RemoteAddr() net.Addr { return c.remote }
-
-// HadProxyHeader tells api.ConnContext that the caller may be on another machine, even over loopback.
-func (c *clientConn) HadProxyHeader() bool { return c.hadHeader }
 
 // NetConn returns the TCP connection, on which the server sets socket options.
 func (c *clientConn) NetConn() net.Conn { return c.Conn }

@@ -17,12 +17,11 @@ const (
 	secretVariable = "CONCLAVE_SECRET"
 )
 
-// isCredential reports whether a flag's variable names the caller's own key, which is never the target of a command.
-// Only the commands that sign with --key take it.
+// isCredential reports whether a flag has only its name in common with the caller's own key, which is never the target
+// of a command. Only the commands that sign with --key take that key.
 func isCredential(cmd *cobra.Command, flag string) bool {
-	_, hasSecret := os.LookupEnv(secretVariable)
-	signs := cmd.Flags().Lookup("keys") != nil
-	return Variable(flag) == keyVariable && hasSecret && !signs
+	signs := cmd.Flags().Lookup("private-key") != nil
+	return Variable(flag) == keyVariable && !signs
 }
 
 // appToken returns a source of server tokens, signed with the app's key. It is for a caller who has no other

@@ -118,7 +118,10 @@ func (c *Connection) Config() (client.Config, error) {
 		}
 		cfg.Servers = append(cfg.Servers, server)
 	}
-	var err error
+	err := c.checkEmptyCredentials()
+	if err != nil {
+		return cfg, err
+	}
 	cfg.Token, err = c.token()
 	return cfg, err
 }
@@ -133,11 +136,6 @@ func (c *Connection) token() (client.TokenSource, error) {
 		text := usertext.Unquote(os.Getenv(TokenVariable))
 		if given := usertext.Unquote(c.tokenText); given != "" && !strings.Contains(text, given) { // by --token
 			return client.StaticToken(given), nil
-		}
-		_, isSet := os.LookupEnv(TokenVariable)
-		if text == "" && isSet && (c.operatorKey != "" || c.AppKey().ID != "") {
-			return nil, Usagef("%s is empty, so the command would sign a token with all rights: give it a value, or unset it",
-				TokenVariable)
 		}
 		if text == "" && c.operatorKey != "" {
 			return c.operatorToken()

@@ -67,14 +67,19 @@ func nodeFlag(cmd *cobra.Command, name string) *pflag.Flag {
 // counts reports whether a value from the environment or the config file is meant for a flag. People run commands where
 // a node's settings are, and some flags have only their name in common with those.
 func counts(cmd *cobra.Command, f *pflag.Flag, value string) bool {
+	if isCredential(cmd, f.Name) {
+		return false
+	}
 	switch setting := settingName(cmd, f); setting {
+	case "serve --" + Development: // it weakens the node, so nothing that is inherited may set it
+		return false
 	case "dev --auth":
 		return !slices.Contains([]string{"", AuthNone, AuthTokens}, usertext.Unquote(value))
 	case "get --prefix", "get --string": // scripts set these for delete and put
 		return false
 	case "delete --prefix":
 		return cmd.Flags().NArg() < 2
-	case "policy revoke --key", "policy revoke --user", "policy unrevoke --key", "policy unrevoke --user":
+	case "policy revoke --user", "policy unrevoke --user":
 		return !onCommandLine(cmd.Flag("key")) && !onCommandLine(cmd.Flag("user"))
 	case "bench cas --keys", "cluster limits --rooms", "cluster limits --peers":
 		_, err := strconv.Atoi(usertext.Unquote(value))
@@ -106,7 +111,7 @@ func Variable(flag string) string {
 func fromEnvironment(cmd *cobra.Command, flag string) error {
 	f := cmd.Flags().Lookup(flag)
 	value, ok := os.LookupEnv(Variable(flag))
-	if f == nil || f.Changed || !ok || !counts(cmd, f, value) || isCredential(cmd, flag) {
+	if f == nil || f.Changed || !ok || !counts(cmd, f, value) {
 		return nil
 	}
 	if err := setFlag(cmd, f, value, Variable(flag)); err != nil {

@@ -16,13 +16,13 @@ const sourceNote = "source"
 var twoMeanings = []string{
 	"put --ttl", "update --ttl", "add --ttl", "delete --prefix", "room open --grace",
 	"cluster limits --rooms",
-	"cluster limits --peers", "cluster join --replace", "snapshot restore --replace", "policy revoke --key",
-	"policy revoke --user", "policy unrevoke --key", "policy unrevoke --user", "policy set --yes",
+	"cluster limits --peers", "cluster join --replace", "snapshot restore --replace",
+	"policy revoke --user", "policy unrevoke --user", "policy set --yes",
 	"apply --yes", "policy revoke --force", "policy delete --rooms", "snapshot restore --other-cluster",
 }
 
 // guards are flags that would have no effect if they were empty, as they are when a script's variable is not set.
-var guards = []string{"session", "bind", "idempotency-key", "store", "token", "token-file", "operator-key"}
+var guards = []string{"session", "bind", "idempotency-key", "store"}
 
 func settingName(cmd *cobra.Command, f *pflag.Flag) string {
 	return strings.TrimPrefix(cmd.CommandPath(), "conclave ") + " --" + f.Name
@@ -49,7 +49,7 @@ func checkMeant(cmd *cobra.Command, f *pflag.Flag) error {
 	}
 	switch value := f.Value.String(); {
 	case !f.Changed:
-	case value == "" && slices.Contains(guards, f.Name) && source != TokenVariable: // see Connection.token
+	case value == "" && slices.Contains(guards, f.Name):
 		return Usagef("--%s is empty%s, so the command would run without it: give it a value, or leave it out",
 			f.Name, from)
 	case !onCommandLine(f) && value != f.DefValue && slices.Contains(twoMeanings, settingName(cmd, f)):

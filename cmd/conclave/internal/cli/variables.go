@@ -2,15 +2,14 @@ package cli
 
 import (
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 )
 
-// CheckVariables refuses a variable that is one edit away from a setting of serve, unless it is among the secrets. It
-// only warns of other unknown ones, which may be those of an app.
+// CheckVariables refuses a variable that is one edit away from a setting of serve which has no value otherwise,
+// unless it is among the secrets. It only warns of other unknown ones, which may be those of an app.
 func CheckVariables(serve *cobra.Command, environment, secrets []string, logger *slog.Logger) error {
 	// conclave lock sets the first three.
 	known := map[string]bool{
@@ -20,10 +19,15 @@ func CheckVariables(serve *cobra.Command, environment, secrets []string, logger 
 	for name := range FlagNames(serve.Root()) { // one environment may serve several commands
 		known[Variable(name)] = true
 	}
+	delete(known, Variable(Development))
 	var names []string
-	for _, name := range slices.Sorted(maps.Keys(FlagNames(serve))) {
-		names = append(names, Variable(name))
+	isGiven := map[string]bool{}
+	for name, f := range FlagNames(serve) {
+		if name != Development {
+			names, isGiven[Variable(name)] = append(names, Variable(name)), f.Changed
+		}
 	}
+	slices.Sort(names)
 	for _, entry := range environment {
 		name, value, _ := strings.Cut(entry, "=")
 		ofService := strings.Contains(name, "_SERVICE_") || strings.Contains(name, "_PORT") &&
@@ -33,7 +37,7 @@ func CheckVariables(serve *cobra.Command, environment, secrets []string, logger 
 		}
 		nearest := slices.MinFunc(names, func(a, b string) int { return distance(name, a) - distance(name, b) })
 		switch edits := distance(name, nearest); {
-		case edits == 1 || isSwapped(name, nearest):
+		case (edits == 1 || isSwapped(name, nearest)) && !isGiven[nearest]:
 			return Usagef("%s is no setting: write %s, or unset it", name, nearest)
 		case edits <= 4:
 			logger.Warn("an environment variable is no setting, and is ignored", "variable", name, "did_you_mean", nearest)

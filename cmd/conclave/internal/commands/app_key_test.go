@@ -2,12 +2,16 @@ package commands
 
 import (
 	"encoding/base64"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"conclave/cmd/conclave/internal/cli"
 )
@@ -52,4 +56,34 @@ func TestAppKey_SignsOnlyWithoutAnotherCredential(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSettings_ACredentialsVariableSetsNoOtherFlag(t *testing.T) {
+	credentials := []string{"key", "secret", "token", "token-file", "operator-key", "private-key", cli.MonitorSecretFlag}
+	for _, name := range credentials {
+		t.Setenv(cli.Variable(name), "credential")
+	}
+	// Each use is known by how its flag's help begins.
+	uses := []string{
+		"your token", "a `file` with your token", "if you have no token", "the `id` of the signing key",
+		"sign a token with the key", "the PEM `file` with the private key", "a `file` with the nodes' monitoring secret",
+		"a `file` with a secret that grants",
+	}
+	var check func(cmd *cobra.Command)
+	check = func(cmd *cobra.Command) {
+		if err := errors.Join(cmd.ParseFlags(nil), cli.ApplySettings(cmd)); err != nil {
+			t.Errorf("%s: %v", cmd.CommandPath(), err)
+		}
+		for _, name := range credentials {
+			f := cmd.Flag(name)
+			if f != nil && f.Changed && !slices.ContainsFunc(uses, func(use string) bool { return strings.HasPrefix(f.Usage, use) }) {
+				t.Errorf("%s sets --%s of %s, which is %q", cli.Variable(name), name, cmd.CommandPath(), f.Usage)
+			}
+		}
+		for _, sub := range cmd.Commands() {
+			check(sub)
+		}
+	}
+	root, _ := NewRoot()
+	check(root)
 }

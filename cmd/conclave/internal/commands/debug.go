@@ -41,7 +41,8 @@ not respond, the archive records the reason.
 Like the logs, the archive contains the names of rooms, users and machines. It contains
 no entries, tokens, keys or passwords. If FILE is -, it is written to standard output.`,
 		Example: `  conclave debug --server n1.internal --ca ca.crt
-  kubectl exec -n conclave conclave-0 -- /conclave debug - --server localhost:7600 --ca /certs/ca.crt > debug.tar.gz`,
+  kubectl port-forward -n conclave conclave-0 7600   # and in a second terminal:
+  conclave debug --server localhost:7600 --ca certs/ca.crt --operator-key operator.key`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if record < time.Second || record > cluster.MaxRecording {

@@ -24,16 +24,11 @@ func openFlag(cmd *cobra.Command, idle *time.Duration) {
 		"if the room has no session, open a temporary one that is deleted after this long without use")
 }
 
-// noSession is the refusal of a write that would be lost with a temporary room that nobody has asked for.
-func noSession(why string) error {
-	return wire.Errorf(wire.NoSession, "%s; add --lasting to keep the room and its entries, or --open 5m for a room "+
-		"that is deleted after that long without use", why)
-}
-
 // explainNoSession names the flags that open a room.
 func explainNoSession(err error) error {
 	if errors.Is(err, client.ErrNoSession) {
-		return noSession("the room has no live session")
+		return wire.Errorf(wire.NoSession, "the room has no live session; add --lasting to keep the room and its entries, "+
+			"or --open 5m for a room that is deleted after that long without use")
 	}
 	return err
 }

@@ -31,7 +31,6 @@ type lockOptions struct {
 	open             time.Duration
 	grace            time.Duration // between SIGTERM and SIGKILL
 	busyCode         int           // negative unless --conflict-exit-code was given
-	opensUnasked     bool          // neither --lasting nor --open was given
 	inherited        uint64        // the fence of an outer command's grant; not a flag
 	instance         string        // tells this process from others with its --owner; not a flag
 }
@@ -52,8 +51,7 @@ and room import write to the room only while the lock is held:
 
   conclave lock demo stage --lasting -- conclave put demo stage '"me"'
 
-Without --lasting or --open, a room that has no session is opened only for the lock, and
-COMMAND's writes to it are refused, because they would be deleted with it.
+Like put, it needs --lasting or --open if the room has no session.
 
 COMMAND does not inherit --server, --ca or --token-file, so set their variables, such as
 CONCLAVE_SERVER. To write to the room, it needs a token of the same user as this command. It
@@ -90,10 +88,6 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 				o.busyCode = -1
 			} else if o.busyCode < 0 || o.busyCode > 255 {
 				return cli.Usagef("--conflict-exit-code must be from 0 to 255")
-			}
-			o.opensUnasked = !o.lasting && !cmd.Flags().Changed("open")
-			if o.opensUnasked {
-				o.open = lockOnlyIdle
 			}
 			if !cmd.Flags().Changed("delay") { // a job that is cut off gets SIGTERM only when its lease is over
 				o.delay = min(max(o.grace, 0)+time.Second, time.Hour)
@@ -132,10 +126,9 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 	f.DurationVar(&o.delay, "delay", 0,
 		"if the lease expires, keep the lock unavailable for this much longer, at most 1h; default: --grace plus 1s")
 	f.DurationVar(&o.grace, "grace", 5*time.Second, "time between SIGTERM and SIGKILL")
-	f.DurationVar(&o.open, "open", 5*time.Minute,
-		"open a session with this idle timeout if the room has none; 0: never")
 	f.IntVarP(&o.busyCode, "conflict-exit-code", "E", 0,
 		"exit silently with this `code` if the lock is busy, instead of 1 or 124")
+	openFlag(cmd, &o.open)
 	lastingFlag(cmd, &o.lasting)
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	names := cmd.ValidArgsFunction
@@ -176,7 +169,7 @@ func underLock(
 		return &exitcode.Error{Code: o.busyCode}
 	}
 	if err != nil {
-		return err
+		return explainNoSession(err)
 	}
 	var lost error
 	lose := func(why error) {
@@ -219,9 +212,14 @@ func (o *lockOptions) runJob(
 	cfg.Mark, cfg.Grace, cfg.Nested = job.NewMark(), o.grace, len(heldLocks()) > 0
 	cfg.Left = func() time.Duration { return lock.Status().Left }
 	cfg.OnCancel = func() { lose(context.Cause(held)) }
-	name := lockName(room, o.store, lock.Key())
-	granted := grant{lock.Fence(), lock.Owner(), o.instance, o.ttl, o.opensUnasked}
-	cfg.Command.Env = lockEnvironment(room, name, granted, cfg.Mark)
+	granted := grant{
+		store: cmp.Or(o.store, "default"), key: lock.Key(),
+		fence: lock.Fence(), owner: lock.Owner(), instance: o.instance, ttl: o.ttl,
+	}
+	if info, err := h.Info(held); err == nil {
+		granted.cluster = info.Cluster
+	}
+	cfg.Command.Env = lockEnvironment(room, granted, cfg.Mark)
 	result, err := job.Run(held, cfg)
 	if result.Expired { // also if a last renewal has succeeded, of which the watchdog heard too late
 		lose(cmp.Or(context.Cause(held), lock.Err(), client.ErrExpired))

@@ -43,7 +43,11 @@ func (o *lockOptions) inheritOrAcquire(
 	ctx context.Context, h *client.HTTP, room, key string, stderr io.Writer,
 ) (*client.Lock, error) {
 	until := time.Now().Add(o.wait)
-	switch outer := inheritedGrant(lockName(room, o.store, key)); {
+	held, err := inheritedGrants(ctx, h, room)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	switch outer := held.on(o.store, key); {
 	case outer.fence == 0:
 	case outer.owner == o.owner:
 		heir := *o // another TTL would change the lease that the outer command counts on

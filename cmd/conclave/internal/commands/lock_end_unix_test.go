@@ -68,8 +68,8 @@ func TestLock_a_loss_names_an_expired_token(t *testing.T) {
 }
 
 func TestLock_a_nested_command_that_fails_keeps_the_outer_grant(t *testing.T) {
-	outer := grant{7, "web1", "outer", time.Hour, false}
-	for _, variable := range lockEnvironment("jobs", lockName("jobs", "", "a"), outer, job.NewMark()) {
+	outer := grant{store: "default", key: "a", fence: 7, owner: "web1", instance: "outer", ttl: time.Hour}
+	for _, variable := range lockEnvironment("jobs", outer, job.NewMark()) {
 		if held, ok := strings.CutPrefix(variable, cli.HeldVariable+"="); ok {
 			t.Setenv(cli.HeldVariable, held)
 		}

@@ -88,7 +88,7 @@ tokens increasing, see conclave serve --restore.`,
 			err = runInterruptibly(cmd, explain, func(ctx context.Context) (err error) {
 				for _, s := range sessions {
 					req := restoreRequest(view, s, replace)
-					if req.Guard, err = guardOf(ctx, h, s.Room, ""); err != nil {
+					if req.Guard, err = guardOf(ctx, h, s.Room); err != nil {
 						last = roomfile.Outcome{Request: req}
 						return err
 					}

@@ -13,10 +13,6 @@ import (
 	"conclave/cmd/conclave/internal/roomfile"
 )
 
-// defaultSilence is what stored rooms may have without anybody's choice. It is not exported, so that an imported room
-// stays.
-const defaultSilence = 90 * 24 * time.Hour
-
 // snapshotLimit bounds the time for a room's snapshot, in addition to --patience.
 const snapshotLimit = 2 * time.Minute
 
@@ -26,8 +22,8 @@ func newRoomExport(conn *cli.Connection) *cobra.Command {
 		Use:   "export ROOM",
 		Short: "Print a room's entries as JSON, for room import",
 		Long: `Print all entries of a room at one revision, sorted by key, with exact numbers and the time
-left on each TTL. The JSON also has the room's profile, whether it is persistent, and a
-chosen --silence. Locks, peers and the entries bound to peers are left out, and so are each
+left on each TTL. The JSON also has the room's profile, whether it is persistent, and its
+--silence. Locks, peers and the entries bound to peers are left out, and so are each
 entry's version, revision, author (by) and time (at).`,
 		Example: `  conclave room export flags > flags.json`,
 		Args:    cobra.ExactArgs(1),
@@ -75,10 +71,7 @@ func ExportRoom(ctx context.Context, cfg client.Config, room string) (_ *roomfil
 	if snapshot.Session != info.Session {
 		return nil, 0, errors.New("the room's session has ended during the export")
 	}
-	file := roomfile.New(info.Profile, info.Lasting, 0)
-	if millis(info.SilenceMs) != defaultSilence {
-		file.SilenceMs = info.SilenceMs
-	}
+	file := roomfile.New(info.Profile, info.Lasting, info.SilenceMs)
 	for store, entries := range snapshot.Stores {
 		for _, e := range entries {
 			if e.BoundTo != "" {

@@ -39,12 +39,7 @@ stops it, its writes stay: repeat it to finish. Imports that may overlap need co
 			file.Lasting = file.Lasting || lasting
 			req := roomfile.Request{Room: args[0], File: file, Prune: prune, Idle: open}
 			req.NeedsSession = !file.Lasting && open == 0
-			if req.NeedsSession {
-				if err := refuseRoomOfLock(cmd, h, args[0]); err != nil {
-					return err
-				}
-			}
-			if req.Guard, err = guardOf(cmd.Context(), h, args[0], ""); err != nil {
+			if req.Guard, err = guardOf(cmd.Context(), h, args[0]); err != nil {
 				return err
 			}
 			var outcome roomfile.Outcome

@@ -52,7 +52,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		before, short := cmd.Flags().Args(), unknown.GetSpecifiedShortnames()
 		if cmd.Name() == "lock" && short == "c" {
-			return fmt.Errorf("%w; a shell line goes after --, as in: conclave lock jobs nightly -- sh -c 'a | b'", err)
+			return fmt.Errorf("%w; a shell line goes after --, as in: conclave lock jobs nightly --lasting -- sh -c 'a | b'", err)
 		}
 		if _, notNumber := strconv.ParseFloat(short, 64); notNumber == nil && len(before) > 0 && cmd.Name() != "lock" {
 			return fmt.Errorf("a negative number goes after all flags and --, as in: %s %s -- -%s",

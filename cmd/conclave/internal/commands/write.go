@@ -48,11 +48,6 @@ func (p *writeFlags) flags(cmd *cobra.Command) {
 func (p *writeFlags) storeValue(
 	cmd *cobra.Command, h *client.HTTP, room string, op client.Op, plain plainWrite,
 ) (*wire.OpResult, error) {
-	if !p.lasting && p.open == 0 {
-		if err := refuseRoomOfLock(cmd, h, room); err != nil {
-			return nil, err
-		}
-	}
 	done, err := p.write(cmd, h, room, op, plain)
 	return done, explainNoSession(err)
 }
@@ -64,12 +59,16 @@ type plainWrite func([]client.WriteOption) (*wire.OpResult, error)
 func (p *writeFlags) write(
 	cmd *cobra.Command, h *client.HTTP, room string, op client.Op, plain plainWrite,
 ) (*wire.OpResult, error) {
-	fence, owner := p.holder(cmd, room, op.Key)
+	held, err := inheritedGrants(cmd.Context(), h, room)
+	if err != nil {
+		return nil, err
+	}
+	fence, owner := p.holder(cmd, held.on(p.store, op.Key))
 	op.Store = p.store
 	if fence != 0 {
 		op.Fence = &fence
 	}
-	guard, err := guardOf(cmd.Context(), h, room, owner)
+	guard, err := held.guard(cmd.Context(), h, room, owner)
 	if err != nil {
 		return nil, err
 	}

@@ -251,7 +251,7 @@ Try, in other terminals:
   %[1]s get demo spotlight --server http://%[4]s
   curl -X PUT 'http://%[2]s/v1/rooms/demo/stores/default/keys/pinned?open_ms=300000' -d '{"text":"hello"}'
   curl -N 'http://%[3]s/v1/rooms/demo/events'
-  %[1]s lock demo stage --server %[5]s -- sleep 5
+  %[1]s lock demo stage --open 5m --server %[5]s -- sleep 5
   %[1]s cluster status --server %[5]s
 `, cli.CommandName(), d.nodes[0].http, d.nodes[1%len(d.nodes)].http, d.nodes[2%len(d.nodes)].http, d.servers())
 }

@@ -29,7 +29,6 @@ import (
 type fileOptions struct {
 	policy, webhooks string
 	data             string      // the node's data directory
-	mayLockOut       atomic.Bool // see checkLockOut
 	starting         atomic.Bool // the node has not yet set what the cluster lacks
 }
 
@@ -51,17 +50,6 @@ func (o *fileOptions) check(hasData bool, logger *slog.Logger) error {
 	}
 	if _, err := declared.Read("", o.webhooks, warnings); err != nil {
 		return cli.Usagef("--webhooks: %w", err)
-	}
-	return nil
-}
-
-// whyNotReady keeps load balancers from sending clients to a node whose policy is not in force yet.
-func (o *fileOptions) whyNotReady() []string {
-	if o.starting.Load() {
-		return []string{"--policy and --webhooks are not applied yet"}
-	}
-	if o.mayLockOut.Load() {
-		return []string{"the node has not yet found the cluster's policy"}
 	}
 	return nil
 }
@@ -161,13 +149,13 @@ func (o *fileOptions) reconcile(
 		isEdited := c.Webhook == "" && o.starting.Load() && c.Replaces(o.lastPolicy())
 		isInForce = isInForce && c.Webhook != ""
 		if c.New && c.Webhook != "" && node.View().WebhookDeleted(c.Webhook) {
-			found = append(found, fmt.Sprintf("%s was deleted, so this node ignores its %s: remove the file, or run "+
-				"%s on this node to create the webhook again", c.What, c.Path, applyCommand(c)))
+			found = append(found, fmt.Sprintf("%s was deleted, so this node ignores its %s: remove the file, or create "+
+				"the webhook again with %s", c.What, c.Path, applyCommand(c)))
 			continue
 		}
 		if !c.New && !isEdited || c.Webhook != "" && !o.starting.Load() {
 			found = append(found, fmt.Sprintf("%s in the cluster differs from this node's %s, and stays in force: "+
-				"update the file, or run %s on this node to overwrite it with the file", c.What, c.Path, applyCommand(c)))
+				"update the file, or overwrite the cluster's with %s", c.What, c.Path, applyCommand(c)))
 			continue
 		}
 		switch err := c.Apply(ctx); {
@@ -198,14 +186,12 @@ func (o *fileOptions) lastPolicy() []byte {
 	return text
 }
 
-// applyCommand returns the command that applies a change's file. conclave apply finds only files with the usual names.
+// applyCommand says how to apply a change. It names no path, because the operator's key is not on the node, and the
+// node's file may be the outdated one.
 func applyCommand(c declared.Change) string {
-	noun, path, usual := "policy", c.Path, declared.PolicyFile
+	noun := "policy"
 	if c.Webhook != "" {
-		noun, path, usual = "webhook", filepath.Dir(c.Path), declared.WebhooksDir
+		noun = "webhook"
 	}
-	if filepath.Base(path) != usual {
-		return cli.ShellWords("conclave", noun, "set", c.Path)
-	}
-	return cli.ShellWords("conclave", "apply", filepath.Dir(path))
+	return "conclave " + noun + " set FILE, where FILE is your own, current copy"
 }

@@ -21,7 +21,7 @@ func localClient(front *api.Server) (h *client.HTTP, closeAll func(), err error)
 	if err != nil {
 		return nil, nil, err
 	}
-	server := &http.Server{Handler: front.AdminHandler(), ConnContext: api.ConnContext}
+	server := &http.Server{Handler: front.AdminHandler(), ConnContext: api.InProcessContext}
 	wait := InBackground(func(context.Context) { _ = server.Serve(pipes) }) // it ends only with Close
 	return h, func() { h.Close(); server.Close(); wait() }, nil
 }
@@ -59,7 +59,7 @@ func (l *pipeListener) Close() error {
 
 func (*pipeListener) Addr() net.Addr { return localConn{}.LocalAddr() }
 
-// localConn has loopback addresses, from which the operator routes need no token.
+// localConn has loopback addresses for the audit log and the rate limits. They give it no rights.
 type localConn struct{ net.Conn }
 
 func (localConn) LocalAddr() net.Addr    { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }

@@ -129,8 +129,9 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	config := api.Config{
 		Pace:    api.Pace{Ping: o.proxies.pingInterval},
 		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr},
-		TrustedProxies: o.proxies.trusted, NotReady: o.files.whyNotReady, NeedsPolicy: o.needsPolicy(),
-		Admin: o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,
+		TrustedProxies: o.proxies.trusted, NeedsPolicy: o.needsPolicy(),
+		NotReady: func() []string { return o.whyNotReady(node) },
+		Admin:    o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,
 		Exposed: node.Exposed, MonitorSecrets: o.monitorSecrets, LogRefusals: o.logRefusals,
 		DebugFiles: func() map[string][]byte {
 			return map[string][]byte{"settings.txt": o.settings, "log.txt": o.recent.text()}
@@ -159,12 +160,10 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	o.limits.Apply(&config)
 	config.MaxConnections = withinFileLimit(config.MaxConnections, logger)
 	o.files.data = o.data
-	o.files.mayLockOut.Store(hadNode && config.NeedsPolicy && o.files.policy == "")
 	front := api.New(config, api.NodeOf(node))
 	server := o.newHTTPServer(front, front.Handler(), logger)
 	closeUnusedOnShutdown(server)
 	served := make(chan error, 2)
-	lockedOut := make(chan error, 1)
 	clients := front.WrappedListener(ports.http, func(l net.Listener) net.Listener { return o.proxies.listener(l, logger) })
 	go func() { served <- server.Serve(clients) }()
 	if issued != nil {
@@ -179,6 +178,10 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		admin = fmt.Sprintf(" admin=%s", ports.admin.Addr())
 	}
 
+	if o.development && o.drill == nil {
+		logger.Warn("this node is for development only: it accepts short secrets, and users "+
+			"without a policy", "flag", "--"+cli.Development)
+	}
 	for _, e := range o.exposed() {
 		logger.Warn(e.means, "flag", e.flag)
 	}
@@ -186,8 +189,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		o.id, ports.httpAddr, o.tls.http, ports.peerAddr, o.tls.peer, admin, o.joinHint(ports.peerAddr))
 	go o.announce(ctx, node, stdout)
 	defer InBackground(func(ctx context.Context) { o.files.run(ctx, front, node, &o.warnings, logger) })()
-	defer InBackground(func(ctx context.Context) { o.files.checkLockOut(ctx, node, lockedOut) })()
-	defer InBackground(func(ctx context.Context) { tellSystemd(ctx, node, &o.warnings) })()
+	defer InBackground(func(ctx context.Context) { o.tellSystemd(ctx, node) })()
 	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, &o.warnings, logger) })()
 	if o.drill == nil {
 		defer InBackground(func(ctx context.Context) { o.watchMemberNames(ctx, node, logger) })()
@@ -218,7 +220,6 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 			break
 		}
 		fmt.Fprintf(stdout, "conclave %s was removed from the cluster and stops\n", o.id)
-	case err = <-lockedOut:
 	case err = <-served:
 		err = fmt.Errorf("serve HTTP: %w", err)
 	}
@@ -289,7 +290,7 @@ func stop(within, forClients time.Duration, front *api.Server, server *http.Serv
 func (o *serveOptions) announce(ctx context.Context, node *cluster.Node, stdout io.Writer) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for len(node.WhyNotReady()) > 0 || len(o.files.whyNotReady()) > 0 {
+	for len(node.WhyNotReady()) > 0 || len(o.whyNotReady(node)) > 0 {
 		select {
 		case <-ctx.Done():
 			return

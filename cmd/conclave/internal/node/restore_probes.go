@@ -70,7 +70,7 @@ func (p *restoreProbes) serve(l net.Listener, addr string, admin bool) {
 		l = tls.NewListener(l, p.config.TLS)
 	}
 	s := &http.Server{
-		Handler:     p.handler(admin),
+		Handler:     http.HandlerFunc(p.answer),
 		ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 8 << 10,
 		ErrorLog: slog.NewLogLogger(p.logger.Handler(), slog.LevelDebug),
 	}
@@ -145,21 +145,14 @@ func (p *restoreProbes) waitLongFor(reason string) bool {
 	return *p.reason.Swap(&reason) != reason
 }
 
-// handler serves a port. At that for operators, callers on this machine need no token.
-func (p *restoreProbes) handler(admin bool) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		p.answer(w, r, admin && loopback(r.RemoteAddr) && loopback(r.Host))
-	}
-}
-
-func (p *restoreProbes) answer(w http.ResponseWriter, r *http.Request, local bool) {
+func (p *restoreProbes) answer(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	if r.URL.Path == "/livez" {
 		_ = json.NewEncoder(w).Encode(map[string]bool{"live": true}) // the client may be gone
 		return
 	}
 	answer := wire.Ready{Reasons: []string{}}
-	if local || p.mayHear(r) {
+	if p.mayHear(r) {
 		answer.Reasons = []string{*p.reason.Load()}
 	}
 	isAPI := strings.HasPrefix(r.URL.Path, "/v1")

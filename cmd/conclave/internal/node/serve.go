@@ -200,7 +200,7 @@ On other systems, or as process 1 of a container, a crash exits with code 2 inst
 	f.DurationVar(&o.drainDelay, "drain-delay", 0,
 		"after a signal, keep serving for this long while /readyz returns 503, so that a load balancer can drain the "+
 			"node")
-	f.BoolVar(&o.development, cli.Development, false, "for dev and tests: see cli.Development")
+	f.BoolVar(&o.development, cli.Development, false, "for dev: see cli.Development")
 	f.Lookup(cli.Development).Hidden = true
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")

@@ -27,7 +27,7 @@ func systemd(state string) {
 // tellSystemd says that the process has started, and then whether the node is ready, for `systemctl status`. A node
 // counts as started before it is ready: the first nodes of a cluster wait for the others, and systemctl would wait for
 // them.
-func tellSystemd(ctx context.Context, node *cluster.Node, w *warnings) {
+func (o *serveOptions) tellSystemd(ctx context.Context, node *cluster.Node) {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return
 	}
@@ -36,10 +36,14 @@ func tellSystemd(ctx context.Context, node *cluster.Node, w *warnings) {
 	defer tick.Stop()
 	for told := ""; ; {
 		status := "STATUS=ready"
-		if reasons := node.WhyNotReady(); len(reasons) > 0 {
+		reasons := node.WhyNotReady()
+		if len(reasons) == 0 {
+			reasons = o.whyNotReady(node)
+		}
+		if len(reasons) > 0 {
 			status = "STATUS=not ready: " + strings.ReplaceAll(strings.Join(reasons, "; "), "\n", "; ")
 		}
-		if text := strings.TrimSpace(w.text(false) + w.text(true)); text != "" {
+		if text := strings.TrimSpace(o.warnings.text(false) + o.warnings.text(true)); text != "" {
 			status += "; " + strings.ReplaceAll(text, "\n", "; ")
 		}
 		if status != told {
