@@ -39,9 +39,11 @@ profiles and recent log lines. The nodes keep serving in the meantime. If a node
 not respond, the archive records the reason.
 
 Like the logs, the archive contains the names of rooms, users and machines. It contains
-no entries, tokens, keys or passwords. If FILE is -, it is written to standard output.`,
+no entries, tokens, keys or passwords. If FILE is -, it is written to standard output.
+
+On Kubernetes, keep kubectl port-forward -n conclave conclave-0 7600 running in a second
+terminal, and use the second example.`,
 		Example: `  conclave debug --server n1.internal --ca ca.crt
-  kubectl port-forward -n conclave conclave-0 7600   # and in a second terminal:
   conclave debug --server localhost:7600 --ca certs/ca.crt --operator-key operator.key`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
