@@ -137,7 +137,7 @@ func TestServe_warnings_about_files_name_a_command_that_applies_them(t *testing.
 	saveFile(t, g.in("webhooks/results.yaml"), hook)
 	saveFile(t, g.in("policy.yaml"), "roles: {guest: {join: true}}")
 	follow("the policy in the cluster differs", "policy", "set", g.in("policy.yaml"))
-	g.says(operator, "results", "webhook", "set", g.in("webhooks/results.yaml"))
+	follow("the webhook results in the cluster differs", "webhook", "set", g.in("webhooks/results.yaml"))
 	g.says(operator, "", "webhook", "delete", "results")
 	follow("the webhook results was deleted", "webhook", "set", g.in("webhooks/results.yaml"))
 
