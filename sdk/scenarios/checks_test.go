@@ -30,6 +30,8 @@ func TestMatches(t *testing.T) {
 		{`{"$min":2}`, `1`, false},
 		{`{"$min":1,"$max":2}`, `2`, true},
 		{`{"$max":2}`, `3`, false},
+		{`{"$end":"b"}`, `"ab"`, true},
+		{`{"$end":"a"}`, `"ab"`, false},
 	} {
 		if got := matches([]byte(c.pattern), []byte(c.got)); got != c.want {
 			t.Errorf("matches(%s, %s) = %v, want %v", c.pattern, c.got, got, c.want)

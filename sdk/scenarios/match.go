@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"conclave/internal/jsontext"
 )
@@ -48,6 +49,7 @@ func encode(v any) json.RawMessage {
 // matches reports whether got, which is nil for an absent field, matches a pattern. An object matches if the fields
 // of the pattern do, and an array if it has the same length and its items do. A field named "value" is user data and
 // must be equal as a whole. "$absent" matches an absent field, and {"$min": 1, "$max": 2} a range of integers.
+// {"$end": TEXT} matches a string that ends with TEXT.
 func matches(pattern, got json.RawMessage) bool {
 	if string(pattern) == `"$absent"` || got == nil {
 		return string(pattern) == `"$absent"` && got == nil
@@ -56,6 +58,9 @@ func matches(pattern, got json.RawMessage) bool {
 		var n int
 		return json.Unmarshal(got, &n) == nil &&
 			n >= fields.number("$min") && (!fields.has("$max") || n <= fields.number("$max"))
+	} else if fields.has("$end") {
+		var text, end string
+		return json.Unmarshal(got, &text) == nil && json.Unmarshal(fields["$end"], &end) == nil && strings.HasSuffix(text, end)
 	} else if fields != nil {
 		return matchesFields(fields, parseObject(got))
 	}

@@ -49,8 +49,8 @@ export interface WireError {
 
 /** @internal */
 export function fromWire({ code, message = code, retry, details }: WireError) {
-  // `actual` is 0 if the caller may not know it.
-  if (code === 'limit_exceeded' && details?.max) {
+  // A longer message has its own numbers, and ends with advice. `actual` is 0 if the caller may not know it.
+  if (code === 'limit_exceeded' && details?.max && message.endsWith(`${details.limit}`)) {
     message += ` (${details.actual ? `${details.actual}, ` : ''}at most ${details.max})`
   }
   if (code === 'forbidden' && details?.key) message += ` (key ${JSON.stringify(details.key)})`

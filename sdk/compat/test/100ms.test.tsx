@@ -202,7 +202,7 @@ test('a prefix is observed', async () => {
 test('an error has the fields that room kits show', async () => {
   await expect(join('Ada').hmsActions.sessionStore.set('pins', 'x'.repeat(2_000))).rejects.toMatchObject({
     code: 'limit_exceeded',
-    description: expect.stringContaining('(2002, at most 1024)'),
+    description: expect.stringContaining('2002 is more than 1024'),
     isTerminal: false,
   })
 })

@@ -37,7 +37,7 @@ Future<void> testBadInput(Node node) async {
   await test('refused calls name their cause, and the room goes on', () async {
     final room = await node.join('refused');
     await expectError(() => room.set('k', double.nan), 'bad_request', 'NaN');
-    await expectError(() => room.set('k', 'x' * 1000000), 'limit_exceeded', 'at most');
+    await expectError(() => room.set('k', 'x' * 1000000), 'limit_exceeded', 'more than 65536');
     await expectError(() => room.set('k', '😀' * 600000), 'limit_exceeded', '2 MiB');
     await expectError(() => room.set('', 1), 'bad_request', 'key');
     await expectError(() => room.lock('', (_) {}), 'bad_request', 'key');

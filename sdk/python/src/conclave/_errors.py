@@ -46,7 +46,8 @@ def from_wire(error: Mapping[str, Any]) -> ConclaveError:
     """Convert the `error` of a socket's response, or the body of an HTTP error."""
     code, details = error["code"], error.get("details") or {}
     message = error.get("message") or error.get("detail") or code
-    if code == "limit_exceeded" and details.get("max"):
+    # A longer message has its own numbers, and ends with advice.
+    if code == "limit_exceeded" and details.get("max") and message.endswith(str(details.get("limit"))):
         message += f" (at most {details['max']})"
     kind = LockLost if code == "stale_fence" else ConclaveError
     return kind(code, message, error.get("retry", "never"), details)

@@ -55,10 +55,12 @@ ConclaveException mayBeApplied(ConclaveException e) =>
 ConclaveException errorFromWire(Map<String, Object?> error) {
   final code = error['code'] as String;
   final details = error['details'] as Map<String, Object?>? ?? const {};
-  final limit = code == 'limit_exceeded' && details['max'] != null ? ' (at most ${details['max']})' : '';
+  final message = '${error['message'] ?? code}';
+  // A longer message has its own numbers, and ends with advice.
+  final onlyNamesLimit = details['max'] != null && message.endsWith('${details['limit']}');
   return ConclaveException(
     code,
-    '${error['message'] ?? code}$limit',
+    onlyNamesLimit ? '$message (at most ${details['max']})' : message,
     retry: ConclaveRetry.values.asNameMap()[error['retry']] ?? ConclaveRetry.never,
     details: details,
   );

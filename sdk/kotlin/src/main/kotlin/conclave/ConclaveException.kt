@@ -53,9 +53,12 @@ internal class PeerReplaced : ConclaveException("lock_timeout", "this peer was d
 internal fun serverError(error: JsonObject): ConclaveException {
     val code = error.string("code") ?: "internal"
     val details = error.obj("details") ?: JsonObject(emptyMap())
-    val limit = details.long("max")?.let { " (at most $it)" }.orEmpty()
+    val message = error.string("message") ?: code
+    // A longer message has its own numbers, and ends with advice.
+    val onlyNamesLimit = details.string("limit")?.let(message::endsWith) == true
+    val limit = details.long("max")?.takeIf { onlyNamesLimit }?.let { " (at most $it)" }.orEmpty()
     val retry = Retry.entries.find { it.name.equals(error.string("retry"), ignoreCase = true) } ?: Retry.NEVER
-    return ConclaveException(code, (error.string("message") ?: code) + limit, retry, details)
+    return ConclaveException(code, message + limit, retry, details)
 }
 
 internal fun badRequest(message: String, cause: Throwable? = null) =

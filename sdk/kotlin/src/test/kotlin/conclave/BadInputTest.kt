@@ -17,7 +17,7 @@ class BadInputTest {
         assertRefused("bad_request", "NaN") { room.set("k", Double.NaN) }
         assertRefused("bad_request", "Infinity") { room.set("k", JsonPrimitive(Double.POSITIVE_INFINITY)) }
         assertRefused("bad_request", "NaN") { room.add("k", Float.NaN) }
-        assertRefused("limit_exceeded", "at most") { room.set("k", "x".repeat(1 shl 20)) }
+        assertRefused("limit_exceeded", "more than 65536") { room.set("k", "x".repeat(1 shl 20)) }
         assertRefused("limit_exceeded", "2 MiB") { room.set("k", "x".repeat(3 shl 20)) }
         assertRefused("bad_request", "key") { room.set("", 1) }
         assertNull(room.entry("k"))
