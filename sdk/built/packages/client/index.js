@@ -1,5 +1,5 @@
 function fromWire({code, message = code, retry, details}) {
-  return "limit_exceeded" === code && details?.max && (message += ` (${details.actual ? `${details.actual}, ` : ""}at most ${details.max})`), 
+  return "limit_exceeded" === code && details?.max && message.endsWith(`${details.limit}`) && (message += ` (${details.actual ? `${details.actual}, ` : ""}at most ${details.max})`), 
   "forbidden" === code && details?.key && (message += ` (key ${JSON.stringify(details.key)})`), 
   new ConclaveError(code, message, retry, details);
 }
@@ -175,7 +175,7 @@ async function ask(core, body) {
   advise(error, core.t.options);
   try {
     return await core.t.request(body, {
-      We: {
+      Ke: {
         signal: stop.signal,
         error
       }
@@ -395,7 +395,7 @@ function runAll(calls, packing) {
   };
   for (const call of calls) {
     const {length} = flight.g;
-    const mayBeFinal = packing.Ki && call.st > 0 && (!length || flight.Jt);
+    const mayBeFinal = packing.Wi && call.st > 0 && (!length || flight.Jt);
     if (flight.U.size >= 100 || flight.Jt && !mayBeFinal) break;
     const tx = flight.Jt ? new Transaction(packing.c) : flight.U;
     const before2 = tx.D.length;
@@ -403,7 +403,7 @@ function runAll(calls, packing) {
     const isFinal = mayBeFinal && !tx.Te().then.length;
     if (flight.Jt && !isFinal) break;
     const mustSplit = tx.Mi || tx.or && packing.Hs();
-    const mustWait = !isFinal && call.st > (packing.Wi ? 0 : 1) && tx.$i;
+    const mustWait = !isFinal && call.st > (packing.Ki ? 0 : 1) && tx.$i;
     if (length && (mustSplit || mustWait)) return mustSplit && packing.Ii(), runAll(flight.g, packing);
     if (packing.nt(tx, call, run), flight.g.push(call), flight.results.push(run.S), 
     flight.zt.push(call.H ? [] : [ ...tx.F, ...tx.D.slice(before2) ]), isFinal && (flight.Jt = !0, 
@@ -785,7 +785,7 @@ function precondition(values, placeOf2, base) {
     for (const [at, value] of wanted) {
       const {key} = at;
       const found = tx.zs(at);
-      if (tx.key(at).Kt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Vt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
+      if (tx.key(at).Wt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Vt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
       });
@@ -935,7 +935,7 @@ var Requests = class {
         resolve,
         reject
       };
-      const {We: stop} = options;
+      const {Ke: stop} = options;
       this.O.add(r), this.L.bt() && this.De(r), stop?.signal.addEventListener("abort", () => {
         this.O.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
           do: "cancel",
@@ -955,7 +955,7 @@ var Requests = class {
     });
   }
   wt(body) {
-    this.L.bt() && this.K(stringify({
+    this.L.bt() && this.W(stringify({
       id: this.vs(),
       ...body
     }), e => this.L._(e));
@@ -979,7 +979,7 @@ var Requests = class {
         _n: 0
       }, r.si?.(id);
     }
-    r.x = now(), this.K(r.a.bs, e => this.O.delete(r) && r.reject(e));
+    r.x = now(), this.W(r.a.bs, e => this.O.delete(r) && r.reject(e));
   }
   ti(id) {
     let floor = id;
@@ -987,7 +987,7 @@ var Requests = class {
     for (const r of this.O) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.x < 1 / 0 && (floor = Math.min(floor, r.a.id)));
     return `,"floor":${floor}${oldest < floor ? `,"wait_floor":${oldest}` : ""}`;
   }
-  K(text, refuse) {
+  W(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
   ni(frame) {
@@ -1067,9 +1067,9 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.W = handler, this.status = "connecting", this.client = randomId(), 
+    this.options = options, this.K = handler, this.status = "connecting", this.client = randomId(), 
     this.He = 0, this.ge = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.Os = 0, 
-    this.Ot = !1, this.xs = 0, this.xt = 0, this.An = !0, this.Kn = now(), this.Ss = /* @__PURE__ */ new Set, 
+    this.Ot = !1, this.xs = 0, this.xt = 0, this.An = !0, this.Wn = now(), this.Ss = /* @__PURE__ */ new Set, 
     this.Pt = !1, this.fi = () => {
       "connected" === this.status && this.ve(1006, "the browser is offline");
     }, this.wake = () => {
@@ -1088,7 +1088,7 @@ var Connection = class {
       Gr: () => this.In(0),
       Yr: () => this.race(this.ae + 1, socket => this.ii(socket)),
       Xr: () => this.ve()
-    }), this.ae = Math.floor(Math.random() * options.servers.length), this.Wn = setInterval(() => this.j(), 1e3), 
+    }), this.ae = Math.floor(Math.random() * options.servers.length), this.Kn = setInterval(() => this.j(), 1e3), 
     queueMicrotask(() => {
       this.jt();
     });
@@ -1173,7 +1173,7 @@ var Connection = class {
     this.after(this.M ? 1e4 : 5e3, () => this.ve()), this.xt = 0;
     const reason = this.qn?.();
     if (reason) return this.retry(reason);
-    const rev = this.xs < 2 ? this.W.rev() : void 0;
+    const rev = this.xs < 2 ? this.K.rev() : void 0;
     this.hello ?? (this.hello = {
       id: this.w.vs(),
       ...resume && {
@@ -1202,10 +1202,10 @@ var Connection = class {
     const isCurrent = () => this.oe === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.W.js(), this.z.En();
+        this.K.js(), this.z.En();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.W.oi(frame) : frame.id === this.hello?.id ? this.ai(frame) : this.w.ni(frame), 
+          void 0 === frame.id ? this.K.oi(frame) : frame.id === this.hello?.id ? this.ai(frame) : this.w.ni(frame), 
           frame.rev && (this.xs = 0);
         } catch (e2) {
           this.Cs(e2);
@@ -1230,7 +1230,7 @@ var Connection = class {
     if ("connecting" === this.status && !ok.features?.includes("socket_floors")) return this.close(badRequest("the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"));
     if (this.hello = void 0, this.Ue.ri()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.W.li(e), this.w.u(() => !0, mayBeApplied(e));
+      this.K.li(e), this.w.u(() => !0, mayBeApplied(e));
     }
     const anew = !ok.peer_resumed;
     anew && "connecting" !== this.status && this.w.u(r => r.Rn, new ConclaveError("lock_timeout", "this peer was away for too long"));
@@ -1243,8 +1243,8 @@ var Connection = class {
       ...asPeer
     } : void 0, this.z.fs(ok.ping_ms ?? 2e4), this.M = 0, this.Os = Math.min(300, (ok.grace_ms ?? 0) / 50), 
     this.ae += Math.floor(Math.random() * (this.options.servers.length - 1)), this.he = void 0, 
-    this.status = "connected", this.w.ei(), this.zn(ok.now, this.He, 5), this.W.di(ok, anew), 
-    this.W.status("connected");
+    this.status = "connected", this.w.ei(), this.zn(ok.now, this.He, 5), this.K.di(ok, anew), 
+    this.K.status("connected");
   }
   zn(time, sentAt, more) {
     if (!time) return;
@@ -1265,7 +1265,7 @@ var Connection = class {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.u(() => !0, sessionEnded), this.W.ui(sessionEnded), this.Ge();
+    this.w.u(() => !0, sessionEnded), this.K.ui(sessionEnded), this.Ge();
     const error = "unauthenticated" === e.code ? this.Ue.Ne(e) : e;
     if (!error) return this.Ge();
     const mayBeBack = "call" === e.details.action && !resume && this.M < 7;
@@ -1282,7 +1282,7 @@ var Connection = class {
   }
   retry(e, atLeast = 0) {
     if (this.u(), "closed" === this.status) return;
-    const {W: handler} = this;
+    const {K: handler} = this;
     const delay = "connected" === this.status && this.Os;
     const pause = this.M++ ? Math.min(handler.Ct() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
@@ -1293,7 +1293,7 @@ var Connection = class {
   Bn(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.he?.message;
     this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.w.u(r => r.once, unavailable(e.message)), 
-    isNew && this.W.status(this.status, e);
+    isNew && this.K.status(this.status, e);
   }
   u(code = 4e3) {
     const {oe: socket} = this;
@@ -1308,8 +1308,8 @@ var Connection = class {
   }
   j() {
     const time = now();
-    const slept2 = time > this.Kn + 3e3;
-    this.Kn = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.Wn + 3e3;
+    this.Wn = time, slept2 && "connected" === this.status && this.wake();
   }
   Ve(f, ms) {
     const timer = setTimeout(() => {
@@ -1327,8 +1327,8 @@ var Connection = class {
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Wn), this.Ss.forEach(clearTimeout), 
-    this.u(1e3), this.he = error, this.w.u(() => !0, error ?? roomLeft), this.W.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.Kn), this.Ss.forEach(clearTimeout), 
+    this.u(1e3), this.he = error, this.w.u(() => !0, error ?? roomLeft), this.K.status("closed", error));
   }
 };
 
@@ -1640,28 +1640,28 @@ var Draft = class _Draft {
   keys() {
     return this.Xn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]) ].filter(k => !this.i.has(k) || this.i.get(k));
   }
-  Ks() {
+  Ws() {
     const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
     for (const [k, {value}] of this.qs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
-  get Ws() {
+  get Ks() {
     return [ ...this.Se.values(), ...this.qs.values(), ...this.i.values() ];
   }
   At() {
     this.Qn = new Map(this.i);
-    for (const part of this.Ws) part?.At();
+    for (const part of this.Ks) part?.At();
   }
   qt() {
     this.i = new Map(this.Qn);
-    for (const part of this.Ws) part?.qt();
+    for (const part of this.Ks) part?.qt();
   }
   I() {
-    for (const part of this.Ws) part?.I();
+    for (const part of this.Ks) part?.I();
     this.xe && (this.xe.l = new _Draft(this.value())), this.xe = void 0;
   }
   get T() {
-    return this.Ks().size > 0 || [ ...this.Se ].some(([k, d]) => !this.i.has(k) && d.T);
+    return this.Ws().size > 0 || [ ...this.Se ].some(([k, d]) => !this.i.has(k) && d.T);
   }
   value() {
     if (!this.T) return this.c;
@@ -1669,7 +1669,7 @@ var Draft = class _Draft {
       ...this.c
     };
     for (const [k, d] of this.Se) put(result, k, d.value());
-    for (const [k, v] of this.Ks()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, v] of this.Ws()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
   Yn(patch, path, tested = !1, isReplaced = !1) {
@@ -1680,7 +1680,7 @@ var Draft = class _Draft {
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.Ks() ];
+    const changes = isReplaced ? [] : [ ...this.Ws() ];
     const used = [ ...this.read, ...this.Se.keys(), ...changes.map(([k]) => k) ];
     const missing = [ ...this.As ];
     !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Xn || missing.length > patch.Zn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ye = !0, 
@@ -1713,7 +1713,7 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
     this.f = place, this.entry = entry, this.Ft = fallback, this.U = tx, this.options = {}, 
-    this.read = !1, this.Kt = !1, this.Ze = !1, this.Wt = !1, this.tr = !1, this.de = [], 
+    this.read = !1, this.Wt = !1, this.Ze = !1, this.Kt = !1, this.tr = !1, this.de = [], 
     this.et = 0, this.Pe = !1, this.It = !1;
   }
   Si() {
@@ -1764,7 +1764,7 @@ var KeyDraft = class {
     return this.value?.value;
   }
   ji() {
-    return this.te(), this.entry && !this.i && (this.Wt = !0), this.exists;
+    return this.te(), this.entry && !this.i && (this.Kt = !0), this.exists;
   }
   set(value, options) {
     if (this.te(), options.absent) {
@@ -1821,7 +1821,7 @@ var KeyDraft = class {
   }
   Ti(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.Kt || this.tr || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.Wt || this.tr || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
   Te(ifs, then, peeks, absentLeft) {
     const {entry, l: draft, options, fence, i: written, rr: changedInPlace} = this;
@@ -1839,11 +1839,11 @@ var KeyDraft = class {
       Ye: this.read || this.Ze || !(!written || !draft),
       Zn: absentLeft
     };
-    if (draft?.Yn(patch, "", patch.Ye), this.Kt && ifs.push({
+    if (draft?.Yn(patch, "", patch.Ye), this.Wt && ifs.push({
       ...this.f,
       ...unchanged
     }), !written && !changedInPlace) {
-      if (this.Kt) return;
+      if (this.Wt) return;
       const {tests} = patch;
       return void (tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft && !patch.Ye ? ifs.push({
         ...this.f,
@@ -1851,15 +1851,15 @@ var KeyDraft = class {
       }) : this.read || draft ? ifs.push({
         ...this.f,
         ...unchanged
-      }) : this.Wt && !this.Ze ? ifs.push({
+      }) : this.Kt && !this.Ze ? ifs.push({
         ...this.f,
         exists: !0
-      }) : this.Ze && (this.Wt ? ifs : peeks).push({
+      }) : this.Ze && (this.Kt ? ifs : peeks).push({
         ...this.f,
         ...unchanged
       }));
     }
-    this.Wt && ifs.push({
+    this.Kt && ifs.push({
       ...this.f,
       exists: !0
     });
@@ -2202,8 +2202,8 @@ var Writer = class {
     const {Re: flights, q: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.rt), {
       c: !expectsRefusal && flights[flights.length - 1]?.U.Ai() || this.c,
-      Ki: !flights.length,
-      Wi: pace.V > 0,
+      Wi: !flights.length,
+      Ki: pace.V > 0,
       Be: this._e ? void 0 : this.R.Be?.(),
       r: (tx, call) => this.r(tx, call),
       nt: (tx, call, run) => this.nt(tx, call, run),
@@ -2593,18 +2593,18 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.Le = /* @__PURE__ */ new Map, this.Ke = /* @__PURE__ */ new Map, 
+    this.e = core, this.Le = /* @__PURE__ */ new Map, this.We = /* @__PURE__ */ new Map, 
     this.Er = 0, this.un = 0, core.o("locks lost", () => this.Rr(notInRoom)), core.o("freeze", () => {
       this.Le.size && (this.un++, core.t.w.Zr(), core.t.ve());
     }), core.o("lease", () => {
       const {status} = core.t;
       core.m.ke && this.Rr("closed" === status || core.n.C ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
-      const held = this.Ke.get(placeId(e));
+      const held = this.We.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.fn(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
       this.Er = rev;
-      for (const [place, held] of this.Ke) this._r(place, held.fence) && held.fn(gone);
+      for (const [place, held] of this.We) this._r(place, held.fence) && held.fn(gone);
       for (const place of core.s.locks.keys()) this.pn(place);
     }), core.o("locks", e => e && this.pn(placeId(e)));
   }
@@ -2615,7 +2615,7 @@ var Locks = class {
     return fence <= this.Er && !this.Mr(place, fence);
   }
   Rr(why) {
-    for (const h of this.Ke.values()) h.fn(why);
+    for (const h of this.We.values()) h.fn(why);
   }
   pn(place) {
     const {s: replica, self} = this.e;
@@ -2695,13 +2695,13 @@ var Locks = class {
     return this.Rt(at, fence, stop, work, release, lends);
   }
   Yi(at) {
-    this.Ke.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+    this.We.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {t: connection, m: lease} = this.e;
     const options = {
       Rn: !0,
-      We: {
+      Ke: {
         signal,
         error: timeout
       }
@@ -2755,7 +2755,7 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.Ke.delete(place), core.m.u(place), released ?? (released = this.release(place, fence, () => guard.$e ?? (guard.$e = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.We.delete(place), core.m.u(place), released ?? (released = this.release(place, fence, () => guard.$e ?? (guard.$e = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
@@ -2764,7 +2764,7 @@ var Locks = class {
       }), stop.abort(reason), release();
     };
     let result;
-    this.Ke.set(place, {
+    this.We.set(place, {
       fence,
       fn: lose
     }), lends && core.ne.set(place, fence), core.m.Rt(place, {
@@ -2808,7 +2808,7 @@ var Presence = class {
       const {list} = this;
       const shown = this.p();
       (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.T();
-    }), core.o("status", status => "connected" === status ? this.send() : "closed" === status && this.We()), 
+    }), core.o("status", status => "connected" === status ? this.send() : "closed" === status && this.Ke()), 
     core.o("snapshot", () => this.retry()), core.o("event", e => {
       "peer" === e.type && e.peer.peer === core.self && this.retry();
     });
@@ -2834,7 +2834,7 @@ var Presence = class {
   }
   De() {
     const {e: core} = this;
-    this.We(), this.x = now();
+    this.Ke(), this.x = now();
     const body = {
       do: "send",
       topic: "~presence",
@@ -2849,7 +2849,7 @@ var Presence = class {
       this.ts || (this.ts = "forbidden" === e.code));
     });
   }
-  We() {
+  Ke() {
     clearTimeout(this.b), this.b = void 0;
   }
 };
@@ -2876,7 +2876,7 @@ var Claim = class {
         oo: this
       }) : core.m.u(name);
     }, this.getState = () => {
-      const holder = this.Kr(this.e.N(this.at));
+      const holder = this.Wr(this.e.N(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
       const now2 = mine && (this.e.m.ke || this.Xe <= 0) ? free : {
         mine,
@@ -2889,11 +2889,11 @@ var Claim = class {
       const ttl = options?.ttl;
       if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
       warnOfShortTtl(ttl);
-      const taken = await this.K((key, sending) => {
+      const taken = await this.W((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Ns(self.peer);
-        const holder = this.Kr(key.entry);
+        const holder = this.Wr(key.entry);
         return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.gn) && sending(this.bind(key, key.exists ? key.S() : self.user ?? !0, ttl)), 
         {
           mine: !0,
@@ -2910,7 +2910,7 @@ var Claim = class {
         };
       });
       return taken.mine && !this.mine ? this.getState() : taken;
-    }), this.release = () => this.r(() => this.K((key, sending) => {
+    }), this.release = () => this.r(() => this.W((key, sending) => {
       key.Ns(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
@@ -2974,9 +2974,9 @@ var Claim = class {
     if (this.Lr || !this.self) return;
     this.Lr = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.K(key => key.Ns(holder.peer, this.e.self) && !this.gn && this.bind(key, key.S()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.W(key => key.Ns(holder.peer, this.e.self) && !this.gn && this.bind(key, key.S()));
   }
-  K(run) {
+  W(run) {
     const {e: core, at} = this;
     const fence = core.ne.get(placeId(at));
     let sent;
@@ -2997,7 +2997,7 @@ var Claim = class {
   get self() {
     return this.e.s.peers.get(this.e.self ?? "");
   }
-  Kr(entry) {
+  Wr(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -3055,11 +3055,11 @@ var Watch = class {
   ns(topic) {
     if (!matches(this.qe.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Wr() {
+  Kr() {
     if (this.qe.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
   ro() {
-    this.Wr(), this.ns("~presence");
+    this.Kr(), this.ns("~presence");
   }
 };
 
@@ -3229,11 +3229,11 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.K(key, tx => options.absent && tx.ji() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.W(key, tx => options.absent && tx.ji() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.r(() => (checkOptions("delete", options, ofWrite), this.K(key, tx => tx.delete(), options, !0)));
+    return this.r(() => (checkOptions("delete", options, ofWrite), this.W(key, tx => tx.delete(), options, !0)));
   }
   change(key, change, options) {
     const run = tx => {
@@ -3248,7 +3248,7 @@ var Store = class _Store {
         tx.assign(returned, !0);
       }
     };
-    return this.r(() => (checkOptions("change", options, ofWrite), this.K(key, run, options)));
+    return this.r(() => (checkOptions("change", options, ofWrite), this.W(key, run, options)));
   }
   add(key, by, options) {
     return this.rs("add", key, by, options);
@@ -3277,7 +3277,7 @@ var Store = class _Store {
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  K(key, run, options, isBlind2) {
+  W(key, run, options, isBlind2) {
     return this.r(() => {
       const at = placeOf(this.y, key);
       const place = placeId(at);
@@ -3498,7 +3498,7 @@ var Room = class extends Store {
     return this.zr().peers;
   }
   get others() {
-    return this.e.watch.Wr(), this.zr().others;
+    return this.e.watch.Kr(), this.zr().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.s.peers.size;
