@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -45,11 +44,10 @@ func TestUpgradeFromRelease(t *testing.T) {
 	u.replace(binary, c.nodes...)
 }
 
-// isBefore16 reports whether a binary is of 0.15.0 or earlier.
-func isBefore16(t *testing.T, program string) bool {
-	out, err := exec.CommandContext(t.Context(), program, "version").Output()
-	noError(t, err)
-	return regexp.MustCompile(`\b0\.(\d|1[0-5])\.\d`).Match(out)
+// isBefore16 reports whether the release under test is 0.15.0 or earlier.
+func isBefore16(t *testing.T) bool {
+	sources, _ := builtRelease(t)
+	return regexp.MustCompile(`^0\.(\d|1[0-5])\.`).MatchString(fileText(t, sources, "VERSION"))
 }
 
 // Only an upgrade that would take rights from users stops at its first node, and a policy lets it go on.
@@ -76,7 +74,7 @@ func TestUpgradeFromRelease_without_a_policy_for_all_rooms(t *testing.T) {
 		first.program, first.data = binary, data
 		first.start()
 		first.logs("users are refused in rooms that no policy covers")
-		if !isBefore16(t, old) {
+		if !isBefore16(t) {
 			eventually(t, "it is ready", isReady)
 			continue
 		}
@@ -94,7 +92,7 @@ func TestUpgradeFromRelease_without_a_policy_for_all_rooms(t *testing.T) {
 func TestUpgradeFromRelease_with_an_unfinished_upgrade(t *testing.T) {
 	tier.Long(t)
 	_, old := builtRelease(t)
-	if !isBefore16(t, old) {
+	if !isBefore16(t) {
 		t.Skip("later releases begin the oldest writable rules by themselves")
 	}
 	c, first := one(t, append(patientNode, "--accept-copy", "--timeout", "1s")...)
