@@ -98,7 +98,7 @@ func (l *limited) guestTokens(users int) []string {
 // refused returns how many writes all nodes have refused for lack of time.
 func (l *limited) refused() (sum int) {
 	for _, n := range l.nodes {
-		sum += int(max(0, metricAt(n.admin, `conclave_rate_limited_total{kind="overload"}`)))
+		sum += int(max(0, n.adminMetric(`conclave_rate_limited_total{kind="overload"}`)))
 	}
 	return sum
 }
@@ -128,7 +128,7 @@ func TestServe_faults_of_overload_by_writes_disconnect_nobody(t *testing.T) {
 	defer goOn()
 	defer time.AfterFunc(9*time.Second, goOn).Stop()
 	r := play(burstPhase{Rate: 8000, For: 8 * time.Second})
-	unknown := metricAt(n.admin, `conclave_errors_total{code="unknown_outcome"}`)
+	unknown := n.adminMetric(`conclave_errors_total{code="unknown_outcome"}`)
 	t.Logf("%+v; %d refusals, %v unknown outcomes", r, l.refused(), unknown)
 	if r.LostPeers+r.LostLocks > 0 || r.Broken > calls || r.QuietFailed > r.QuietOffered/4 || unknown != 0 {
 		t.Error("the burst has done more than slow the calls down")

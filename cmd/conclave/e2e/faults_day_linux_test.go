@@ -144,7 +144,7 @@ func sum(numbers []int) (total int) {
 func (l *limited) sockets() (counts []int) {
 	for _, n := range l.nodes {
 		if n.cmd != nil {
-			counts = append(counts, int(max(0, metricAt(n.admin, "conclave_sockets"))))
+			counts = append(counts, int(max(0, n.adminMetric("conclave_sockets"))))
 		}
 	}
 	return counts

@@ -167,7 +167,7 @@ func (l *limited) visit(waits time.Duration) (served bool) {
 // dropped returns how many connections all nodes have dropped for lack of time.
 func (l *limited) dropped() (sum int) {
 	for _, n := range l.nodes {
-		sum += int(max(0, metricAt(n.admin, "conclave_connections_dropped_total")))
+		sum += int(max(0, n.adminMetric("conclave_connections_dropped_total")))
 	}
 	return sum
 }
