@@ -66,7 +66,7 @@ func tryAllOrders(t *testing.T, length int) {
 		for _, digit := range name {
 			way, lasting := ways[(digit-'0')/2], digit%2 == 1
 			line := fmt.Sprintf(way+" --lasting=%t", name, lasting)
-			if !lasting && (way == ways[1] || way == ways[3]) {
+			if !lasting && !strings.HasPrefix(way, "room open") {
 				line += " --open 5m"
 			}
 			lines = append(lines, line)
