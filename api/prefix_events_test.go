@@ -118,8 +118,8 @@ func TestG7_PrefixStreamResetsOnlyTheRoomsWithAGap(t *testing.T) {
 		s.end("ends")
 		s.write("starts", "k", "1")
 		r.connect(s)
-		wantLines(t, r.untilSynced(), "live 5", "again session started put k", "busy reset compacted", "busy snapshot",
-			"changed put k", "starts session started put k")
+		wantLines(t, r.untilSynced(), "again session ended", "ends session ended", "live 5",
+			"again session started put k", "busy reset compacted", "busy snapshot", "changed put k", "starts session started put k")
 		r.same(s, "")
 
 		r.close()
@@ -127,15 +127,15 @@ func TestG7_PrefixStreamResetsOnlyTheRoomsWithAGap(t *testing.T) {
 		restarted := newTestServer(t, Config{})
 		restarted.store.become(s.store)
 		r.connect(restarted)
-		wantLines(t, r.untilSynced(), "live 5", "changed reset compacted", "changed snapshot")
+		wantLines(t, r.untilSynced(), "live 5 missed", "changed reset compacted", "changed snapshot")
 
 		s.write("quiet", "k", "2")
 		s.end("starts")
 		restarted.store.become(s.store)
-		r.expect("live 4", "quiet reset restored", "quiet snapshot")
+		r.expect("live 4 missed", "quiet reset restored", "quiet snapshot")
 		r.same(s, "")
 
-		for _, id := range []string{"7", "s1.7", r.id + "0000", r.id + ".1", r.id + "~!"} {
+		for _, id := range []string{"7", "s1.7", r.id + "0000", r.id + ".1", r.id + "~!", r.id + "!1!2"} {
 			r.id = id
 			r.connect(s)
 			if lines := r.untilSynced(); len(lines) != 1+2*4 {

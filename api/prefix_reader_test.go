@@ -175,6 +175,8 @@ func (r *prefixReader) expect(lines ...string) {
 
 func describeFrame(f wire.PrefixFrame) string {
 	switch {
+	case f.Missed:
+		return fmt.Sprint("live ", len(f.Live), " missed")
 	case f.Live != nil:
 		return fmt.Sprint("live ", len(f.Live))
 	case f.Reset != "":

@@ -18,7 +18,7 @@ func TestHTTP_SpeaksTheSamplesOfPrefixesAndBatches(t *testing.T) {
 		})
 		s.end("acme/2")
 		s.overflow("acme/1")
-		resumed := s.read(path, map[string]string{"Last-Event-ID": first.Events[2].ID}, 4, func(int) {})
+		resumed := s.read(path, map[string]string{"Last-Event-ID": first.Events[2].ID}, 5, func(int) {})
 		compareSamples(t, "sse_prefix.json", []streamed{first, resumed})
 
 		x := &exchanges{s: s}

@@ -234,6 +234,10 @@ func (s *testStore) View() *fsm.View { return s.machine.View() }
 
 func (s *testStore) Ring(room string) *fsm.Ring { return s.machine.Ring(room) }
 
+func (s *testStore) EndedAfter(rev uint64) ([]fsm.EndedSession, uint64) {
+	return s.machine.EndedAfter(rev)
+}
+
 func (s *testStore) Observe(f func(*fsm.Published)) (remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

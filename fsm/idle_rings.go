@@ -41,6 +41,9 @@ type idleRings struct {
 
 	toCompact list.List // of the rings that have frames to compact, in the order of their compactAt
 
+	ended list.List // of EndedSession, in the order of their ends; their rings are in recent
+	lost  uint64    // the latest end of a session that may be missing from ended
+
 	restUntil int64 // if dropExcess finds nothing old enough to evict, it pauses until this cluster time
 }
 
@@ -79,6 +82,7 @@ func (q *idleRings) dropIdleFrames(now int64) {
 // empty drops the frames of a ring, except for the tail of a persistent session.
 func (q *idleRings) empty(r *Ring) {
 	q.drop(r)
+	q.forgetEnded(r)
 	if !r.lasting {
 		r.dropFrames()
 		return

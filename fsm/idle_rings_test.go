@@ -55,7 +55,7 @@ func TestMachine_SilentRingsLetGo(t *testing.T) {
 	if frames, _, ok := busy.After(busy.Floor(), 1<<60, 1<<30); !ok || len(frames) != 6 {
 		t.Errorf("the busy ring has %v, %v", revs(frames), ok)
 	}
-	if n := d.m.idle.recent.Len(); n != 1 {
+	if n := d.m.idle.recent.Len(); n != 2 { // the busy one, and the one that has just ended
 		t.Errorf("%d rings are said to hold frames", n)
 	}
 
@@ -192,6 +192,7 @@ func TestMachine_APersistentRoomKeepsItsLastEventsWhileItIsSilent(t *testing.T) 
 	for i := range 4 {
 		d.m.Apply(d.at(7*idleTime, Command{Kind: CommandEnd, Room: fmt.Sprint("later", i)}))
 	}
+	d.m.Apply(d.at(7*idleTime + endedTime))
 	if q := &d.m.idle; q.recent.Used() != 0 || q.tails.Used() != 0 || q.tails.Len() != 0 {
 		t.Errorf("after their end, rings count %d and %d bytes", q.recent.Used(), q.tails.Used())
 	}

@@ -194,6 +194,7 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 		slices.Sort(p.Changed[i].Moved)
 	}
 	m.idle.dropIdleFrames(m.state.now)
+	m.idle.dropEnded(m.state.now, maxIdleDropped+len(frames))
 	m.idle.compactDue(m.state.now, maxCompacted+2*events)
 	m.idle.dropExcess(m.state.now)
 	m.view.Store(p.View)
@@ -241,6 +242,7 @@ func (m *Machine) append(f *RoomFrame) *Ring {
 	r.append(f.Frame, m.state.now, f.sessionBytes, f.Ended)
 	if f.Ended {
 		m.idle.drop(r)
+		m.idle.keepEnded(r, f, m.state.now)
 		delete(m.rings, f.Room)
 		return r
 	}
@@ -300,7 +302,8 @@ func (m *Machine) Restore(source io.ReadCloser) error {
 		p.Changed = append(p.Changed, RoomChange{Room: room, Ended: true})
 		r.close(true)
 	}
-	m.rings, m.idle = make(map[string]*Ring), idleRings{}
+	m.idle.closeEnded()
+	m.rings, m.idle = make(map[string]*Ring), idleRings{lost: state.rev}
 	m.view.Store(p.View)
 	m.mu.Unlock()
 	slices.SortFunc(p.Changed, func(a, b RoomChange) int { return strings.Compare(a.Room, b.Room) })

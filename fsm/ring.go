@@ -36,6 +36,8 @@ type Ring struct {
 	lasting          bool                // its session is persistent
 	inQueue          *list.Element       // in idleRings.toCompact, or nil
 	compactAt        int64               // cluster time of its turn in that queue
+	inEnded          *list.Element       // in idleRings.ended, or nil
+	overhead         int                 // bytes that it counts besides its frames
 
 	mu       sync.RWMutex
 	slots    []slot // oldest first
@@ -142,7 +144,7 @@ func (r *Ring) ChangedBacklog(after uint64) int {
 func (r *Ring) memory() int {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return 2*int(r.total-r.before(0)) + filledEventBytes*r.events + r.replaced + r.indexBytes() - r.saved
+	return 2*int(r.total-r.before(0)) + filledEventBytes*r.events + r.replaced + r.indexBytes() - r.saved + r.overhead
 }
 
 // Closed reports whether nothing will be appended any more: the session has ended, as its last frame says, or restored

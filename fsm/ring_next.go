@@ -13,3 +13,10 @@ func (r *Ring) Next(after uint64) (rev uint64, ok bool) {
 	}
 	return 0, true
 }
+
+// FramesAfter returns how many frames the ring has after a revision.
+func (r *Ring) FramesAfter(rev uint64) int {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return len(r.slots) - r.first(rev)
+}

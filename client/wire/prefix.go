@@ -10,6 +10,7 @@ type PrefixFrame struct {
 	Events   []Event           `json:"events,omitempty"`
 	Live     map[string]string `json:"live,omitzero"` // the id of each room's session
 	More     *bool             `json:"more,omitempty"`
+	Missed   bool              `json:"missed,omitempty"` // the last page of Live: events of ended sessions may be missing
 	Synced   bool              `json:"synced,omitempty"`
 	Rev      uint64            `json:"rev,omitempty"`
 }

@@ -16,9 +16,15 @@ type Pace struct {
 	Leaderless time.Duration
 }
 
+// defaultPing is also the longest silence of a stream of events.
+const defaultPing = 20 * time.Second
+
+// StreamPing is Ping for streams of events. Their readers are not told the setting, so they rely on the default.
+func (p *Pace) StreamPing() time.Duration { return min(p.Ping, defaultPing) }
+
 // PaceWithDefaults returns a pace in which nothing is zero.
 func PaceWithDefaults(p Pace) Pace {
-	p.Ping = positive(p.Ping, 20*time.Second)
+	p.Ping = positive(p.Ping, defaultPing)
 	p.Greeting = positive(p.Greeting, 10*time.Second)
 	p.Stall = positive(p.Stall, 15*time.Second)
 	p.Leaderless = positive(p.Leaderless, 10*time.Second)

@@ -1,8 +1,8 @@
 package rooms
 
 import (
+	"context"
 	"iter"
-	"net/http"
 	"strings"
 	"time"
 
@@ -35,7 +35,7 @@ func (s *Handlers) servePrefixEvents(c *gin.Context) error {
 	if err := s.mayFollow(c, in, rooms); err != nil {
 		return err
 	}
-	done, err := s.hub.BeginPrefixStream(in.Remote)
+	done, err := s.hub.BeginPrefixStream(in.Remote, req.LastID != "")
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,9 @@ func (s *Handlers) servePrefixEvents(c *gin.Context) error {
 	req.Work = &e.work
 	stream := s.hub.NewPrefixStream(req, e)
 	defer stream.Close()
-	s.follow(c.Request, e, stream, req.By.Address)
+	e.follow(c.Request.Context(), stream, func(took time.Duration) time.Duration {
+		return s.limits.Throttle.Request(e.from, req.By.Address, took, 0)
+	})
 	return nil
 }
 
@@ -77,9 +79,15 @@ func (s *Handlers) mayFollow(c *gin.Context, in *web.Input, rooms prefixRooms) e
 	return s.svc.NotRevoked(c.Request.Context(), who)
 }
 
+// stepper is what follow needs of a watch.PrefixStream.
+type stepper interface {
+	Step() (more bool, _ error)
+	Bookmark() error
+}
+
 // follow sends until the reader disconnects or the stream is ended. The reader pays for the work, because it has chosen
-// how many rooms there are.
-func (s *Handlers) follow(r *http.Request, e *prefixEventStream, stream *watch.PrefixStream, caller string) {
+// how many rooms there are: charge returns how long it must rest.
+func (e *prefixEventStream) follow(ctx context.Context, stream stepper, charge func(time.Duration) time.Duration) {
 	for {
 		e.work.Start()
 		more, err := stream.Step()
@@ -88,7 +96,7 @@ func (s *Handlers) follow(r *http.Request, e *prefixEventStream, stream *watch.P
 		}
 		woken := e.wakeups
 		var rested <-chan time.Time
-		if wait := s.limits.Throttle.Request(e.from, caller, e.work.Lap(), 0); wait > 0 {
+		if wait := charge(e.work.Lap()); wait > 0 {
 			woken, rested = nil, time.After(wait)
 		} else if more {
 			e.Wake(nil)
@@ -96,7 +104,7 @@ func (s *Handlers) follow(r *http.Request, e *prefixEventStream, stream *watch.P
 		select {
 		case <-woken:
 		case <-rested:
-		case <-r.Context().Done():
+		case <-ctx.Done():
 			return
 		case <-e.stop:
 			return

@@ -350,7 +350,7 @@ func (e *eventStream) Tick(t watch.TickInfo) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if t.Now.UnixMilli()-e.lastWrite >= e.pace.Ping.Milliseconds()*7/10 {
+	if t.Now.UnixMilli()-e.lastWrite >= e.pace.StreamPing().Milliseconds()*7/10 {
 		e.bookmark = true
 		e.Wake(nil)
 	}

@@ -16,6 +16,7 @@ type Node interface {
 	Incarnation() uint64
 	View() *fsm.View
 	Ring(room string) *fsm.Ring
+	EndedAfter(rev uint64) (sessions []fsm.EndedSession, lost uint64)
 	Observe(f func(*fsm.Published)) (remove func())
 
 	Relay(e *cluster.Ephemeral)

@@ -3,11 +3,11 @@ package watch
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/fsm"
+	"conclave/internal/ledger"
 )
 
 // A pass brings the rooms up to date in the order of their names: each with its missed events if its ring still has
@@ -23,10 +23,18 @@ const (
 	partBytes = 1 << 20
 )
 
+// If the rooms that the pass has covered change faster than the reader reads, it would spend ever more time on them, and
+// the pass would never end. So parts double while the events before them exceed them, but their memory has a bound.
+const maxPartBytes = ledger.BehindBytes / 2
+
+// visitBytes is the memory of a visit, with a session's copy but without its content.
+const visitBytes = 512
+
 // part is what a pass sends of one view.
 type part struct {
 	visits []visit
 	last   string // it covers the names up to this one
+	held   int64  // the bytes that the stream is charged for it
 }
 
 // visit is what the reader lacks of one session. That is nothing if ring and state are nil.
@@ -37,26 +45,32 @@ type visit struct {
 }
 
 // plan returns the next part of the pass, or nil if none is under way.
-func (s *PrefixStream) plan(v *fsm.View) *part {
+func (s *PrefixStream) plan(v *fsm.View, changed map[*fsm.Ring]source) *part {
 	if s.at.complete() {
 		return nil
 	}
+	mostRooms, mostBytes := s.partLimits(changed)
 	p, after, bytes := &part{last: lastName}, s.at[0].last, 0
 	s.rooms.Scan(v, after, func(session *fsm.Session) bool {
 		next := s.visitOf(v, session)
 		p.visits = append(p.visits, next)
+		p.held = int64(bytes)
 		if next.state != nil {
-			bytes += stateBytes(session)
+			bytes += visitBytes + stateBytes(session)
 		}
-		if len(p.visits) == partRooms || bytes >= partBytes {
+		if len(p.visits) == mostRooms || bytes >= mostBytes {
 			p.last = session.Room
 		}
 		return p.last == lastName
 	})
+	if s.doubled == 0 { // a part of the usual size belongs to the memory of the connection
+		p.held = 0
+	}
+	s.stream.inbox.results.Add(p.held)
 	if bytes >= partBytes { // the last room may be of any size, so it counts once it is outdated
 		s.stream.holds.viewRev.Store(v.Rev())
-		s.stream.holds.viewBytes.Store(int64(bytes))
-		s.stream.holds.viewRing.Store(s.stream.node.Ring(p.last))
+		s.stream.holds.viewBytes.Store(int64(bytes) - p.held)
+		s.stream.holds.viewRing.Store(s.stream.node.Ring(p.visits[len(p.visits)-1].room))
 	}
 	var ended []visit
 	for _, e := range s.ended {
@@ -69,6 +83,33 @@ func (s *PrefixStream) plan(v *fsm.View) *part {
 		slices.SortStableFunc(p.visits, func(a, b visit) int { return cmp.Compare(a.room, b.room) })
 	}
 	return p
+}
+
+// partLimits returns the size of the part that follows the events of these rings.
+func (s *PrefixStream) partLimits(changed map[*fsm.Ring]source) (rooms, bytes int) {
+	first, frames, backlog := s.at[0], 0, 0
+	for _, from := range changed {
+		if from.room <= first.last {
+			frames, backlog = frames+from.ring.FramesAfter(first.rev), backlog+from.ring.Backlog(first.rev)
+		}
+	}
+	for _, e := range s.ended {
+		if e.room <= first.last {
+			frames, backlog = frames+e.ring.FramesAfter(first.rev), backlog+e.ring.Backlog(first.rev)
+		}
+	}
+	for frames > partRooms<<s.doubled || int64(backlog) > partBytes<<s.doubled {
+		s.doubled++
+	}
+	return partRooms << s.doubled, int(min(int64(partBytes)<<s.doubled, maxPartBytes))
+}
+
+// release ends the charges for a part, which may be nil.
+func (s *PrefixStream) release(p *part) {
+	s.stream.ReleaseView()
+	if p != nil {
+		s.stream.inbox.results.Add(-p.held)
+	}
 }
 
 // visitOf decides what the reader needs of a live session.
@@ -103,7 +144,7 @@ func (s *PrefixStream) sendPart(p *part) error {
 	if !s.at.complete() {
 		return nil
 	}
-	s.gaps, s.snapshots = 0, nil
+	s.gaps, s.doubled, s.settled, s.snapshots = 0, 0, settled{}, nil
 	if s.synced {
 		return nil
 	}
@@ -148,25 +189,4 @@ func (s *PrefixStream) sendSnapshot(room string, session *fsm.Session, rev uint6
 		s.snapshots = snap.b
 	}
 	return err
-}
-
-// sendLive sends the next page of the list of live sessions. The reader infers that all others have ended, so their
-// events must not follow.
-func (s *PrefixStream) sendLive(v *fsm.View) error {
-	after, last, b := s.listed, lastName, []byte(`{"live":{`)
-	s.rooms.Scan(v, after, func(session *fsm.Session) bool {
-		if b[len(b)-1] != '{' {
-			b = append(b, ',')
-		}
-		b = protocol.AppendString(append(protocol.AppendString(b, session.Room), ':'), session.ID)
-		if len(b) >= limit.FreeBytes {
-			last = session.Room
-		}
-		return last == lastName
-	})
-	s.dropEnded(func(e endedSession) bool { return after < e.room && e.room <= last })
-	s.listing, s.listed = last != lastName, last
-	b = append(strconv.AppendBool(append(b, `},"more":`...), s.listing), '}')
-	s.stream.remote.Charge(len(b))
-	return s.sendFrame(b)
 }

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"encoding/base64"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +41,17 @@ func (p position) of(room string) (_ span, ok bool) {
 		}
 	}
 	return span{}, false
+}
+
+// oldest returns the revision up to which the reader has the events of all the rooms that it has.
+func (p position) oldest() uint64 {
+	oldest := uint64(math.MaxUint64)
+	for _, s := range p {
+		if s.last != "" {
+			oldest = min(oldest, s.rev)
+		}
+	}
+	return oldest
 }
 
 // restart returns the position with an empty first span, which a new pass then extends over all rooms.

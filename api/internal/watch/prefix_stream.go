@@ -51,29 +51,36 @@ type PrefixStream struct {
 	news   news // prefixStreams.mu guards it
 
 	at      position
+	settled settled
 	cluster string
 	scope   string         // the start of each id
 	floor   uint64         // the stream follows no view before this revision
 	ended   []endedSession // whose last events are not sent yet
 
-	listing bool           // the list of live rooms is due
+	listing bool           // the list of live rooms is due: see prefix_resume.go
 	listed  string         // the last room of that list that has been sent
 	synced  bool           // the reader has been told that it has all rooms
 	why     protocol.Reset // the reason for the resets of this pass
 	gaps    int            // since the last pass was finished
+	doubled int            // how often the parts have doubled since then
 
 	moved     func(rev uint64) // updates the position for a frame that is about to be written
 	id, head  []byte           // buffers
 	snapshots []byte
 }
 
-// BeginPrefixStream takes the slot of a stream of a prefix. The caller must call done when the stream has ended.
-func (h *Hub) BeginPrefixStream(to limit.Remote) (done func(), _ error) {
+// BeginPrefixStream takes the slot of a stream of a prefix. The caller must call done when the stream has ended. A
+// stream that resumes has had a slot before, so it is not refused for good: its node may just be restarting.
+func (h *Hub) BeginPrefixStream(to limit.Remote, resumes bool) (done func(), _ error) {
 	switch h.prefixPlaces.Take(to.Addr) {
 	case "node":
 		return nil, wire.Errorf(wire.Unavailable, "this node serves its limit of %d streams of prefixes; use another one",
 			MaxPrefixStreams).With("limit", "prefix_streams").With("max", MaxPrefixStreams)
 	case "address":
+		if resumes {
+			return nil, wire.Errorf(wire.Unavailable, "this node serves its limit of %d streams of prefixes for your "+
+				"address; use another one", h.prefixPlaces.Each).With("limit", "prefix_streams").With("max", h.prefixPlaces.Each)
+		}
 		bad := protocol.OverLimit("prefix_streams", int64(h.prefixPlaces.Each), int64(h.prefixPlaces.Each+1))
 		bad.Message += " streams for one client address on this node; follow several tenants with one shorter prefix"
 		return nil, bad
@@ -106,10 +113,8 @@ func (h *Hub) NewPrefixStream(r PrefixRequest, out PrefixReader) *PrefixStream {
 	s.setCluster(v.Cluster())
 	if r.LastID != "" {
 		s.listing = true
-		s.at = parsePosition(r.LastID, s.scope, v.Rev())
-		if s.at == nil {
-			s.at = voidPosition()
-		}
+		s.at, s.settled = parseID(r.LastID, s.scope, v.Rev())
+		s.recallEnded()
 	}
 	s.at = s.at.restart()
 	return s
@@ -143,10 +148,10 @@ func (s *PrefixStream) Step() (more bool, _ error) {
 	s.ended = append(s.ended, news.ended...)
 	if news.restored {
 		s.at, s.why = s.at.restart(), protocol.ResetRestored
-		s.listing, s.listed = true, ""
+		s.listing, s.listed, s.floor, s.settled.missed = true, "", v.Rev(), true
 	}
 	if s.listing {
-		return true, s.sendLive(v)
+		return true, s.settle(v)
 	}
 	s.dropEnded(func(e endedSession) bool {
 		has, ok := s.at.of(e.room)
@@ -154,8 +159,8 @@ func (s *PrefixStream) Step() (more bool, _ error) {
 	})
 
 	// Writing may block, so take what is needed from the view first. It would keep the old state of all rooms alive.
-	rev, part := v.Rev(), s.plan(v)
-	defer s.stream.ReleaseView()
+	rev, part := v.Rev(), s.plan(v, news.changed)
+	defer s.release(part)
 	err := s.follow(news.changed, rev)
 	if errors.Is(err, errGap) {
 		s.at, s.why = s.at.restart(), protocol.ResetSlow
@@ -259,7 +264,7 @@ func (s *PrefixStream) Bookmark() error {
 
 // sendFrame sends a frame that is about no single room.
 func (s *PrefixStream) sendFrame(payload []byte) error {
-	s.id = s.at.appendID(s.id[:0], s.scope)
+	s.id = s.settled.appendID(s.at.appendID(s.id[:0], s.scope))
 	return s.out.Event(s.id, len(payload), func(yield func([]byte) bool) { yield(payload) })
 }
 
@@ -274,7 +279,7 @@ func (s roomSink) FrameInParts(rev uint64, size int, parts iter.Seq[[]byte]) err
 	if rev != 0 {
 		s.moved(rev)
 	}
-	s.id = s.at.appendID(s.id[:0], s.scope)
+	s.id = s.settled.appendID(s.at.appendID(s.id[:0], s.scope))
 	s.head = append(protocol.AppendString(append(s.head[:0], `{"room":`...), s.stream.room), ',')
 	return s.out.Event(s.id, size, func(yield func([]byte) bool) {
 		if !yield(s.head) {

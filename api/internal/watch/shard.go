@@ -73,7 +73,7 @@ func (s *shard) notify(n RoomChange, all bool) {
 
 // run is the goroutine of a shard.
 func (h *Hub) run(s *shard) {
-	ticker := time.NewTicker(max(h.Pace.Ping/10, 10*time.Millisecond))
+	ticker := time.NewTicker(max(h.Pace.StreamPing()/10, 10*time.Millisecond))
 	defer ticker.Stop()
 	var spare []RoomChange
 	var gathered <-chan time.Time

@@ -169,8 +169,8 @@ func (s *Front) RecoverPanic(c *gin.Context) {
 func BeginEvents(w http.ResponseWriter) {
 	h := w.Header()
 	h.Set("Content-Type", "text/event-stream")
-	h.Set("Cache-Control", "no-store")
-	h.Set("X-Accel-Buffering", "no") // otherwise nginx buffers events
+	h.Set("Cache-Control", "no-store, no-transform") // a proxy that compresses would hold events back
+	h.Set("X-Accel-Buffering", "no")                 // otherwise nginx buffers events
 	w.WriteHeader(http.StatusOK)
 }
 
