@@ -70,8 +70,8 @@ export function createProvider<S extends object>() {
   /** Joins a room for its children, and leaves it a second after the unmount, but not before its writes have ended. */
   function RoomProvider(props: RoomProviderProps<S>) {
     const { room: name, peerRef, tokenUser, tokenKey, fallback = null, optional = false, children, ...rest } = props
-    // Build tools add props such as `data-component` to every element.
-    const options = Object.fromEntries(Object.entries(rest).filter(([prop]) => !/^(data-|__)/.test(prop)))
+    // Build tools add props such as `data-component` or `dataSentryElement` to every element.
+    const options = Object.fromEntries(Object.entries(rest).filter(([prop]) => !/^(data[-A-Z]|__)/.test(prop)))
     const request: RoomRequest = { room: name, options: { ...options, ref: peerRef }, tokenKey, optional }
     if ('tokenUser' in props) request.user = tokenUser == null ? null : String(tokenUser)
     const [, rerender] = useReducer((renders: number) => renders + 1, 0)

@@ -53,7 +53,7 @@ test('the props of build tools, and the events of click handlers, are no options
       </button>
     ))
   }
-  const { getAllByRole } = show(<Buttons />, { 'data-component': 'App' })
+  const { getAllByRole } = show(<Buttons />, { 'data-component': 'App', dataSentryElement: 'RoomProvider' })
   await until(() => page() === 'false;false;')
   for (const wanted of ['true;true;', 'false;false;']) {
     act(() => getAllByRole('button').forEach(button => void fireEvent.click(button)))
