@@ -548,6 +548,13 @@ paths:
       tags: [stores]
       summary: List the entries of a store, sorted by key
       parameters:
+        - name: all
+          in: query
+          description: >-
+            Returns the whole list at one revision, instead of a page. It cannot be combined with `limit`, and gets
+            `batch_bytes` in a batch. The node may break off the response if it is read so slowly that the room's
+            content is replaced meanwhile. Nodes before 0.17.0 refuse the parameter.
+          schema: {type: boolean}
         - {$ref: "#/components/parameters/prefix"}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
@@ -556,7 +563,7 @@ paths:
       responses:
         <<: *read
         "200":
-          description: A page of entries.
+          description: A page of entries, or all of them.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Entries"}}}
     put:
@@ -1221,7 +1228,7 @@ paths:
         events arrive in order, also before `synced`. A session that starts later begins with its `started` event. The
         stream has no ephemeral messages. It ends when its token expires or is revoked, and when the node drains or has
         seen no leader for 10 s. For servers and operators, who get only the rooms of their token. A node serves 256 such
-        streams (`prefix_streams`). Feature `prefix_events`.
+        streams (`prefix_streams`), and refuses a resume beyond its limits as `unavailable`. Feature `prefix_events`.
       parameters:
         - {name: prefix, in: query, description: "The beginning of the rooms' names. Without it, all rooms match.", schema: {type: string}}
         - *keyFilter
@@ -1233,9 +1240,10 @@ paths:
         - name: Last-Event-ID
           in: header
           description: >-
-            The last `id` that the client received, from any node. The stream then begins with the list of live
-            sessions, and continues with the missed events and `synced`. A room whose events are no longer kept gets a
-            reset and a snapshot instead. All rooms do if the id is from another cluster, or for other rooms or filters.
+            The last `id` that the client received, from any node. The stream then begins with the missed events of the
+            sessions that have ended, and continues with the list of live sessions, their missed events and `synced`. A
+            live room whose events are no longer kept gets a reset and a snapshot instead.
+            All rooms do if the id is from another cluster, or for other rooms or filters.
           schema: {type: string}
         - name: last_event_id
           in: query
@@ -3238,12 +3246,13 @@ components:
           required: [room, reset]
         - description: >-
             A page of the live rooms, each with the id of its session. After the last page, a session that no page has
-            listed has ended, and its missed events do not follow. The list is sent on a resume, and when the node's
+            listed has ended, and none of its events follow. The list is sent on a resume, and when the node's
             state is replaced.
           type: object
           properties:
             live: {$ref: "#/components/schemas/LiveSessions"}
             more: {type: boolean}
+            missed: {const: true, description: "On the last page: the reader may lack events of sessions that have ended."}
           required: [live, more]
         - description: The reader has all rooms as of this revision. It is sent once for each request.
           type: object

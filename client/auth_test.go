@@ -187,7 +187,10 @@ func TestHTTP_asks_for_a_fresh_token(t *testing.T) {
 					answer(w, r)
 				}
 			}
-			good := with(says("data: {\"snapshot\":{},\"rev\":5,\"more\":false}\n\n"))
+			good := with(func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Content-Type", "text/event-stream")
+				says("data: {\"snapshot\":{},\"rev\":5,\"more\":false}\n\n")(w, r)
+			})
 			if name == "write" {
 				good = with(written)
 			}

@@ -7,7 +7,8 @@ import (
 )
 
 // decodeStreamed decodes a frame of a stream of events. The first copy of many rooms is thousands of small snapshots,
-// so the usual frames of GET /v1/events are decoded without reflection.
+// so the usual frames of GET /v1/events are decoded without reflection. That is about six times as fast: see
+// BenchmarkDecodeStreamed.
 func decodeStreamed(data []byte, frame any) error {
 	if f, ok := frame.(*wire.PrefixFrame); ok {
 		if s := (scan{in: data}); s.roomFrame(f) && s.at == len(data) {

@@ -41,3 +41,20 @@ func FuzzDecodeStreamed(f *testing.F) {
 		}
 	})
 }
+
+func BenchmarkDecodeStreamed(b *testing.B) {
+	const entry = `{"key":"price","value":100,"version":1,"rev":7,"created_rev":7,"by":{"kind":"server"},` +
+		`"at":"2027-01-05T10:00:00.000Z"}`
+	frame := []byte(`{"room":"acme/1","snapshot":{"session":"s1-4f0b1e","stores":{"default":[` + entry +
+		`]},"peers":[],"locks":[]},"rev":7,"more":false}`)
+	for name, decode := range map[string]func([]byte, any) error{"here": decodeStreamed, "standard": json.Unmarshal} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if err := decode(frame, new(wire.PrefixFrame)); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

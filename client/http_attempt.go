@@ -25,6 +25,9 @@ const (
 // attemptLimit bounds one attempt. A read leaves time to ask each of the other servers, because the first one may hang.
 // A write waits longer: its outcome would be unknown.
 func (h *HTTP) attemptLimit(c *call) time.Duration {
+	if c.large {
+		return max(h.patience, 0) + wholeListLimit
+	}
 	if c.method != http.MethodGet || h.patience < 0 {
 		return attemptLimit
 	}
@@ -86,7 +89,11 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 	body := responseBuffers.Get().(*bytes.Buffer)
 	defer responseBuffers.Put(body)
 	body.Reset()
-	if _, err := body.ReadFrom(io.LimitReader(resp.Body, maxAnswer)); err != nil {
+	source := io.LimitReader(resp.Body, maxAnswer)
+	if c.large { // only the time bounds it
+		source = resp.Body
+	}
+	if _, err := body.ReadFrom(source); err != nil {
 		c.doubt(sent)
 		return notAnswered(ctx, c, base, err, true)
 	}

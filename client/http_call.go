@@ -27,6 +27,7 @@ type call struct {
 	ownKey       bool          // do chooses the Idempotency-Key
 	acquires     bool          // it acquires a lock
 	releases     bool          // it serves to release a lock, so it goes ahead of queued calls
+	large        bool          // its response is a whole list, of any size
 	onlyReads    bool          // a transaction writes nothing, so it queues with the reads
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take

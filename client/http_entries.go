@@ -67,5 +67,9 @@ func readCall(path string, q *query) *call {
 	setString(c.query, "after", q.After)
 	setString(c.query, "before", q.Before)
 	setNumber(c.query, "limit", q.Limit)
+	if q.all {
+		c.query.Set("all", "true")
+		c.large = true
+	}
 	return c
 }

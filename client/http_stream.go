@@ -259,15 +259,27 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 		cancel()
 		return notAnswered(ctx, c, base, err, false)
 	}
-	if resp.StatusCode != http.StatusOK {
-		defer cancel()
-		defer resp.Body.Close()
-		defer quiet.Stop()
-		return readError(answerError(resp))
+	if err := streamRefusal(resp); err != nil {
+		quiet.Stop()
+		resp.Body.Close()
+		cancel()
+		return err
 	}
 	quiet.Reset(streamSilence)
 	s.body, s.own, s.cancel, s.quiet = resp.Body, own, cancel, quiet
 	s.lines = bufio.NewReaderSize(resp.Body, 32<<10)
+	return nil
+}
+
+// streamRefusal returns nil if a response is a stream of events.
+func streamRefusal(resp *http.Response) error {
+	if resp.StatusCode != http.StatusOK {
+		return readError(answerError(resp))
+	}
+	if kind := resp.Header.Get("Content-Type"); !strings.HasPrefix(kind, "text/event-stream") {
+		return foreignError{wire.Errorf(wire.BadRequest,
+			"the response has the content type %.80q, not text/event-stream; check the server's address", kind)}
+	}
 	return nil
 }
 

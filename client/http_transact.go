@@ -65,7 +65,11 @@ func (r *httpRoom) getWithRev(ctx context.Context, key string, opts []ReadOption
 	return e, rev, err
 }
 
-func (r *httpRoom) List(ctx context.Context, opts ...ListOption) (*Entries, error) {
+func (r *httpRoom) listAll(ctx context.Context, opts ...ListOption) (*Entries, error) {
+	return listOverHTTP(opts, func(opts ...ListOption) (*Entries, error) { return r.list(ctx, opts...) })
+}
+
+func (r *httpRoom) list(ctx context.Context, opts ...ListOption) (*Entries, error) {
 	q, page := newQuery("list", opts), new(Entries)
 	_, err := r.read(ctx, roomPath(r.name, "stores", q.takeStore()), q, page)
 	if errors.Is(err, ErrNotFound) { // a store without entries does not exist

@@ -158,6 +158,9 @@ func (w *roomsWatch) receive(f *wire.PrefixFrame) {
 	switch {
 	case f.Live != nil:
 		maps.Copy(w.live, f.Live)
+		if f.Missed {
+			s.h.log.Warn("watch may have missed the last events of sessions that have ended", "query", s.query)
+		}
 		if isLast {
 			w.endUnlisted()
 		}

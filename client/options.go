@@ -55,6 +55,7 @@ type query struct {
 	Consistency string `json:"consistency,omitempty"`
 	MinRev      uint64 `json:"min_rev,omitempty"`
 
+	all     bool // over HTTP: the whole list instead of a page
 	request requestOptions
 	err     error // of an option
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"strings"
@@ -10,48 +11,30 @@ import (
 	"conclave/client/wire"
 )
 
-// snapshotLimit is how long HTTP.AllEntries waits for a snapshot, on top of Config.Patience.
-const snapshotLimit = time.Minute
+// wholeListLimit is how much longer than other responses a whole list may take.
+const wholeListLimit = time.Minute
 
 // AllEntries yields all entries of a store at one revision, sorted by key, so it never shows half of a transaction. It
-// reads them all before it yields the first. Limit is the size of a page.
+// reads them all before it yields the first. A list that exceeds one page, whose size Limit sets, takes a second request.
 func (r *Room) AllEntries(ctx context.Context, opts ...ListOption) iter.Seq2[Entry, error] {
-	page := func(opts ...ListOption) (*Entries, error) { return r.List(ctx, opts...) }
-	return allEntries(opts, page, func(f Filter) (Update, error) {
-		w, err := r.Watch(ctx, f)
-		if err != nil {
-			return Update{}, err
-		}
-		defer w.Close()
-		return w.Next(ctx)
-	})
+	return eachEntry(func() (*Entries, error) { return r.listAll(ctx, opts...) })
 }
 
 // AllEntries yields all entries of a store, as Room.AllEntries does.
 func (h *HTTP) AllEntries(ctx context.Context, room string, opts ...ListOption) iter.Seq2[Entry, error] {
-	page := func(opts ...ListOption) (*Entries, error) { return h.List(ctx, room, opts...) }
-	return allEntries(opts, page, func(f Filter) (Update, error) {
-		limited, cancel := context.WithTimeout(ctx, max(h.patience, 0)+snapshotLimit)
-		defer cancel()
-		s := h.Watch(room, f)
-		defer s.Close()
-		return s.Next(limited)
+	return eachEntry(func() (*Entries, error) {
+		return listOverHTTP(opts, func(opts ...ListOption) (*Entries, error) { return h.List(ctx, room, opts...) })
 	})
 }
 
-type (
-	pageFunc     func(...ListOption) (*Entries, error)
-	snapshotFunc func(Filter) (Update, error) // returns the first update of a new watch
-)
-
-func allEntries(opts []ListOption, page pageFunc, snapshot snapshotFunc) iter.Seq2[Entry, error] {
+func eachEntry(list func() (*Entries, error)) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		entries, err := atOneRevision(opts, page, snapshot)
+		all, err := list()
 		if err != nil {
 			yield(Entry{}, err)
 			return
 		}
-		for _, e := range entries {
+		for _, e := range all.Entries {
 			if !yield(e, nil) {
 				return
 			}
@@ -59,37 +42,37 @@ func allEntries(opts []ListOption, page pageFunc, snapshot snapshotFunc) iter.Se
 	}
 }
 
-// atOneRevision reads pages for as long as they are of the same revision. If one is not, it takes the snapshot of a
-// watch instead, because beside steady writes another pass would do no better.
-func atOneRevision(opts []ListOption, page pageFunc, snapshot snapshotFunc) ([]Entry, error) {
-	first, err := page(opts...)
-	if err != nil {
-		return nil, err
+// listOverHTTP reads a list at one revision, by the rule H10 of writing-a-client.md.
+func listOverHTTP(opts []ListOption, list func(...ListOption) (*Entries, error)) (*Entries, error) {
+	first, err := list(opts...)
+	if err != nil || first.Next == "" {
+		return first, err
 	}
-	entries := first.Entries
-	for p := first; p.Next != ""; {
-		p, err = page(append(slices.Clip(opts), After(p.Next))...)
-		if err != nil {
-			return nil, err
-		}
-		if p.Rev != first.Rev {
-			return fromSnapshot(newQuery("list", opts), snapshot)
-		}
-		entries = append(entries, p.Entries...)
+	all, err := list(append(slices.Clip(opts), listFunc(func(q *query) { q.all, q.Limit = true, 0 }))...)
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.BadRequest && e.Details["field"] == "all" {
+		return nil, wire.Errorf(wire.BadRequest, "a list of several pages needs servers of 0.17.0 or later; upgrade them")
 	}
-	return entries, nil
+	return all, err
 }
 
-func fromSnapshot(q *query, snapshot snapshotFunc) ([]Entry, error) {
+// listAll reads a list at one revision. A socket sends one of several pages as the snapshot of a watch.
+func (r *Room) listAll(ctx context.Context, opts ...ListOption) (*Entries, error) {
+	first, err := r.List(ctx, opts...)
+	if err != nil || first.Next == "" {
+		return first, err
+	}
+	q := newQuery("list", opts)
 	store := storeName(q.Store)
-	u, err := snapshot(Filter{Store: store, Keys: []string{q.Prefix + "*"}, Types: []string{EventPut}})
+	w, err := r.Watch(ctx, Filter{Store: store, Keys: []string{q.Prefix + "*"}, Types: []string{EventPut}})
 	if err != nil {
 		return nil, err
 	}
-	if session := q.request.session; session != "" && session != u.Snapshot.Session {
-		return nil, wire.Errorf(wire.SessionEnded, "the session %s has ended", session)
+	defer w.Close()
+	u, err := w.Next(ctx)
+	if err != nil {
+		return nil, err
 	}
 	entries := slices.DeleteFunc(slices.Clone(u.Snapshot.Stores[store]), func(e Entry) bool { return e.Key <= q.After })
 	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
-	return entries, nil
+	return &Entries{Store: store, Rev: u.Rev, Entries: entries}, nil
 }

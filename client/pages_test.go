@@ -82,18 +82,13 @@ func TestRoom_asks_for_pages(t *testing.T) {
 			t.Errorf("got %+v, %v", got, err)
 		}
 		entries := async(func() ([]wire.Entry, error) {
-			return collect(r.AllEntries(t.Context(), After("a"), Limit(1)))
+			return collect(r.AllEntries(t.Context(), After("a"), Limit(2)))
 		})
-		for _, page := range []struct{ asked, answer string }{
-			{`{"do":"list","after":"a","limit":1}`, `{"entries":[{"key":"b"}],"next":"b","rev":7}`},
-			{`{"do":"list","after":"b","limit":1}`, `{"entries":[{"key":"c"}],"rev":7}`},
-		} {
-			m := k.next("list")
-			if m.body != page.asked {
-				t.Errorf("sent %s, want %s", m.body, page.asked)
-			}
-			k.ok(m, page.answer)
+		m = k.next("list")
+		if want := `{"do":"list","after":"a","limit":2}`; m.body != want {
+			t.Errorf("sent %s, want %s", m.body, want)
 		}
+		k.ok(m, `{"entries":[{"key":"b"},{"key":"c"}],"rev":7}`)
 		if got, err := entries.wait(); err != nil || len(got) != 2 {
 			t.Errorf("got %+v, %v", got, err)
 		}

@@ -54,7 +54,7 @@ func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64
 type roomAccess interface {
 	// getWithRev is Get, and also returns the room's revision at the read, or 0 if the response does not have it.
 	getWithRev(ctx context.Context, key string, opts []ReadOption) (*Entry, uint64, error)
-	List(ctx context.Context, opts ...ListOption) (*Entries, error)
+	listAll(ctx context.Context, opts ...ListOption) (*Entries, error)
 	Txn(ctx context.Context, t Txn) (*TxnResult, error)
 	Validate(ctx context.Context, key string, fence uint64, in ...StoreOption) (bool, error)
 }

@@ -15,7 +15,7 @@ const maxListConflicts = 20
 // listing is what a transaction has read under a prefix.
 type listing struct {
 	store, prefix string
-	rev           uint64 // of its first page
+	rev           uint64
 	entries       map[string]*Entry
 }
 
@@ -67,25 +67,17 @@ func (tx *Tx) Entries(ctx context.Context, prefix string, in ...StoreOption) ([]
 	return entries, nil
 }
 
-// list reads all pages of a prefix. If they are of different revisions and something has changed in between, the
-// condition on the first page's revision fails.
 func (tx *Tx) list(ctx context.Context, at lockName) (*listing, error) {
-	l := &listing{store: at.store, prefix: at.key, entries: map[string]*Entry{}}
-	for after := ""; ; {
-		page, err := tx.room.List(ctx, InStore(at.store), Prefix(at.key), After(after))
-		if err != nil {
-			return nil, err
-		}
-		l.rev = cmp.Or(l.rev, page.Rev)
-		tx.readRevs = append(tx.readRevs, page.Rev)
-		for i := range page.Entries {
-			l.entries[page.Entries[i].Key] = &page.Entries[i]
-		}
-		if after = page.Next; after == "" {
-			tx.lists = append(tx.lists, l)
-			return l, nil
-		}
+	all, err := tx.room.listAll(ctx, InStore(at.store), Prefix(at.key))
+	if err != nil {
+		return nil, err
 	}
+	l := &listing{store: at.store, prefix: at.key, rev: all.Rev, entries: make(map[string]*Entry, len(all.Entries))}
+	for i := range all.Entries {
+		l.entries[all.Entries[i].Key] = &all.Entries[i]
+	}
+	tx.lists, tx.readRevs = append(tx.lists, l), append(tx.readRevs, all.Rev)
+	return l, nil
 }
 
 // listingOf returns a list that this run has read and that includes a key or a prefix, nil if there is none.

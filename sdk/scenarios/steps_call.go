@@ -129,7 +129,7 @@ func (r *run) send(s *step, c *client) func(context.Context) (outcome, error) {
 		if args["one_address"] != nil {
 			args["servers"] = encode(c.proxy.urls[:1])
 		}
-		args["tokens"] = r.tokens(cmp.Or(args.text("user"), c.name), args["tokens"])
+		args["tokens"] = r.tokens(cmp.Or(args.text("user"), c.name), args.text("role"), args["tokens"])
 	}
 	wait := c.driver.send(c.handle, s.subject, args)
 	return func(ctx context.Context) (outcome, error) {
@@ -142,13 +142,13 @@ func (r *run) send(s *step, c *client) func(context.Context) (outcome, error) {
 }
 
 // tokens turns a list of "valid", "expired" and "failure" into the results of the client's token function.
-func (r *run) tokens(user string, list json.RawMessage) json.RawMessage {
+func (r *run) tokens(user, role string, list json.RawMessage) json.RawMessage {
 	kinds := []string{"valid"}
 	_ = json.Unmarshal(list, &kinds) // most joins have no list
 	tokens := make([]string, len(kinds))
 	for i, kind := range kinds {
 		if lifetime := map[string]time.Duration{"valid": time.Hour, "expired": -time.Hour}[kind]; lifetime != 0 {
-			tokens[i] = r.cluster.token(user, r.scenario.role(), lifetime)
+			tokens[i] = r.cluster.token(user, cmp.Or(role, r.scenario.role()), lifetime)
 		}
 	}
 	return encode(tokens)

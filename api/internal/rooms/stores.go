@@ -31,9 +31,12 @@ func (s *Handlers) ListStores(c *gin.Context, in *web.Input) error {
 	return web.Answer(c, http.StatusOK, x.View.Rev(), protocol.Marshal(list))
 }
 
-// GetStore answers GET …/stores/{store}, a page of its entries.
+// GetStore answers GET …/stores/{store}, a page of its entries, or with ?all all of them.
 func (s *Handlers) GetStore(c *gin.Context, in *web.Input) error {
-	store, p := in.Store(), in.Page(true)
+	store, p, all := in.Store(), in.Page(true), in.Flag("all")
+	if _, limited := in.Text("limit"); all && limited {
+		in.Refuse("limit", "cannot be combined with all")
+	}
 	x, err := s.front.SessionForRead(in, service.Anything)
 	if err != nil {
 		return err
@@ -41,11 +44,11 @@ func (s *Handlers) GetStore(c *gin.Context, in *web.Input) error {
 	if !hasStore(x.Session, store) && x.May.MayAll(access.Read, store, "", nil) {
 		return wire.Errorf(wire.NotFound, "there is no such store in this session").With("store", store)
 	}
-	// Pages may be of different revisions, which they tell. A snapshot of a watch has a whole store at one revision.
+	if all {
+		return s.answerWhole(c, in, wholeList{x.View, x.View.Session(x.Room), x.Sight, store, p})
+	}
 	return in.AnswerLarge(x.View.Rev(), protocol.PageSize(x.Session), func(b []byte) []byte {
-		b = protocol.AppendString(append(b, `{"store":`...), store)
-		b = protocol.AppendNumber(b, "rev", x.View.Rev())
-		return append(service.AppendEntries(append(b, `,"entries":`...), x.Session, &x.Sight, store, p), '}')
+		return append(service.AppendEntries(appendListHead(b, store, x.View.Rev()), x.Session, &x.Sight, store, p), '}')
 	})
 }
 

@@ -106,7 +106,7 @@ func (b *batch) parse(in *Input) []*part {
 			size = parsedBytes(r.Body)
 		}
 		if len(r.Body) > limit.FreeBytes || decoded+size > maxDecodedBytes {
-			parts[i].refusal = errAlone
+			parts[i].refusal = ErrAlone
 		} else {
 			decoded += size
 		}

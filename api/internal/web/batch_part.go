@@ -44,8 +44,8 @@ var partHeaders = map[string]headerSource{
 // responseHeaders are the headers that say something about one part.
 var responseHeaders = []string{HeaderRev, protocol.HeaderSession, "ETag", "Retry-After", headerRequest}
 
-// errAlone refuses a part for which its batch has no memory left.
-var errAlone = wire.Errorf(wire.LimitExceeded, "batch_bytes: this request or its response does not fit into the "+
+// ErrAlone refuses a part for which its batch has no memory left.
+var ErrAlone = wire.Errorf(wire.LimitExceeded, "batch_bytes: this request or its response does not fit into the "+
 	"batch; send it alone").With("limit", "batch_bytes")
 
 // part is one request of a batch. It is the Body of its http.Request, and its own http.ResponseWriter.
@@ -128,7 +128,7 @@ func (p *part) tryPlace(bytes int) bool {
 // cannot be told to come alone, because a repeat may lack the value. Its result takes free memory of the node.
 func (p *part) placeWrite(in *Input, result int) *wire.Error {
 	if result == 0 || !in.limits.Answers.TryTake(in.Remote.Addr, result) {
-		return errAlone
+		return ErrAlone
 	}
 	p.batch.overdraft.Add(int64(result))
 	return nil

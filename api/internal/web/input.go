@@ -111,7 +111,9 @@ func (in *Input) Key() string { return in.Segment("key", protocol.BadKey) }
 
 // Text takes a query parameter that may be sent once.
 func (in *Input) Text(name string) (string, bool) {
-	in.taken = append(in.taken, name)
+	if !slices.Contains(in.taken, name) {
+		in.taken = append(in.taken, name)
+	}
 	values, ok := in.query[name]
 	if !ok {
 		return "", false

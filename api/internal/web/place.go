@@ -35,7 +35,7 @@ func (in *Input) Reserve(bytes int) error {
 		}
 	} else if !in.tryPlace(bytes) {
 		if in.InBatch() {
-			return errAlone
+			return ErrAlone
 		}
 		return noPlaceError(bytes)
 	}

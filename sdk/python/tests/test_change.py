@@ -63,16 +63,16 @@ async def test_a_list_of_several_pages_has_one_revision(call, backend, monkeypat
         backend.transact(lambda tx: [tx.set(f"k/{key}", n) for key in ("a", "b", "c")])
 
     async def small_pages(self, method, path, body=None, query=None, **options):
-        if options["returns"] == "entries":  # a transaction follows each page
+        if options["returns"] == "entries":  # a transaction precedes each request
             writes.append(None)
             write(len(writes))
-            query = {**query, "limit": 1}
+            query = query if "all" in query else {**query, "limit": 1}
         return await request(self, method, path, body, query, **options)
 
     backend.set("other", 1)
     request, writes = Transport.request, []
     monkeypatch.setattr(Transport, "request", small_pages)
-    assert await call("to_dict", "k/") == {"k/a": 3, "k/b": 3, "k/c": 3}
+    assert await call("to_dict", "k/") == {"k/a": 2, "k/b": 2, "k/c": 2}
     assert await call("get", "other") == 1
 
 

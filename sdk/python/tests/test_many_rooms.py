@@ -2,7 +2,7 @@ import asyncio
 import contextlib
 
 import pytest
-from nodes import PATIENCE, Proxy, token
+from nodes import PATIENCE, Proxy, token, until
 
 import conclave
 
@@ -42,7 +42,7 @@ async def test_a_watch_yields_states_and_changes_and_resumes(node, name):
             room("busy").set("other", str(i % 10) * 60_000)
         room("ends").end()
         room("ends").open()
-        await expect("ends ended", "busy compacted [3]", "ends events started")
+        await expect("ends events ended", "ends ended", "busy compacted [3]", "ends events started")
         room("quiet").set("price", 4)
         await expect("quiet events 4")
 
@@ -125,3 +125,26 @@ def test_a_missing_prefix_and_an_empty_filter_are_refused(node, prefix, keys):
         with pytest.raises(conclave.ConclaveError) as refused:
             call(prefix, keys=keys)
         assert refused.value.code == "bad_request"
+
+
+async def test_a_watch_logs_why_it_cannot_resume(node, name, caplog, monkeypatch):
+    monkeypatch.setattr("conclave._watch_rooms._PROMPT_RESUME", 0.2)
+    failures = []
+
+    def sealed():
+        failures.append(None)
+        raise RuntimeError("the vault is sealed")
+
+    async with (
+        Proxy(node.ports[0]) as proxy,
+        conclave.AsyncClient(proxy.url, timeout=PATIENCE) as client,
+        contextlib.aclosing(client.watch_rooms(f"{name}/")) as updates,
+    ):
+        assert (await anext(updates)).type == "synced"
+        client._transport._source = sealed
+        proxy.cut()
+        waiting = asyncio.ensure_future(anext(updates))
+        await until(lambda: caplog.records and len(failures) > 6)
+        waiting.cancel()
+        await asyncio.wait([waiting])
+    assert ["the vault is sealed" in record.getMessage() for record in caplog.records] == [True]

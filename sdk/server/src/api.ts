@@ -14,14 +14,10 @@ export interface Holdings {
   guards: Clause[]
 }
 
-/** A list that was read in pages, which may have different revisions. */
+/** The entries with a prefix at one revision. */
 export interface List<T> {
   items: T[]
-  /** The revision of the first page. */
   rev: number
-  pages: number
-  /** The pages had different revisions. */
-  isMixed: boolean
 }
 
 /** Which session of a room a handle uses. */
@@ -72,30 +68,25 @@ export class RoomApi {
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
   async read<T>(path: string, returns: string, query?: Call['query']): Promise<T | undefined> {
     const kind = path.startsWith('/stores/') || path.startsWith('/locks/') ? 'reads' : undefined
+    const goesAlone = returns === 'entries'
     try {
-      return await this.call<T>({ method: 'GET', path, query, returns, kind, goesAlone: returns === 'entries' })
+      return await this.call<T>({ method: 'GET', path, query, returns, kind, goesAlone, isLarge: !!query?.all })
     } catch (error) {
       if (hasCode(error, 'not_found', 'no_session')) return undefined
       throw error
     }
   }
 
-  /** Returns the items of all pages of a list. */
-  async list<T>(path: string, field: string, query?: Call['query']): Promise<List<T>> {
+  /** Returns the items of all pages of a list, which may have different revisions. */
+  async list<T>(path: string, field: string): Promise<T[]> {
     const items: T[] = []
-    let pages = 0
-    let rev: number | undefined
     let after: string | undefined
-    let isMixed = false
     do {
-      const page = await this.read<Record<string, any>>(path, field, { ...query, limit: 1000, after })
+      const page = await this.read<Record<string, any>>(path, field, { limit: 1000, after })
       items.push(...(page?.[field] ?? []))
-      pages++
-      rev ??= page?.rev
-      isMixed ||= page?.rev !== rev
       after = page?.next
     } while (after)
-    return { items, rev: rev ?? 0, pages, isMixed }
+    return items
   }
 
   async entry(store: string, key: string): Promise<Entry | undefined> {
@@ -103,26 +94,22 @@ export class RoomApi {
     return entry && Object.assign(entry, { store })
   }
 
-  /** Lists entries at one revision, in the order of their creation, as the client does. */
+  /** Lists entries at one revision (H10 of writing-a-client.md), in the order of their creation, as the client does. */
   async entries(store: string, prefix: string): Promise<List<Entry>> {
     if (prefix?.includes('*')) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: leave out the *`)
-    const paged = await this.list<Entry>(`/stores/${segment('store', store)}`, 'entries', {
-      prefix: prefix || undefined,
-    })
-    // Beside steady writes, another pass over the pages would do no better.
-    const list = paged.isMixed ? await this.snapshot(store, prefix) : paged
-    for (const entry of list.items) entry.store = store
-    list.items.sort((a, b) => a.created_rev - b.created_rev)
-    return list
-  }
-
-  private async snapshot(store: string, prefix = ''): Promise<List<Entry>> {
-    type Frame = { snapshot: { stores: Record<string, Entry[]> }; rev: number }
-    const query = { store, key: `${prefix}*`, type: 'put' }
-    const call: Call = { method: 'GET', path: '/events', query, returns: 'frames', isLarge: true }
-    const { frames } = await this.call<{ frames: Frame[] }>(call)
-    const items = frames.flatMap(frame => Object.values(frame.snapshot.stores).flat())
-    return { items, rev: frames[0]!.rev, pages: 1, isMixed: false }
+    type Page = { entries: Entry[]; rev: number; next?: string }
+    const read = (query: Call['query']) =>
+      this.read<Page>(`/stores/${segment('store', store)}`, 'entries', { prefix: prefix || undefined, ...query })
+    let page = await read({ limit: 1000 })
+    if (page?.next) {
+      page = await read({ all: true }).catch(error => {
+        if (!hasCode(error, 'bad_request') || error.details.field !== 'all') throw error
+        throw badRequest('a list of several pages needs servers of 0.17.0 or later; upgrade them')
+      })
+    }
+    const items = page?.entries ?? []
+    for (const entry of items) entry.store = store
+    return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 }
   }
 
   /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */

@@ -56,13 +56,12 @@ export function selection(prefix: RoomPrefix, filter: object): { pattern: string
 }
 
 /** Reads all pages of the list of rooms, with a token for the pattern that matches them. */
-export async function listRooms(transport: Transport, prefix?: RoomPrefix, options?: RoomKeysOptions) {
+export async function listRooms(transport: Transport, prefix: RoomPrefix, options?: RoomKeysOptions) {
   checkOptions('rooms', options, ['keys', 'store'])
   if (options && options.keys === undefined && options.store === undefined) {
     throw badRequest('rooms: the options must have keys or a store')
   }
-  const listsAll = !options && prefix === undefined
-  const { pattern, query } = selection(listsAll ? ALL_ROOMS : prefix!, options ?? {})
+  const { pattern, query } = selection(prefix, options ?? {})
   query.set('limit', '1000')
   const rooms: RoomWithEntries[] = []
   for (;;) {

@@ -9,7 +9,7 @@ import { isIP, type Socket } from 'node:net'
 import { type Attempt, direct, type Outgoing, type Send } from './attempt.js'
 import type { FetchResponse } from './fetch.js'
 import { Pool } from './node-pool.js'
-import { isEventStream } from './snapshot.js'
+import { isEventStream } from './event-stream.js'
 
 let plainPool: Pool | undefined
 let tlsPool: Pool | undefined

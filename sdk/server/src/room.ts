@@ -96,7 +96,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
     topic: T,
   ): Promise<{ id: string; data: MessageOf<S, T>; from: By & { name?: string }; at: string }[]> {
     type Stored = { id: string; data: MessageOf<S, T>; from: By; name?: string; at: string }
-    const { items } = await this.#api.list<Stored>(`/messages/${segment('topic', topic)}`, 'messages')
+    const items = await this.#api.list<Stored>(`/messages/${segment('topic', topic)}`, 'messages')
     return items.map(message => ({ ...message, from: { ...message.from, name: message.name } }))
   }
 
@@ -107,7 +107,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
 
   /** Lists everybody in the room. */
   async peers(): Promise<PeerOf<S>[]> {
-    return (await this.#api.list<PeerOf<S>>('/peers', 'peers')).items
+    return this.#api.list<PeerOf<S>>('/peers', 'peers')
   }
 
   /** Gives a peer's user another role until the session ends. */

@@ -190,8 +190,8 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
       conditions.push(entry ? { store, key, rev: entry.rev } : { store, key, absent: true })
     }
     for (const [prefix, read] of this.lists) {
-      const { items, rev, pages } = await read
-      requests += pages
+      const { items, rev } = await read
+      requests++
       sawEntries ||= items.length > 0
       conditions.push({ store, prefix, count: items.length, max_rev: rev })
     }

@@ -18,7 +18,6 @@ import { Liveness } from './liveness.js'
 import { interpret, isFinalRefusal, unknownOutcome, verdict, withdrawn } from './outcome.js'
 import { type Kind, type Queues, queuesFor, type Ticket, tooManyCalls } from './queue.js'
 import { type Sequence, withSequence } from './sequences.js'
-import { isEventStream, readSnapshot } from './snapshot.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
 
 /** One request to the HTTP API. */
@@ -40,7 +39,7 @@ export interface Call {
   goesAlone?: boolean
   /** How long an acquire waits. The transport sets the `wait_ms` of each request. */
   wait?: number
-  /** The response may be so large that one attempt needs the whole timeout. */
+  /** The response is a whole list, which may take `wholeListTime` longer than the timeout. */
   isLarge?: boolean
   /** Replaces the backend's timeout. */
   timeout?: number
@@ -84,6 +83,7 @@ interface Patience {
 
 /** A node gives up on a request after 4 s. One that takes longer than this is unreachable or frozen. */
 const responseTimeout = 6_000
+const wholeListTime = 60_000
 /** The servers remember a response for ten minutes. A later retry could be applied again. */
 export const longestTimeout = 300_000
 /**
@@ -208,7 +208,7 @@ export class Transport {
         keys?.number(headers) // the servers remember how the last wait has ended
       }
       if (!result) {
-        const most = Math.max(1, timeout + wait - age())
+        const most = Math.max(1, timeout + wait - age()) + (call.isLarge ? wholeListTime : 0)
         const patience = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most }
         const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw }
         const attempt = this.exchange(node, request, patience, call, open)
@@ -321,8 +321,7 @@ export class Transport {
       const session = call.sawSession && response.headers?.get('Conclave-Session')
       if (session) call.sawSession?.(session)
       if (response.ok) this.servedAt[node] = performance.now()
-      const text = await (isEventStream(response.headers?.get('Content-Type')) ? readSnapshot(response) : response.text())
-      return interpret(server, response, text, call.returns ?? 'rev')
+      return interpret(server, response, await response.text(), call.returns ?? 'rev')
     } catch (error) {
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? 'safe' : 'unknown'
       if (gaveUp === 'silent') {

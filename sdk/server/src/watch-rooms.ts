@@ -1,10 +1,10 @@
 import { ConclaveError, type Entry, type Lock, type Peer, parseJSON, type RoomEvent } from '@conclave/client'
 import { senderFor } from './attempt.js'
+import { isEventStream, linesOf } from './event-stream.js'
 import { badRequest } from './input.js'
 import { type RoomPrefix, selection } from './list-rooms.js'
 import { checkOptions } from './options.js'
 import { interpret, isFinalRefusal } from './outcome.js'
-import { isEventStream, linesOf } from './snapshot.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
 import { bearer, type Transport } from './transport.js'
 
@@ -57,6 +57,7 @@ interface Frame {
   rev: number
   more?: boolean
   live?: Record<string, string>
+  missed?: true
   reset?: string
   snapshot?: Page
   events?: RoomEvent[]
@@ -68,6 +69,8 @@ const responseTimeout = 6_000
 const longestSilence = 45_000
 /** After so many connections that end at a frame which is not JSON, the watch gives up. */
 const mostUnreadable = 5
+/** A watch that has not resumed after this long has an outage. */
+const promptResume = 2_000
 
 /** Checks the arguments at once, and connects when the loop begins. */
 export function watchRooms(transport: Transport, prefix: RoomPrefix, options?: WatchRoomsOptions) {
@@ -84,6 +87,8 @@ class RoomsWatch {
   private lastId?: string
   private failures = 0
   private unreadable = 0
+  /** From the end of a stream to the next frame: the latest failure, and the timer that logs it. */
+  private outage?: { cause: ConclaveError; timer: ReturnType<typeof setTimeout> }
 
   constructor(
     private readonly transport: Transport,
@@ -93,6 +98,14 @@ class RoomsWatch {
   ) {}
 
   async *updates(): AsyncGenerator<RoomUpdate, void, undefined> {
+    try {
+      yield* this.followAll()
+    } finally {
+      this.endOutage()
+    }
+  }
+
+  private async *followAll(): AsyncGenerator<RoomUpdate, void, undefined> {
     const { servers, options } = this.transport
     const age = stopwatch()
     let wasRefused = false
@@ -105,8 +118,24 @@ class RoomsWatch {
       if (isFinalRefusal(error) && !mayBeStale) throw error
       const pause = Number(error.details.retry_after_ms ?? 0) + backoff(this.failures++)
       if (!this.lastId && age() + pause >= options.timeout) throw error
+      if (this.lastId) this.noteOutage(error)
       await unlessAborted(this.signal, sleep(pause))
     }
+  }
+
+  /** It takes a timer, because the next attempt, or its token function, may hang. */
+  private noteOutage(cause: ConclaveError): void {
+    const log = () => this.warn(`is interrupted, and keeps trying: ${JSON.stringify(this.outage?.cause.message)}`)
+    this.outage = { cause, timer: this.outage?.timer ?? setTimeout(log, promptResume) }
+  }
+
+  private endOutage(): void {
+    clearTimeout(this.outage?.timer)
+    this.outage = undefined
+  }
+
+  private warn(text: string): void {
+    console.warn(`conclave: the watch of the rooms ${JSON.stringify(this.pattern)} ${text}`)
   }
 
   /** Yields the updates of one connection, and returns why it has ended. */
@@ -136,6 +165,8 @@ class RoomsWatch {
           const frame = parseJSON(line.slice('data: '.length)) as unknown as Frame
           this.lastId = id
           this.failures = 0
+          if (this.outage) this.endOutage()
+          if (frame.missed) this.warn('may have missed the last events of sessions that have ended')
           if (frame.events) this.unreadable = 0
           for (const update of this.copy.receive(frame)) {
             this.signal.throwIfAborted()

@@ -3,7 +3,7 @@ import { startConclave, type TestConclave } from '@conclave/testing'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import WebSocket from 'ws'
 import { binary, deadServer } from '../../test/cluster.js'
-import { type Backend, createBackend, DELETE, type ServerTx, signToken } from '../src/index.js'
+import { ALL_ROOMS, type Backend, createBackend, DELETE, type ServerTx, signToken } from '../src/index.js'
 import { nodeFetch } from '../src/node.js'
 import { type Fault, startProxy } from './lossy-proxy.js'
 
@@ -53,7 +53,8 @@ test('a backend lists the live rooms with a prefix, across pages', async () => {
     fetch: (url, init) => fetch(url.replace(/limit=\d+/, 'limit=2'), init),
   })
   expect(await smallPages.rooms('lïst/')).toMatchObject(names.map(room => ({ room, peers: 0 })))
-  expect(await backend.rooms()).toContainEqual(expect.objectContaining({ room: 'other' }))
+  expect(await backend.rooms(ALL_ROOMS)).toContainEqual(expect.objectContaining({ room: 'other' }))
+  await expect(backend.rooms(undefined as never)).rejects.toMatchObject({ code: 'bad_request' })
   expect(await backend.rooms('none')).toEqual([])
   await expect(backend.rooms('lïst/*')).rejects.toMatchObject({ code: 'bad_request' })
 })
@@ -608,7 +609,7 @@ test.each([
 ])('a list of several pages has one revision beside transactions, with %s', async (_, send) => {
   const room = await open({ other: 1 })
   let written = 0
-  const padding = 'é'.repeat(20_000) // so that the snapshot has several pages and chunks
+  const padding = 'é'.repeat(20_000) // so that the list has several parts and chunks
   const write = () => room.transact(tx => [...'abcdefgh'].map(key => tx.set(`k/${key}`, [written, padding])))
   const fetchSmallPages = async (url: string, init: RequestInit) => {
     if (url.includes('/stores/')) await Promise.resolve(written++).then(write)
@@ -617,4 +618,13 @@ test.each([
   const lister = createBackend({ servers: conclave.servers, key: conclave.key, fetch: fetchSmallPages })
   const entries = await lister.room(room.name).entries('k/')
   expect(entries.map(entry => entry.value)).toEqual(Array(8).fill([2, padding]))
+})
+
+test('a list of several pages says that an older server must be upgraded', async () => {
+  const room = await open({ a: 1, b: 2 })
+  const problem = { code: 'bad_request', retry: 'never', details: { field: 'all' } }
+  const older = async (url: string, init: RequestInit) =>
+    url.includes('all=') ? Response.json(problem, { status: 400 }) : fetch(url.replace('limit=1000', 'limit=1'), init)
+  const lister = createBackend({ servers: conclave.servers, key: conclave.key, fetch: older })
+  await expect(lister.room(room.name).entries('')).rejects.toThrow('0.17.0')
 })

@@ -1,5 +1,5 @@
 import { startConclave, type TestConclave } from '@conclave/testing'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { binary, deadServer } from '../../test/cluster.js'
 import { ALL_ROOMS, type Backend, createBackend, type Fetch, type RoomUpdate } from '../src/index.js'
 import { nodeFetch } from '../src/node.js'
@@ -55,7 +55,7 @@ describe.each<[string, Fetch | undefined]>([
     await room('ends').end()
     await room('ends').open()
     link.restore()
-    await next('ends ended', 'busy compacted default:price=3', 'ends started')
+    await next('ends ended', 'ends ended', 'busy compacted default:price=3', 'ends started')
     await room('quiet').set('price', 4)
     await next('quiet put')
     await updates.return()
@@ -108,4 +108,30 @@ test('a missing prefix, an empty filter and a user are refused', async () => {
   await expect(stranger.watchRooms(ALL_ROOMS).next()).rejects.toMatchObject({ code: 'unauthenticated' })
   const lost = createBackend({ servers: deadServer, timeout: 200 })
   await expect(lost.watchRooms('a/').next()).rejects.toMatchObject({ code: 'unavailable' })
+})
+
+test('a watch logs an outage once, with its cause, and a prompt resume not at all', async () => {
+  vi.useFakeTimers()
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks())
+  let isBroken = false
+  const token = () => (isBroken ? Promise.reject(new Error('the vault is sealed')) : 't')
+  const headers = new Headers({ 'Content-Type': 'text/event-stream' })
+  async function* briefStream() {
+    yield new TextEncoder().encode('id: 1\ndata: {"synced":true,"rev":1}\n\n')
+  }
+  const fetch = async () => ({ ok: true, status: 200, headers, text: async () => '', body: briefStream() })
+  const stop = new AbortController()
+  const reader = createBackend({ servers: 'http://node.test', token, fetch })
+  const updates = reader.watchRooms('a/', { signal: stop.signal })
+  await updates.next()
+  const waiting = updates.next().catch(() => 'aborted')
+  for (const [broken, warnings] of [[false, 0], [true, 1], [false, 1], [true, 2]] as const) {
+    isBroken = broken
+    await vi.advanceTimersByTimeAsync(10_000)
+    expect(warn).toHaveBeenCalledTimes(warnings)
+  }
+  expect(warn).toHaveBeenLastCalledWith(expect.stringContaining('the vault is sealed'))
+  stop.abort()
+  expect(await waiting).toBe('aborted')
 })

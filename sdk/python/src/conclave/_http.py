@@ -33,6 +33,7 @@ T = TypeVar("T")
 
 CONNECT_TIMEOUT = 3
 _RESPONSE_TIMEOUT = 6  # a node gives up on a request after 4 s
+_WHOLE_LIST_TIME = 60  # how much longer than the timeout its response may take
 _REPEAT_LIMIT = 300  # the servers remember a response for ten minutes, and would apply a later copy again
 
 
@@ -64,6 +65,7 @@ class _Call:
     kind: Kind | None
     ticket: Ticket | None  # None if the call does not queue
     begun: float
+    is_large: bool
 
     async def take_slot(self, unsure: bool) -> None:
         if self.ticket and not await self.ticket.take_slot(self.begun + self.timeout - now()):
@@ -133,11 +135,12 @@ class Transport(abc.ABC):
         returns: str = "rev",
         rounds: Rounds | None = None,
         kind: Kind | None = None,
+        is_large: bool = False,
     ) -> Object:
         """Repeat a request until it has a final response, by the rules H1 to H5 of writing-a-client.md.
 
         `returns` is a field that every success of this request has. `wait` and `rounds` are those of an acquire.
-        `kind` replaces the one that the request has by its route.
+        `kind` replaces the one that the request has by its route. With `is_large`, the response is a whole list.
         The response has `repeated` if an earlier copy of the request may have been applied.
         """
         timeout = self.timeout if timeout is None else timeout
@@ -148,7 +151,20 @@ class Transport(abc.ABC):
         idempotent = idempotent or method == "GET"
         kind = kind or (None if wait else kind_of(method, path, query or {}, idempotent))
         ticket = self._ticket_for(path, kind) if kind else None
-        call = _Call(method, whole_path, body, timeout, wait, target, returns, rounds, kind, ticket, now())
+        call = _Call(
+            method,
+            whole_path,
+            body,
+            timeout,
+            wait,
+            target,
+            returns,
+            rounds,
+            None if is_large else kind,
+            ticket,
+            now(),
+            is_large,
+        )
         try:
             await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
             with contextlib.nullcontext() if idempotent else borrowed_keys(path) as keys:
@@ -181,6 +197,8 @@ class Transport(abc.ABC):
                     break
                 sent = _Age()
                 limit = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
+                if call.is_large:
+                    limit = max(0, deadline - now()) + _WHOLE_LIST_TIME
                 ok = await self._exchange(server, call.method, call.path, data, signed, limit, call.rounds, call.kind)
                 if call.returns not in ok:
                     raise wrong_shape(server, ok)

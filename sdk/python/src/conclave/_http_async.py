@@ -24,7 +24,6 @@ from ._http_outcome import NotSentError, no_connection, no_response
 from ._http_queue import CallQueue, Ticket
 from ._http_request import Request, Response
 from ._http_rounds import Rounds
-from ._http_snapshot import EVENT_STREAM, SnapshotReader
 from ._json import Object
 from ._resolver import Order, Resolver
 from ._time import now
@@ -87,17 +86,6 @@ class _Pool:
         for session in sessions:
             await session.close()
             del self._requests[session]
-
-
-async def _content(response: aiohttp.ClientResponse) -> bytes:
-    """Read a response. Of a stream of events, read the snapshot and hang up."""
-    if response.content_type != EVENT_STREAM:
-        return await response.read()
-    reader, content = SnapshotReader(), None
-    while content is None:
-        content = reader.feed(await response.content.readany())
-    response.close()
-    return content
 
 
 class AsyncTransport(Transport):
@@ -168,7 +156,7 @@ class AsyncTransport(Transport):
                     ssl=self._tls or True,
                 ) as response,
             ):
-                content = await _content(response)
+                content = await response.read()
         except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError, aiohttp.InvalidURL) as error:
             if self._names.is_pending(url.raw_host or ""):
                 why = f"cannot look up {url.host}: the name servers are slow or do not respond"

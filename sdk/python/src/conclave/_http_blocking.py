@@ -25,7 +25,6 @@ from ._http_liveness import PATIENCE
 from ._http_names import SLOW
 from ._http_outcome import interpret, no_connection, no_response
 from ._http_rounds import RoundOver, Rounds
-from ._http_snapshot import EVENT_STREAM, SnapshotReader
 from ._json import Object
 from ._time import now
 
@@ -73,17 +72,6 @@ class _WatchedReader(io.RawIOBase):
     def close(self) -> None:
         self._file.close()
         super().close()
-
-
-def _content(response: http.client.HTTPResponse, connection: http.client.HTTPConnection) -> bytes:
-    """Read a response. Of a stream of events, read the snapshot and hang up."""
-    if response.headers.get_content_type() != EVENT_STREAM:
-        return response.read()
-    reader, content = SnapshotReader(), None
-    while content is None:
-        content = reader.feed(response.read1())
-    _abort(connection)
-    return content
 
 
 def _hang_up(connection: http.client.HTTPConnection) -> bool:
@@ -145,7 +133,7 @@ class BlockingTransport(Transport):
             with _WatchedReader(connection.sock, timeout, look) as reader:
                 connection.response_class = reader.response  # type: ignore[assignment]
                 with connection.getresponse() as response:
-                    content = _content(response, connection)
+                    content = response.read()
                 del connection.response_class
         except RoundOver:
             raise

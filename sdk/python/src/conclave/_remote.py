@@ -104,29 +104,36 @@ class Remote:
             raise
 
     async def entries(self, prefix: str, timeout: float | None = None) -> tuple[list[Object], int]:
-        """Return the entries under a prefix, all of one revision, and that revision."""
+        """Return the entries under a prefix, all of one revision (H10 of writing-a-client.md), and that revision."""
+        query = present(prefix=prefix or None)
         try:
-            pages = await self._pages(self._path, "entries", present(prefix=prefix or None), timeout)
-            if all(page["rev"] == pages[0]["rev"] for page in pages):
-                return _joined(pages, "entries")
-            # Beside steady writes, another pass over the pages would do no better.
-            query = {"store": self.store, "key": f"{prefix or ''}*", "type": "put"}
-            frames = (await self._request("GET", f"{self.room_path}/events", None, query, timeout, "frames"))["frames"]
+            page = await self._request("GET", self._path, None, query, timeout, "entries")
+            if page.get("next"):
+                send, query = self.transport.request, query | {"all": "true"}
+                page = await send(
+                    "GET",
+                    self._path,
+                    None,
+                    query,
+                    timeout=timeout,
+                    target=self.target,
+                    returns="entries",
+                    is_large=True,
+                )
         except ConclaveError as error:
             if self._is_absent(error):
                 return [], 0
+            if error.code == "bad_request" and error.details.get("field") == "all":
+                raise bad_request("a list of several pages needs servers of 0.17.0 or later; upgrade them") from error
             raise
-        return [entry for frame in frames for entry in frame["snapshot"]["stores"].get(self.store, ())], frames[0][
-            "rev"
-        ]
+        return page["entries"], page["rev"]
 
-    async def _pages(self, path: str, field: str, query: Object, timeout: float | None) -> list[Object]:
-        pages = [await self._request("GET", path, query=query, timeout=timeout, returns=field)]
+    async def _all_pages(self, path: str, field: str) -> list[Object]:
+        """Return the items of a list, whose pages may have different revisions."""
+        pages = [await self._request("GET", path, returns=field)]
         while after := pages[-1].get("next"):
-            pages.append(
-                await self._request("GET", path, query={**query, "after": after}, timeout=timeout, returns=field)
-            )
-        return pages
+            pages.append(await self._request("GET", path, query={"after": after}, returns=field))
+        return [item for page in pages for item in page[field]]
 
     async def tally_items(self, prefix: str) -> Tally:
         entries, rev = await self.entries(prefix)
@@ -288,7 +295,7 @@ class Remote:
         return await was_held(self._request("DELETE", self._lock_path(key), query=query))
 
     async def peers(self) -> list[Peer]:
-        peers, _ = _joined(await self._pages(f"{self.room_path}/peers", "peers", {}, None), "peers")
+        peers = await self._all_pages(f"{self.room_path}/peers", "peers")
         return [to_peer(p) for p in sorted(peers, key=lambda p: p["joined_rev"])]
 
     async def send(self, topic: str, data: object, to: Mapping[str, Sequence[str]] | None) -> None:
@@ -349,11 +356,6 @@ class Reads:
     def entries(self, store: str, prefix: str) -> tuple[list[Object], int]:
         finish(self.load((store, prefix), is_prefix=True))
         return self._lists[store, prefix]
-
-
-def _joined(pages: list[Object], field: str) -> tuple[list[Object], int]:
-    """Return the items of all pages, and the revision of the first one. A list of peers has none."""
-    return [item for page in pages for item in page[field]], pages[0].get("rev", 0)
 
 
 async def _confirm(locks: list[HttpLock], timeout: float) -> None:

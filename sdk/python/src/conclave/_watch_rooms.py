@@ -10,11 +10,11 @@ import aiohttp
 from yarl import URL
 
 from ._connection import AGENT
-from ._errors import ConclaveError, retry_after
+from ._errors import ConclaveError, log, retry_after
+from ._event_stream import EVENT_STREAM, Lines
 from ._http import CONNECT_TIMEOUT
 from ._http_async import AsyncTransport
 from ._http_outcome import interpret, is_final_refusal, no_response, verdict, wrong_shape
-from ._http_snapshot import EVENT_STREAM, Lines
 from ._json import Object, loads
 from ._room_updates import RoomUpdate, Sessions
 from ._time import backoff, now
@@ -23,6 +23,7 @@ from ._time import backoff, now
 _RESPONSE_TIMEOUT = CONNECT_TIMEOUT + 6
 _LONGEST_SILENCE = 45
 _MOST_UNREADABLE = 5  # connections that end at a frame which is not JSON, before the watch gives up
+_PROMPT_RESUME = 2  # a watch that has not resumed after this long has an outage
 
 
 class RoomsWatch:
@@ -31,8 +32,19 @@ class RoomsWatch:
         self._sessions = Sessions()
         self._last_id: str | None = None
         self._failures = self._unreadable = 0
+        # From the end of a stream to the next frame: the latest failure, and the timer that logs it.
+        self._cause = ""
+        self._outage: asyncio.TimerHandle | None = None
 
     async def updates(self) -> AsyncGenerator[RoomUpdate, None]:
+        try:
+            async with contextlib.aclosing(self._follow_all()) as updates:
+                async for update in updates:
+                    yield update
+        finally:
+            self._end_outage()
+
+    async def _follow_all(self) -> AsyncGenerator[RoomUpdate, None]:
         transport, begun, was_refused = self._transport, now(), False
         while True:
             server, moves = transport._server, transport._moves
@@ -40,6 +52,9 @@ class RoomsWatch:
                 async with contextlib.aclosing(self._frames(server)) as frames:
                     async for frame in frames:
                         was_refused = False
+                        self._end_outage()
+                        if frame.get("missed"):
+                            self._warn("may have missed the last events of sessions that have ended")
                         for update in self._sessions.receive(frame):
                             yield update
                 error = ConclaveError("unavailable", f"{server} has ended the stream", "safe")
@@ -56,7 +71,24 @@ class RoomsWatch:
             self._failures += 1
             if not self._last_id and now() + pause >= begun + transport.timeout:
                 raise verdict(error, unsure=False)
+            if self._last_id:
+                self._note_outage(error)
             await asyncio.sleep(pause)
+
+    def _note_outage(self, error: ConclaveError) -> None:
+        """Start a timer, because the next attempt, or its token function, may hang."""
+        self._cause = error.message
+        self._outage = self._outage or asyncio.get_running_loop().call_later(
+            _PROMPT_RESUME, lambda: self._warn(f"is interrupted, and keeps trying: {self._cause!r}")
+        )
+
+    def _end_outage(self) -> None:
+        if self._outage:
+            self._outage.cancel()
+            self._outage = None
+
+    def _warn(self, text: str) -> None:
+        log.warning("the watch of %s %s", self._path, text)
 
     async def _frames(self, server: str) -> AsyncGenerator[Object, None]:
         """Yield the frames of one connection."""

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -25,6 +26,7 @@ type call struct {
 	Room            string
 	Servers, Tokens []string
 	Key, Value      string
+	Prefix          string
 	Count           int
 	PatienceMs      int  `json:"patience_ms"`
 	TTLMs           int  `json:"ttl_ms"`
@@ -35,10 +37,11 @@ type fields = map[string]any
 
 // backend is one client. Its calls overlap only while one of them waits for a lock.
 type backend struct {
-	http   *client.HTTP
-	room   string
-	unlock func() error
-	cancel atomic.Pointer[context.CancelFunc] // of the newest lock
+	http    *client.HTTP
+	room    string
+	unlock  func() error
+	unwatch func()
+	cancel  atomic.Pointer[context.CancelFunc] // of the newest lock
 }
 
 var output sync.Mutex // keeps lines whole
@@ -79,11 +82,15 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		b.room = c.Room
 		b.http, err = client.NewHTTP(client.Config{
 			Servers: c.Servers, Token: client.StaticToken(c.Tokens[0]), Patience: millis(cmp.Or(c.PatienceMs, 120_000)),
+			Logger: slog.New(slog.NewTextHandler(logTo(c.Client), nil)),
 		})
 		return err
 	case "leave":
 		if b.http == nil {
 			return nil
+		}
+		if b.unwatch != nil {
+			b.unwatch()
 		}
 		return b.http.Close()
 	case "read":
@@ -100,6 +107,12 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 			ok["sum"] = sum.Value
 		}
 		return err
+	case "list":
+		return b.list(ctx, c, ok)
+	case "watch_rooms":
+		ctx, b.unwatch = context.WithCancel(ctx)
+		go b.watchRooms(ctx, c)
+		return nil
 	case "burst":
 		return b.burst(ctx, c, ok)
 	case "cancel":
@@ -195,6 +208,47 @@ func (b *backend) subscribe(ctx context.Context, c call) error {
 		}
 	})
 	return nil
+}
+
+func (b *backend) list(ctx context.Context, c call, ok fields) error {
+	count := 0
+	for _, err := range b.http.AllEntries(ctx, b.room, client.Prefix(c.Prefix)) {
+		if err != nil {
+			return err
+		}
+		count++
+	}
+	ok["count"] = count
+	return nil
+}
+
+func (b *backend) watchRooms(ctx context.Context, c call) {
+	notify := func(kind, key string) { write(fields{"client": c.Client, "event": "room", "type": kind, "key": key}) }
+	for u, err := range b.http.WatchRooms(ctx, b.room) {
+		switch {
+		case err != nil:
+			notify("error", "")
+		case u.Synced:
+			notify("synced", "")
+		case u.Ended:
+			notify("ended", "")
+		}
+		for _, e := range u.Events {
+			notify(e.Type, e.Key)
+		}
+	}
+}
+
+// logTo turns the log of a client into notifications.
+type logTo string
+
+func (name logTo) Write(line []byte) (int, error) {
+	for text, about := range map[string]string{"watch interrupted": "outage", "may have missed": "missed"} {
+		if strings.Contains(string(line), text) {
+			write(fields{"client": name, "event": "log", "about": about})
+		}
+	}
+	return len(line), nil
 }
 
 func describe(err error) fields {

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import logging
 import sys
 import threading
 from collections.abc import Awaitable, Callable
@@ -20,6 +21,23 @@ async def run(method: Callable[..., Any], *arguments: object) -> Any:
     return await (method(*arguments) if ASYNC else asyncio.to_thread(method, *arguments))
 
 
+def notify(client: str, event: str, **fields: object) -> None:
+    print(json.dumps({"client": client, "event": event, **fields}), flush=True)
+
+
+class WatchLog(logging.Handler):
+    """Turns the warnings about the watch of a room into notifications."""
+
+    def __init__(self, client: str, room: str) -> None:
+        super().__init__()
+        self._client, self._room = client, room
+
+    def emit(self, record: logging.LogRecord) -> None:
+        text = record.getMessage()
+        if self._room in text:
+            notify(self._client, "log", about="missed" if "may have missed" in text else "outage")
+
+
 class Client:
     """Each public method is a call of the protocol."""
 
@@ -28,6 +46,7 @@ class Client:
         self._room: Any = None
         self._leaving = threading.Event()
         self._scope: asyncio.Future[None] | None = None
+        self._watch: asyncio.Task[None] | None = None
 
     async def join(self, c: Fields) -> None:
         kind = conclave.AsyncClient if ASYNC else conclave.Client
@@ -36,6 +55,9 @@ class Client:
 
     async def leave(self, _: Fields) -> None:
         self._leaving.set()
+        if self._watch:
+            self._watch.cancel()
+            await asyncio.wait([self._watch])
         if self._client:
             await run(self._client.close)
 
@@ -45,6 +67,19 @@ class Client:
 
     async def add(self, c: Fields) -> Fields:
         return {"sum": await run(self._room.add, c["key"], json.loads(c["value"]))}
+
+    async def list(self, c: Fields) -> Fields:
+        return {"count": len(await run(self._room.to_dict, c["prefix"]))}
+
+    async def watch_rooms(self, c: Fields) -> None:
+        async def follow() -> None:
+            async with contextlib.aclosing(self._client.watch_rooms(self._room.name)) as updates:
+                async for update in updates:
+                    for kind, key in [(e.type, e.key or "") for e in update.events] or [(update.type, "")]:
+                        notify(c["client"], "room", type=kind, key=key)
+
+        logging.getLogger("conclave").addHandler(WatchLog(c["client"], self._room.name))
+        self._watch = asyncio.create_task(follow())
 
     async def burst(self, c: Fields) -> Fields:
         sums = await asyncio.gather(*(run(self._room.add, c["key"], 1) for _ in range(c["count"])))

@@ -1,7 +1,7 @@
 // The driver of @conclave/server. ../../README.md describes the protocol.
 import { createInterface } from 'node:readline'
 import { ConclaveError } from '@conclave/client'
-import { createBackend, type ServerRoom } from '@conclave/server'
+import { type Backend, createBackend, type ServerRoom } from '@conclave/server'
 
 /** A line of input. Each call has only the fields that it needs. */
 interface Call {
@@ -14,6 +14,7 @@ interface Call {
   key: string
   value: string
   count: number
+  prefix: string
   alone?: boolean
   patience_ms?: number
   wait_ms?: number
@@ -22,7 +23,16 @@ interface Call {
 
 const write = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`)
 
+/** The clients that watch, by their room, which their warnings name. */
+const watchers = new Map<string, string>()
+console.warn = (text: string) => {
+  const about = text.includes('may have missed') ? 'missed' : 'outage'
+  for (const [room, client] of watchers) if (text.includes(room)) write({ client, event: 'log', about })
+}
+
 class Client {
+  private backend!: Backend
+  private readonly watching = new AbortController()
   private room!: ServerRoom
   /** Ends the scope of the lock that is held, and resolves when `lock` has returned. */
   private unlock?: () => Promise<void>
@@ -31,10 +41,16 @@ class Client {
 
   readonly calls: Record<string, (c: Call) => Promise<object | undefined>> = {
     join: async ({ servers, tokens, room, patience_ms }) => {
-      this.room = createBackend({ servers, token: tokens[0], timeout: patience_ms ?? 120_000 }).room(room)
+      this.backend = createBackend({ servers, token: tokens[0], timeout: patience_ms ?? 120_000 })
+      this.room = this.backend.room(room)
       return {}
     },
-    leave: async () => void this.unlock?.().catch(() => undefined),
+    leave: async () => {
+      this.watching.abort()
+      return void this.unlock?.().catch(() => undefined)
+    },
+    list: async c => ({ count: (await this.room.entries(c.prefix)).length }),
+    watch_rooms: async c => void this.watchRooms(c.client),
     read: async c => ({ value: JSON.stringify(await this.room.get(c.key)) }),
     add: async c => ({ sum: await this.room.add(c.key, JSON.parse(c.value)) }),
     burst: async c => {
@@ -73,6 +89,19 @@ class Client {
         scope.catch(failed)
       }),
     unlock: async () => void (await this.unlock?.()),
+  }
+
+  private async watchRooms(client: string): Promise<void> {
+    const notify = (type: string, key = '') => write({ client, event: 'room', type, key })
+    watchers.set(this.room.name, client)
+    try {
+      for await (const update of this.backend.watchRooms(this.room.name, { signal: this.watching.signal })) {
+        if (update.type !== 'events') notify(update.type)
+        else for (const event of update.events) notify(event.type, 'key' in event ? event.key : '')
+      }
+    } catch {
+      notify('error')
+    }
   }
 }
 
