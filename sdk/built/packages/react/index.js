@@ -1233,7 +1233,7 @@ function createProvider() {
   const Context = createContext(null);
   function RoomProvider(props) {
     const { room: name, peerRef, tokenUser: tokenUser4, tokenKey, fallback = null, optional = false, children, ...rest } = props;
-    const options = Object.fromEntries(Object.entries(rest).filter(([prop]) => !/^(data-|__)/.test(prop)));
+    const options = Object.fromEntries(Object.entries(rest).filter(([prop]) => !/^(data[-A-Z]|__)/.test(prop)));
     const request = { room: name, options: { ...options, ref: peerRef }, tokenKey, optional };
     if ("tokenUser" in props) request.user = tokenUser4 == null ? null : String(tokenUser4);
     const [, rerender] = useReducer((renders) => renders + 1, 0);

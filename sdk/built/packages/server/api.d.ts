@@ -10,14 +10,10 @@ export interface Holdings {
     /** The conditions of every write: that the locks of `fenced` are still held. */
     guards: Clause[];
 }
-/** A list that was read in pages, which may have different revisions. */
+/** The entries with a prefix at one revision. */
 export interface List<T> {
     items: T[];
-    /** The revision of the first page. */
     rev: number;
-    pages: number;
-    /** The pages had different revisions. */
-    isMixed: boolean;
 }
 /** Which session of a room a handle uses. */
 export interface RoomOptions {
@@ -42,12 +38,11 @@ export declare class RoomApi {
     call<T>(call: Call): Promise<T>;
     /** Returns `undefined` if the resource, or the room's session, does not exist. */
     read<T>(path: string, returns: string, query?: Call['query']): Promise<T | undefined>;
-    /** Returns the items of all pages of a list. */
-    list<T>(path: string, field: string, query?: Call['query']): Promise<List<T>>;
+    /** Returns the items of all pages of a list, which may have different revisions. */
+    list<T>(path: string, field: string): Promise<T[]>;
     entry(store: string, key: string): Promise<Entry | undefined>;
-    /** Lists entries at one revision, in the order of their creation, as the client does. */
+    /** Lists entries at one revision (H10 of writing-a-client.md), in the order of their creation, as the client does. */
     entries(store: string, prefix: string): Promise<List<Entry>>;
-    private snapshot;
     /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
     commit(operations: Clause[], conditions?: Clause[]): Promise<boolean>;
     /** Like `commit`, but returns the results of the operations if they were applied. */

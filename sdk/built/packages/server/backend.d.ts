@@ -24,16 +24,20 @@ export interface Backend {
      * persistent room that opens on first use.
      */
     room<S extends object = Record<string, any>>(name: string, options?: RoomOptions): ServerRoom<S>;
-    /** Lists the rooms that have a live session, sorted by name. A `token` function gets the prefix followed by `*`. */
-    rooms(prefix?: RoomPrefix): Promise<ListedRoom[]>;
-    /** Also reads some entries of each room, in one request for up to 1,000 rooms. The prefix must not be empty. */
+    /**
+     * Lists the rooms that have a live session, sorted by name. The prefix must not be empty: see {@link ALL_ROOMS}. A
+     * `token` function gets the prefix followed by `*`.
+     */
+    rooms(prefix: RoomPrefix): Promise<ListedRoom[]>;
+    /** Also reads some entries of each room, in one request for up to 1,000 rooms. */
     rooms<S = Record<string, any>>(prefix: RoomPrefix, options: RoomKeysOptions): Promise<RoomWithEntries<S>[]>;
     /**
      * Yields the state of each live room with a prefix, and then the changes of all such rooms, over one connection. Each
      * event comes once, and each room's events come in order. The prefix must not be empty: see {@link ALL_ROOMS}.
      *
      * The first connection must succeed within the backend's `timeout`. From then on, the watch resumes on any node, with
-     * a fresh token, and throws only if a node refuses it. Leaving the loop closes the connection.
+     * a fresh token, and throws only if a node refuses it. It reports each outage once, with `console.warn`. Leaving the
+     * loop closes the connection.
      */
     watchRooms(prefix: RoomPrefix, options?: WatchRoomsOptions): AsyncGenerator<RoomUpdate, void, undefined>;
     /** Signs a user's token with the backend's `key`. */

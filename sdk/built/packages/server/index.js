@@ -11,10 +11,9 @@ import {
   isForFramework,
   lacksFiles,
   linesOf,
-  readSnapshot,
   senderFor,
   timeoutHint
-} from "./chunk-IBW57UX3.js";
+} from "./chunk-TPI3G4J2.js";
 
 // src/index.ts
 import { ConclaveError as ConclaveError11, DELETE as DELETE2 } from "../client/index.js";
@@ -109,51 +108,43 @@ var RoomApi = class _RoomApi {
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
   async read(path, returns, query) {
     const kind = path.startsWith("/stores/") || path.startsWith("/locks/") ? "reads" : void 0;
+    const goesAlone = returns === "entries";
     try {
-      return await this.call({ method: "GET", path, query, returns, kind, goesAlone: returns === "entries" });
+      return await this.call({ method: "GET", path, query, returns, kind, goesAlone, isLarge: !!query?.all });
     } catch (error) {
       if (hasCode(error, "not_found", "no_session")) return void 0;
       throw error;
     }
   }
-  /** Returns the items of all pages of a list. */
-  async list(path, field, query) {
+  /** Returns the items of all pages of a list, which may have different revisions. */
+  async list(path, field) {
     const items = [];
-    let pages = 0;
-    let rev;
     let after;
-    let isMixed = false;
     do {
-      const page = await this.read(path, field, { ...query, limit: 1e3, after });
+      const page = await this.read(path, field, { limit: 1e3, after });
       items.push(...page?.[field] ?? []);
-      pages++;
-      rev ?? (rev = page?.rev);
-      isMixed || (isMixed = page?.rev !== rev);
       after = page?.next;
     } while (after);
-    return { items, rev: rev ?? 0, pages, isMixed };
+    return items;
   }
   async entry(store, key) {
     const entry = await this.read(`/stores/${segment("store", store)}/keys/${segment("key", key)}`, "value");
     return entry && Object.assign(entry, { store });
   }
-  /** Lists entries at one revision, in the order of their creation, as the client does. */
+  /** Lists entries at one revision (H10 of writing-a-client.md), in the order of their creation, as the client does. */
   async entries(store, prefix) {
     if (prefix?.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: leave out the *`);
-    const paged = await this.list(`/stores/${segment("store", store)}`, "entries", {
-      prefix: prefix || void 0
-    });
-    const list = paged.isMixed ? await this.snapshot(store, prefix) : paged;
-    for (const entry of list.items) entry.store = store;
-    list.items.sort((a, b) => a.created_rev - b.created_rev);
-    return list;
-  }
-  async snapshot(store, prefix = "") {
-    const query = { store, key: `${prefix}*`, type: "put" };
-    const call = { method: "GET", path: "/events", query, returns: "frames", isLarge: true };
-    const { frames } = await this.call(call);
-    const items = frames.flatMap((frame) => Object.values(frame.snapshot.stores).flat());
-    return { items, rev: frames[0].rev, pages: 1, isMixed: false };
+    const read = (query) => this.read(`/stores/${segment("store", store)}`, "entries", { prefix: prefix || void 0, ...query });
+    let page = await read({ limit: 1e3 });
+    if (page?.next) {
+      page = await read({ all: true }).catch((error) => {
+        if (!hasCode(error, "bad_request") || error.details.field !== "all") throw error;
+        throw badRequest("a list of several pages needs servers of 0.17.0 or later; upgrade them");
+      });
+    }
+    const items = page?.entries ?? [];
+    for (const entry of items) entry.store = store;
+    return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 };
   }
   /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
   async commit(operations, conditions = []) {
@@ -234,8 +225,7 @@ async function listRooms(transport, prefix, options) {
   if (options && options.keys === void 0 && options.store === void 0) {
     throw badRequest("rooms: the options must have keys or a store");
   }
-  const listsAll = !options && prefix === void 0;
-  const { pattern, query } = selection(listsAll ? ALL_ROOMS : prefix, options ?? {});
+  const { pattern, query } = selection(prefix, options ?? {});
   query.set("limit", "1000");
   const rooms2 = [];
   for (; ; ) {
@@ -853,6 +843,7 @@ async function withSequence(name, write) {
 
 // src/transport.ts
 var responseTimeout = 6e3;
+var wholeListTime = 6e4;
 var longestTimeout = 3e5;
 var waitRound = 13e3;
 var longestRequest = waitRound + 2e3;
@@ -951,7 +942,7 @@ var Transport = class {
         keys?.number(headers);
       }
       if (!result) {
-        const most = Math.max(1, timeout + wait - age());
+        const most = Math.max(1, timeout + wait - age()) + (call.isLarge ? wholeListTime : 0);
         const patience2 = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most };
         const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw };
         const attempt = this.exchange(node, request, patience2, call, open);
@@ -1053,8 +1044,7 @@ var Transport = class {
       const session = call.sawSession && response.headers?.get("Conclave-Session");
       if (session) call.sawSession?.(session);
       if (response.ok) this.servedAt[node] = performance.now();
-      const text = await (isEventStream(response.headers?.get("Content-Type")) ? readSnapshot(response) : response.text());
-      return interpret(server, response, text, call.returns ?? "rev");
+      return interpret(server, response, await response.text(), call.returns ?? "rev");
     } catch (error) {
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? "safe" : "unknown";
       if (gaveUp === "silent") {
@@ -1439,8 +1429,8 @@ var Attempt = class {
       conditions.push(entry ? { store, key, rev: entry.rev } : { store, key, absent: true });
     }
     for (const [prefix, read] of this.lists) {
-      const { items, rev, pages } = await read;
-      requests += pages;
+      const { items, rev } = await read;
+      requests++;
       sawEntries || (sawEntries = items.length > 0);
       conditions.push({ store, prefix, count: items.length, max_rev: rev });
     }
@@ -1683,7 +1673,7 @@ var ServerRoom = class extends ServerStore {
   }
   /** Lists the messages that a topic keeps, oldest first. */
   async messages(topic) {
-    const { items } = await __privateGet(this, _api2).list(`/messages/${segment("topic", topic)}`, "messages");
+    const items = await __privateGet(this, _api2).list(`/messages/${segment("topic", topic)}`, "messages");
     return items.map((message) => ({ ...message, from: { ...message.from, name: message.name } }));
   }
   /** Deletes a kept message, if it still exists. */
@@ -1692,7 +1682,7 @@ var ServerRoom = class extends ServerStore {
   }
   /** Lists everybody in the room. */
   async peers() {
-    return (await __privateGet(this, _api2).list("/peers", "peers")).items;
+    return __privateGet(this, _api2).list("/peers", "peers");
   }
   /** Gives a peer's user another role until the session ends. */
   async setRole(peer, role) {
@@ -1755,6 +1745,7 @@ import { ConclaveError as ConclaveError9, parseJSON as parseJSON3 } from "../cli
 var responseTimeout2 = 6e3;
 var longestSilence = 45e3;
 var mostUnreadable = 5;
+var promptResume = 2e3;
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
   const { signal, ...filter } = options ?? {};
@@ -1772,8 +1763,17 @@ var RoomsWatch = class {
     __publicField(this, "lastId");
     __publicField(this, "failures", 0);
     __publicField(this, "unreadable", 0);
+    /** From the end of a stream to the next frame: the latest failure, and the timer that logs it. */
+    __publicField(this, "outage");
   }
   async *updates() {
+    try {
+      yield* this.followAll();
+    } finally {
+      this.endOutage();
+    }
+  }
+  async *followAll() {
     const { servers, options } = this.transport;
     const age = stopwatch();
     let wasRefused = false;
@@ -1785,8 +1785,21 @@ var RoomsWatch = class {
       if (isFinalRefusal(error) && !mayBeStale) throw error;
       const pause = Number(error.details.retry_after_ms ?? 0) + backoff(this.failures++);
       if (!this.lastId && age() + pause >= options.timeout) throw error;
+      if (this.lastId) this.noteOutage(error);
       await unlessAborted(this.signal, sleep(pause));
     }
+  }
+  /** It takes a timer, because the next attempt, or its token function, may hang. */
+  noteOutage(cause) {
+    const log = () => this.warn(`is interrupted, and keeps trying: ${JSON.stringify(this.outage?.cause.message)}`);
+    this.outage = { cause, timer: this.outage?.timer ?? setTimeout(log, promptResume) };
+  }
+  endOutage() {
+    clearTimeout(this.outage?.timer);
+    this.outage = void 0;
+  }
+  warn(text) {
+    console.warn(`conclave: the watch of the rooms ${JSON.stringify(this.pattern)} ${text}`);
   }
   /** Yields the updates of one connection, and returns why it has ended. */
   async *follow(server) {
@@ -1815,6 +1828,8 @@ var RoomsWatch = class {
           const frame = parseJSON3(line.slice("data: ".length));
           this.lastId = id;
           this.failures = 0;
+          if (this.outage) this.endOutage();
+          if (frame.missed) this.warn("may have missed the last events of sessions that have ended");
           if (frame.events) this.unreadable = 0;
           for (const update of this.copy.receive(frame)) {
             this.signal.throwIfAborted();

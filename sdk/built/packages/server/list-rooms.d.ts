@@ -32,4 +32,4 @@ export declare function selection(prefix: RoomPrefix, filter: object): {
     query: URLSearchParams;
 };
 /** Reads all pages of the list of rooms, with a token for the pattern that matches them. */
-export declare function listRooms(transport: Transport, prefix?: RoomPrefix, options?: RoomKeysOptions): Promise<RoomWithEntries<Record<string, any>>[]>;
+export declare function listRooms(transport: Transport, prefix: RoomPrefix, options?: RoomKeysOptions): Promise<RoomWithEntries<Record<string, any>>[]>;

@@ -2,7 +2,7 @@ import {
   __publicField,
   direct,
   isEventStream
-} from "./chunk-IBW57UX3.js";
+} from "./chunk-TPI3G4J2.js";
 
 // src/node.ts
 import http from "node:http";

@@ -19,7 +19,7 @@ export interface Call {
     goesAlone?: boolean;
     /** How long an acquire waits. The transport sets the `wait_ms` of each request. */
     wait?: number;
-    /** The response may be so large that one attempt needs the whole timeout. */
+    /** The response is a whole list, which may take `wholeListTime` longer than the timeout. */
     isLarge?: boolean;
     /** Replaces the backend's timeout. */
     timeout?: number;

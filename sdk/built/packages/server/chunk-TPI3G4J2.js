@@ -42,10 +42,10 @@ function failedToConnect(error) {
   });
 }
 
-// src/snapshot.ts
+// src/event-stream.ts
 var isEventStream = (contentType) => !!contentType?.startsWith("text/event-stream");
 async function* linesOf({ body }) {
-  if (!body) throw new Error("the response of the option fetch has no body to read a snapshot from");
+  if (!body) throw new Error("the response of the option fetch has no body to read events from");
   const decoder = new TextDecoder();
   let rest = "";
   for await (const chunk of body) {
@@ -54,20 +54,6 @@ async function* linesOf({ body }) {
     rest = lines.pop();
     yield lines;
   }
-}
-async function readSnapshot(response) {
-  let frames = [];
-  let isLast = false;
-  for await (const lines of linesOf(response)) {
-    for (const line of lines) {
-      isLast || (isLast = line.startsWith("id:"));
-      if (line.startsWith('data: {"reset"')) frames = [];
-      if (!line.startsWith('data: {"snapshot"')) continue;
-      frames.push(line.slice("data: ".length));
-      if (isLast) return `{"frames":[${frames.join(",")}]}`;
-    }
-  }
-  throw new Error("the stream has ended before its snapshot");
 }
 
 export {
@@ -84,6 +70,5 @@ export {
   lacksFiles,
   failedToConnect,
   isEventStream,
-  linesOf,
-  readSnapshot
+  linesOf
 };
