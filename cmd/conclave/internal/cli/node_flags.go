@@ -14,9 +14,9 @@ const (
 // UntilStdinEnds is the name of a flag that dev sets for its nodes.
 const UntilStdinEnds = "until-stdin-ends"
 
-// Development is the name of a hidden flag of serve, with which dev starts its nodes. It counts only on the command line.
-// Such a node accepts short secrets, gives users the built-in roles while there is no policy, and bootstraps without
-// looking for an earlier cluster.
+// Development is the name of a hidden flag of serve, with which dev starts its nodes. It counts only on the command
+// line. Such a node accepts short secrets, gives users the built-in roles while there is no policy, and bootstraps
+// without looking for an earlier cluster.
 const Development = "development"
 
 // minTimeout is the least --timeout that raft takes.

@@ -51,7 +51,7 @@ func heldLocks() url.Values {
 }
 
 // inheritedGrants returns the locks under which this command runs in a room of the client's cluster. A restored or
-// recovered cluster continues its former one, so that a lock which was lost with that one still refuses the job's writes.
+// recovered cluster continues its former one, so that a lock which was lost with it still refuses the job's writes.
 func inheritedGrants(ctx context.Context, h *client.HTTP, room string) (all grants, _ error) {
 	held := heldLocks()
 	for _, name := range slices.Backward(held[room+"*order"]) {
