@@ -180,6 +180,9 @@ bench-growth: ## how costs grow with rooms, keys, watchers and nodes, into bench
 bench-languages: bench/languages/node_modules bench/languages/.venv ## Node and Python, into bench/results/comparison.md
 	cd bench && go run . languages -page results/comparison.md $(BENCHFLAGS)
 
+bench-java: ## the Java client beside jetcd, in rooms with 100 and 100,000 keys
+	cd bench && go run . java $(BENCHFLAGS)
+
 bench/languages/node_modules: bench/languages/package-lock.json
 	cd bench/languages && npm ci --no-progress
 	@touch $@

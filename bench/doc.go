@@ -12,7 +12,8 @@
 //
 // "bench crowd" plays a poll in one large room, on all three systems.
 //
-// "bench languages" compares the clients for Node and Python with those of etcd.
+// "bench languages" compares the clients for Node and Python with those of etcd, and "bench java" the one for
+// Java.
 //
 // The load generator is that of `conclave bench`: package conclave/cmd/conclave/load.
 //

@@ -59,6 +59,8 @@ func main() {
 		err = benchRooms(ctx, os.Args[2:])
 	case "languages":
 		err = benchLanguages(ctx, os.Args[2:])
+	case "java":
+		err = benchJava(ctx, os.Args[2:])
 	case "hold":
 		err = holdPackets(os.Args[2:], os.Stdout)
 	default:
