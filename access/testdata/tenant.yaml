@@ -1,4 +1,5 @@
 # A tenant of a SaaS product, set for the rooms acme:*
+limits: {rooms: 40}
 reserve: 10%
 roles:
   owner: {all: true}

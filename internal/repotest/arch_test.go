@@ -153,6 +153,7 @@ var allowed = map[string][]string{
 	"conclave/docs/guides":          {"conclave/client", "conclave/client/wire"},
 	"conclave/docs/guides/result":   {"conclave/client/wire"},
 	"conclave/docs/guides/backends": {"conclave/client"},
+	"conclave/docs/guides/replicas": {"conclave/client"},
 	// Support for tests, never part of a binary (see testSupport).
 	"conclave/cluster/sim":          {"conclave/cluster", "conclave/cluster/internal/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
 	"conclave/conclavetest":         {"conclave", "conclave/api", "conclave/client", "conclave/cluster/sim"},

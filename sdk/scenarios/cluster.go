@@ -55,7 +55,7 @@ func startCluster(ctx context.Context, binary, dir string, timeout time.Duration
 		addresses, c.releasePorts = append(addresses, address), append(c.releasePorts, release)
 	}
 	c.http, c.peers = addresses[:nodeCount], addresses[nodeCount:]
-	keys := "keys: [{id: test, secret_env: SCENARIOS_SECRET, roles: [host, guest, operator]}]"
+	keys := "keys: [{id: test, secret_env: SCENARIOS_SECRET, roles: [host, guest, server, operator]}]"
 	err := os.WriteFile(filepath.Join(dir, "keys.yaml"), []byte(keys), 0o600)
 	if err == nil && lagging {
 		c.lag, err = newLaggingLink(ctx, c.peers[laggingNode])
