@@ -26,7 +26,7 @@
 //   - Rights: policy*.go, rights.go, revocation.go, denials.go, claim.go, max_keys.go, quotas.go, nested_values.go.
 //     never.go, rehearse.go, condition.go and why_not.go decide what a refusal reveals.
 //   - Limits: *_limits.go, reserve.go, totals.go (of the cluster), fit.go (checked in advance).
-//   - Events for watchers: event.go, frame.go, replaced.go, ring*.go, idle_rings.go.
+//   - Events for watchers: event.go, frame.go, replaced.go, ring*.go, idle_rings.go, ended_rings.go.
 //   - Webhooks: webhook.go, notice*.go, outbox*.go, attendance.go.
 //   - Snapshots and backups: snapshot*.go, restore*.go, continuation.go. hash.go compares replicas.
 //   - Versions: rules*.go, features.go, raise.go (new rules begin).
