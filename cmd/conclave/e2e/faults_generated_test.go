@@ -114,6 +114,9 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(lists)) {
 		names = append(names, name+", "+burst)
 	}
+	for _, name := range slices.Sorted(maps.Keys(routeLoads)) {
+		names = append(names, name+", "+ofRoute)
+	}
 	for _, shape := range slices.Sorted(maps.Keys(loadShapes)) {
 		for _, verb := range slices.Sorted(maps.Keys(verbLoads)) {
 			names = append(names, verb+", "+shape)
@@ -148,6 +151,10 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 			if word, ok := strings.CutPrefix(entry, "policy "); ok {
 				l.policy = new(policyLoads[word])
 				l.verb, l.entry = l.policy.verb, l.policy.loadEntry
+			}
+			if shape == ofRoute {
+				l.run(routeLoads[entry])
+				return
 			}
 			if shape == burst {
 				l.verb, l.entry = strings.Fields(entry)[0], lists[entry]
