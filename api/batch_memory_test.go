@@ -75,7 +75,8 @@ func TestG12_ABatchGivesBackTheMemoryOfAnUnforeseenResult(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newTestServer(t, Config{})
 		s.open("r")
-		txn := `{"then":[{"do":"put","key":"k","value":` + quoted(20<<10) + `}` + strings.Repeat(`,{"do":"get","key":"k"}`, 3) + `]}`
+		txn := `{"then":[{"do":"put","key":"k","value":` + quoted(20<<10) + `}` +
+			strings.Repeat(`,{"do":"get","key":"k"}`, 3) + `]}`
 		if r := s.batch([]wire.BatchRequest{partFor("POST", "/v1/rooms/r/txn", txn)})[0].want(200); len(r.body) < 60<<10 {
 			t.Fatalf("got %.200s", r.body)
 		}

@@ -119,7 +119,8 @@ func TestG7_PrefixStreamResetsOnlyTheRoomsWithAGap(t *testing.T) {
 		s.write("starts", "k", "1")
 		r.connect(s)
 		wantLines(t, r.untilSynced(), "again session ended", "ends session ended", "live 5",
-			"again session started put k", "busy reset compacted", "busy snapshot", "changed put k", "starts session started put k")
+			"again session started put k", "busy reset compacted", "busy snapshot", "changed put k",
+			"starts session started put k")
 		r.same(s, "")
 
 		r.close()

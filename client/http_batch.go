@@ -185,8 +185,8 @@ func (b *batch) await(ctx context.Context, c *call) error {
 	return ctx.Err()
 }
 
-// sendBatch follows the rule H8 of writing-a-client.md. It ends when the response has been read, or all calls have given
-// up.
+// sendBatch follows the rule H8 of writing-a-client.md. It ends when the response has been read, or all calls have
+// given up.
 func (h *HTTP) sendBatch(b *batch, key batchKey) {
 	defer close(b.done)
 	resp, body, err := h.exchangeBatch(b, key)

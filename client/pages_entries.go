@@ -15,7 +15,8 @@ import (
 const wholeListLimit = time.Minute
 
 // AllEntries yields all entries of a store at one revision, sorted by key, so it never shows half of a transaction. It
-// reads them all before it yields the first. A list that exceeds one page, whose size Limit sets, takes a second request.
+// reads them all before it yields the first. A list that exceeds one page, whose size Limit sets, takes a second
+// request.
 func (r *Room) AllEntries(ctx context.Context, opts ...ListOption) iter.Seq2[Entry, error] {
 	return eachEntry(func() (*Entries, error) { return r.listAll(ctx, opts...) })
 }

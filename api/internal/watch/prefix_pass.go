@@ -23,8 +23,8 @@ const (
 	partBytes = 1 << 20
 )
 
-// If the rooms that the pass has covered change faster than the reader reads, it would spend ever more time on them, and
-// the pass would never end. So parts double while the events before them exceed them, but their memory has a bound.
+// If the rooms that the pass has covered change faster than the reader reads, they would take ever more of its time,
+// and the pass would never end. So parts double while the events before them exceed them, up to this much memory.
 const maxPartBytes = ledger.BehindBytes / 2
 
 // visitBytes is the memory of a visit, with a session's copy but without its content.

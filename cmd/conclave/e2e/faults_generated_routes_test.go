@@ -21,7 +21,8 @@ var routeLoads = map[string]func(*generatedLoad){
 			`"method":"PATCH","path":"/v1/rooms/r/stores/default/keys/k","body":{"remove":[`+joined(10_000, always("{}"))+`]}`))
 	},
 	"batches of large reads": func(l *generatedLoad) {
-		l.stall(200, http.MethodPost, "/v1/batch", batchOf(256, `"method":"GET","path":"/v1/rooms/r/stores/default/keys/list"`))
+		l.stall(200, http.MethodPost, "/v1/batch",
+			batchOf(256, `"method":"GET","path":"/v1/rooms/r/stores/default/keys/list"`))
 	},
 	"streams of a prefix": func(l *generatedLoad) {
 		l.stall(64, http.MethodGet, "/v1/events", "")

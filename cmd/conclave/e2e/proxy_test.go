@@ -28,14 +28,16 @@ func proxyBlocks(t *testing.T, language string) (blocks []string) {
 	return blocks
 }
 
-// startNginx runs nginx with the manual's limits and the content of an http block until the test ends. It returns its log.
+// startNginx runs nginx with the manual's limits and the content of an http block until the test ends. It returns
+// its log.
 func startNginx(t *testing.T, program, block, addr string) (log *lockedBuffer) {
 	dir := t.TempDir()
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		block += kind + "_temp_path " + kind + ";\n"
 	}
 	saveFile(t, filepath.Join(dir, "nginx.conf"),
-		"daemon off; master_process off; pid pid; error_log stderr warn;"+proxyBlocks(t, "nginx")[1]+"http { access_log off;\n"+block+"}")
+		"daemon off; master_process off; pid pid; error_log stderr warn;"+proxyBlocks(t, "nginx")[1]+
+			"http { access_log off;\n"+block+"}")
 	log = new(lockedBuffer)
 	nginx := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf")
 	nginx.Stderr, nginx.SysProcAttr = log, cli.ChildAttr()
