@@ -189,7 +189,12 @@ func (b *batch) await(ctx context.Context, c *call) error {
 // given up.
 func (h *HTTP) sendBatch(b *batch, key batchKey) {
 	defer close(b.done)
-	resp, body, err := h.exchangeBatch(b, key)
+	resp, err := h.postBatch(b, key)
+	var body []byte
+	if err == nil {
+		defer resp.Body.Close()
+		body, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	}
 	if err != nil {
 		if b.ctx.Err() == nil || b.sent.Load() { // otherwise a call has withdrawn the batch
 			b.err = err
@@ -216,19 +221,12 @@ func (h *HTTP) sendBatch(b *batch, key batchKey) {
 	h.batches.noteResult(key, true)
 }
 
-// exchangeBatch returns the response to a batch, whose body it has read and closed.
-func (h *HTTP) exchangeBatch(b *batch, key batchKey) (*http.Response, []byte, error) {
+func (h *HTTP) postBatch(b *batch, key batchKey) (*http.Response, error) {
 	c := newCall(http.MethodPost, "/v1/batch", nil)
 	c.body = append(b.body, "]}"...)
 	c.header.Set("Content-Type", "application/json")
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { b.sent.Store(true) }}
-	resp, err := h.send(httptrace.WithClientTrace(b.ctx, trace), c, key.server, key.token)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	return resp, body, err
+	return h.send(httptrace.WithClientTrace(b.ctx, trace), c, key.server, key.token)
 }
 
 // appendPart appends a call as a wire.BatchRequest.

@@ -251,10 +251,11 @@ func TestHTTP_sends_calls_singly_after_a_refused_batch(t *testing.T) {
 		pauses  bool
 	}{
 		"404":         {http.NotFound, true},
-		"proxy's 401": {func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "log in", 401) }, true},
+		"proxy's 401": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }, true},
 		"node's 401":  {refuses(wire.Errorf(wire.Unauthenticated, "expired")), false},
 		"batch_bytes": {func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, `{"code":"limit_exceeded","retry":"never","details":{"limit":"batch_bytes"}}`, 413)
+			http.Error(w, `{"code":"limit_exceeded","retry":"never","details":{"limit":"batch_bytes"}}`,
+				http.StatusRequestEntityTooLarge)
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -270,11 +271,11 @@ func TestHTTP_sends_calls_singly_after_a_refused_batch(t *testing.T) {
 					if !triesBatch() {
 						t.Errorf("there is no batch before the pause of %v", pause)
 					}
-					time.Sleep(pause - 1)
+					time.Sleep(pause - time.Nanosecond)
 					if triesBatch() == c.pauses {
 						t.Errorf("want a pause of %v: %v", pause, c.pauses)
 					}
-					time.Sleep(1)
+					time.Sleep(time.Nanosecond)
 				}
 			})
 		})

@@ -19,7 +19,8 @@ func TestStream_names_the_content_type_of_a_page_that_is_no_stream(t *testing.T)
 func TestHTTP_AllEntries_does_not_fall_back_to_a_stream_for_an_older_server(t *testing.T) {
 	page := says(`{"store":"default","rev":1,"entries":[],"next":"a"}`)
 	unknown := func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, `{"code":"`+string(wire.BadRequest)+`","retry":"never","details":{"field":"all"}}`, 400)
+		http.Error(w, `{"code":"`+string(wire.BadRequest)+`","retry":"never","details":{"field":"all"}}`,
+			http.StatusBadRequest)
 	}
 	httpBubble(t, []http.HandlerFunc{page, unknown}, func(t *testing.T, h *HTTP, asked *[]heard) {
 		_, err := collect(h.AllEntries(t.Context(), "room"))
