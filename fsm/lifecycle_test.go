@@ -74,6 +74,13 @@ func (l *life) opens() {
 	l.step(Command{Kind: CommandOpen, Room: "r", Open: &Open{Limits: standardLimits, Grace: 15_000, Linger: l.join.Open.Linger, Idle: 60_000}})
 }
 
+func (l *life) backendLocks() {
+	l.step(Command{
+		Kind: CommandAcquire, Room: "r", Caller: Caller{User: "u", Owner: "job"},
+		Acquire: &Acquire{Store: DefaultStore, Key: "k", Lock: LockRequest{TTL: 5000}},
+	})
+}
+
 func (l *life) leaves() {
 	l.step(Command{Kind: CommandLeave, Room: "r", Caller: l.ada, Target: l.ada.Peer})
 }
@@ -100,9 +107,10 @@ func (l *life) nodeDies() {
 // these, with these events and reasons, and no others.
 func TestLifecycle(t *testing.T) {
 	const (
-		joined  = "a peer joins"
-		deleted = "it is ended: `DELETE /v1/rooms/{room}`"
-		away    = "it is removed: `remove_peer`, `DELETE` by another"
+		joined   = "a peer joins"
+		deleted  = "it is ended: `DELETE /v1/rooms/{room}`"
+		outlived = "the last peer leaves, and `linger_ms` is not 0 or a backend holds a lock"
+		away     = "it is removed: `remove_peer`, `DELETE` by another"
 	)
 	rows := map[string]bool{}
 	transition := func(cause string, l *life, where func() string, before, by func()) {
@@ -146,8 +154,9 @@ func TestLifecycle(t *testing.T) {
 	session(joined, 0, (*life).opens, (*life).joins)
 	session("the idle timeout is over", 0, (*life).opens, func(l *life) { l.passes(60_000) })
 	session(deleted, 0, (*life).opens, (*life).ends)
-	session("the last peer leaves, and `linger_ms` is not 0", 60_000, (*life).joins, (*life).leaves)
-	session("the last peer leaves, and `linger_ms` is 0", 0, (*life).joins, (*life).leaves)
+	session(outlived, 60_000, (*life).joins, (*life).leaves)
+	session(outlived, 0, func(l *life) { l.joins(); l.backendLocks() }, (*life).leaves)
+	session("the last peer leaves, `linger_ms` is 0, and no backend holds a lock", 0, (*life).joins, (*life).leaves)
 	session(deleted, 0, (*life).joins, (*life).ends)
 	session(joined, 60_000, lingering, (*life).joins)
 	session("the linger is over", 60_000, lingering, func(l *life) { l.passes(60_000) })

@@ -56,6 +56,16 @@ func (l *modelLock) hold(owner string) *modelHold {
 
 func (l *modelLock) held() bool { return l != nil && len(l.holders) > 0 }
 
+// holdsAny reports whether an owner holds any lock.
+func (m *model) holdsAny(owner string) bool {
+	for _, l := range m.locks {
+		if l.hold(owner) != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // covers tells whether who holds the lock has what w asks for.
 func (l *modelLock) covers(w modelWait) bool {
 	alone := !l.shared && l.permits == 1
@@ -174,20 +184,21 @@ func (m *model) acquire(key string, w modelWait, wait int64, rev uint64) (code C
 		l = &modelLock{}
 	}
 	w.until = m.now + wait
+	holds, free := l.hold(w.owner) != nil, len(l.queue) == 0 && l.admits(w, m.now)
 	switch {
-	case l.hold(w.owner) != nil && l.covers(w):
-		return "", false, false
-	case l.hold(w.owner) != nil:
+	case holds && !l.covers(w), !holds && !free && wait == 0:
 		return CodeLocked, false, false
-	case len(l.queue) == 0 && l.admits(w, m.now):
+	case m.leasesUntil != 0 && m.now+modelTTL > m.leasesUntil:
+		return CodeLimitExceeded, false, false
+	case holds:
+		return "", false, false
+	case free:
 		if n := len(l.holders) + 1; n > 1 && n > modelLimits.LockWaiters {
 			return CodeLimitExceeded, false, false
 		}
 		m.locks[key] = l
 		m.grant(key, w, rev)
 		return "", false, true
-	case wait == 0:
-		return CodeLocked, false, false
 	case len(l.queue) == modelLimits.LockWaiters, len(l.holders) > modelLimits.LockWaiters:
 		return CodeLimitExceeded, false, false
 	}
@@ -231,7 +242,7 @@ func (c *checked) fence(t *rapid.T, key string) uint64 {
 
 // lockRequest draws what to ask of a lock: mostly to have it alone.
 func lockRequest(t *rapid.T, who string) *LockRequest {
-	req := &LockRequest{TTL: 4000, Delay: int64(rapid.SampledFrom([]int{0, 0, 3000}).Draw(t, "delay"))}
+	req := &LockRequest{TTL: modelTTL, Delay: int64(rapid.SampledFrom([]int{0, 0, 3000}).Draw(t, "delay"))}
 	switch rapid.IntRange(0, 4).Draw(t, "mode") {
 	case 0, 1:
 		req.Shared = true

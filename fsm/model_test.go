@@ -27,6 +27,8 @@ type model struct {
 	fences  map[string]uint64 // the last fence of each key, for ever
 	top     uint64            // the greatest of them
 	peers   map[string]*modelPeer
+
+	leasesUntil int64 // not 0 while a session without peers waits for the job's locks
 }
 
 type modelEntry struct {
@@ -44,6 +46,7 @@ type modelPeer struct {
 
 const (
 	modelGrace = 10_000
+	modelTTL   = 4000
 	modelRoom  = "room"
 	job        = "job"
 )
@@ -60,12 +63,15 @@ func (m *model) leave(peer string, rev uint64, lapsed bool) {
 			delete(m.entries, key)
 		}
 	}
-	if len(m.peers) > 1 { // else all of it ends now
-		m.untie(peer, rev, lapsed, false)
+	if len(m.peers) == 1 && !m.holdsAny(job) {
+		clear(m.peers)
+		m.session = ""
+		return
 	}
+	m.untie(peer, rev, lapsed, false)
 	delete(m.peers, peer)
 	if len(m.peers) == 0 {
-		m.session = ""
+		m.leasesUntil = m.now + modelTTL
 	}
 }
 
@@ -214,7 +220,7 @@ func (c *checked) join() {
 	if c.m.session == "" {
 		c.m.start(r.Session)
 	}
-	c.m.peers[r.Peer] = &modelPeer{gen: r.Gen, attached: true}
+	c.m.peers[r.Peer], c.m.leasesUntil = &modelPeer{gen: r.Gen, attached: true}, 0
 	c.callers[r.Peer] = Caller{Kind: CallerPeer, Peer: r.Peer, Gen: r.Gen}
 }
 
@@ -337,6 +343,11 @@ func (c *checked) ends(ctl Control) {
 			return
 		}
 		m.leave(ctl.Peer, rev, true)
+	case ControlLingerEnd:
+		if len(m.locks) > 0 {
+			return
+		}
+		m.session = ""
 	}
 	m.rev = max(rev, m.top)
 }
