@@ -28,8 +28,10 @@ type testServer struct {
 	http  *httptest.Server
 }
 
-func newTestServer(t testing.TB, cfg Config) *testServer {
-	s := &testServer{t: t, store: newTestStore(t)}
+func newTestServer(t testing.TB, cfg Config) *testServer { return serveStore(t, cfg, newTestStore(t)) }
+
+func serveStore(t testing.TB, cfg Config, store *testStore) *testServer {
+	s := &testServer{t: t, store: store}
 	if cfg.Version == "" {
 		cfg.Version = "test"
 	}

@@ -1943,7 +1943,8 @@ components:
       description: >-
         Opens a persistent session if the room has none, and makes a live one persistent. Either step needs the `open`
         permission. It excludes `open_ms`. A session that a server makes persistent before any peer has joined has no
-        inactivity timeout, unless its profile names one.
+        inactivity timeout, unless its profile names one. A transaction whose conditions fail, and whose `else` only
+        reads, neither opens a session nor makes one persistent.
       allowEmptyValue: true
       schema: {$ref: "#/components/schemas/Flag"}
 

@@ -23,6 +23,7 @@ import (
 // lives in memory and commits at once. Cluster time is the test's: it stands
 // still until advance, which also fires what has fallen due, as a leader would.
 type testStore struct {
+	rules   int
 	t       testing.TB
 	machine *fsm.Machine
 	queue   chan submission
@@ -68,9 +69,11 @@ const (
 )
 
 // newTestStore makes an empty store that ends with the test.
-func newTestStore(t testing.TB) *testStore {
+func newTestStore(t testing.TB) *testStore { return newTestStoreAt(t, fsm.NewestRules) }
+
+func newTestStoreAt(t testing.TB, rules int) *testStore {
 	s := &testStore{
-		t: t, queue: make(chan submission, 1024), stopped: make(chan struct{}),
+		t: t, rules: rules, queue: make(chan submission, 1024), stopped: make(chan struct{}),
 		observers: map[int]func(*fsm.Published){}, renewed: map[fsm.LeaseRef]int64{}, config: 3,
 		members: map[string]cluster.Member{
 			"n1": {ID: "n1", PeerAddr: "127.0.0.1:7500", HTTPAddr: "127.0.0.1:7400", Voter: true, Leader: true, Healthy: true},
@@ -145,7 +148,7 @@ func (s *testStore) commit(batch []submission) {
 
 // apply commits one entry. The caller holds mu.
 func (s *testStore) apply(p *fsm.LogEntry) {
-	p.V, p.Time, p.Wall = fsm.FormatVersion, s.now, wallStart.UnixMilli()+s.now
+	p.V, p.Time, p.Wall = fsm.Format(s.rules), s.now, wallStart.UnixMilli()+s.now
 	data, err := fsm.EncodeLogEntry(p)
 	if err != nil {
 		s.t.Errorf("encode a log entry: %v", err)
