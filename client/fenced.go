@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,12 +16,20 @@ import (
 //
 // Its methods do what those of Room do, and need no Under for the locked key. Read through the Room or the HTTP.
 type Fenced struct {
-	room roomAccess
+	room roomAccess // to which it writes
+	home roomAccess // that has the lock
 	lock *Lock
+	err  error // why the handle cannot be used; the other fields may then be nil
 }
 
-// Fenced returns a handle whose writes depend on a lock that this Room has taken.
-func (r *Room) Fenced(l *Lock) *Fenced { return &Fenced{r, l} }
+// Fenced returns a handle whose writes depend on a lock that this Room has taken. With any other lock, they fail
+// with ErrBadRequest.
+func (r *Room) Fenced(l *Lock) *Fenced {
+	if l == nil {
+		return &Fenced{err: errNoLock()}
+	}
+	return &Fenced{room: r, home: r, lock: l, err: r.checkLock(l.origin())}
+}
 
 // WithFencedLock is WithLock for work that writes through a Fenced.
 func (r *Room) WithFencedLock(
@@ -64,19 +73,23 @@ func (f *Fenced) Add(ctx context.Context, key string, by any, opts ...WriteOptio
 
 // Transact is the function Transact under the lock.
 func (f *Fenced) Transact(ctx context.Context, work func(tx *Tx) error) (rev uint64, err error) {
-	if f.lock == nil {
-		return 0, errNoLock()
+	if err := f.check(); err != nil {
+		return 0, err
 	}
-	return transact(ctx, f.room, f.Txn, true, work)
+	once := *f
+	if r, ok := f.room.(*httpRoom); ok {
+		once.room = r.fork()
+	}
+	return transact(ctx, once.room, once.Txn, true, work)
 }
 
 // Txn runs a transaction, which can have all other kinds of writes. Else can only read, because that branch also runs
 // if the lock is lost.
 func (f *Fenced) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
 	l := f.lock
-	switch {
-	case l == nil:
-		return nil, errNoLock()
+	switch err := f.check(); {
+	case err != nil:
+		return nil, err
 	case l.Err() != nil:
 		return nil, lostError(l, l.Err())
 	case slices.ContainsFunc(t.Else, func(op Op) bool { return op.Do != "get" }):
@@ -87,20 +100,40 @@ func (f *Fenced) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
 		under.Then = append(under.Then, f.withFence(op))
 	}
 	result, err := f.room.Txn(ctx, under)
-	if l.overHTTP && (errors.Is(err, ErrNoSession) || errors.Is(err, ErrSessionEnded)) {
-		return nil, lostError(l, err)
+	if l.overHTTP && f.endsHome(err, f.room.Name()) {
+		return nil, lostError(l, errors.New("the room's session has ended"))
 	}
 	if err != nil || result.Applied {
 		return result, err
 	}
 	if len(t.If) > 0 { // a lock that is still held was held then, so another condition has failed
-		if held, err := f.room.Validate(ctx, l.key, l.fence, InStore(l.store)); err != nil {
+		held, err := f.home.Validate(ctx, l.key, l.fence, InStore(l.store))
+		if err != nil && (!l.overHTTP || !f.endsHome(err, f.home.Name())) {
 			return nil, err
-		} else if held {
+		}
+		if held {
 			return result, nil
 		}
 	}
 	return nil, lostError(l, errors.New("the servers have refused its fence"))
+}
+
+// check returns why the handle cannot be used.
+func (f *Fenced) check() error {
+	if f.err == nil && f.lock == nil { // the zero value
+		return errNoLock()
+	}
+	return f.err
+}
+
+// endsHome reports whether the error of a request to a room says that the session of the lock is over.
+func (f *Fenced) endsHome(err error, room string) bool {
+	e, ok := errors.AsType[*wire.Error](err)
+	if !ok || e.Code != wire.NoSession && e.Code != wire.SessionEnded {
+		return false
+	}
+	named, _ := e.Details["room"].(string)
+	return cmp.Or(named, room) == f.home.Name()
 }
 
 func errNoLock() error {
@@ -111,6 +144,7 @@ func errNoLock() error {
 func (f *Fenced) withFence(op Op) Op {
 	l := f.lock
 	switch {
+	case cmp.Or(op.Room, f.room.Name()) != f.home.Name():
 	case storeName(op.Store) != l.store, slices.Contains([]string{"get", "acquire", "release"}, op.Do):
 	case op.Do == "merge", op.Do == "replace", op.Prefix != nil:
 		fences := map[string]uint64{l.key: l.fence}

@@ -29,6 +29,7 @@ type call struct {
 	releases     bool          // it serves to release a lock, so it goes ahead of queued calls
 	large        bool          // its response is a whole list, of any size
 	onlyReads    bool          // a transaction writes nothing, so it queues with the reads
+	spansRooms   bool          // a transaction writes other rooms, so no room remembers its response
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take
 	ofWait       bool          // it belongs to a wait for a lock, which has set giveUp
@@ -78,6 +79,15 @@ func (c *call) write(key string) *call {
 	return c
 }
 
+// rememberedAt returns a path in the room that remembers the response. All transactions that write other rooms count as
+// one more room, which has no name.
+func (c *call) rememberedAt() string {
+	if c.spansRooms {
+		return ""
+	}
+	return c.path
+}
+
 func (c *call) name() string { return c.method + " " + c.path }
 
 // target returns the path with the query.
@@ -117,7 +127,7 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 		return c.leftQueue(err)
 	}
 	if c.ownKey {
-		keys, giveBack := h.sequences.take(c.path)
+		keys, giveBack := h.sequences.take(c.rememberedAt())
 		defer giveBack()
 		keys.number(c.header)
 	}

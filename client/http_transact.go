@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"conclave/client/wire"
@@ -24,13 +25,15 @@ func (h *HTTP) Transact(
 	return transact(ctx, r, r.Txn, false, f)
 }
 
-// Fenced returns a handle whose writes depend on a lock that was taken over HTTP. They go to the lock's room.
+// Fenced returns a handle whose writes depend on a lock that was taken over HTTP. They go to the lock's room, and
+// Fenced.Room returns the handle for another one.
 func (h *HTTP) Fenced(l *Lock) *Fenced {
 	if l == nil || !l.overHTTP {
-		return &Fenced{}
+		return &Fenced{err: errNoLock()}
 	}
 	k := l.keeper.(httpKeeper)
-	return &Fenced{&httpRoom{h: h, name: k.room, request: requestOptions{session: k.session, owner: l.owner}}, l}
+	home := &httpRoom{h: h, name: k.room, request: requestOptions{session: k.session, owner: l.owner}}
+	return &Fenced{room: home, home: home, lock: l}
 }
 
 // WithFencedLock is WithLock for work that writes through a Fenced.
@@ -42,12 +45,19 @@ func (h *HTTP) WithFencedLock(
 
 // httpRoom is one room over HTTP. After its first read, all of its requests name the session of that read.
 type httpRoom struct {
-	h    *HTTP
-	name string
+	h       *HTTP
+	name    string
+	isOther bool // it is another room of a transaction: it may have no session, and stays in none
 
 	mu      sync.Mutex
 	request requestOptions // guarded by mu
 }
+
+// Name returns the name of the room.
+func (r *httpRoom) Name() string { return r.name }
+
+// fork returns a copy whose reads do not tie r to a session.
+func (r *httpRoom) fork() *httpRoom { return &httpRoom{h: r.h, name: r.name, request: r.options()} }
 
 func (r *httpRoom) options() requestOptions {
 	r.mu.Lock()
@@ -88,17 +98,21 @@ func (r *httpRoom) read(ctx context.Context, path string, q *query, out any) (re
 	err = r.h.do(ctx, c, out)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.request.session == "" {
+	if r.request.session == "" && !r.isOther {
 		r.request.session = c.session
 	}
-	if errors.Is(err, ErrNoSession) && (r.request.lasting || r.request.open != 0) {
+	if errors.Is(err, ErrNoSession) && (r.isOther || r.request.lasting || r.request.open != 0) {
 		return 0, nil
 	}
 	return c.rev, err
 }
 
 func (r *httpRoom) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
-	return r.h.txn(ctx, r.name, t, r.options())
+	t, o := withinRoom(r.name, t), r.options()
+	if slices.ContainsFunc(t.Then, writesOtherRoom) { // it opens no room
+		o.lasting, o.open = false, 0
+	}
+	return r.h.txn(ctx, r.name, t, o)
 }
 
 func (r *httpRoom) Validate(ctx context.Context, key string, fence uint64, in ...StoreOption) (bool, error) {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -74,12 +75,19 @@ func (h *HTTP) DeletePrefix(ctx context.Context, room, prefix string, opts ...Wr
 }
 
 // Txn runs a transaction, as Room.Txn does. Its locks are taken and released, and its fences count,
-// in the name of LockOwner.
+// in the name of LockOwner, or else of the lock whose Cond it has.
+//
+// Conditions and operations with a Room concern that room. If the transaction writes another room, each written room
+// needs a session, and each result has the revision of its own key.
 func (h *HTTP) Txn(ctx context.Context, room string, t Txn, opts ...RequestOption) (*TxnResult, error) {
 	return h.txn(ctx, room, t, newRequestOptions(opts))
 }
 
 func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*TxnResult, error) {
+	t = withinRoom(room, t)
+	for _, c := range t.If {
+		o.owner = cmp.Or(o.owner, c.Owner)
+	}
 	h.shortTimes.check(h.log, o.open, t.Then...)
 	h.shortTimes.check(h.log, 0, t.Else...)
 	ops := slices.Concat(t.Then, t.Else)
@@ -99,13 +107,20 @@ func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*
 	c.acquires = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "acquire" })
 	c.releases = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "release" })
 	c.onlyReads = !slices.ContainsFunc(ops, func(op Op) bool { return op.Do != "get" })
-	h.opening(room, o).set(c)
+	c.spansRooms = slices.ContainsFunc(ops, writesOtherRoom)
+	if !c.spansRooms {
+		o = h.opening(room, o)
+	}
+	o.set(c)
 	return answer[TxnResult](ctx, h, c)
 }
 
 // write runs a write.
 func (h *HTTP) write(ctx context.Context, room string, op operation, opts []WriteOption) (*outcome, error) {
 	change, err := newChange(op, opts)
+	if err == nil && change.under != nil {
+		err = change.checkUnder(&httpRoom{name: room})
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -125,10 +125,11 @@ func (l *Lock) Put(ctx context.Context, value any, opts ...WriteOption) (*Writte
 	return l.keeper.put(ctx, l, value, opts)
 }
 
-// Cond returns a condition for Txn: the lock is still held.
+// Cond returns a condition for Txn: the lock is still held. It names the lock's room, so over HTTP it guards a
+// transaction of any room.
 func (l *Lock) Cond() Cond {
-	fence := l.fence
-	return Cond{Store: l.store, Key: l.key, Fence: &fence}
+	room, owner := l.origin()
+	return Cond{Room: room, Store: l.store, Key: l.key, Fence: new(l.fence), Owner: owner}
 }
 
 // Unlock releases the lock and waits for the answer. If ctx ends first, the release goes on in the

@@ -80,6 +80,7 @@ func newRead(do, key string, opts []ReadOption) *query {
 type change struct {
 	wire.Op
 	request requestOptions
+	under   *Lock // of the option Under
 }
 
 type (
@@ -225,6 +226,7 @@ func Under(l *Lock) WriteOption {
 		if err := l.Err(); err != nil {
 			return lostError(l, err)
 		}
+		c.under = l
 		if l.overHTTP {
 			c.request.owner = l.owner
 		}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,20 +16,46 @@ import (
 // Tx is a transaction while the function that was given to Transact runs. It is not valid after the
 // function has returned, and only one goroutine at a time may use it.
 type Tx struct {
+	*txRun
 	room    roomAccess
-	known   map[lockName]*Entry // read by runs before, all at one revision; nil: absent
+	name    string              // of the room in conditions and operations: "" for that of the transaction
 	read    map[lockName]*Entry // read by this run
 	order   []lockName          // of read
 	written map[lockName]*Entry // by this run; nil: deleted
 	lists   []*listing          // read by this run
 	cleared []listing           // the prefixes that this run deletes; they have no entries
-	ops     []Op
-	err     error // the first write that could not be made
-	stale   bool  // a key was read with Stale
-	over    bool  // the function has returned
+}
+
+// txRun is one run of a transaction's function, in all of its rooms.
+type txRun struct {
+	rooms []*Tx            // the first is that of the transaction
+	known map[txKey]*Entry // read by runs before, all at one revision; nil: absent
+	ops   []Op
+	err   error // the first write that could not be made
+	stale bool  // a key was read with Stale
+	over  bool  // the function has returned
 
 	knownRev uint64   // the revision of known, until this run has used it
 	readRevs []uint64 // for each response that this run has read from, its revision, or 0 if that is unknown
+}
+
+// txKey is a key in one of a transaction's rooms: see Tx.name.
+type txKey struct {
+	room string
+	lockName
+}
+
+// enter adds a room to the run.
+func (run *txRun) enter(room roomAccess) *Tx {
+	tx := &Tx{txRun: run, room: room, read: map[lockName]*Entry{}, written: map[lockName]*Entry{}}
+	if len(run.rooms) > 0 {
+		tx.name = room.Name()
+	}
+	if refused, ok := room.(refusedRoom); ok && run.err == nil {
+		run.err = refused.err
+	}
+	run.rooms = append(run.rooms, tx)
+	return tx
 }
 
 // Transact changes several keys, or one, depending on what they are. It runs the function, which
@@ -52,6 +79,7 @@ func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64
 
 // roomAccess is what transactions and fenced handles need of a room: a *Room or an *httpRoom.
 type roomAccess interface {
+	Name() string
 	// getWithRev is Get, and also returns the room's revision at the read, or 0 if the response does not have it.
 	getWithRev(ctx context.Context, key string, opts []ReadOption) (*Entry, uint64, error)
 	listAll(ctx context.Context, opts ...ListOption) (*Entries, error)
@@ -66,7 +94,7 @@ type txnFunc func(context.Context, Txn) (*TxnResult, error)
 func transact(
 	ctx context.Context, room roomAccess, txn txnFunc, fenced bool, f func(tx *Tx) error,
 ) (rev uint64, err error) {
-	var known map[lockName]*Entry
+	var known map[txKey]*Entry
 	var knownRev uint64
 	contended := false
 	defer func() {
@@ -76,8 +104,7 @@ func transact(
 	}()
 	for conflicts := 1; ; conflicts++ {
 		begun := time.Now()
-		tx := &Tx{room: room, known: known, knownRev: knownRev}
-		tx.read, tx.written = map[lockName]*Entry{}, map[lockName]*Entry{}
+		tx := (&txRun{known: known, knownRev: knownRev}).enter(room)
 		given := f(tx)
 		tx.over = true
 		if given == nil {
@@ -110,9 +137,10 @@ func transact(
 		if !contended {
 			contended, txn = true, withOvertime(txn)
 		}
-		if len(tx.lists) > 0 && conflicts >= maxListConflicts {
+		listed := slices.IndexFunc(tx.rooms, func(in *Tx) bool { return len(in.lists) > 0 })
+		if listed >= 0 && conflicts >= maxListConflicts {
 			return 0, wire.Errorf(wire.Conflict, "transact: the keys under %q keep changing; stop the writers first, "+
-				"for example with a while condition in the policy", tx.lists[0].prefix)
+				"for example with a while condition in the policy", tx.rooms[listed].lists[0].prefix)
 		}
 		if pause := conflictPause(conflicts, time.Since(begun)); pause > 0 {
 			known = nil // after the pause it would be old, and so the next conflict
@@ -135,22 +163,10 @@ func conflictPause(n int, took time.Duration) time.Duration {
 
 // commit applies the writes if everything that was read is as it was; then now is nil. Otherwise
 // now has the keys that were read as they are now, all at the revision rev.
-func (tx *Tx) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[lockName]*Entry, err error) {
-	t := Txn{Then: tx.ops}
-	for _, k := range tx.order {
-		rev := uint64(0)
-		if e := tx.read[k]; e != nil {
-			rev = e.Rev
-		}
-		unchanged := RevIs(k.key, rev)
-		unchanged.Store = k.store
-		t.If = append(t.If, unchanged)
-		t.Else = append(t.Else, Op{Do: "get", Store: k.store, Key: k.key})
-	}
-	for _, l := range tx.lists {
-		unchanged := PrefixIs(l.prefix, len(l.entries), l.rev)
-		unchanged.Store = l.store
-		t.If = append(t.If, unchanged)
+func (run *txRun) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[txKey]*Entry, err error) {
+	t := Txn{Then: run.ops}
+	for _, tx := range run.rooms {
+		tx.checkReads(&t)
 	}
 	result, err := txn(ctx, t)
 	if err != nil || result.Applied {
@@ -159,8 +175,8 @@ func (tx *Tx) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[lock
 		}
 		return rev, nil, err
 	}
-	now = make(map[lockName]*Entry, len(tx.order))
-	for i, k := range tx.order {
+	now = make(map[txKey]*Entry, len(t.Else))
+	for i, get := range t.Else {
 		if result.Results[i].Entry == nil {
 			continue // changed again, so the next run has to read it
 		}
@@ -168,9 +184,28 @@ func (tx *Tx) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[lock
 		if err := json.Unmarshal(result.Results[i].Entry, &e); err != nil {
 			return 0, nil, fmt.Errorf("response to txn: %w", err)
 		}
-		now[k] = e
+		now[txKey{get.Room, lockName{get.Store, get.Key}}] = e
 	}
 	return result.Rev, now, nil
+}
+
+// checkReads adds the conditions that what was read in this room is unchanged, and otherwise reads its keys again.
+func (tx *Tx) checkReads(t *Txn) {
+	for _, k := range tx.order {
+		rev := uint64(0)
+		if e := tx.read[k]; e != nil {
+			rev = e.Rev
+		}
+		unchanged := RevIs(k.key, rev)
+		unchanged.Room, unchanged.Store = tx.name, k.store
+		t.If = append(t.If, unchanged)
+		t.Else = append(t.Else, Op{Do: "get", Room: tx.name, Store: k.store, Key: k.key})
+	}
+	for _, l := range tx.lists {
+		unchanged := PrefixIs(l.prefix, len(l.entries), l.rev)
+		unchanged.Room, unchanged.Store = tx.name, l.store
+		t.If = append(t.If, unchanged)
+	}
 }
 
 // Get reads an entry, as Room.Get does. If the transaction has written the key before, it returns
@@ -189,7 +224,7 @@ func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, 
 		e, done = l.entries[key], true
 	}
 	if !done {
-		if e, done = tx.known[k]; !done {
+		if e, done = tx.known[txKey{tx.name, k}]; !done {
 			tx.stale = tx.stale || q.Consistency == "stale"
 			found, rev, err := tx.room.getWithRev(ctx, key, opts)
 			if err != nil && !errors.Is(err, ErrNotFound) {
@@ -232,7 +267,7 @@ func (tx *Tx) write(op operation, opts []WriteOption) error {
 	}
 	c, err := newChange(op, opts)
 	if err == nil {
-		err = c.request.refuseInRoom()
+		err = cmp.Or(c.request.refuseInRoom(), c.checkUnder(tx.room))
 	}
 	if err != nil {
 		if tx.err == nil {
@@ -240,6 +275,7 @@ func (tx *Tx) write(op operation, opts []WriteOption) error {
 		}
 		return err
 	}
+	c.Room = tx.name
 	tx.ops = append(tx.ops, c.Op)
 	if op.Prefix != nil {
 		tx.clear(storeName(c.Store), *op.Prefix)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -55,7 +56,7 @@ func (r *Room) write(ctx context.Context, op operation, opts []WriteOption) (*ou
 
 // apply runs a write or sends a message.
 func (r *Room) apply(ctx context.Context, c *change) (*outcome, error) {
-	if err := c.request.refuseInRoom(); err != nil {
+	if err := cmp.Or(c.request.refuseInRoom(), c.checkUnder(r)); err != nil {
 		return nil, err
 	}
 	r.c.shortTimes.check(r.log, 0, c.Op)
@@ -171,6 +172,10 @@ func asRevision(o *outcome, err error) (uint64, error) {
 // RevIs, Absent and others make conditions; PutOp, DeleteOp and others make operations. Use
 // Transact if what is written depends on what is read.
 func (r *Room) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
+	t = withinRoom(r.name, t)
+	if err := r.checkTxn(t); err != nil {
+		return nil, err
+	}
 	r.c.shortTimes.check(r.log, 0, t.Then...)
 	r.c.shortTimes.check(r.log, 0, t.Else...)
 	r.noteReleases(t.Then)

@@ -23,10 +23,10 @@ services = client.room("services", lasting=True)
 limits = client.room("limits", lasting=True)
 
 
-async def lead(work: Callable[[int], Awaitable[None]]) -> None:
+async def lead(work: Callable[[conclave.AsyncFenced], Awaitable[None]]) -> None:
     """Wait until this process is the leader, and then run `work`, which is cancelled if the lock is lost."""
     async with services.fenced("leader", data=NAME, delay=5) as held:
-        await work(held.fence)
+        await work(held)
 
 
 async def register() -> None:
@@ -70,8 +70,9 @@ async def fail_when_closed(room: conclave.ConclaveRoom) -> None:
 
 
 async def main() -> None:
-    async def work(fence: int) -> None:
-        print("leading with the fence", fence)
+    async def work(leader: conclave.AsyncFenced) -> None:
+        await leader.room("shards/7", lasting=True).set("worker", NAME)  # refused if the lock is lost
+        print("leading with the fence", leader.fence)
         while True:
             instances, allowed = await holders("api"), await allow("ada", 2)
             print(json.dumps({"instances": instances, "checkout": flags.get("checkout", False), "allowed": allowed}))

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinRoom } from '@conclave/client'
-import { ConclaveError, createBackend } from '@conclave/server'
+import { ConclaveError, createBackend, type HeldLock } from '@conclave/server'
 import { nodeFetch } from '@conclave/server/node'
 
 const servers = process.env.CONCLAVE_SERVER!.split(',')
@@ -13,8 +13,8 @@ const limits = backend.room('limits', { lasting: true })
 const name = `process ${process.pid}`
 
 /** Waits until this process is the leader, and then runs `work`, whose signal aborts if the lock is lost. */
-const lead = (work: (fence: number, lost: AbortSignal) => Promise<unknown>) =>
-  services.fenced('leader', ({ fence, signal }) => work(fence, signal), { wait: Infinity, data: name, delay: 5_000 })
+const lead = (work: (leader: HeldLock<object>) => Promise<unknown>) =>
+  services.fenced('leader', work, { wait: Infinity, data: name, delay: 5_000 })
 
 /** Lists this process under "api" until the lock is lost. */
 const register = () => services.fenced('api', ({ signal }) => once(signal, 'abort'), { shared: true, data: name })
@@ -53,9 +53,10 @@ flags.onStatus((status, { error }) => {
 
 void repeat(register)
 await repeat(() =>
-  lead(async (fence, lost) => {
+  lead(async ({ fence, signal, room }) => {
+    await room('shards/7', { lasting: true }).set('worker', name) // refused if the lock is lost
     console.log('leading with the fence', fence)
-    while (!lost.aborted) {
+    while (!signal.aborted) {
       const [instances, allowed] = await Promise.all([holders('api'), allow('ada', 2)])
       console.log(JSON.stringify({ instances, checkout: flags.get('checkout') ?? false, allowed }))
       await sleep(1_000)

@@ -5,13 +5,16 @@ import type { Call, Transport } from './transport.js'
 /** A condition or an operation of a transaction, in the format of the protocol. */
 export type Clause = Record<string, unknown>
 
+/** A lock that is held, in the form of the condition that it still is. */
+export type Grant = { room: string; store: string; key: string; fence: number }
+
 /** The locks that a handle holds. They all have one owner, because a request can name only one. */
 export interface Holdings {
   owner: string
-  /** The fencing tokens, by store and key. */
-  fences: Record<string, Record<string, number>>
-  /** The conditions of every write: that the locks of `fenced` are still held. */
-  guards: Clause[]
+  /** Writes of their keys carry their fences. */
+  grants: Grant[]
+  /** Those on which every write depends: the locks of `fenced`. */
+  guards: Grant[]
 }
 
 /** The entries with a prefix at one revision. */
@@ -47,6 +50,12 @@ export class RoomApi {
     return new RoomApi(this.transport, this.room, this.options, held)
   }
 
+  /** Returns the routes of another room, for the holder of these locks, if any. */
+  other(room: string, options: RoomOptions = {}, held?: Holdings): RoomApi {
+    if (options.session !== undefined) segment('session', options.session)
+    return new RoomApi(this.transport, room, options, held)
+  }
+
   /** Returns routes that stay in the session of their first read. */
   inOneSession(): RoomApi {
     const options = { ...this.options }
@@ -56,7 +65,7 @@ export class RoomApi {
   }
 
   call<T>(call: Call): Promise<T> {
-    const opens = this.options.lasting && call.method === 'POST' && !call.repeatable
+    const opens = this.options.lasting && call.method === 'POST' && !call.repeatable && !call.spansRooms
     return this.transport.request<T>(this.room, this.path, {
       ...call,
       query: opens ? { ...call.query, lasting: true } : call.query,
@@ -119,12 +128,17 @@ export class RoomApi {
 
   /** Like `commit`, but returns the results of the operations if they were applied. */
   async apply(operations: Clause[], conditions: Clause[] = []): Promise<Clause[] | undefined> {
-    const guards = this.held?.guards ?? []
-    const results = await this.txn(operations, [...guards, ...conditions])
-    if (results) return results
-    if (guards.length && !(conditions.length && (await this.txn([], guards))))
-      throw new ConclaveError('stale_fence', 'the lock is no longer held, so nothing was written', 'never')
-    return undefined
+    const held = this.held?.guards ?? []
+    const guards = held.map(grant => (grant.room === this.room ? { ...grant, room: undefined } : grant))
+    try {
+      const results = await this.txn(operations, [...guards, ...conditions])
+      if (results || !guards.length || (conditions.length && (await this.txn([], guards)))) return results
+    } catch (error) {
+      // A session's end takes its locks with it, but says nothing about those of other rooms.
+      const hasEnded = hasCode(error, 'no_session', 'session_ended') && error.retry !== 'unknown'
+      if (!hasEnded || !held.some(({ room }) => room === (error.details.room ?? this.room))) throw error
+    }
+    throw new ConclaveError('stale_fence', 'the lock is no longer held, so nothing was written', 'never')
   }
 
   private async txn(operations: Clause[], conditions: Clause[]): Promise<Clause[] | undefined> {
@@ -133,16 +147,18 @@ export class RoomApi {
     const query = { owner: this.held?.owner }
     const repeatable = !operations.length
     const kind = repeatable ? 'reads' : this.held ? 'locked' : 'writes'
-    const call: Call = { method: 'POST', path: '/txn', query, body, repeatable, returns: 'applied', kind }
+    const spansRooms = operations.some(operation => operation.room !== undefined)
+    const call: Call = { method: 'POST', path: '/txn', query, body, repeatable, spansRooms, returns: 'applied', kind }
     const ok = await this.call<Clause>(call)
     return ok.applied ? (ok.results as Clause[]) : undefined
   }
 
   private fenced(operation: Clause): Clause {
-    const { store, key, prefix } = operation
-    const held = Object.entries(this.held?.fences[`${store}`] ?? {})
-    if (typeof prefix !== 'string') return { ...operation, fence: held.find(([name]) => name === key)?.[1] }
-    const below = held.filter(([name]) => name.startsWith(prefix))
+    if (!this.held) return operation
+    const { room = this.room, store, key, prefix } = operation
+    const held = this.held.grants.filter(grant => grant.room === room && grant.store === store)
+    if (typeof prefix !== 'string') return { ...operation, fence: held.find(grant => grant.key === key)?.fence }
+    const below = held.filter(grant => grant.key.startsWith(prefix)).map(grant => [grant.key, grant.fence])
     return below.length ? { ...operation, fences: Object.fromEntries(below) } : operation
   }
 }

@@ -1,6 +1,6 @@
 import { ConclaveError } from '@conclave/client'
 import { acquire } from './acquire.js'
-import type { RoomApi } from './api.js'
+import type { RoomApi, RoomOptions } from './api.js'
 import { badRequest, copy, hasCode, isGenerator, segment } from './input.js'
 import { checkOptions } from './options.js'
 import { isFinalRefusal } from './outcome.js'
@@ -48,6 +48,8 @@ interface Target {
 export interface Holding {
   /** Routes whose writes to the key carry the fence. */
   api: RoomApi
+  /** Returns the routes of another room, all of whose writes depend on the lock. */
+  inRoom(room: string, options: RoomOptions): RoomApi
   fence: number
   signal: AbortSignal
   /** Aborts the signal if the lock was lost before. It never rejects, and must be called once. */
@@ -77,8 +79,8 @@ export async function withLock<T>(
 export async function hold(api: RoomApi, { store, key, guardsAll }: Target, options: LockOptions): Promise<Holding> {
   checkOptions('a lock', options, ['ttl', 'wait', 'shared', 'permits', 'data', 'delay', 'signal'])
   const { ttl = 15_000, wait = 30_000, shared, permits, data, delay, signal } = options
-  const { owner = crypto.randomUUID(), fences = {}, guards = [] } = api.held ?? {}
-  if (Object.hasOwn(fences[store] ?? {}, key))
+  const { owner = crypto.randomUUID(), grants = [], guards = [] } = api.held ?? {}
+  if (grants.some(held => held.room === api.room && held.store === store && held.key === key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`)
   const terms = { mode: shared ? 'shared' : undefined, permits, data: data && copy(data), delay_ms: delay }
 
@@ -100,12 +102,15 @@ export async function hold(api: RoomApi, { store, key, guardsAll }: Target, opti
   }
   if (lease.signal.aborted) await release() // the machine may have slept before it read the last response
   lease.signal.throwIfAborted()
-  const held = {
-    owner,
-    fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
-    guards: guardsAll ? [...guards, { store, key, fence }] : guards,
+  const own = { room: api.room, store, key, fence }
+  const guarded = { owner, grants: [...grants, own], guards: [...guards, own] }
+  return {
+    api: api.holding(guardsAll ? guarded : { ...guarded, guards }),
+    inRoom: (room, roomOptions) => api.other(room, roomOptions, guarded),
+    fence,
+    signal: lease.signal,
+    release,
   }
-  return { api: api.holding(held), fence, signal: lease.signal, release }
 }
 
 /** Renews a lock. Its signal aborts before the servers can grant the lock to somebody else after its TTL. */

@@ -14,7 +14,7 @@ import {
   type TxOperations,
   type UpdateFor,
 } from '@conclave/client'
-import type { RoomApi } from './api.js'
+import type { RoomApi, RoomOptions } from './api.js'
 import { badRequest, hasCode, refuseGenerator } from './input.js'
 import { type Holding, hold, type LockHolder, type LockOptions, lockPath, withLock } from './lock.js'
 import { hasRoundedInteger, WatchedValue } from './numbers.js'
@@ -26,6 +26,8 @@ import {
   type RevOption,
   type ServerTx,
   type SetOptions,
+  storeOf,
+  type StoreOption,
   transact,
   type Under,
 } from './transaction.js'
@@ -38,6 +40,11 @@ export interface HeldLock<S extends object> {
   readonly signal: AbortSignal
   /** The store as the lock's holder. Write through it: after a loss, that fails with `stale_fence`. */
   readonly store: ServerStore<S>
+  /**
+   * Returns a store of another room, whose writes depend on this lock too. The token must be for both rooms. That
+   * room's `no_session` says nothing about the lock.
+   */
+  room<T extends object = Record<string, any>>(name: string, options?: RoomOptions & StoreOption): ServerStore<T>
 }
 
 /** Lets `await using` release a lock. It needs no `lib` setting from a project that does not use that syntax. */
@@ -244,7 +251,11 @@ export class ServerStore<S extends object = Record<string, any>> {
     return this.#api.apply([atomicOperation(verb, this.#name, key, operand, options, ['ifRev'])])
   }
 
-  #handle({ api, fence, signal }: Holding): HeldLock<S> {
-    return { fence, signal, store: new ServerStore<S>(api, this.#name) }
+  #handle({ api, inRoom, fence, signal }: Holding): HeldLock<S> {
+    const room = <T extends object>(name: string, options: RoomOptions & StoreOption = {}) => {
+      checkOptions('room', options, ['session', 'lasting', 'store'])
+      return new ServerStore<T>(inRoom(name, { session: options.session, lasting: options.lasting }), storeOf(options))
+    }
+    return { fence, signal, store: new ServerStore<S>(api, this.#name), room }
   }
 }

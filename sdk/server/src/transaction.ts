@@ -9,7 +9,7 @@ import {
   type TxOperations,
 } from '@conclave/client'
 import type { Clause, List, RoomApi } from './api.js'
-import { badRequest, copy, hasCode } from './input.js'
+import { badRequest, copy, hasCode, segment } from './input.js'
 import { exactCopy } from './numbers.js'
 import { checkOptions } from './options.js'
 import { backoff, sleep } from './time.js'
@@ -31,6 +31,18 @@ export interface SetOptions extends RevOption {
   absent?: boolean
 }
 
+/** Which store of a room a handle uses. */
+export interface StoreOption {
+  /** Default: `default`. */
+  store?: string
+}
+
+export function storeOf(options: StoreOption): string {
+  const store = 'store' in options ? (options.store as string) : 'default'
+  segment('store', store)
+  return store
+}
+
 /** The keys of a state that begin with a prefix. */
 export type Under<S, P extends string> = keyof {
   [K in keyof S as K extends `${P}${string}` ? K : P extends K ? K : never]: unknown
@@ -49,6 +61,12 @@ export interface ServerTx<S> {
   deletePrefix(prefix: PrefixOf<S>): void
   /** Sends a message if the transaction commits: to everybody, or with `to` to some of them. */
   send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to'>): void
+  /**
+   * Returns the same transaction for another room or store. All reads and writes are committed together. A room without
+   * a session reads as empty. A transaction that writes another room opens none, even with `lasting`, so open its rooms
+   * first. The token must be for all of them, of which there can be 16.
+   */
+  room<T extends object = Record<string, any>>(name: string, options?: StoreOption): ServerTx<T> & TxOperations<T>
 }
 
 /** Returns the condition for the option `ifRev`, if there is one. */
@@ -95,17 +113,37 @@ function refuseComputed(op?: Clause) {
   if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`)
 }
 
-/** One run of a transaction's function: what it has read, and what it wants to write. */
+/** One run of a transaction's function. The first of its attempts is for the store of the transaction. */
+interface Run {
+  attempts: Attempt[]
+  operations: Clause[]
+  over: boolean
+}
+
+/** What a run has read in one store, and what it wants to write there. */
 export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Record<string, any>> {
   private readonly keys = new Map<string, Promise<Entry | undefined>>()
   private readonly lists = new Map<string, Promise<List<Entry>>>()
   private readonly operations: Clause[] = []
-  private over = false
+  /** The field `room` of its conditions and operations, which is absent in the room of the transaction. */
+  private readonly otherRoom?: string
 
   constructor(
     private readonly api: RoomApi,
     private readonly store: string,
-  ) {}
+    private readonly run: Run = { attempts: [], operations: [], over: false },
+  ) {
+    run.attempts.push(this)
+    if (api.room !== run.attempts[0]!.api.room) this.otherRoom = api.room
+  }
+
+  room(name: string, options: StoreOption = {}): any {
+    checkOptions('tx.room', options, ['store'])
+    const store = storeOf(options)
+    const inRoom = this.run.attempts.filter(attempt => attempt.api.room === name)
+    const known = inRoom.find(attempt => attempt.store === store)
+    return known ?? new Attempt(inRoom[0]?.api ?? this.api.other(name), store, this.run)
+  }
 
   /** Returns an entry as the servers had it, without this transaction's writes. */
   stored(key: string): Promise<Entry | undefined> {
@@ -173,29 +211,33 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
 
   /** Adds an operation in the format of the protocol. */
   push(operation: Clause) {
-    if (this.over) throw badRequest("the transaction is over; await everything inside the transaction's function")
+    if (this.run.over) throw badRequest("the transaction is over; await everything inside the transaction's function")
+    if (this.otherRoom !== undefined) operation.room = this.otherRoom
     this.operations.push(operation)
+    this.run.operations.push(operation)
   }
 
   /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
   async commit(write: boolean): Promise<boolean> {
-    this.over = true
-    const { store } = this
+    this.run.over = true
     const conditions: Clause[] = []
     let sawEntries = false
-    let requests = this.keys.size
-    for (const [key, read] of this.keys) {
-      const entry = await read
-      sawEntries ||= !!entry
-      conditions.push(entry ? { store, key, rev: entry.rev } : { store, key, absent: true })
+    let requests = 0
+    for (const { otherRoom: room, store, keys, lists } of this.run.attempts) {
+      for (const [key, read] of keys) {
+        const entry = await read
+        requests++
+        sawEntries ||= !!entry
+        conditions.push(entry ? { room, store, key, rev: entry.rev } : { room, store, key, absent: true })
+      }
+      for (const [prefix, read] of lists) {
+        const { items, rev } = await read
+        requests++
+        sawEntries ||= items.length > 0
+        conditions.push({ room, store, prefix, count: items.length, max_rev: rev })
+      }
     }
-    for (const [prefix, read] of this.lists) {
-      const { items, rev } = await read
-      requests++
-      sawEntries ||= items.length > 0
-      conditions.push({ store, prefix, count: items.length, max_rev: rev })
-    }
-    const operations = write ? this.operations : []
+    const operations = write ? this.run.operations : []
     // One linearizable read needs no confirmation, which on a busy key would fail each time. A fence still needs one.
     const isFinal = !operations.length && requests < 2
     if (isFinal && !(write && this.api.held?.guards.length)) return true

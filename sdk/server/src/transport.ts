@@ -33,6 +33,8 @@ export interface Call {
   settledBy?: string[]
   /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
   repeatable?: boolean
+  /** A transaction writes other rooms. It opens none, and no room remembers its response. */
+  spansRooms?: boolean
   /** How the call queues. Without it, the call is sent at once. */
   kind?: Kind
   /** The call is never part of a batch, because its response is likely to be large. */
@@ -159,7 +161,7 @@ export class Transport {
     try {
       const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout, call.withdraw) ?? true
       if (slot !== true && !(await slot)) throw unsent(call)
-      return await (isRepeatable ? repeat() : withSequence(room, repeat))
+      return await (isRepeatable ? repeat() : withSequence(call.spansRooms ? '' : room, repeat))
     } finally {
       ticket?.end()
     }

@@ -2,13 +2,20 @@ import { type Entry } from '../client/index.js';
 import type { Call, Transport } from './transport.js';
 /** A condition or an operation of a transaction, in the format of the protocol. */
 export type Clause = Record<string, unknown>;
+/** A lock that is held, in the form of the condition that it still is. */
+export type Grant = {
+    room: string;
+    store: string;
+    key: string;
+    fence: number;
+};
 /** The locks that a handle holds. They all have one owner, because a request can name only one. */
 export interface Holdings {
     owner: string;
-    /** The fencing tokens, by store and key. */
-    fences: Record<string, Record<string, number>>;
-    /** The conditions of every write: that the locks of `fenced` are still held. */
-    guards: Clause[];
+    /** Writes of their keys carry their fences. */
+    grants: Grant[];
+    /** Those on which every write depends: the locks of `fenced`. */
+    guards: Grant[];
 }
 /** The entries with a prefix at one revision. */
 export interface List<T> {
@@ -33,6 +40,8 @@ export declare class RoomApi {
     constructor(transport: Transport, room: string, options?: RoomOptions, held?: Holdings | undefined, sawSession?: Call['sawSession']);
     /** Returns the same routes for the holder of some locks. */
     holding(held: Holdings): RoomApi;
+    /** Returns the routes of another room, for the holder of these locks, if any. */
+    other(room: string, options?: RoomOptions, held?: Holdings): RoomApi;
     /** Returns routes that stay in the session of their first read. */
     inOneSession(): RoomApi;
     call<T>(call: Call): Promise<T>;

@@ -14,6 +14,6 @@ export type { Checked } from './options.js';
 export type { OpenOptions, RoomInfo, ServerRoom } from './room.js';
 export type { AcquiredLock, HeldLock, ServerStore } from './store.js';
 export { type Claims, type SigningKey, signToken } from './token.js';
-export type { RevOption, ServerTx, SetOptions } from './transaction.js';
+export type { RevOption, ServerTx, SetOptions, StoreOption } from './transaction.js';
 export type { RoomUpdate, WatchRoomsOptions } from './watch-rooms.js';
 export { type Delivery, type EndedKey, type SessionState, type VerifyOptions, verifyWebhook, type WebhookEvent, type WebhookUser, } from './webhook.js';

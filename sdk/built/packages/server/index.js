@@ -89,6 +89,11 @@ var RoomApi = class _RoomApi {
   holding(held) {
     return new _RoomApi(this.transport, this.room, this.options, held);
   }
+  /** Returns the routes of another room, for the holder of these locks, if any. */
+  other(room, options = {}, held) {
+    if (options.session !== void 0) segment("session", options.session);
+    return new _RoomApi(this.transport, room, options, held);
+  }
   /** Returns routes that stay in the session of their first read. */
   inOneSession() {
     const options = { ...this.options };
@@ -97,7 +102,7 @@ var RoomApi = class _RoomApi {
     });
   }
   call(call) {
-    const opens = this.options.lasting && call.method === "POST" && !call.repeatable;
+    const opens = this.options.lasting && call.method === "POST" && !call.repeatable && !call.spansRooms;
     return this.transport.request(this.room, this.path, {
       ...call,
       query: opens ? { ...call.query, lasting: true } : call.query,
@@ -152,27 +157,33 @@ var RoomApi = class _RoomApi {
   }
   /** Like `commit`, but returns the results of the operations if they were applied. */
   async apply(operations, conditions = []) {
-    const guards2 = this.held?.guards ?? [];
-    const results = await this.txn(operations, [...guards2, ...conditions]);
-    if (results) return results;
-    if (guards2.length && !(conditions.length && await this.txn([], guards2)))
-      throw new ConclaveError2("stale_fence", "the lock is no longer held, so nothing was written", "never");
-    return void 0;
+    const held = this.held?.guards ?? [];
+    const guards2 = held.map((grant) => grant.room === this.room ? { ...grant, room: void 0 } : grant);
+    try {
+      const results = await this.txn(operations, [...guards2, ...conditions]);
+      if (results || !guards2.length || conditions.length && await this.txn([], guards2)) return results;
+    } catch (error) {
+      const hasEnded = hasCode(error, "no_session", "session_ended") && error.retry !== "unknown";
+      if (!hasEnded || !held.some(({ room }) => room === (error.details.room ?? this.room))) throw error;
+    }
+    throw new ConclaveError2("stale_fence", "the lock is no longer held, so nothing was written", "never");
   }
   async txn(operations, conditions) {
     const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)) };
     const query = { owner: this.held?.owner };
     const repeatable = !operations.length;
     const kind = repeatable ? "reads" : this.held ? "locked" : "writes";
-    const call = { method: "POST", path: "/txn", query, body, repeatable, returns: "applied", kind };
+    const spansRooms = operations.some((operation) => operation.room !== void 0);
+    const call = { method: "POST", path: "/txn", query, body, repeatable, spansRooms, returns: "applied", kind };
     const ok = await this.call(call);
     return ok.applied ? ok.results : void 0;
   }
   fenced(operation) {
-    const { store, key, prefix } = operation;
-    const held = Object.entries(this.held?.fences[`${store}`] ?? {});
-    if (typeof prefix !== "string") return { ...operation, fence: held.find(([name]) => name === key)?.[1] };
-    const below = held.filter(([name]) => name.startsWith(prefix));
+    if (!this.held) return operation;
+    const { room = this.room, store, key, prefix } = operation;
+    const held = this.held.grants.filter((grant) => grant.room === room && grant.store === store);
+    if (typeof prefix !== "string") return { ...operation, fence: held.find((grant) => grant.key === key)?.fence };
+    const below = held.filter((grant) => grant.key.startsWith(prefix)).map((grant) => [grant.key, grant.fence]);
     return below.length ? { ...operation, fences: Object.fromEntries(below) } : operation;
   }
 };
@@ -897,7 +908,7 @@ var Transport = class {
     try {
       const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout, call.withdraw) ?? true;
       if (slot !== true && !await slot) throw unsent(call);
-      return await (isRepeatable ? repeat() : withSequence(room, repeat));
+      return await (isRepeatable ? repeat() : withSequence(call.spansRooms ? "" : room, repeat));
     } finally {
       ticket?.end();
     }
@@ -1247,8 +1258,8 @@ async function withLock(api, target, work, options) {
 async function hold(api, { store, key, guardsAll }, options) {
   checkOptions("a lock", options, ["ttl", "wait", "shared", "permits", "data", "delay", "signal"]);
   const { ttl = 15e3, wait = 3e4, shared, permits, data, delay, signal } = options;
-  const { owner = crypto.randomUUID(), fences = {}, guards: guards2 = [] } = api.held ?? {};
-  if (Object.hasOwn(fences[store] ?? {}, key))
+  const { owner = crypto.randomUUID(), grants = [], guards: guards2 = [] } = api.held ?? {};
+  if (grants.some((held) => held.room === api.room && held.store === store && held.key === key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
   const terms = { mode: shared ? "shared" : void 0, permits, data: data && copy(data), delay_ms: delay };
   signal?.throwIfAborted();
@@ -1267,12 +1278,15 @@ async function hold(api, { store, key, guardsAll }, options) {
   };
   if (lease.signal.aborted) await release();
   lease.signal.throwIfAborted();
-  const held = {
-    owner,
-    fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
-    guards: guardsAll ? [...guards2, { store, key, fence }] : guards2
+  const own = { room: api.room, store, key, fence };
+  const guarded = { owner, grants: [...grants, own], guards: [...guards2, own] };
+  return {
+    api: api.holding(guardsAll ? guarded : { ...guarded, guards: guards2 }),
+    inRoom: (room, roomOptions) => api.other(room, roomOptions, guarded),
+    fence,
+    signal: lease.signal,
+    release
   };
-  return { api: api.holding(held), fence, signal: lease.signal, release };
 }
 var Lease = class {
   constructor(key, ttl, age, renew) {
@@ -1320,6 +1334,11 @@ var Lease = class {
 import {
   ConclaveError as ConclaveError8
 } from "../client/index.js";
+function storeOf(options) {
+  const store = "store" in options ? options.store : "default";
+  segment("store", store);
+  return store;
+}
 function revCondition({ ifRev } = {}) {
   if (ifRev === void 0) return void 0;
   if (!Number.isSafeInteger(ifRev) || ifRev < 0) {
@@ -1350,14 +1369,25 @@ function atomicOperation(verb, store, key, operand, options = {}, moreOptions = 
 function refuseComputed(op) {
   if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`);
 }
-var Attempt = class {
-  constructor(api, store) {
+var Attempt = class _Attempt {
+  constructor(api, store, run = { attempts: [], operations: [], over: false }) {
     this.api = api;
     this.store = store;
+    this.run = run;
     __publicField(this, "keys", /* @__PURE__ */ new Map());
     __publicField(this, "lists", /* @__PURE__ */ new Map());
     __publicField(this, "operations", []);
-    __publicField(this, "over", false);
+    /** The field `room` of its conditions and operations, which is absent in the room of the transaction. */
+    __publicField(this, "otherRoom");
+    run.attempts.push(this);
+    if (api.room !== run.attempts[0].api.room) this.otherRoom = api.room;
+  }
+  room(name, options = {}) {
+    checkOptions("tx.room", options, ["store"]);
+    const store = storeOf(options);
+    const inRoom = this.run.attempts.filter((attempt) => attempt.api.room === name);
+    const known = inRoom.find((attempt) => attempt.store === store);
+    return known ?? new _Attempt(inRoom[0]?.api ?? this.api.other(name), store, this.run);
   }
   /** Returns an entry as the servers had it, without this transaction's writes. */
   stored(key) {
@@ -1413,28 +1443,32 @@ var Attempt = class {
   }
   /** Adds an operation in the format of the protocol. */
   push(operation) {
-    if (this.over) throw badRequest("the transaction is over; await everything inside the transaction's function");
+    if (this.run.over) throw badRequest("the transaction is over; await everything inside the transaction's function");
+    if (this.otherRoom !== void 0) operation.room = this.otherRoom;
     this.operations.push(operation);
+    this.run.operations.push(operation);
   }
   /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
   async commit(write) {
-    this.over = true;
-    const { store } = this;
+    this.run.over = true;
     const conditions = [];
     let sawEntries = false;
-    let requests = this.keys.size;
-    for (const [key, read] of this.keys) {
-      const entry = await read;
-      sawEntries || (sawEntries = !!entry);
-      conditions.push(entry ? { store, key, rev: entry.rev } : { store, key, absent: true });
+    let requests = 0;
+    for (const { otherRoom: room, store, keys, lists } of this.run.attempts) {
+      for (const [key, read] of keys) {
+        const entry = await read;
+        requests++;
+        sawEntries || (sawEntries = !!entry);
+        conditions.push(entry ? { room, store, key, rev: entry.rev } : { room, store, key, absent: true });
+      }
+      for (const [prefix, read] of lists) {
+        const { items, rev } = await read;
+        requests++;
+        sawEntries || (sawEntries = items.length > 0);
+        conditions.push({ room, store, prefix, count: items.length, max_rev: rev });
+      }
     }
-    for (const [prefix, read] of this.lists) {
-      const { items, rev } = await read;
-      requests++;
-      sawEntries || (sawEntries = items.length > 0);
-      conditions.push({ store, prefix, count: items.length, max_rev: rev });
-    }
-    const operations = write ? this.operations : [];
+    const operations = write ? this.run.operations : [];
     const isFinal = !operations.length && requests < 2;
     if (isFinal && !(write && this.api.held?.guards.length)) return true;
     try {
@@ -1617,8 +1651,12 @@ hold_fn = async function(key, guardsAll, work, options) {
 compute_fn = function(verb, key, operand, options) {
   return __privateGet(this, _api).apply([atomicOperation(verb, __privateGet(this, _name), key, operand, options, ["ifRev"])]);
 };
-handle_fn = function({ api, fence, signal }) {
-  return { fence, signal, store: new _ServerStore(api, __privateGet(this, _name)) };
+handle_fn = function({ api, inRoom, fence, signal }) {
+  const room = (name, options = {}) => {
+    checkOptions("room", options, ["session", "lasting", "store"]);
+    return new _ServerStore(inRoom(name, { session: options.session, lasting: options.lasting }), storeOf(options));
+  };
+  return { fence, signal, store: new _ServerStore(api, __privateGet(this, _name)), room };
 };
 var ServerStore = _ServerStore;
 

@@ -1,4 +1,4 @@
-import type { RoomApi } from './api.js';
+import type { RoomApi, RoomOptions } from './api.js';
 export interface LockOptions {
     /** How long the lock outlives a process that dies, in milliseconds. It is renewed meanwhile. Default: 15,000. */
     ttl?: number;
@@ -35,6 +35,8 @@ interface Target {
 export interface Holding {
     /** Routes whose writes to the key carry the fence. */
     api: RoomApi;
+    /** Returns the routes of another room, all of whose writes depend on the lock. */
+    inRoom(room: string, options: RoomOptions): RoomApi;
     fence: number;
     signal: AbortSignal;
     /** Aborts the signal if the lock was lost before. It never rejects, and must be called once. */

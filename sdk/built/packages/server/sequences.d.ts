@@ -12,6 +12,7 @@ export declare class Sequence {
 /**
  * Gives a write the first sequence that no other write in flight to the same room is using. A room stores a floor for
  * every sequence that it has seen, so it should see no more sequences than it has concurrent writes. One shared
- * sequence would not do, because a long wait for a lock would keep its floor from advancing.
+ * sequence would not do, because a long wait for a lock would keep its floor from advancing. All
+ * transactions that write other rooms count as one more room, whose name is empty.
  */
 export declare function withSequence<T>(name: string, write: (keys: Sequence) => Promise<T>): Promise<T>;

@@ -1,7 +1,8 @@
 import { type AddOptions, type AmountFor, type AppendOptions, DELETE, type Entry, type FieldAt, type ItemsFor, type KeyOf, type LockOf, type Path, type PathOption, type PrefixOf, type TxOperations, type UpdateFor } from '../client/index.js';
+import type { RoomOptions } from './api.js';
 import { type LockHolder, type LockOptions } from './lock.js';
 import { type Checked } from './options.js';
-import { type RevOption, type ServerTx, type SetOptions, type Under } from './transaction.js';
+import { type RevOption, type ServerTx, type SetOptions, type StoreOption, type Under } from './transaction.js';
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
 export interface HeldLock<S extends object> {
     /** The fencing token. It grows with each grant, so another system can reject the writes of an earlier holder. */
@@ -10,6 +11,11 @@ export interface HeldLock<S extends object> {
     readonly signal: AbortSignal;
     /** The store as the lock's holder. Write through it: after a loss, that fails with `stale_fence`. */
     readonly store: ServerStore<S>;
+    /**
+     * Returns a store of another room, whose writes depend on this lock too. The token must be for both rooms. That
+     * room's `no_session` says nothing about the lock.
+     */
+    room<T extends object = Record<string, any>>(name: string, options?: RoomOptions & StoreOption): ServerStore<T>;
 }
 /** Lets `await using` release a lock. It needs no `lib` setting from a project that does not use that syntax. */
 type ReleasedAtScopeEnd = SymbolConstructor extends {

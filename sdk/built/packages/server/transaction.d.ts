@@ -15,6 +15,12 @@ export interface SetOptions extends RevOption {
     /** Write only if the key is absent. Otherwise the call rejects with `conflict`. */
     absent?: boolean;
 }
+/** Which store of a room a handle uses. */
+export interface StoreOption {
+    /** Default: `default`. */
+    store?: string;
+}
+export declare function storeOf(options: StoreOption): string;
 /** The keys of a state that begin with a prefix. */
 export type Under<S, P extends string> = keyof {
     [K in keyof S as K extends `${P}${string}` ? K : P extends K ? K : never]: unknown;
@@ -34,6 +40,12 @@ export interface ServerTx<S> {
     deletePrefix(prefix: PrefixOf<S>): void;
     /** Sends a message if the transaction commits: to everybody, or with `to` to some of them. */
     send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to'>): void;
+    /**
+     * Returns the same transaction for another room or store. All reads and writes are committed together. A room without
+     * a session reads as empty. A transaction that writes another room opens none, even with `lasting`, so open its rooms
+     * first. The token must be for all of them, of which there can be 16.
+     */
+    room<T extends object = Record<string, any>>(name: string, options?: StoreOption): ServerTx<T> & TxOperations<T>;
 }
 /** Returns the condition for the option `ifRev`, if there is one. */
 export declare function revCondition({ ifRev }?: RevOption): Clause | undefined;
@@ -45,15 +57,24 @@ declare const atomics: {
     readonly update: readonly ["value"];
 };
 export declare function atomicOperation(verb: keyof typeof atomics, store: string, key: string, operand: unknown, options?: RevOption, moreOptions?: string[]): Clause;
-/** One run of a transaction's function: what it has read, and what it wants to write. */
+/** One run of a transaction's function. The first of its attempts is for the store of the transaction. */
+interface Run {
+    attempts: Attempt[];
+    operations: Clause[];
+    over: boolean;
+}
+/** What a run has read in one store, and what it wants to write there. */
 export declare class Attempt implements ServerTx<Record<string, any>>, TxOperations<Record<string, any>> {
     private readonly api;
     private readonly store;
+    private readonly run;
     private readonly keys;
     private readonly lists;
     private readonly operations;
-    private over;
-    constructor(api: RoomApi, store: string);
+    /** The field `room` of its conditions and operations, which is absent in the room of the transaction. */
+    private readonly otherRoom?;
+    constructor(api: RoomApi, store: string, run?: Run);
+    room(name: string, options?: StoreOption): any;
     /** Returns an entry as the servers had it, without this transaction's writes. */
     stored(key: string): Promise<Entry | undefined>;
     get(key: string): Promise<any>;

@@ -13,6 +13,8 @@ export interface Call {
     settledBy?: string[];
     /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
     repeatable?: boolean;
+    /** A transaction writes other rooms. It opens none, and no room remembers its response. */
+    spansRooms?: boolean;
     /** How the call queues. Without it, the call is sent at once. */
     kind?: Kind;
     /** The call is never part of a batch, because its response is likely to be large. */

@@ -144,7 +144,7 @@ class AsyncStore:
         """
 
         async def run(draft: Draft, reads: Reads) -> T:
-            tx = AsyncTransaction(draft, self._remote.store, self._remote.fences(), reads.load)
+            tx = AsyncTransaction(draft, self._remote.store, self._remote.fences(), reads)
             returned = function(tx)
             result = await returned if inspect.isawaitable(returned) else returned
             return cast(T, not_generator("transact", function, tx, result))
@@ -231,6 +231,10 @@ class AsyncFenced(AsyncStore):
     def store(self, name: str) -> AsyncFenced:
         """Return another store of the room, under the same lock."""
         return AsyncFenced(self._remote.in_store(name), self._lock)
+
+    def room(self, name: str, *, session: str | EllipsisType = ..., lasting: bool = False) -> AsyncFenced:
+        """Return the default store of another room, under the same lock. See `BlockingFenced.room`."""
+        return AsyncFenced(self._remote.in_room(name, session, lasting), self._lock)
 
     async def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
         """Send a message, under the lock."""

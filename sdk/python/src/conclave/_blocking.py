@@ -136,8 +136,8 @@ class BlockingStore:
         goes on until the timeout, `conflict` is raised.
         """
 
-        async def run(draft: Draft, _: Reads) -> T:
-            return run_at_once(function, Transaction(draft, self._remote.store, self._remote.fences()))
+        async def run(draft: Draft, reads: Reads) -> T:
+            return run_at_once(function, Transaction(draft, self._remote.store, self._remote.fences(), reads))
 
         return finish(self._remote.transact(run, timeout))
 
@@ -241,6 +241,14 @@ class BlockingFenced(BlockingStore):
     def store(self, name: str) -> BlockingFenced:
         """Return another store of the room, under the same lock."""
         return BlockingFenced(self._remote.in_store(name), self._lock)
+
+    def room(self, name: str, *, session: str | EllipsisType = ..., lasting: bool = False) -> BlockingFenced:
+        """Return the default store of another room, under the same lock. The arguments are those of `Client.room`.
+
+        The token must be a server's or an operator's for both rooms. That room's `no_session` says nothing about the
+        lock.
+        """
+        return BlockingFenced(self._remote.in_room(name, session, lasting), self._lock)
 
     def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
         """Send a message, under the lock."""

@@ -24,11 +24,13 @@ class Operation:
     key: str | None
     prefix: str | None
     sets_end: bool  # a deadline or a binding
+    room: str | None  # None for that of the transaction
 
     @classmethod
     def of(cls, write: Object) -> Operation:
         store, key, prefix = write.get("store"), write.get("key"), write.get("prefix")
-        return cls(dumps(write), write["do"], store, key, prefix, "ttl_ms" in write or "bind" in write)
+        sets_end = "ttl_ms" in write or "bind" in write
+        return cls(dumps(write), write["do"], store, key, prefix, sets_end, write.get("room"))
 
     def value(self) -> Any:
         """Return a copy of what a `put`, a `delete` or the `patch` of a `change` leaves."""
@@ -68,6 +70,22 @@ class Draft:
         self._source = source
         self._earlier = earlier  # they are sent first, and may still be refused
         self._expected: dict[Place, Object] = {}  # the conditions on what was read of them
+        self._room: str | None = None  # set in the drafts of other rooms
+        self._others: dict[str, Draft] = {}
+        self.all_operations = self.operations  # with those of other rooms, in the order of the calls
+
+    def in_room(self, room: str, source: Source) -> Draft:
+        """Return the part of this run that concerns another room."""
+        if room not in self._others:
+            if not self._others:
+                self.all_operations = list(self.operations)
+            other = self._others[room] = Draft(source)
+            other._room, other.all_operations, other.over = room, self.all_operations, self.over
+        return self._others[room]
+
+    def end(self) -> None:
+        for draft in (self, *self._others.values()):
+            draft.over = True
 
     def read(self, place: Place) -> Any:
         """Return a copy of a key's value after the writes so far, or `ABSENT`."""
@@ -104,13 +122,16 @@ class Draft:
     def write(self, write: Object) -> None:
         if self.over:
             raise bad_request("the transaction is over; use it only inside its function")
-        self.operations.append(Operation.of(write))
+        self.operations.append(Operation.of({"room": self._room, **write} if self._room else write))
+        if self.all_operations is not self.operations:
+            self.all_operations.append(self.operations[-1])
 
     @property
     def conditions(self) -> list[Object]:
         keys = [{"store": s, "key": k, **({"rev": r} if r else {"absent": True})} for (s, k), r in self.keys.items()]
         expected = [{"store": s, "key": k, **test} for (s, k), test in self._expected.items()]
-        return [*keys, *expected, *self.lists.values()]
+        others = [{"room": room, **test} for room, draft in self._others.items() for test in draft.conditions]
+        return [*keys, *expected, *self.lists.values(), *others]
 
 
 def fence_conditions(fences: Mapping[Place, int]) -> list[Object]:

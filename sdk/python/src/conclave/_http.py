@@ -44,6 +44,7 @@ class Target:
     session: str | None = None
     lasting: bool = False  # a write opens a persistent session
     sticky: bool = False  # the first read sets `session`
+    spans_rooms: bool = False  # a transaction writes other rooms, so no room remembers its response
 
     def saw(self, session: str | None) -> None:
         if self.sticky:
@@ -167,7 +168,7 @@ class Transport(abc.ABC):
         )
         try:
             await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
-            with contextlib.nullcontext() if idempotent else borrowed_keys(path) as keys:
+            with contextlib.nullcontext() if idempotent else borrowed_keys("" if target.spans_rooms else path) as keys:
                 return await self._repeat(call, keys)
         finally:
             if call.ticket:

@@ -46,6 +46,7 @@ def borrowed_keys(path: str) -> Iterator[Keys]:
 
     A room stores a floor for every sequence that it has seen, so it should see no more sequences than it has concurrent
     writes. One shared sequence would not do, because a long wait for a lock would keep its floor from advancing.
+    All transactions that write other rooms count as one more room, whose path is empty.
     """
     room, write, index = room_of(path), object(), 0
     try:

@@ -78,7 +78,7 @@ class _Owner:
     caller: tuple[int, object, object] = field(default_factory=_caller)
     name: str = field(default_factory=lambda: secrets.token_urlsafe(16))
     locks: dict[Place, HttpLock] = field(default_factory=dict)  # after an interruption, also some that have ended
-    plain: set[Place] = field(default_factory=set)  # asked for without an instance, which any instance would share
+    plain: set[str] = field(default_factory=set)  # paths asked for without an instance, which any instance would share
 
 
 class HttpLock:
@@ -172,13 +172,13 @@ class HttpLock:
                 f"the lock {self.place[1]!r} is not reentrant, and an open generator of this caller holds it; "
                 "close that first, as with contextlib.closing or aclosing"
             )
-        if self._entered or any(lock.place == self.place for lock in blocking + handles + owned):
+        if self._entered or any(lock._path == self._path for lock in blocking + handles + owned):
             raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and each lock() can be entered only once")
         self._entered, self._owner = True, owner
         self._for_forks = memoryview(mmap.mmap(-1, 8)).cast("d")
         # With an instance, so can those of other tasks and threads. The servers then check all locks with each write.
         around = [*outer, *self._guards]
-        if around and self.place not in around[-1]._named.plain:
+        if around and self._path not in around[-1]._named.plain:
             self._named, self._instance = around[-1]._named, secrets.token_urlsafe(16)
         else:
             self._drop_instance()
@@ -193,7 +193,7 @@ class HttpLock:
 
     def _drop_instance(self) -> None:
         self._named, self._instance = self._owner, None
-        self._owner.plain.add(self.place)
+        self._owner.plain.add(self._path)
 
     def _retire_owner(self) -> None:
         """Keep the caller's next lock from sharing an owner whose release may still be under way."""

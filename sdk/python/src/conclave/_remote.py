@@ -8,13 +8,15 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from types import EllipsisType
 from typing import Any, TypeVar
+from urllib.parse import unquote
 
 from ._arguments import millis, present, seconds, segment
 from ._change import DELETE, KEEP, changed, returned
-from ._draft import Draft, Operation, fence_conditions
+from ._draft import Draft, Operation
 from ._errors import ConclaveError, bad_request, contention, is_stale, lock_lost
 from ._http import Target, Transport
 from ._http_blocking import finish
+from ._http_kinds import room_of
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, LockHolder, Peer, Place, Tally, to_holder, to_kept, to_peer
@@ -43,6 +45,7 @@ class Remote:
     store: str = "default"
     guards: tuple[HttpLock, ...] = ()  # writes are applied only while these locks are held
     target: Target = field(default_factory=Target)
+    may_be_empty: bool = False  # without a session, its keys read as absent
 
     @classmethod
     def room(cls, transport: Transport, name: str, session: str | EllipsisType, lasting: bool) -> Remote:
@@ -69,24 +72,32 @@ class Remote:
     def _is_absent(self, error: ConclaveError) -> bool:
         """Tell a missing key or store from a missing route, which means that the server's URL is wrong."""
         if error.code == "no_session":
-            return self.target.lasting
+            # In the room of a guard, the write that follows reports the loss.
+            return self.target.lasting or self.may_be_empty or self._guard_in(self.room_path) is not None
         return error.code == "not_found" and ("key" in error.details or "store" in error.details)
+
+    def _guard_in(self, room_path: str) -> HttpLock | None:
+        return next((lock for lock in self.guards if lock._room_path == room_path), None)
 
     def in_store(self, name: str) -> Remote:
         segment("store", name)
         return replace(self, store=name)
 
+    def in_room(self, name: str, session: str | EllipsisType = ..., lasting: bool = False) -> Remote:
+        """Return another room under the same guards."""
+        return replace(Remote.room(self.transport, name, session, lasting), guards=self.guards)
+
     def under(self, lock: object) -> Remote:
         if lock is None:
             return self
-        if not (isinstance(lock, HttpLock) and lock._belongs_to(self.transport, self.room_path) and lock.fence):
-            raise bad_request("under: must be a lock that was acquired in this room")
+        if not (isinstance(lock, HttpLock) and lock._transport is self.transport and lock.fence):
+            raise bad_request("under: must be a lock that this client has acquired")
         return replace(self, guards=(*self.guards, lock))
 
     def locks(self) -> dict[Place, HttpLock]:
         """Return the locks whose fences the writes of their keys carry."""
         lent = [lock for lock in held_in(self.transport, self.room_path) if lock._lends]
-        return {lock.place: lock for lock in (*lent, *self.guards)}
+        return {lock.place: lock for lock in (*lent, *self.guards) if lock._room_path == self.room_path}
 
     def fences(self) -> dict[Place, int]:
         return {place: lock.fence for place, lock in self.locks().items()}
@@ -157,20 +168,35 @@ class Remote:
 
     async def _commit(self, operations: list[Operation], conditions: list[Object], timeout: float) -> Object:
         """Send a transaction under the locks. It raises `conflict` if one of the conditions does not hold."""
-        written = [lock for place, lock in self.locks().items() if any(op.affects(place) for op in operations)]
+        rooms = dict.fromkeys(op.room for op in operations)
+        written = [
+            lock
+            for room in rooms
+            for place, lock in (self.in_room(room) if room else self).locks().items()
+            if any(op.room == room and op.affects(place) for op in operations)
+        ]
         for lock in (*self.guards, *written):
             lock._check_write()
         owner = next((lock._named.name for lock in (*written, *reversed(self.guards))), None)
         # A request names one owner. Locks that could not share it (see HttpLock._begin) are confirmed just before.
         await _confirm([lock for lock in self.guards if lock._named.name != owner], timeout)
         guards = [lock for lock in self.guards if lock._named.name == owner]
-        required = [*fence_conditions({lock.place: lock.fence for lock in guards}), *conditions]
+        required = [*map(self._is_held, dict.fromkeys(guards)), *conditions]
         head = f'"if":{dumps(required)},' if required else ""
         body = check_size(f'{{{head}"then":[{",".join(op.text for op in operations)}]}}')
         send, path, query = self.transport.request, f"{self.room_path}/txn", present(owner=owner)
-        ok = await send(
-            "POST", path, body, query, timeout=timeout, idempotent=not operations, target=self.target, returns="applied"
-        )
+        target = Target(self.target.session, spans_rooms=True) if any(rooms) else self.target
+        try:
+            ok = await send(
+                "POST", path, body, query, timeout=timeout, idempotent=not operations, target=target, returns="applied"
+            )
+        except ConclaveError as error:
+            # A session's end takes its locks with it, but says nothing about those of other rooms.
+            if error.code in ("no_session", "session_ended") and error.retry != "unknown":
+                named = error.details.get("room")
+                if gone := self._guard_in((self.in_room(named) if named else self).room_path):
+                    raise lock_lost(gone.place[1], "the room's session has ended") from error
+            raise
         if ok["applied"]:
             return ok
         if conditions or len(guards) > 1:
@@ -178,6 +204,11 @@ class Remote:
         if not conditions:
             raise lock_lost(guards[-1].place[1], "the servers have refused a write under it")
         raise ConclaveError("conflict", "what the function has read has changed")
+
+    def _is_held(self, lock: HttpLock) -> Object:
+        """Return the condition that a lock is still held."""
+        room = None if lock._room_path == self.room_path else unquote(room_of(lock._room_path))
+        return present(room=room, store=lock.place[0], key=lock.place[1], fence=lock.fence)
 
     async def change(self, key: str, function: Callable[[Any], object], default: Any, options: WriteOptions) -> Any:
         check_change(options)
@@ -209,7 +240,7 @@ class Remote:
                 result = await run(draft, reads)
             except Exception as error:
                 # The reads are separate requests, so the function may have failed on a state that never existed.
-                if reads.requests > 1 and not isinstance(error, ConclaveError) and not is_from_signal(error):
+                if reads.all_requests > 1 and not isinstance(error, ConclaveError) and not is_from_signal(error):
                     try:
                         await remote._commit([], draft.conditions, left())
                     except ConclaveError as refusal:
@@ -217,10 +248,10 @@ class Remote:
                             raise
                 raise
             finally:
-                draft.over = True
-            if draft.operations or reads.requests > 1:
-                await remote._commit(draft.operations, draft.conditions, left())
-            elif reads.requests and remote.guards:  # one linearizable read needs no confirmation, but the fence does
+                draft.end()
+            if draft.all_operations or reads.all_requests > 1:
+                await remote._commit(draft.all_operations, draft.conditions, left())
+            elif reads.all_requests and remote.guards:  # one linearizable read needs no confirmation, but a fence does
                 await remote._commit([], [], left())
             return result
 
@@ -329,6 +360,21 @@ class Reads:
         self._left = left
         self._keys: dict[Place, Object | None] = {}
         self._lists: dict[Place, tuple[list[Object], int]] = {}
+        self._others: dict[str, Reads] = {}
+
+    @property
+    def all_requests(self) -> int:
+        return self.requests + sum(other.requests for other in self._others.values())
+
+    def in_room(self, name: str) -> Reads:
+        """Return the reads of the same run in a room."""
+        remote = self._remote.in_room(name)
+        if remote.room_path == self._remote.room_path:
+            return self
+        return self._others.setdefault(name, Reads(replace(remote, may_be_empty=True), self._left))
+
+    def fences(self) -> dict[Place, int]:
+        return self._remote.fences()
 
     async def load(self, place: Place, is_prefix: bool) -> None:
         (store, name), remote = place, self._remote.in_store(place[0])
@@ -363,6 +409,6 @@ async def _confirm(locks: list[HttpLock], timeout: float) -> None:
         try:
             await lock._renew(timeout)
         except ConclaveError as error:
-            if error.code == "not_holder":
+            if error.code in ("not_holder", "no_session", "session_ended"):
                 raise lock_lost(lock.place[1], error.message) from error
             raise

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 import inspect
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._arguments import present, segment
@@ -17,14 +17,33 @@ from ._operations import at_field, item_list, message, operation
 if TYPE_CHECKING:
     from typing_extensions import Self
 
+    from ._remote import Reads
+
 T = TypeVar("T")
 
 
 class _Writes:
-    def __init__(self, draft: Draft, store: str, fences: Mapping[Place, int]) -> None:
+    def __init__(self, draft: Draft, store: str, fences: Mapping[Place, int], reads: Reads | None = None) -> None:
         self._draft = draft
         self._store = store
         self._fences = fences
+        self._reads = reads  # None in a joined room
+        self._own_room = draft, reads
+
+    def room(self, name: str) -> Self:
+        """Return the same transaction for the default store of another room. All rooms are committed together.
+
+        A room without a session reads as empty. A transaction that writes another room opens none, even with `lasting`,
+        so open its rooms first. The token must be a server's or an operator's for all of them. There can be 16.
+        """
+        draft, reads = self._own_room
+        if not reads:
+            raise bad_request("a joined room cannot use other rooms; use the transact of Client or AsyncClient")
+        other = copy.copy(self)
+        other._reads = reads.in_room(name)
+        other._draft = draft if other._reads is reads else draft.in_room(name, other._reads)
+        other._store, other._fences = "default", other._reads.fences()
+        return other
 
     def store(self, name: str) -> Self:
         """Return the same transaction for another store."""
@@ -123,11 +142,9 @@ class Transaction(_Writes):
 class AsyncTransaction(_Writes):
     """The `Transaction` of an `AsyncClient`. Its reads are requests, so they are awaited."""
 
-    def __init__(
-        self, draft: Draft, store: str, fences: Mapping[Place, int], load: Callable[[Place, bool], Awaitable[None]]
-    ) -> None:
-        super().__init__(draft, store, fences)
-        self._load = load
+    async def _load(self, place: Place, is_prefix: bool) -> None:
+        if self._reads:
+            await self._reads.load(place, is_prefix)
 
     async def get(self, key: str, default: Any = None) -> Any:
         """Return the value of a key, or `default` if the key is absent."""

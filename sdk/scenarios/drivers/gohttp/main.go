@@ -26,8 +26,9 @@ type call struct {
 	Room            string
 	Servers, Tokens []string
 	Key, Value      string
-	Prefix          string
+	Prefix, Under   string
 	Count           int
+	Lasting, Back   bool
 	PatienceMs      int  `json:"patience_ms"`
 	TTLMs           int  `json:"ttl_ms"`
 	WaitMs          *int `json:"wait_ms"`
@@ -39,6 +40,7 @@ type fields = map[string]any
 type backend struct {
 	http    *client.HTTP
 	room    string
+	held    *client.Lock
 	unlock  func() error
 	unwatch func()
 	cancel  atomic.Pointer[context.CancelFunc] // of the newest lock
@@ -80,10 +82,14 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 	switch c.Do {
 	case "join":
 		b.room = c.Room
-		b.http, err = client.NewHTTP(client.Config{
+		cfg := client.Config{
 			Servers: c.Servers, Token: client.StaticToken(c.Tokens[0]), Patience: millis(cmp.Or(c.PatienceMs, 120_000)),
 			Logger: slog.New(slog.NewTextHandler(logTo(c.Client), nil)),
-		})
+		}
+		if c.Lasting {
+			cfg.LastingRooms = []string{c.Room}
+		}
+		b.http, err = client.NewHTTP(cfg)
 		return err
 	case "leave":
 		if b.http == nil {
@@ -102,7 +108,7 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		}
 		return err
 	case "add":
-		sum, err := b.http.Add(ctx, b.room, c.Key, json.RawMessage(c.Value))
+		sum, err := b.add(ctx, c)
 		if err == nil {
 			ok["sum"] = sum.Value
 		}
@@ -127,6 +133,14 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		return err
 	case "spend":
 		return b.spend(ctx, c, ok)
+	case "move":
+		return b.move(ctx, c, ok)
+	case "lead":
+		sum, err := b.http.Fenced(b.held).Room(b.room+"-other").Add(ctx, c.Key, 1)
+		if err == nil {
+			ok["sum"] = sum.Value
+		}
+		return err
 	case "lock":
 		return b.lock(ctx, c, ok)
 	case "unlock":
@@ -135,6 +149,13 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		return b.subscribe(ctx, c)
 	}
 	return fmt.Errorf("there is no call %q", c.Do)
+}
+
+func (b *backend) add(ctx context.Context, c call) (*client.Computed, error) {
+	if c.Under != "" {
+		return b.http.Fenced(b.held).Add(ctx, c.Key, json.RawMessage(c.Value))
+	}
+	return b.http.Add(ctx, b.room, c.Key, json.RawMessage(c.Value))
 }
 
 func (b *backend) burst(ctx context.Context, c call, ok fields) error {
@@ -170,6 +191,23 @@ func (b *backend) spend(ctx context.Context, c call, ok fields) error {
 	return err
 }
 
+func (b *backend) move(ctx context.Context, c call, ok fields) error {
+	from, to := b.room, b.room+"-other"
+	if c.Back {
+		from, to = to, from
+	}
+	_, err := b.http.Transact(ctx, from, func(tx *client.Tx) error {
+		if c.Count != 0 {
+			return cmp.Or(tx.Add(c.Key, -c.Count), tx.Room(to).Add(c.Key, c.Count))
+		}
+		mine, _, err := client.GetAs[int](ctx, tx, c.Key)
+		theirs, _, otherErr := client.GetAs[int](ctx, tx.Room(to), c.Key)
+		ok["sum"] = mine + theirs
+		return cmp.Or(err, otherErr)
+	})
+	return err
+}
+
 func (b *backend) lock(ctx context.Context, c call, ok fields) error {
 	opts := []client.LockOption{client.TTL(millis(cmp.Or(c.TTLMs, 15_000)))}
 	if c.WaitMs != nil {
@@ -180,6 +218,7 @@ func (b *backend) lock(ctx context.Context, c call, ok fields) error {
 	granted, leaving, result := make(chan uint64), make(chan struct{}), make(chan error, 1)
 	go func() {
 		result <- b.http.WithLock(ctx, b.room, c.Key, func(_ context.Context, l *client.Lock) error {
+			b.held = l
 			granted <- l.Fence()
 			<-leaving
 			return nil

@@ -44,6 +44,8 @@ class Client:
     def __init__(self) -> None:
         self._client: Any = None
         self._room: Any = None
+        self._name = ""
+        self._held: Any = None
         self._leaving = threading.Event()
         self._scope: asyncio.Future[None] | None = None
         self._watch: asyncio.Task[None] | None = None
@@ -51,7 +53,7 @@ class Client:
     async def join(self, c: Fields) -> None:
         kind = conclave.AsyncClient if ASYNC else conclave.Client
         self._client = kind(c["servers"], token=c["tokens"][0], timeout=c.get("patience_ms", 120_000) / 1000)
-        self._room = self._client.room(c["room"])
+        self._name, self._room = c["room"], self._client.room(c["room"], lasting=c.get("lasting", False))
 
     async def leave(self, _: Fields) -> None:
         self._leaving.set()
@@ -66,7 +68,8 @@ class Client:
         return {} if value is None else {"value": json.dumps(value)}
 
     async def add(self, c: Fields) -> Fields:
-        return {"sum": await run(self._room.add, c["key"], json.loads(c["value"]))}
+        store = self._held if "under" in c else self._room
+        return {"sum": await run(store.add, c["key"], json.loads(c["value"]))}
 
     async def list(self, c: Fields) -> Fields:
         return {"count": len(await run(self._room.to_dict, c["prefix"]))}
@@ -115,6 +118,26 @@ class Client:
             return {"spent": False}
         return {"spent": True}
 
+    async def move(self, c: Fields) -> Fields | None:
+        key, count, other = c["key"], c.get("count"), f"{self._name}-other"
+        room, to = (self._client.room(other), self._name) if c.get("back") else (self._room, other)
+
+        def move(tx: Any) -> None:
+            tx.add(key, -(count or 0))
+            tx.room(to).add(key, count)
+
+        def total(tx: conclave.Transaction) -> Fields:
+            return {"sum": tx.get(key, 0) + tx.room(to).get(key, 0)}
+
+        async def total_async(tx: conclave.AsyncTransaction) -> Fields:
+            return {"sum": await tx.get(key, 0) + await tx.room(to).get(key, 0)}
+
+        result: Fields | None = await run(room.transact, move if count else total_async if ASYNC else total)
+        return result
+
+    async def lead(self, c: Fields) -> Fields:
+        return {"sum": await run(self._held.room(f"{self._name}-other").add, c["key"], 1)}
+
     async def lock(self, c: Fields) -> Fields:
         loop = asyncio.get_running_loop()
         granted: asyncio.Future[int] = loop.create_future()
@@ -123,11 +146,13 @@ class Client:
 
         def hold() -> None:
             with block as held:
+                self._held = held
                 loop.call_soon_threadsafe(granted.set_result, held.fence)
                 self._leaving.wait()
 
         async def hold_async() -> None:
             async with block as held:
+                self._held = held
                 granted.set_result(held.fence)
                 await asyncio.to_thread(self._leaving.wait)
 

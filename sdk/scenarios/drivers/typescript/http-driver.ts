@@ -1,7 +1,7 @@
 // The driver of @conclave/server. ../../README.md describes the protocol.
 import { createInterface } from 'node:readline'
 import { ConclaveError } from '@conclave/client'
-import { type Backend, createBackend, type ServerRoom } from '@conclave/server'
+import { type Backend, createBackend, type HeldLock, type ServerRoom } from '@conclave/server'
 
 /** A line of input. Each call has only the fields that it needs. */
 interface Call {
@@ -16,6 +16,10 @@ interface Call {
   count: number
   prefix: string
   alone?: boolean
+  lasting?: boolean
+  back?: boolean
+  fenced?: boolean
+  under?: string
   patience_ms?: number
   wait_ms?: number
   ttl_ms?: number
@@ -34,15 +38,16 @@ class Client {
   private backend!: Backend
   private readonly watching = new AbortController()
   private room!: ServerRoom
+  private held!: HeldLock<Record<string, any>>
   /** Ends the scope of the lock that is held, and resolves when `lock` has returned. */
   private unlock?: () => Promise<void>
   /** Cancels the newest `lock`. */
   private waiting = new AbortController()
 
   readonly calls: Record<string, (c: Call) => Promise<object | undefined>> = {
-    join: async ({ servers, tokens, room, patience_ms }) => {
+    join: async ({ servers, tokens, room, patience_ms, lasting }) => {
       this.backend = createBackend({ servers, token: tokens[0], timeout: patience_ms ?? 120_000 })
-      this.room = this.backend.room(room)
+      this.room = this.backend.room(room, { lasting })
       return {}
     },
     leave: async () => {
@@ -52,7 +57,7 @@ class Client {
     list: async c => ({ count: (await this.room.entries(c.prefix)).length }),
     watch_rooms: async c => void this.watchRooms(c.client),
     read: async c => ({ value: JSON.stringify(await this.room.get(c.key)) }),
-    add: async c => ({ sum: await this.room.add(c.key, JSON.parse(c.value)) }),
+    add: async c => ({ sum: await (c.under ? this.held.store : this.room).add(c.key, JSON.parse(c.value)) }),
     burst: async c => {
       const sums = await Promise.all(Array.from({ length: c.count }, () => this.room.add(c.key, 1)))
       return { span: Math.max(...sums) - Math.min(...sums) + 1 }
@@ -73,19 +78,31 @@ class Client {
         throw error
       }
     },
+    move: ({ key, count, back }) => {
+      const other = `${this.room.name}-other`
+      return (back ? this.backend.room(other) : this.room).transact(async tx => {
+        const to = tx.room(back ? this.room.name : other)
+        if (!count) return { sum: ((await tx.get(key)) ?? 0) + ((await to.get(key)) ?? 0) }
+        tx.add(key, -count)
+        to.add(key, count)
+        return {}
+      })
+    },
+    lead: async c => ({ sum: await this.held.room(`${this.room.name}-other`).add(c.key, 1) }),
     lock: c =>
       new Promise((granted, failed) => {
-        const work = ({ fence }: { fence: number }) =>
+        const work = (held: HeldLock<Record<string, any>>) =>
           new Promise<void>(end => {
+            this.held = held
             this.unlock = () => {
               end()
               return scope
             }
-            granted({ fence })
+            granted({ fence: held.fence })
           })
         this.waiting = new AbortController()
         const options = { wait: c.wait_ms ?? Infinity, ttl: c.ttl_ms, signal: this.waiting.signal }
-        const scope = this.room.lock(c.key, work, options)
+        const scope = c.fenced ? this.room.fenced(c.key, work, options) : this.room.lock(c.key, work, options)
         scope.catch(failed)
       }),
     unlock: async () => void (await this.unlock?.()),

@@ -1,0 +1,75 @@
+import pytest
+
+from conclave import ConclaveError, LockLost
+
+
+@pytest.fixture
+def other(node, name):
+    room = node.client.room(f"tëam/{name}?")
+    room.open()
+    return room
+
+
+def test_a_transaction_runs_again_if_another_room_has_changed(node, backend, other):
+    new = node.client.room(f"new-{backend.name}", lasting=True)
+    backend.set("n", 1)
+    changes = [lambda: new.set("list/1", 1), lambda: other.store("s").set("n", 10)]
+
+    def gather(tx):
+        there = tx.room(other.name).store("s")
+        total = tx.get("n") + there.get("n", 0) + len(tx.room(new.name).to_dict("list/"))
+        if changes:
+            changes.pop()()
+        tx.set("before", 1)
+        there.set("n", total)
+        there.room(backend.name).delete("n")
+        return tx.get("n"), there.get("n"), there.get("before")
+
+    assert backend.transact(gather) == (None, 12, None)
+    assert (backend.to_dict(), other.store("s").to_dict()) == ({"before": 1}, {"n": 12})
+
+
+def test_each_key_gets_the_fence_of_the_lock_in_its_own_room(backend, other):
+    def both(tx):
+        tx.room(backend.name).add("k")
+        tx.room(other.name).add("k")
+
+    held = backend.acquire("k")
+    held.transact(both)
+    held.room(other.name).transact(both)
+    other.add("k", under=held._lock)
+    with held.room(other.name).fenced("k") as inner:
+        inner.transact(both)
+        backend.break_lock("k")
+        with pytest.raises(LockLost):
+            inner.set("late", 1)
+    with pytest.raises(LockLost):
+        held.release()
+    assert (backend.to_dict(), other.to_dict()) == ({"k": 3}, {"k": 4})
+
+
+async def test_the_end_of_the_room_of_the_lock_is_a_lost_lock(http, backend):
+    async def write(tx):
+        tx.room(f"unopened-{backend.name}").set("k", await tx.room("unopened").get("k"))
+
+    held = await http.acquire("k")
+    with pytest.raises(ConclaveError, match="no_session") as refused:
+        await held.transact(write)
+    assert not isinstance(refused.value, LockLost)
+    backend.end()
+    with pytest.raises(LockLost):
+        await held.transact(write)
+    with pytest.raises(LockLost):
+        await held.release()
+
+
+def test_another_rooms_transaction_ends_with_the_function(backend, other):
+    leaked = backend.transact(lambda tx: tx.room(other.name))
+    for late in (leaked, leaked.room("third")):
+        with pytest.raises(ConclaveError, match="is over"):
+            late.set("k", 1)
+
+
+async def test_a_joined_room_refuses_other_rooms(room):
+    with pytest.raises(ConclaveError, match="joined room"):
+        await room.transact(lambda tx: tx.room("other").set("k", 1))
