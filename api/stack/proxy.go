@@ -24,6 +24,8 @@ type proxy struct {
 	nodes    int
 	port     *memnet.Listener
 	upstream *http.Transport
+	running  *sync.WaitGroup
+	delays   bool // while it is faulty, it also delivers requests after it has hung up
 
 	mu       sync.Mutex // guards all below
 	rng      *rand.Rand
@@ -32,6 +34,9 @@ type proxy struct {
 	repeated map[string]bool // the bodies of the requests that it has sent to a second node
 	parts    int             // how many requests have come in batches
 }
+
+// longestDelay bounds how late the proxy delivers a request.
+const longestDelay = 3 * time.Second
 
 type nodeKey struct{}
 
@@ -42,6 +47,7 @@ func (s *Stack) startProxy(rng *rand.Rand) *proxy {
 	}
 	port.Delay(s.opts.Latency)
 	p := &proxy{nodes: len(s.Servers()), port: port, upstream: s.Clients.Transport(), rng: rng, repeated: map[string]bool{}}
+	p.running = &s.running
 	p.upstream.DisableKeepAlives = true // otherwise net/http repeats requests too
 	server := &http.Server{Handler: p, ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
 		p.mu.Lock()
@@ -77,6 +83,9 @@ func (p *proxy) nextFault(body []byte) string {
 	if p.faulty && p.rng.IntN(8) == 0 {
 		fault = oneOf(p.rng, "lose", "lose", "repeat", "repeat", "repeat", "404", "429", "502", "silence")
 	}
+	if p.faulty && p.delays && p.rng.IntN(12) == 0 {
+		fault = "late"
+	}
 	var batch wire.Batch
 	_ = json.Unmarshal(body, &batch) // any other request has no parts
 	p.parts += len(batch.Requests)
@@ -99,6 +108,10 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the proxy's own page", status)
 		return
 	}
+	if fault == "late" {
+		p.forwardLate(r, body, node)
+		panic(http.ErrAbortHandler)
+	}
 	res := p.forward(r, body, node)
 	if fault == "repeat" {
 		res = p.forward(r, body, (node+1)%p.nodes)
@@ -118,6 +131,20 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(res.status)
 		_, _ = w.Write(res.body) // the client may be gone
 	}
+}
+
+// forwardLate sends a request after a random time, by which its client may have repeated it, or gone on.
+func (p *proxy) forwardLate(r *http.Request, body []byte, node int) {
+	p.mu.Lock()
+	delay := upTo(p.rng, longestDelay)
+	p.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), delay+time.Second)
+	late := r.Clone(ctx)
+	p.running.Go(func() {
+		defer cancel()
+		time.Sleep(delay)
+		p.forward(late, body, node)
+	})
 }
 
 type response struct {

@@ -1,0 +1,30 @@
+package stack
+
+import (
+	"errors"
+	"testing"
+
+	"conclave/internal/tier"
+)
+
+// TestG17_Storm_Both takes SEEDS, FIRST_SEED and SEED as TestStorm_Both does.
+func TestG17_Storm_Both(t *testing.T) {
+	tier.Both(t)
+	first, count := seeds(t, min(ordinarySeeds, 4), 2)
+	total := map[string]int{}
+	for seed := first; seed < first+count; seed++ {
+		seen, wrong := TransferTrial(t, uint64(seed))
+		if len(wrong) > 0 {
+			t.Errorf("seed %d:\n%v", seed, errors.Join(wrong[:min(len(wrong), 6)]...))
+		}
+		for what, n := range seen {
+			total[what] += n
+		}
+	}
+	t.Logf("%d seeds: %v", count, total)
+	for _, what := range []string{"applied", "no session", "fenced off", "ended rooms", "audits"} {
+		if count >= 4 && total[what] == 0 {
+			t.Errorf("no storm had %q", what)
+		}
+	}
+}
