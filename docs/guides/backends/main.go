@@ -47,8 +47,11 @@ func main() {
 	var roles sync.WaitGroup
 	defer roles.Wait()
 	roles.Go(func() { repeat(ctx, func() error { return register(ctx, h, name) }) })
-	work := func(ctx context.Context, fence uint64) error {
-		fmt.Println("leading with the fence", fence)
+	work := func(ctx context.Context, leader *client.Fenced) error {
+		fmt.Println("leading with the fence", leader.Lock().Fence())
+		if err := assign(ctx, leader, "7", name); err != nil {
+			return err
+		}
 		instances, err := holders(ctx, h, "api")
 		if err != nil {
 			return err
@@ -59,6 +62,12 @@ func main() {
 		}
 		fmt.Println("instances:", instances, "checkout:", checkout(), "Ada may call:", allowed)
 		if err := ship(ctx, orders, "order-1"); err != nil {
+			return err
+		}
+		if _, err := h.Put(ctx, "lobby", "waiting/ada", true, client.OpenLasting()); err != nil {
+			return err
+		}
+		if _, err := seat(ctx, h, "ada", "game/7"); err != nil {
 			return err
 		}
 		<-ctx.Done()

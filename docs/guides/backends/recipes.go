@@ -34,22 +34,43 @@ func join(ctx context.Context, h *client.HTTP, c *client.Client, room string) (*
 
 // ship processes an order under its lock.
 func ship(ctx context.Context, orders *client.Room, id string) error {
-	return orders.WithLock(ctx, id, func(ctx context.Context, lock *client.Lock) error {
-		_, err := lock.Put(ctx, "shipped", client.TTL(time.Hour))
+	return orders.WithFencedLock(ctx, id, func(ctx context.Context, held *client.Fenced) error {
+		_, err := held.Put(ctx, id, "shipped", client.TTL(time.Hour))
 		return err
 	})
 }
 
 // lead waits until this process is the leader, and then runs work, whose context ends if the lock is lost.
-func lead(ctx context.Context, h *client.HTTP, name string, work func(ctx context.Context, fence uint64) error) error {
-	return h.WithLock(ctx, "services", "leader", func(ctx context.Context, lock *client.Lock) error {
-		return work(ctx, lock.Fence())
-	}, client.LockData(name), client.LockDelay(5*time.Second))
+func lead(ctx context.Context, h *client.HTTP, name string, work func(context.Context, *client.Fenced) error) error {
+	return h.WithFencedLock(ctx, "services", "leader", work, client.LockData(name), client.LockDelay(5*time.Second))
+}
+
+// assign gives a shard to a worker, but only while this process is the leader.
+func assign(ctx context.Context, leader *client.Fenced, shard, worker string) error {
+	_, err := leader.Room("shards/"+shard, client.OpenLasting()).Put(ctx, "worker", worker)
+	return err
+}
+
+// seat moves a waiting player from the lobby to a game whose seat is free. It reports whether the player has moved.
+func seat(ctx context.Context, h *client.HTTP, player, game string) (moved bool, err error) {
+	if _, err := h.OpenRoom(ctx, game); err != nil {
+		return false, err
+	}
+	_, err = h.Transact(ctx, "lobby", func(tx *client.Tx) error {
+		waits, _, err := client.GetAs[bool](ctx, tx, "waiting/"+player)
+		white, _, gameErr := client.GetAs[string](ctx, tx.Room(game), "white")
+		moved = waits && white == ""
+		if err != nil || gameErr != nil || !moved {
+			return errors.Join(err, gameErr)
+		}
+		return errors.Join(tx.Delete("waiting/"+player), tx.Room(game).Put("white", player))
+	})
+	return moved && err == nil, err
 }
 
 // register lists an address under "api" until ctx ends or the lock is lost.
 func register(ctx context.Context, h *client.HTTP, address string) error {
-	return h.WithLock(ctx, "services", "api", func(ctx context.Context, _ *client.Lock) error {
+	return h.WithFencedLock(ctx, "services", "api", func(ctx context.Context, _ *client.Fenced) error {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	}, client.Shared(), client.LockData(address))

@@ -63,7 +63,7 @@ func TestRecipes_ADeadProcessIsNeitherLeaderNorListed(t *testing.T) {
 		}
 		processes := []*client.HTTP{start(), start()}
 		campaign := func(h *client.HTTP, name string) {
-			_ = lead(t.Context(), h, name, func(ctx context.Context, _ uint64) error { <-ctx.Done(); return nil })
+			_ = lead(t.Context(), h, name, func(ctx context.Context, _ *client.Fenced) error { <-ctx.Done(); return nil })
 		}
 		go campaign(processes[0], "a")
 		for i, name := range []string{"a", "b"} {
