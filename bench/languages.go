@@ -52,7 +52,14 @@ type languageRow struct {
 
 func languageRows(p timing) (rows []languageRow) {
 	seconds := p.measure.Seconds()
-	for _, op := range [][2]string{{"put", "put"}, {"get", "linearizable get"}, {"lock", "lock and unlock of a new key"}} {
+	for _, op := range [][2]string{
+		{"put", "put"},
+		{"get", "linearizable get"},
+		{"lock", "lock and unlock of a new key"},
+		{"transfer", "transfer between two of 1,000 rooms, with reads"},
+		{"move", "transfer between two of 1,000 rooms, with `add`"},
+		{"fenced", "put to one of 1,000 rooms, under a leader's fence"},
+	} {
 		for _, n := range callerCounts {
 			repeat := step{Do: "repeat", Operation: op[0], Callers: n, Seconds: seconds}
 			rows = append(rows, languageRow{fmt.Sprint(op[0], "-", n), op[1] + ", " + someCallers(n), byRate, repeat})

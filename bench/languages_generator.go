@@ -21,16 +21,20 @@ type step struct {
 	//   - repeat: each of the Callers repeats the Operation without a pause, for Seconds.
 	//   - arrive: the Operation starts Rate times a second with random gaps, for Seconds.
 	//   - burst: the Operation starts Callers times at once.
+	//   - bank: it opens Rooms accounts, and takes the leader's lock.
 	//   - acquire: Callers take Locks locks between them, which are then renewed.
 	//   - idle: nothing but those renewals happens for Seconds.
 	//   - release: Callers release those locks. It fails if one was lost.
 	Do        string  `json:"do"`
-	Operation string  `json:"operation"` // put, get or lock
+	Operation string  `json:"operation"` // put, get, lock, or transfer, move or fenced: see bank
 	Callers   int     `json:"callers"`
 	Seconds   float64 `json:"seconds"`
 	Rate      int     `json:"rate"`
 	Locks     int     `json:"locks"`
+	Rooms     int     `json:"rooms"`
 }
+
+var bankOperations = []string{"transfer", "move", "fenced"}
 
 type stepResult struct {
 	Latencies []float64 `json:"latencies_ms"` // one for each call, in ascending order
@@ -79,6 +83,10 @@ func (g *generator) stop() {
 func (g *generator) warmUp(rows []languageRow, each time.Duration) error {
 	most := slices.Max(callerCounts)
 	steps := []step{{Do: "burst", Operation: "put", Callers: most}}
+	usesBank := func(row languageRow) bool { return slices.Contains(bankOperations, row.step.Operation) }
+	if slices.ContainsFunc(rows, usesBank) {
+		steps = append(steps, step{Do: "bank", Rooms: accountRooms})
+	}
 	for _, row := range rows {
 		s := step{Do: "repeat", Operation: row.step.Operation, Callers: most, Seconds: each.Seconds()}
 		if s.Operation != "" && !slices.Contains(steps, s) {

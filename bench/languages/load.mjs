@@ -23,14 +23,45 @@ const keyOf = (/** @type {number} */ call) => `key-${call % 256}`
 
 /**
  * Each gets a number that no other call has. `acquire` returns the function that releases its lock.
- * @typedef {Record<'put' | 'get' | 'lock' | 'acquire', (call: number) => Promise<any>>} Operations
+ * `open` creates an account, and `lead` takes the lock of `fenced`.
+ * @typedef {'put' | 'get' | 'lock' | 'acquire' | 'open' | 'lead' | 'transfer' | 'move' | 'fenced'} Name
+ * @typedef {Record<Name, (call: number) => Promise<any>>} Operations
  */
+
+let accountCount = 0
+const account = (/** @type {number} */ call) => `account-${call % accountCount}`
+
+function twoAccounts() {
+  const from = Math.floor(Math.random() * accountCount)
+  return [account(from), account(from + 1 + Math.floor(Math.random() * (accountCount - 1)))]
+}
 
 /** @returns {Operations} */
 function conclave(fetch) {
   const backend = createBackend({ servers, key, fetch })
   const rooms = Array.from({ length: roomCount }, (_, i) => backend.room(`${client}-${i}`, { lasting: true }))
+  let leader
   return {
+    open: call => backend.room(account(call), { lasting: true }).set('balance', 0),
+    async lead() {
+      leader = await rooms[0].acquire('leader')
+    },
+    transfer() {
+      const [from, to] = twoAccounts()
+      return backend.room(from).transact(async tx => {
+        const [mine, theirs] = await Promise.all([tx.get('balance'), tx.room(to).get('balance')])
+        tx.set('balance', mine - 1)
+        tx.room(to).set('balance', theirs + 1)
+      })
+    },
+    move() {
+      const [from, to] = twoAccounts()
+      return backend.room(from).transact(tx => {
+        tx.add('balance', -1)
+        tx.room(to).add('balance', 1)
+      })
+    },
+    fenced: call => leader.room(account(call)).set('state', value),
     put: call => rooms[call % roomCount].set(keyOf(call), value),
     get: call => rooms[call % roomCount].get(keyOf(call)),
     lock: call => rooms[call % roomCount].fenced(`order-${call}`, () => undefined),
@@ -51,7 +82,26 @@ async function joined() {
 /** @returns {Operations} */
 function etcd() {
   const etcd = new Etcd3({ hosts: servers.split(',') })
+  let leaderRev
+  function transfer() {
+    const [from, to] = twoAccounts().map(name => `${name}/balance`)
+    return etcd.stm({ retries: 1000, prefetch: [from, to] }).transact(async tx => {
+      const [mine, theirs] = await Promise.all([tx.get(from).number(), tx.get(to).number()])
+      await Promise.all([tx.put(from).value(mine - 1), tx.put(to).value(theirs + 1)])
+    })
+  }
   return {
+    open: call => etcd.put(`${account(call)}/balance`).value(0).exec(),
+    async lead() {
+      leaderRev = (await etcd.lease(ttl).put('node-leader').value('').exec()).header.revision
+    },
+    transfer,
+    move: transfer,
+    async fenced(call) {
+      const put = etcd.put(`${account(call)}/state`).value(value)
+      const { succeeded } = await etcd.if('node-leader', 'Create', '==', leaderRev).then(put).commit()
+      if (!succeeded) throw new Error('the lock was lost')
+    },
     put: call => etcd.put(keyOf(call)).value(value).exec(),
     get: call => etcd.get(keyOf(call)).string(),
     lock: call => etcd.lock(`order-${call}`).do(() => undefined),
@@ -101,6 +151,11 @@ const steps = {
     return Promise.all(started)
   },
   burst: ({ operation, callers }) => together(callers, () => timed(operation)),
+  async bank({ rooms }) {
+    accountCount = rooms
+    await Promise.all(Array.from({ length: rooms }, (_, i) => operations.open(i)))
+    await operations.lead(0)
+  },
   acquire({ callers, locks }) {
     const end = calls + locks
     return together(callers, async () => {

@@ -27,6 +27,13 @@ def key_of(call: int) -> str:
     return f"key-{call % 256}"
 
 
+ACCOUNTS: list[str] = []  # the step "bank" fills it
+
+
+def account(call: int) -> str:
+    return ACCOUNTS[call % len(ACCOUNTS)]
+
+
 @contextlib.asynccontextmanager
 async def on_conclave(
     client: str, servers: str, room_count: int, value: str, ttl: int
@@ -49,6 +56,30 @@ async def on_conclave(
         await held.enter_async_context(room(call).fenced(f"order-{call}", ttl=ttl))
         return held.aclose
 
+    async def lead(_: int) -> None:
+        leader.append(await stack.enter_async_context(room(0).fenced("leader")))
+
+    async def transfer(_: int) -> None:
+        payer, payee = random.sample(ACCOUNTS, 2)
+
+        async def function(tx: conclave.AsyncTransaction) -> None:
+            other = tx.room(payee)
+            mine, theirs = await tx.get("balance"), await other.get("balance")
+            tx.set("balance", mine - 1)
+            other.set("balance", theirs + 1)
+
+        await http.room(payer).transact(function)
+
+    async def move(_: int) -> None:
+        payer, payee = random.sample(ACCOUNTS, 2)
+
+        def function(tx: conclave.AsyncTransaction) -> None:
+            tx.add("balance", -1)
+            tx.room(payee).add("balance", 1)
+
+        await http.room(payer).transact(function)
+
+    leader: list[conclave.AsyncFenced] = []
     rooms: list[conclave.ConclaveRoom | conclave.AsyncRoom]
     async with contextlib.AsyncExitStack() as stack:
         if client == "join":
@@ -59,6 +90,11 @@ async def on_conclave(
         yield {
             "put": lambda call: room(call).set(key_of(call), value),
             "get": lambda call: room(call).entry(key_of(call)),
+            "open": lambda call: http.room(account(call), lasting=True).set("balance", 0),
+            "lead": lead,
+            "transfer": transfer,
+            "move": move,
+            "fenced": lambda call: leader[0].room(account(call)).set("state", value),
             "lock": lock,
             "acquire": acquire,
         }
@@ -90,11 +126,36 @@ async def on_etcd(servers: str, value: bytes, ttl: int) -> AsyncIterator[dict[st
         renewals = asyncio.create_task(renew())
         return release
 
+    async def lead(_: int) -> None:
+        lease = await etcd.lease(3600)
+        leader.append((await etcd.put(b"python-leader", b"", lease=lease)).header.revision)
+
+    async def transfer(_: int) -> None:
+        keys, tx = [f"{name}/balance".encode() for name in random.sample(ACCOUNTS, 2)], etcd.transactions
+        gets = [tx.get(key) for key in keys]
+        applied, read = False, (await etcd.transaction([], gets, []))[1]
+        while not applied:
+            (mine, payer), (theirs, payee) = read[0][0], read[1][0]
+            unchanged = [tx.mod(keys[0]) == payer.mod_revision, tx.mod(keys[1]) == payee.mod_revision]
+            puts = [tx.put(keys[0], b"%d" % (int(mine) - 1)), tx.put(keys[1], b"%d" % (int(theirs) + 1))]
+            applied, read = await etcd.transaction(unchanged, puts, gets)
+
+    async def fenced(call: int) -> None:
+        held, put = etcd.transactions.create(b"python-leader") == leader[0], f"{account(call)}/state".encode()
+        if not (await etcd.transaction([held], [etcd.transactions.put(put, value)], []))[0]:
+            raise RuntimeError("the lock was lost")
+
+    leader: list[int] = []
     node = urlsplit(random.choice(servers.split(",")))  # as Conclave's clients choose theirs
     async with aetcd.Client(node.hostname, node.port) as etcd:
         yield {
             "put": lambda call: etcd.put(key_of(call).encode(), value),
             "get": lambda call: etcd.get(key_of(call).encode()),
+            "open": lambda call: etcd.put(f"{account(call)}/balance".encode(), b"0"),
+            "lead": lead,
+            "transfer": transfer,
+            "move": transfer,
+            "fenced": fenced,
             "lock": lock,
             "acquire": acquire,
         }
@@ -145,6 +206,11 @@ class Steps:
 
     async def burst(self, operation: str, callers: int, **_: object) -> None:
         await asyncio.gather(*(self.timed(operation, time.monotonic()) for _ in range(callers)))
+
+    async def bank(self, rooms: int, **_: object) -> None:
+        ACCOUNTS[:] = (f"account-{i}" for i in range(rooms))
+        await asyncio.gather(*map(self.operations["open"], range(rooms)))
+        await self.operations["lead"](0)
 
     async def acquire(self, callers: int, locks: int, **_: object) -> None:
         calls = itertools.islice(self.calls, locks)
