@@ -112,3 +112,23 @@ func TestDebug_collects_all_but_secrets(t *testing.T) {
 		t.Errorf("without a leader it has %v", about.Nodes)
 	}
 }
+
+func TestDebug_reports_on_a_node_that_has_had_no_leader_since_its_start(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c := prepareCluster(t, 2)
+	c.found()
+	for _, n := range c.nodes {
+		n.kill()
+	}
+	member, newcomer := c.nodes[0], c.add("n3", "--join", c.nodes[1].peer)
+	for _, n := range []*testNode{member, newcomer} {
+		n.start()
+		eventually(t, n.id+" listens", func() bool { return strings.Contains(bodyOf(n.url()+"/livez"), "true") })
+		archive := filepath.Join(t.TempDir(), "debug.tar.gz")
+		out, errs, code := c.conclave([]string{n.url()}, "debug", archive, "--duration", "1s")
+		if code != cli.ExitDone || !strings.Contains(unpackReport(t, archive)[n.id+"/node.json"], `"ready":false`) {
+			t.Errorf("there is no report of %s: exit code %d: %s%s", n.id, code, out, errs)
+		}
+	}
+}

@@ -129,11 +129,12 @@ func (c *debugCollection) collect(ctx context.Context) (err error) {
 	var servers []*client.HTTP // those that answer
 	for _, h := range all {
 		defer h.Close()
-		asking, cancel := context.WithTimeout(ctx, askLimit)
-		if info, err := h.Info(asking); err == nil {
-			servers, nodes = append(servers, h), append(nodes, info.Node) // it may be no member yet, or any more
+		if node := nodeAt(ctx, h); node != "" {
+			servers, nodes = append(servers, h), append(nodes, node) // it may be no member yet, or any more
 		}
-		cancel()
+	}
+	if len(servers) == 0 {
+		return wire.Errorf(wire.Unavailable, "no server responds any more")
 	}
 	slices.Sort(nodes)
 	nodes = slices.Compact(nodes)
@@ -163,6 +164,21 @@ func (c *debugCollection) collect(ctx context.Context) (err error) {
 		fmt.Fprintf(c.progress, "%s: %d KB\n", a.node, len(a.report)>>10)
 	}
 	return ctx.Err()
+}
+
+// nodeAt returns the id of a server's node, or "" if it does not answer. A node that has had no leader since its start
+// refuses the request, but names itself.
+func nodeAt(ctx context.Context, h *client.HTTP) (node string) {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	info, err := h.Info(ctx)
+	if err == nil {
+		return info.Node
+	}
+	if refused := (*wire.Error)(nil); errors.As(err, &refused) {
+		node, _ = refused.Details["node"].(string)
+	}
+	return node
 }
 
 // ask returns the report of one node, from the first server that has it.
