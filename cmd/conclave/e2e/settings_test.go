@@ -2,8 +2,10 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -163,6 +165,22 @@ func TestServe_refuses_misspelt_variables_and_warns_of_unknown_ones(t *testing.T
 		}
 		if got := log.String(); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: the log says %q, want %q", entry, got, want)
+		}
+	}
+}
+
+// Compose passes an empty variable for ${X:-}.
+func TestServe_an_empty_variable_does_not_excuse_a_misspelt_one(t *testing.T) {
+	for misspelt, right := range map[string]string{
+		"CONCLAVE_BACKUPS_DIR": "CONCLAVE_BACKUP_DIR", "CONCLAVE_JION": "CONCLAVE_JOIN",
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, binary, "serve", "--id", "n1", "--data", t.TempDir(), "--auth", "none",
+			"--bootstrap-expect", "1", "--http", freeAddr(t), "--peer", freeAddr(t), "--until-stdin-ends")
+		cmd.Env = append(os.Environ(), misspelt+"=x", right+"=")
+		if out, _ := cmd.CombinedOutput(); !strings.Contains(string(out), misspelt+" is no setting: write "+right) {
+			t.Errorf("%s is not refused beside an empty %s: %s", misspelt, right, out)
 		}
 	}
 }

@@ -24,7 +24,9 @@ func CheckVariables(serve *cobra.Command, environment, secrets []string, logger 
 	isGiven := map[string]bool{}
 	for name, f := range FlagNames(serve) {
 		if name != Development {
-			names, isGiven[Variable(name)] = append(names, Variable(name)), f.Changed
+			names = append(names, Variable(name))
+			isEmpty := f.Value.String() == "" || f.Value.String() == "[]" // as from ${X:-}
+			isGiven[Variable(name)] = onCommandLine(f) || f.Changed && !isEmpty
 		}
 	}
 	slices.Sort(names)
