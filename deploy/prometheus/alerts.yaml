@@ -62,7 +62,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} runs, but does not serve clients."
-          runbook: "`conclave health --server {{ $labels.instance }}` gives the reasons."
+          runbook: "`conclave health --server {{ $labels.instance }} --operator-key FILE` gives the reasons."
       - alert: ConclaveDiskFull
         expr: conclave_disk_free_bytes{job="conclave"} < 2 * conclave_snapshots_bytes + 1e9
         for: 5m

@@ -130,8 +130,8 @@ func findConsole(ctx context.Context, cfg client.Config) (page string, err error
 		}
 		switch {
 		case cfg.Token == nil && errors.Is(err, client.ErrUnauthenticated):
-			return "", wire.Errorf(wire.Unauthenticated, "a token is needed: sign one with --keys and --key, or set %s",
-				cli.TokenVariable)
+			return "", wire.Errorf(wire.Unauthenticated,
+				"a token is needed: sign one with --keys and --key, pass --operator-key, or set %s", cli.TokenVariable)
 		case err != nil:
 			return "", err
 		case !slices.Contains(caller.May, wire.MayMonitor) && (caller.Role == "" || caller.Role == access.Operator):

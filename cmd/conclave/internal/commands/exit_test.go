@@ -28,8 +28,8 @@ func TestReport_puts_the_code_first(t *testing.T) {
 		},
 		{
 			wire.Errorf(wire.Unauthenticated, "a token is needed").With("reason", "missing"), false,
-			"unauthenticated: a token is needed: set CONCLAVE_TOKEN, or pass --token-file; " +
-				"with CONCLAVE_KEY and CONCLAVE_SECRET, the command signs its own\n",
+			"unauthenticated: a token is needed: set CONCLAVE_TOKEN, or pass --token-file. To sign one, an operator " +
+				"passes --operator-key, and a backend sets CONCLAVE_KEY and CONCLAVE_SECRET\n",
 		},
 		{wire.Errorf(wire.Unauthenticated, "too old").With("reason", "expired"), false, "unauthenticated: too old\n"},
 		{cli.Usagef("no such flag"), false, "usage: no such flag\n"},

@@ -155,7 +155,7 @@ func (p *prober) ask(ctx context.Context, live bool) (*wire.Ready, error) {
 		}
 	}
 	if !ready.Ready && len(ready.Reasons) == 0 {
-		return nil, errors.New("not ready. The server tells only operators why")
+		return nil, errors.New("not ready. To learn why, pass --operator-key or --monitor-secret-file, or read its log")
 	}
 	if !ready.Ready {
 		return nil, errors.New("not ready: " + strings.Join(ready.Reasons, "; "))

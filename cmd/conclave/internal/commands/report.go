@@ -49,8 +49,8 @@ func report(w io.Writer, err error, asJSON bool) {
 	}
 	if refused.Code == wire.Unauthenticated && refused.Details["reason"] == "missing" {
 		shown := *refused
-		shown.Message += ": set " + cli.TokenVariable + ", or pass --token-file; with CONCLAVE_KEY and CONCLAVE_SECRET, " +
-			"the command signs its own"
+		shown.Message += ": set " + cli.TokenVariable + ", or pass --token-file. To sign one, an operator " +
+			"passes --operator-key, and a backend sets CONCLAVE_KEY and CONCLAVE_SECRET"
 		refused = &shown
 	}
 	if refused.Code == wire.Unavailable && strings.HasSuffix(refused.Message, connectionRefused) {
