@@ -227,10 +227,12 @@ func TestRecover_counts_a_node_with_which_TLS_fails(t *testing.T) {
 func TestLock_guards_only_the_room_of_its_own_cluster(t *testing.T) {
 	t.Parallel()
 	ours, theirs := startCluster(t, 1).nodes[0], startCluster(t, 1).nodes[0]
+	// The loss of the lock sends SIGTERM, which ends put although its shell ignores that signal.
+	const late = `trap "" TERM; conclave locks a k --break; while conclave put a x 3; [ $? = 143 ]; do :; done`
 	for job, want := range map[string]string{
-		"conclave put a k 1 --lasting --server THEIRS":                                                                          "version",
-		"conclave lock a k --lasting --server THEIRS -- conclave put a k 2":                                                     "version",
-		"conclave lock a k --lasting --server THEIRS -- sh -c 'trap \"\" TERM; conclave locks a k --break; conclave put a x 3'": "nothing was written",
+		"conclave put a k 1 --lasting --server THEIRS":                        "version",
+		"conclave lock a k --lasting --server THEIRS -- conclave put a k 2":   "version",
+		"conclave lock a k --lasting --server THEIRS -- sh -c '" + late + "'": "nothing was written",
 	} {
 		job = "trap '' TERM; " + strings.ReplaceAll(job, "THEIRS", theirs.url())
 		out, _ := ours.shell(binary, "conclave lock a k --lasting --delay 0 --grace 1m -- sh -c "+cli.ShellWords(job))
