@@ -112,6 +112,8 @@ func (m *naiveRooms) operation(room string, op *Operation) (wrote bool, no Code)
 		keys[op.Key] = naiveNumber{n, m.rev + 1}
 	}
 	switch {
+	case op.If != nil && *op.If.Rev == 0 && existed: // a write "only if absent" loses before any limit is checked
+		return false, CodeConflict
 	case m.bytes() > naiveQuota:
 		return false, CodeLimitExceeded
 	case op.If != nil && *op.If.Rev != old.rev:
