@@ -55,7 +55,15 @@ func (w *world) propose(p *LogEntry) *Outcome {
 	}
 	w.log = append(w.log, logged{w.term, p})
 	w.index++
-	return w.s.Apply(w.index, w.term, p)
+	last := w.s.rev
+	out := w.s.Apply(w.index, w.term, p)
+	for _, f := range out.Frames { // a reader of many rooms resumes at a revision, so no two frames may share one
+		if f.Frame.Rev <= last {
+			w.t.Fatalf("the frame of %q has the revision %d, after %d", f.Room, f.Frame.Rev, last)
+		}
+		last = f.Frame.Rev
+	}
+	return out
 }
 
 func (w *world) wall() int64 { return 1_700_000_000_000 + w.now + w.outage }
