@@ -148,3 +148,18 @@ async def test_a_watch_logs_why_it_cannot_resume(node, name, caplog, monkeypatch
         waiting.cancel()
         await asyncio.wait([waiting])
     assert ["the vault is sealed" in record.getMessage() for record in caplog.records] == [True]
+
+
+async def test_a_watch_logs_a_silent_node_even_if_it_then_resumes_at_once(node, name, caplog, monkeypatch):
+    monkeypatch.setattr("conclave._watch_rooms._PROMPT_RESUME", PATIENCE)
+    monkeypatch.setattr("conclave._watch_rooms._LONGEST_SILENCE", 1)
+    async with (
+        conclave.AsyncClient(f"http://127.0.0.1:{node.ports[0]}", timeout=PATIENCE) as client,
+        contextlib.aclosing(client.watch_rooms(f"{name}/")) as updates,
+    ):
+        assert (await anext(updates)).type == "synced"
+        waiting = asyncio.ensure_future(anext(updates))
+        await until(lambda: caplog.records)  # bookmarks are rarer than that silence
+        await client.room(f"{name}/later").open()
+        assert (await waiting).room == f"{name}/later"
+    assert "has sent nothing for 1 s" in caplog.records[0].getMessage()

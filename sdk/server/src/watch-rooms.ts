@@ -72,6 +72,9 @@ const mostUnreadable = 5
 /** A watch that has not resumed after this long has an outage. */
 const promptResume = 2_000
 
+/** A stream has stalled. That is an outage already, however promptly the watch resumes. */
+class Silence extends ConclaveError {}
+
 /** Checks the arguments at once, and connects when the loop begins. */
 export function watchRooms(transport: Transport, prefix: RoomPrefix, options?: WatchRoomsOptions) {
   checkOptions('watchRooms', options, ['keys', 'store', 'topics', 'types', 'signal'])
@@ -125,8 +128,9 @@ class RoomsWatch {
 
   /** It takes a timer, because the next attempt, or its token function, may hang. */
   private noteOutage(cause: ConclaveError): void {
+    const delay = cause instanceof Silence ? 0 : promptResume
     const log = () => this.warn(`is interrupted, and keeps trying: ${JSON.stringify(this.outage?.cause.message)}`)
-    this.outage = { cause, timer: this.outage?.timer ?? setTimeout(log, promptResume) }
+    this.outage = { cause, timer: this.outage?.timer ?? setTimeout(log, delay) }
   }
 
   private endOutage(): void {
@@ -147,6 +151,11 @@ class RoomsWatch {
     const hangUp = () => attempt.abort()
     this.signal.addEventListener('abort', hangUp)
     let timer = setTimeout(hangUp, responseTimeout)
+    let isSilent = false
+    const giveUp = () => {
+      isSilent = true
+      hangUp()
+    }
     try {
       const response = await attempt.response
       if (!isEventStream(response.headers?.get('Content-Type'))) {
@@ -173,10 +182,13 @@ class RoomsWatch {
             yield update
           }
         }
-        timer = setTimeout(hangUp, longestSilence)
+        timer = setTimeout(giveUp, longestSilence)
       }
       return new ConclaveError('unavailable', `${server} has ended the stream`, 'safe')
     } catch (error) {
+      if (isSilent) {
+        return new Silence('unavailable', `${server} has sent nothing for ${longestSilence / 1000} s`, 'safe')
+      }
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
         return new ConclaveError('internal', `the stream from ${server} is garbled: ${error}`, 'never')
       }

@@ -110,6 +110,29 @@ test('a missing prefix, an empty filter and a user are refused', async () => {
   await expect(lost.watchRooms('a/').next()).rejects.toMatchObject({ code: 'unavailable' })
 })
 
+test('a watch logs a silent node, even if it then resumes at once', async () => {
+  vi.useFakeTimers()
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks())
+  const headers = new Headers({ 'Content-Type': 'text/event-stream' })
+  async function* stalledStream(signal: AbortSignal) {
+    yield new TextEncoder().encode('id: 1\ndata: {"synced":true,"rev":1}\n\n')
+    await new Promise((_, reject) => signal.addEventListener('abort', reject))
+  }
+  const fetch = vi.fn<Fetch>(async (_, init) => {
+    return { ok: true, status: 200, headers, text: async () => '', body: stalledStream(init.signal!) }
+  })
+  const stop = new AbortController()
+  const updates = createBackend({ servers: 'http://node.test', fetch }).watchRooms('a/', { signal: stop.signal })
+  await updates.next()
+  const waiting = updates.next().catch(() => 'aborted')
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect(fetch).toHaveBeenCalledTimes(2)
+  stop.abort()
+  expect(await waiting).toBe('aborted')
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('http://node.test has sent nothing for 45 s')]])
+})
+
 test('a watch logs an outage once, with its cause, and a prompt resume not at all', async () => {
   vi.useFakeTimers()
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)

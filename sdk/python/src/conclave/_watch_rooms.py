@@ -26,6 +26,10 @@ _MOST_UNREADABLE = 5  # connections that end at a frame which is not JSON, befor
 _PROMPT_RESUME = 2  # a watch that has not resumed after this long has an outage
 
 
+class _SilenceError(ConclaveError):
+    """A stream has stalled. That is an outage already, however promptly the watch resumes."""
+
+
 class RoomsWatch:
     def __init__(self, transport: AsyncTransport, query: str) -> None:
         self._transport, self._path = transport, f"/v1/events?{query}"
@@ -78,8 +82,9 @@ class RoomsWatch:
     def _note_outage(self, error: ConclaveError) -> None:
         """Start a timer, because the next attempt, or its token function, may hang."""
         self._cause = error.message
+        delay = 0 if isinstance(error, _SilenceError) else _PROMPT_RESUME
         self._outage = self._outage or asyncio.get_running_loop().call_later(
-            _PROMPT_RESUME, lambda: self._warn(f"is interrupted, and keeps trying: {self._cause!r}")
+            delay, lambda: self._warn(f"is interrupted, and keeps trying: {self._cause!r}")
         )
 
     def _end_outage(self) -> None:
@@ -113,6 +118,8 @@ class RoomsWatch:
                                 frame = self._decode(server, line.removeprefix(b"data: "))
                                 self._last_id, self._failures = event_id, 0
                                 yield frame
+        except aiohttp.SocketTimeoutError as error:
+            raise _SilenceError("unavailable", f"{server} has sent nothing for {_LONGEST_SILENCE} s", "safe") from error
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
             raise no_response(server, error) from error
 
