@@ -38,6 +38,7 @@ func (c *change) overWork() *Refusal {
 // compute runs an operation on the stored value. The refusals bad_request (malformed) and
 // limit_exceeded (too large) are about the request, all others about the stored value.
 func (c *change) compute(op *Operation, old []byte) ([]byte, *Refusal) {
+	c.touched += itemsCost(op.Value)
 	depth, ok := jsontext.Depth(op.Value)
 	switch {
 	case !ok:

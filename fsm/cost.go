@@ -21,6 +21,8 @@ const (
 	// stepCost is the cost of the exact difference of two numbers, and countCost that of counting the keys of a prefix.
 	stepCost  = 1024
 	countCost = 512
+	// itemCost is the cost of each item or field in the operand of a computed write.
+	itemCost = 32
 )
 
 // storeCost is the cost of storing a value as it was given, without parsing it.
@@ -30,6 +32,9 @@ func storeCost(value []byte) int { return len(value) / 8 }
 // other is read up to the first difference. Equal values have about the same size, so the given one
 // is charged for it.
 func compareCost(stored, given []byte) int { return len(stored) + 4*len(given) }
+
+// itemsCost is what splitting an operand costs besides its bytes. It parses nothing, so it counts every comma.
+func itemsCost(operand []byte) int { return itemCost * bytes.Count(operand, []byte(",")) }
 
 // cost returns what the command has cost so far.
 func (c *change) cost() int { return commandCost + c.touched + int(c.most-c.work) }
@@ -139,6 +144,7 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 			size = len(op.Value)
 		case op.Kind.Computes():
 			n += (verbs[op.Kind].passes + op.Options.passes()) * (size + len(op.Value) + op.Options.size())
+			n += itemsCost(op.Value)
 			if op.Steps && e != nil {
 				searches += searchCost(op.Value, e)
 			}

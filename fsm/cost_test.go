@@ -171,6 +171,37 @@ func TestRegression_EachOperationCosts(t *testing.T) {
 	}
 }
 
+// A guest removed 600,000 tiny items with each request. Splitting them took five times as long as their bytes were
+// charged for, and held up the writes of all rooms. A refusal comes only after that work, so it costs the same.
+func TestRegression_SuppliedItemsCost(t *testing.T) {
+	const n = 50_000
+	items := []byte("[" + strings.Repeat("0,", n) + "0]")
+	fields := []byte("{")
+	for i := range n {
+		fields = fmt.Appendf(fields, `"%x":null,`, i)
+	}
+	fields = append(fields, `"":null}`...)
+	for name, op := range map[string]Operation{
+		"remove": {Kind: OpRemove, Key: "list", Value: items},
+		"append": {Kind: OpAppend, Key: "list", Value: items},
+		"unique": {Kind: OpAppend, Key: "list", Value: items, Unique: true},
+		"update": {Kind: OpUpdate, Key: "object", Value: fields},
+		"merge":  {Kind: OpPatch, Key: "object", Value: fields},
+	} {
+		w := newWorld(t)
+		ada := w.joined("r")
+		w.must(single("r", ada, putOp("list", "[1]")))
+		w.must(single("r", ada, putOp("object", "{}")))
+		op.Store = DefaultStore
+		cmd := single("r", ada, op)
+		estimate := w.s.Publish().Session("r").Cost(cmd.Txn, func(string, string) int { return 0 })
+		results, _ := w.do(cmd)
+		if got, least := results[0].Cost, n*itemCost; got < least || estimate < least {
+			t.Errorf("%s cost %d, and was estimated to cost %d, want %d or more", name, got, estimate, least)
+		}
+	}
+}
+
 // costlyTest is a transaction on a stored value.
 type costlyTest struct {
 	name, stored string
@@ -264,7 +295,7 @@ func TestRegression_EqualItemsCostNoMore(t *testing.T) {
 		if got := string(r.Ops[0].Value); got != same {
 			t.Errorf("the array has changed to %.100s", got)
 		}
-		if r.Cost > 3*len(same) {
+		if r.Cost > 3*len(same)+itemsCost([]byte(same)) {
 			t.Errorf("given %.40s: a cost of %d for %d bytes", given, r.Cost, len(same))
 		}
 	}
