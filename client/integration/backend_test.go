@@ -145,7 +145,7 @@ func TestG5_HTTP_a_lease_outlasts_the_linger_but_not_for_ever(t *testing.T) {
 			_, err := h.Room(ctx, "room")
 			return errors.Is(err, client.ErrNoSession)
 		})
-		if err := l.Err(); !errors.Is(err, client.ErrExpired) || !strings.Contains(err.Error(), "--lasting") {
+		if err := l.Err(); !errors.Is(err, client.ErrExpired) || !strings.Contains(err.Error(), "the room is ending") {
 			t.Fatal(err)
 		}
 	})

@@ -116,9 +116,13 @@ func testHTTP_does_its_work_on_a_real_cluster(t *testing.T) {
 	if err := h.RemovePeer(ctx, "room", peers[0].Peer); err != nil {
 		t.Error(err)
 	}
-	if _, err := h.Room(ctx, "room"); !errors.Is(err, client.ErrNoSession) {
-		t.Errorf("the session that its last peer has left: %v", err)
+	if _, err := h.Room(ctx, "room"); err != nil {
+		t.Errorf("the session that its last peer has left, while a backend holds locks: %v", err)
 	}
+	eventually(t, "the end of the session with its last lease", func() bool {
+		_, err := h.Room(ctx, "room")
+		return errors.Is(err, client.ErrNoSession)
+	})
 	if opened, err = h.OpenRoom(ctx, "room"); err != nil {
 		t.Fatal(err)
 	}
