@@ -1289,6 +1289,29 @@ paths:
           description: The responses, in the order of the requests.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/BatchResponses"}}}
+  /v1/renewals:
+    post:
+      operationId: renewLocks
+      tags: [locks]
+      summary: Renew many locks at once
+      description: >-
+        Extends the lease of each lock by its own TTL, in any rooms. It is for `server` and `operator` tokens, and needs
+        rules 13. The body has at most 32 KiB. No item waits for another, and the response lists those that were not
+        renewed, for whatever reason. Renew them singly, which tells whether they are still held.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Renewals"}}}
+      responses:
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/LimitExceeded"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "200":
+          description: All locks that are not listed have been renewed.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/RenewalsResult"}}}
   /v1/rooms/{room}/socket:
     parameters:
       - {$ref: "#/components/parameters/roomParameter"}
@@ -3307,6 +3330,31 @@ components:
           description: Those of Conclave-Rev, Conclave-Session, ETag, Retry-After and X-Request-ID that the response has, spelled like this.
         body: {description: "The response's JSON body, which is a Problem for an error. It is absent with 304."}
       required: [status, headers]
+    Renewals:
+      type: object
+      properties:
+        locks: {type: array, minItems: 1, items: {$ref: "#/components/schemas/LockRenewal"}}
+      required: [locks]
+      additionalProperties: false
+    LockRenewal:
+      type: object
+      properties:
+        room: {type: string, minLength: 1}
+        session: {$ref: "#/components/schemas/ID", description: Renew the lock only in this session.}
+        store: {$ref: "#/components/schemas/Store"}
+        key: {$ref: "#/components/schemas/Key"}
+        fence: {$ref: "#/components/schemas/Fence"}
+        owner: {$ref: "#/components/schemas/Owner"}
+      required: [room, key, fence, owner]
+      additionalProperties: false
+    RenewalsResult:
+      type: object
+      properties:
+        not_renewed:
+          description: The indexes of the locks that were not renewed, in ascending order.
+          type: array
+          items: {type: integer, minimum: 0}
+      required: [not_renewed]
     LiveKitEvent: {type: object, description: LiveKit's `WebhookEvent`.}
     Delta:
       description: >-

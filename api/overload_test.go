@@ -32,9 +32,12 @@ func TestOverload_DelaysWritesButKeepsPeersAndLocks(t *testing.T) {
 		h.do("POST", txn, put, "Idempotency-Key", "first").want(200)
 		c.must(&pen, "acquire", `"key":"pen","ttl_ms":60000`)
 		const job, asOwner = "/v1/rooms/r/locks/default/job", `{"ttl_ms":60000,"owner":"a"}`
-		h.do("POST", job, asOwner).want(200)
+		fence := h.do("POST", job, asOwner).want(200).number("fence")
 		rev := s.store.View().Rev()
 		s.store.flood()
+		if got := h.notRenewed([]wire.Renewal{{Room: "r", Key: "job", Fence: fence, Owner: "a"}}); got != "[]" {
+			t.Errorf("not renewed: %s", got)
+		}
 
 		for do, fields := range map[string]string{
 			"put": `"key":"k","value":1`, "add": `"key":"n","by":1`, "writes": `"writes":[{"do":"delete","key":"k"}]`,

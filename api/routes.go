@@ -84,6 +84,7 @@ func (s *Server) clientRoutes(g *gin.Engine) {
 	known := g.Group("", s.front.Authenticate)
 	s.front.Read(known, "/v1/rooms", s.rooms.ListRooms)
 	s.front.Read(known, "/v1/sessions", s.rooms.ListSessions)
+	known.POST("/v1/renewals", s.front.Handle(s.rooms.PostRenewals))
 	room := known.Group("/v1/rooms/:room")
 	s.front.Read(room, "", s.rooms.GetRoom)
 	room.PUT("", s.front.Handle(s.rooms.PutRoom))

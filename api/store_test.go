@@ -356,6 +356,18 @@ func (s *testStore) Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, e
 	return time.Duration(d.TTL) * time.Millisecond, nil
 }
 
+func (s *testStore) RenewAll(ctx context.Context, refs []fsm.LeaseRef) (notRenewed []int, err error) {
+	for i, ref := range refs {
+		_, err := s.Renew(ctx, ref)
+		if _, refused := err.(*fsm.Refusal); refused {
+			notRenewed = append(notRenewed, i)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return notRenewed, nil
+}
+
 func (s *testStore) TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.LeaseRef]time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

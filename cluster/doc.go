@@ -19,8 +19,8 @@
 //
 // Who is healthy: package health decides, from what observe_health.go and heartbeat.go collect.
 //
-// Leases: the leader alone knows their renewals (lease.go). It proposes the end of what has expired (expiry.go), and
-// the state machine decides (fsm/expiry.go).
+// Leases: the leader alone knows their renewals (lease.go, lease_many.go). It proposes the end of what has expired
+// (expiry.go), and the state machine decides (fsm/expiry.go).
 //
 // Package consensus owns raft. Its votes are in Config.Stable; package disk stores them (disk/votes.go).
 //

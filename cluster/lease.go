@@ -62,31 +62,43 @@ func (l *leadership) renew(ctx context.Context, ref fsm.LeaseRef) (time.Duration
 		return 0, err
 	}
 	for ctx.Err() == nil {
-		view := l.machine.View()
-		d, ok := view.Lease(ref)
-		if !ok || d.Timer.Kind == fsm.ControlDelayEnd { // a delay has no holder
-			// A refusal is final, and a newer leader may have granted the lease.
-			return 0, cmp.Or[error](l.confirmLeading(ctx), refuseLease(view, ref))
-		}
-		if d.TTL == 0 { // it lasts as long as its peer or the peer's socket: nothing to extend
-			return 0, l.confirmLeading(ctx)
-		}
-		if no := view.RefuseLease(view.Session(ref.Room), l.clusterTime(), d.TTL); no != nil {
+		left, unsettled, no := l.extend(ref)
+		if no != nil { // a refusal is final, and a newer leader may have granted the lease
 			return 0, cmp.Or[error](l.confirmLeading(ctx), no)
 		}
-		left, ending, held := l.timers.renew(d)
-		if !held {
-			continue // look again: the state has changed
-		}
-		if ending == nil {
+		if unsettled == nil {
 			return left, l.confirmLeading(ctx)
 		}
 		select {
-		case <-ending:
+		case <-unsettled:
 		case <-ctx.Done():
 		}
 	}
 	return 0, errNotLeader
+}
+
+// extend extends one lease in this leader's memory, without waiting. The result counts only once the leadership has been
+// confirmed afterwards. If the lease is about to change, extend returns a channel that is closed when it is worth
+// trying again.
+func (l *leadership) extend(ref fsm.LeaseRef) (left time.Duration, unsettled <-chan struct{}, no *fsm.Refusal) {
+	view := l.machine.View()
+	d, ok := view.Lease(ref)
+	if !ok || d.Timer.Kind == fsm.ControlDelayEnd { // a delay has no holder
+		return 0, nil, refuseLease(view, ref)
+	}
+	if d.TTL == 0 { // it lasts as long as its peer or the peer's socket: nothing to extend
+		return 0, nil, nil
+	}
+	if no := view.RefuseLease(view.Session(ref.Room), l.clusterTime(), d.TTL); no != nil {
+		return 0, nil, no
+	}
+	left, unsettled, held := l.timers.renew(d)
+	if !held { // the state has changed since the view
+		changed := make(chan struct{})
+		close(changed)
+		return 0, changed, nil
+	}
+	return left, unsettled, nil
 }
 
 // refuseLease returns the reason why there is no lease to renew.

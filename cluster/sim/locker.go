@@ -2,8 +2,10 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"conclave/cluster"
 	"conclave/fsm"
 )
 
@@ -154,6 +156,15 @@ func (k *Client) renew(room, key string, fence uint64, ttl time.Duration) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), ttl)
 	defer cancel()
 	lease := fsm.LeaseRef{Room: room, Store: store, Key: key, Fence: fence, Owner: k.caller.LockOwner()}
+	if sent/time.Millisecond%2 == 0 && p.node.View().Rules() >= cluster.RenewAllRules {
+		gone := lease
+		gone.Fence += 1 << 40
+		notRenewed, err := p.node.RenewAll(ctx, []fsm.LeaseRef{gone, lease})
+		if err == nil && slices.Equal(notRenewed, []int{0}) && !p.dead() {
+			k.granted(room, key, fence, sent, ttl)
+			return true
+		}
+	}
 	_, err := p.node.Renew(ctx, lease)
 	if err == nil && !p.dead() {
 		k.granted(room, key, fence, sent, ttl)

@@ -107,6 +107,19 @@ func TestG5_ALeaderThatAsksItsFollowersRenewsNoReleasedLease_NoRace(t *testing.T
 	})
 }
 
+func TestG5_RenewAllRenewsNoReleasedLease_NoRace(t *testing.T) {
+	tier.NoRace(t)
+	withEachFollower(t, func(t *testing.T, c *Cluster, fast int) {
+		k := c.NewClient(NewHistory(), "ada").On(0)
+		k.caller.Owner = k.Name
+		fence := k.hold(t, time.Minute)
+		outrunLaggingLeader(t, c, k, fast, single(hall, fsm.Operation{Kind: fsm.OpRelease, Key: stage, Fence: fence}))
+		if left, err := c.Node(0).RenewAll(t.Context(), []fsm.LeaseRef{k.leaseOf(fence)}); err != nil || len(left) != 1 {
+			t.Errorf("got %v, %v, want the lease among those that were not renewed", left, err)
+		}
+	})
+}
+
 // withEachFollower runs f for each follower, in clusters that node 0 leads.
 func withEachFollower(t *testing.T, f func(t *testing.T, c *Cluster, follower int)) {
 	run := func(name string, follower int) {

@@ -43,6 +43,9 @@ func TestG5_ALeaderThatIsCutOffRenewsNothing(t *testing.T) {
 					t.Errorf("cut off: %v; the renewal of %+v got %v", cutOff, ref, err)
 				}
 			}
+			if left, err := leader.RenewAll(briefly(t), refs); (err != nil) != cutOff || len(left) > 0 {
+				t.Errorf("cut off: %v; renewing both at once left %v, and got %v", cutOff, left, err)
+			}
 			c.Isolate(i)
 		}
 	})

@@ -29,6 +29,7 @@ type Node interface {
 	Stale() (*fsm.View, error)
 	WaitRev(ctx context.Context, rev uint64) (*fsm.View, error)
 	Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, error)
+	RenewAll(ctx context.Context, refs []fsm.LeaseRef) (notRenewed []int, err error)
 	TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.LeaseRef]time.Duration
 
 	ServeDebugReports(f cluster.DebugReporter)
@@ -80,6 +81,11 @@ func (s clusterNode) WaitRev(ctx context.Context, rev uint64) (*fsm.View, error)
 func (s clusterNode) Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, error) {
 	defer limit.StopwatchOf(ctx).Waited(time.Now())
 	return s.Node.Renew(ctx, r)
+}
+
+func (s clusterNode) RenewAll(ctx context.Context, refs []fsm.LeaseRef) ([]int, error) {
+	defer limit.StopwatchOf(ctx).Waited(time.Now())
+	return s.Node.RenewAll(ctx, refs)
 }
 
 func (s clusterNode) TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.LeaseRef]time.Duration {

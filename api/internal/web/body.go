@@ -25,15 +25,19 @@ func (in *Input) readBody() ([]byte, error) {
 		return p.Body, nil
 	}
 	defer limit.StopwatchOf(r.Context()).Waited(time.Now())
-	if r.ContentLength > protocol.MaxBodyBytes {
-		return nil, protocol.OverLimit("body_bytes", protocol.MaxBodyBytes, r.ContentLength)
+	most := int64(protocol.MaxBodyBytes)
+	if in.small {
+		most = limit.FreeBytes
+	}
+	if r.ContentLength > most {
+		return nil, protocol.OverLimit("body_bytes", most, r.ContentLength)
 	}
 	// An error means that the connection does not support deadlines. Then the body is bounded in size only.
 	deadline := http.NewResponseController(w)
 	_ = deadline.SetReadDeadline(time.Now().Add(limit.BodyTimeout))
-	rest := http.MaxBytesReader(limit.InnermostWriter(w), r.Body, protocol.MaxBodyBytes)
-	body, err := io.ReadAll(io.LimitReader(rest, limit.FreeBytes))
-	if err == nil && len(body) == limit.FreeBytes && r.ContentLength != limit.FreeBytes {
+	rest := http.MaxBytesReader(limit.InnermostWriter(w), r.Body, most)
+	body, err := io.ReadAll(io.LimitReader(rest, limit.FreeBytes+1))
+	if err == nil && len(body) > limit.FreeBytes {
 		size := int(r.ContentLength)
 		if size < 0 {
 			size = protocol.MaxBodyBytes // the client has not announced it
@@ -59,7 +63,7 @@ func (in *Input) readBody() ([]byte, error) {
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
-		return nil, protocol.OverLimit("body_bytes", protocol.MaxBodyBytes, protocol.MaxBodyBytes+1)
+		return nil, protocol.OverLimit("body_bytes", most, most+1)
 	case err != nil:
 		return nil, protocol.BadRequest("body", "%v", err)
 	}

@@ -29,6 +29,7 @@ type Input struct {
 	headers []string // headers that were asked for
 	Body    []byte
 	reads   bool   // the route takes the body
+	small   bool   // the body may have only limit.FreeBytes
 	Held    int    // bytes that the body has of the server's budget
 	place   int    // bytes that the response has of the budget of responses
 	parsed  func() // ends the turn in which the body is parsed; nil: it has none
@@ -314,6 +315,12 @@ func (in *Input) Bytes() []byte {
 		body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	}
 	return body
+}
+
+// SmallBytes is like Bytes, but refuses a body that would need a place in the budget, so it never waits.
+func (in *Input) SmallBytes() []byte {
+	in.small = true
+	return in.Bytes()
 }
 
 // peekBody returns the body without taking it. It is read once.
