@@ -47,6 +47,7 @@ type HTTP struct {
 	sequences  sequences
 	queue      callQueue
 	renewals   callQueue
+	renewer    *renewer
 	batches    batches
 	waits      atomic.Int32 // the calls that wait for a lock at a server
 	handles    lockHandles
@@ -79,6 +80,7 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 	h := &HTTP{cfg: cfg, log: cfg.logger(), bases: bases, patience: cfg.Patience, current: new(atomic.Uint32)}
 	h.dialer = cfg.newDialer(bases, connectLimit)
 	h.abandoned = new(sync.Map)
+	h.renewer = newRenewer(h)
 	h.health = map[string]*serverHealth{}
 	for _, base := range bases {
 		h.health[base.url] = new(serverHealth)

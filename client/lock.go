@@ -187,9 +187,13 @@ func (l *Lock) untilRenewal() time.Duration {
 func (l *Lock) keep() {
 	defer close(l.stopped)
 	for l.Err() == nil {
-		if due := l.untilRenewal(); due > 0 {
-			_ = sleep(l.held, min(due, clockCheck))
-		} else {
+		if k, ok := l.keeper.(httpKeeper); ok {
+			k.h.renewer.keep(l, k.room)
+		}
+		for l.Err() == nil && l.untilRenewal() > 0 {
+			_ = sleep(l.held, min(l.untilRenewal(), clockCheck))
+		}
+		if l.Err() == nil {
 			l.renew()
 		}
 	}
@@ -197,6 +201,15 @@ func (l *Lock) keep() {
 		l.keeper.forget(l)
 	}
 	l.callOnStatus()
+}
+
+// confirm notes that the servers have renewed the lease, for a request that was sent at this time.
+func (l *Lock) confirm(sent time.Time) (wasInJeopardy bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	wasInJeopardy = l.jeopardy
+	l.confirmed, l.jeopardy, l.refused = sent, false, nil
+	return wasInJeopardy
 }
 
 // renew confirms the lease once, or ends the lock. After a third of the lease without an answer it
@@ -220,11 +233,7 @@ func (l *Lock) renew() {
 		done()
 		switch {
 		case err == nil:
-			l.mu.Lock()
-			was := l.jeopardy
-			l.confirmed, l.jeopardy, l.refused = sent, false, nil
-			l.mu.Unlock()
-			if was {
+			if l.confirm(sent) {
 				l.callOnStatus()
 			}
 			return

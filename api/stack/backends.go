@@ -38,23 +38,30 @@ func BackendTrial(t *testing.T, seed uint64) (rec *Record, wrong []error) {
 		outage = remembers + time.Minute
 	}
 	var p *proxy
+	var shardRecords []*Record
 	wrong = sim.Try(t, s, func(t testing.TB) {
 		rec = &Record{history: sim.NewHistory()}
 		opts.Sim.Seed, opts.Sim.History = seed, rec.history
 		w := &world{rec: rec, seed: seed}
 		w.start(t, opts)
 		p = w.startProxy(w.rng("proxy"))
-		w.runBackends(s, p, outage)
+		shardRecords = w.runBackends(s, p, outage)
 	})
 	if p != nil && p.parts == 0 {
 		wrong = append(wrong, errors.New("no writes have shared a batch"))
+	}
+	if p != nil && p.renewals == 0 {
+		wrong = append(wrong, errors.New("no locks were renewed together"))
+	}
+	for _, shard := range shardRecords {
+		wrong = append(wrong, shard.checkHolders()...)
 	}
 	log, broken := rec.history.Log()
 	wrong = append(append(wrong, broken...), rec.checkBackends(newTruth(log, nil), p.repeated)...)
 	return rec, append(append(wrong, rec.checkHolders()...), rec.checkFences()...)
 }
 
-func (w *world) runBackends(s sim.Storm, p *proxy, outage time.Duration) {
+func (w *world) runBackends(s sim.Storm, p *proxy, outage time.Duration) (shardRecords []*Record) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.ctx, w.calm = ctx, make(chan struct{})
 	defer func() { cancel(); w.working.Wait(); w.watching.Wait() }()
@@ -76,6 +83,7 @@ func (w *world) runBackends(s sim.Storm, p *proxy, outage time.Duration) {
 		b := w.newBackend(fmt.Sprint("job", i), 0)
 		w.working.Go(func() { b.keepLocking(owner) })
 	}
+	shardRecords = w.ownShards()
 	for range 4 { // the waits at this follower end while it is away
 		time.Sleep(400 * time.Millisecond)
 		w.Isolate(w.Followers()[0])
@@ -98,6 +106,7 @@ func (w *world) runBackends(s sim.Storm, p *proxy, outage time.Duration) {
 	close(w.calm)
 	w.working.Wait()
 	w.Settle()
+	return shardRecords
 }
 
 // backend is a process with an HTTP client.
@@ -157,13 +166,20 @@ func (b *backend) keepLocking(owner string) {
 
 // job returns work that records when its user has believed to hold the lock.
 func (w *world) job(user string, rng *rand.Rand, longest time.Duration) func(context.Context, *client.Lock) error {
+	return w.jobIn(w.rec, user, rng, longest)
+}
+
+// jobIn is job for a lock that has a record of its own.
+func (w *world) jobIn(
+	rec *Record, user string, rng *rand.Rand, longest time.Duration,
+) func(context.Context, *client.Lock) error {
 	return func(held context.Context, l *client.Lock) error {
 		from := w.rec.now()
 		select {
 		case <-held.Done():
 		case <-time.After(upTo(rng, longest)):
 		}
-		add(w.rec, &w.rec.beliefs, belief{user, l.Fence(), from, w.rec.now()})
+		add(rec, &rec.beliefs, belief{user, l.Fence(), from, w.rec.now()})
 		return nil
 	}
 }

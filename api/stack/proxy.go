@@ -33,6 +33,7 @@ type proxy struct {
 	always   string          // the fault of every request, if there is one
 	repeated map[string]bool // the bodies of the requests that it has sent to a second node
 	parts    int             // how many requests have come in batches
+	renewals int             // how many requests have renewed many locks
 }
 
 // longestDelay bounds how late the proxy delivers a request.
@@ -89,6 +90,9 @@ func (p *proxy) nextFault(body []byte) string {
 	var batch wire.Batch
 	_ = json.Unmarshal(body, &batch) // any other request has no parts
 	p.parts += len(batch.Requests)
+	if bytes.HasPrefix(body, []byte(`{"locks":`)) {
+		p.renewals++
+	}
 	if fault == "repeat" || fault == "hide" {
 		p.repeated[string(body)] = true
 		for _, part := range batch.Requests {

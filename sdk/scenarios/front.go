@@ -11,13 +11,17 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 )
 
 // requestKinds are what faults and journal entries call the requests of an HTTP client.
-var requestKinds = []string{"write", "read", "acquire", "renew", "release", "watch", "batch"}
+var requestKinds = []string{"write", "read", "acquire", "renew", "release", "watch", "batch", "renewals"}
+
+// slowResponse is how long the fault "slow" holds a response.
+const slowResponse = 4 * time.Second
 
 // front is the proxy of an HTTP client. It is the client's only address, and keeps each connection at one node, as a TCP
 // load balancer does.
@@ -88,11 +92,15 @@ func (f *front) apply(c command) error {
 	return nil
 }
 
+var renewalPart = regexp.MustCompile(`"PUT",\s*"path":\s*"[^"]*/locks/`)
+
 func kindOfRequest(r *http.Request) string {
 	ofLock := map[string]string{http.MethodPost: "acquire", http.MethodPut: "renew", http.MethodDelete: "release"}
 	switch {
 	case r.URL.Path == "/v1/batch":
 		return "batch"
+	case r.URL.Path == "/v1/renewals":
+		return "renewals"
 	case strings.HasSuffix(r.URL.Path, "/events"):
 		return "watch"
 	case r.Method == http.MethodGet:
@@ -116,7 +124,8 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f.bodies[key] = string(body)
 	f.mu.Unlock()
-	f.note("request", map[string]any{"kind": kind, "key": key, "connection": l.number})
+	singly := kind == "renew" || kind == "batch" && renewalPart.Match(body)
+	f.note("request", map[string]any{"kind": kind, "key": key, "connection": l.number, "renews_singly": singly})
 	for node := l.number; f.respond(w, r, body, f.nodes[node%len(f.nodes)]); {
 		node++
 	}
@@ -169,6 +178,12 @@ func (f *front) forward(w http.ResponseWriter, r *http.Request, body []byte, nod
 		return false
 	}
 	defer res.Body.Close()
+	if x.name == "slow" {
+		select {
+		case <-time.After(slowResponse):
+		case <-r.Context().Done():
+		}
+	}
 	f.mu.Lock()
 	silent := r.Context().Value(linkKey{}).(*link).silent
 	f.mu.Unlock()

@@ -1,9 +1,9 @@
-import { ConclaveError } from '@conclave/client'
 import { acquire } from './acquire.js'
 import type { RoomApi, RoomOptions } from './api.js'
 import { badRequest, copy, hasCode, isGenerator, segment } from './input.js'
+import { Lease, sessionOver } from './lease.js'
 import { checkOptions } from './options.js'
-import { isFinalRefusal } from './outcome.js'
+import { renewerOf } from './renewer.js'
 import { atMost } from './time.js'
 
 export interface LockOptions {
@@ -34,8 +34,6 @@ export interface LockHolder {
 }
 
 export const lockPath = (store: string, key: string) => `/locks/${segment('store', store)}/${segment('key', key)}`
-
-const sessionOver = "the room's session has ended"
 
 /** Which lock to acquire. With `guardsAll`, the holder's writes to other keys depend on it too. */
 interface Target {
@@ -87,7 +85,8 @@ export async function hold(api: RoomApi, { store, key, guardsAll }: Target, opti
   signal?.throwIfAborted()
   const grant = await acquire(api, lockPath(store, key), owner, { ttl, wait, signal }, terms)
   const { fence } = grant
-  const lease = new Lease(key, ttl, () => grant.age(), grant.renew)
+  const own = { room: api.room, store, key, fence }
+  const lease = new Lease({ ...own, owner }, ttl, grant, renewerOf(api.transport))
   const session = { room: api.room, endedHere: false }
   api.transport.grants.add(session)
   const release = async () => {
@@ -102,7 +101,6 @@ export async function hold(api: RoomApi, { store, key, guardsAll }: Target, opti
   }
   if (lease.signal.aborted) await release() // the machine may have slept before it read the last response
   lease.signal.throwIfAborted()
-  const own = { room: api.room, store, key, fence }
   const guarded = { owner, grants: [...grants, own], guards: [...guards, own] }
   return {
     api: api.holding(guardsAll ? guarded : { ...guarded, guards }),
@@ -110,54 +108,5 @@ export async function hold(api: RoomApi, { store, key, guardsAll }: Target, opti
     fence,
     signal: lease.signal,
     release,
-  }
-}
-
-/** Renews a lock. Its signal aborts before the servers can grant the lock to somebody else after its TTL. */
-class Lease {
-  private readonly lost = new AbortController()
-  readonly signal = this.lost.signal
-  private readonly renewals: ReturnType<typeof setInterval>
-  private expiry?: ReturnType<typeof setTimeout>
-  private ended = false
-  private whyUnrenewed = 'it could not be renewed in time'
-
-  constructor(
-    private readonly key: string,
-    private readonly ttl: number,
-    private readonly age: () => number,
-    renew: () => Promise<void>,
-  ) {
-    this.renewals = setInterval(() => {
-      renew().catch(error => {
-        if (this.ended) return // the release may have overtaken it
-        if (hasCode(error, 'not_holder', 'forbidden')) this.lose(error.message)
-        if (hasCode(error, 'no_session', 'session_ended')) this.lose(sessionOver)
-        if (isFinalRefusal(error) || !(error instanceof ConclaveError)) this.whyUnrenewed = `${Object(error).message}`
-      })
-    }, ttl / 4)
-    this.check()
-  }
-
-  /** Aborts the signal if the last confirmation is too old. A tenth of the TTL is a margin for late timers. */
-  check() {
-    clearTimeout(this.expiry)
-    const left = 0.9 * this.ttl - this.age()
-    if (left <= 0) this.lose(this.whyUnrenewed)
-    else this.expiry = setTimeout(() => this.check(), Math.min(left, 1_000)) // timers stop during sleep
-  }
-
-  lose(reason: string) {
-    this.end()
-    const { key } = this
-    this.lost.abort(
-      new ConclaveError('not_holder', `the lock of ${JSON.stringify(key)} is lost: ${reason}`, 'never', { key }),
-    )
-  }
-
-  end() {
-    this.ended = true
-    clearInterval(this.renewals)
-    clearTimeout(this.expiry)
   }
 }

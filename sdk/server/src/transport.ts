@@ -114,7 +114,7 @@ const blamesNode = ({ code, details }: ConclaveError) =>
 export class Transport {
   readonly servers: string[]
   /** The index of the node in use. It moves on when that node fails. */
-  private current: number
+  current: number
   private readonly liveness: Liveness
   readonly queues?: Queues
   private readonly senders: Send[] = []
@@ -283,7 +283,7 @@ export class Transport {
     }
   }
 
-  private leave(node: number): void {
+  leave(node: number): void {
     if (this.current === node) this.current = (node + 1) % this.servers.length
   }
 

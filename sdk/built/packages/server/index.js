@@ -16,7 +16,7 @@ import {
 } from "./chunk-TPI3G4J2.js";
 
 // src/index.ts
-import { ConclaveError as ConclaveError11, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError12, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -257,9 +257,6 @@ async function listRooms(transport, prefix, options) {
 import {
   DELETE
 } from "../client/index.js";
-
-// src/lock.ts
-import { ConclaveError as ConclaveError7 } from "../client/index.js";
 
 // src/acquire.ts
 import { ConclaveError as ConclaveError6 } from "../client/index.js";
@@ -1240,9 +1237,296 @@ var Grant = class {
   }
 };
 
+// src/lease.ts
+import { ConclaveError as ConclaveError7 } from "../client/index.js";
+var sessionOver = "the room's session has ended";
+var Lease = class {
+  constructor(name, ttl, grant, renewer) {
+    this.name = name;
+    this.ttl = ttl;
+    this.grant = grant;
+    this.renewer = renewer;
+    __publicField(this, "lost", new AbortController());
+    __publicField(this, "signal", this.lost.signal);
+    __publicField(this, "room");
+    __publicField(this, "ended", false);
+    /** Tells the renewer, while that has the lease. */
+    __publicField(this, "onEnd");
+    __publicField(this, "renewal");
+    __publicField(this, "expiry");
+    __publicField(this, "whyUnrenewed", "it could not be renewed in time");
+    __publicField(this, "encoded");
+    __publicField(this, "failed", (error) => {
+      if (this.ended) return;
+      if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
+      if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
+      if (isFinalRefusal(error) || !(error instanceof ConclaveError7)) this.whyUnrenewed = `${Object(error).message}`;
+    });
+    this.room = name.room;
+    this.carryOn();
+  }
+  /** The lock's item in a request for many. */
+  get item() {
+    if (!this.encoded) {
+      const text = JSON.stringify(this.name);
+      this.encoded = { text, bytes: new TextEncoder().encode(text).length };
+    }
+    return this.encoded;
+  }
+  age() {
+    return this.grant.age();
+  }
+  untilDue() {
+    return this.ttl / 4 - this.age();
+  }
+  /** Notes that a request of this age has renewed the lock. One that has run out meanwhile stays lost. */
+  confirm(age) {
+    if (this.left() > 0) this.grant.age = age;
+    this.carryOn();
+  }
+  /** Follows a confirmation. */
+  carryOn() {
+    if (!this.renewer || this.left() <= 0) return this.renewAlone();
+    if (this.ended) return;
+    this.stopTimers();
+    this.renewer.add(this);
+  }
+  /** Renews the lock with its own requests, from when it is due until one of them succeeds. */
+  renewAlone() {
+    this.check();
+    const renewIn = (ms) => {
+      this.renewal = setTimeout(() => {
+        renewIn(this.ttl / 4);
+        this.grant.renew().then(() => this.renewer && this.renewal && this.carryOn(), this.failed);
+      }, ms);
+    };
+    if (!this.ended && !this.renewal) renewIn(Math.max(0, this.untilDue()));
+  }
+  /** A tenth of the TTL is a margin for late timers. */
+  left() {
+    return 0.9 * this.ttl - this.age();
+  }
+  /** Aborts the signal if the last confirmation is too old, and otherwise watches for that until the next one. */
+  check() {
+    if (this.ended) return;
+    clearTimeout(this.expiry);
+    const left = this.left();
+    if (left <= 0) this.lose(this.whyUnrenewed);
+    else this.expiry = setTimeout(() => this.check(), Math.min(left, 1e3));
+  }
+  lose(reason) {
+    this.end();
+    const { key } = this.name;
+    this.lost.abort(
+      new ConclaveError7("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+    );
+  }
+  end() {
+    if (this.ended) return;
+    this.ended = true;
+    this.stopTimers();
+    this.onEnd?.();
+  }
+  stopTimers() {
+    clearTimeout(this.renewal);
+    clearTimeout(this.expiry);
+    this.renewal = this.expiry = void 0;
+  }
+};
+
+// src/renewer.ts
+import { ConclaveError as ConclaveError8 } from "../client/index.js";
+var maxBytes = 32 * 1024;
+var envelope = '{"locks":[]}';
+var shortestStep = 62.5;
+var clockCheck = 1e3;
+function turnStep(ttl) {
+  let step = shortestStep;
+  while (2 * step <= ttl / 16) step *= 2;
+  return step;
+}
+var shortestTtl = (leases) => leases.reduce((least, { ttl }) => Math.min(least, ttl), Infinity);
+function addTo(lists, key, item) {
+  if (!lists.get(key)?.push(item)) lists.set(key, [item]);
+}
+var renewers = /* @__PURE__ */ new WeakMap();
+function renewerOf(transport) {
+  if (canShare() && !renewers.has(transport)) renewers.set(transport, new Renewer(transport));
+  return renewers.get(transport);
+}
+var Renewer = class {
+  constructor(transport) {
+    this.transport = transport;
+    /** The leases by the time of their turn, which counts from `start`. */
+    __publicField(this, "turns", /* @__PURE__ */ new Map());
+    __publicField(this, "start", performance.now());
+    __publicField(this, "timer");
+    __publicField(this, "firesAt", Infinity);
+    /** Returns how long the machine has slept since the timer was started. */
+    __publicField(this, "slept", () => 0);
+    __publicField(this, "senders", []);
+  }
+  /** Adds a lease to the last turn before it is due. */
+  add(lease) {
+    const step = turnStep(lease.ttl);
+    const left = lease.untilDue();
+    const time = Math.floor((performance.now() - this.start + left) / step) * step;
+    const turn = this.turns.get(time) ?? /* @__PURE__ */ new Set();
+    this.turns.set(time, turn.add(lease));
+    lease.onEnd = () => {
+      turn.delete(lease);
+      if (!turn.size) this.turns.delete(time);
+      if (!this.turns.size) this.stop();
+    };
+    if (time < this.firesAt) this.arm(time);
+  }
+  stop() {
+    clearTimeout(this.timer);
+    this.firesAt = Infinity;
+  }
+  arm(time) {
+    const now = performance.now();
+    if (this.firesAt === Infinity) {
+      const age = stopwatch();
+      this.slept = () => age() - (performance.now() - now);
+    }
+    clearTimeout(this.timer);
+    this.firesAt = Math.min(time, now - this.start + clockCheck, this.firesAt);
+    this.timer = setTimeout(() => this.takeTurn(), Math.max(0, Math.ceil(this.firesAt - (now - this.start))));
+  }
+  /** Renews the leases whose turn has come. After the machine has slept, that is all of them. */
+  takeTurn() {
+    const now = this.slept() > shortestStep ? Infinity : performance.now() - this.start;
+    const due = [];
+    for (const [time, turn] of this.turns) {
+      if (time > now) continue;
+      this.turns.delete(time);
+      for (const lease of turn) {
+        lease.onEnd = void 0;
+        due.push(lease);
+      }
+    }
+    this.stop();
+    if (this.turns.size) this.arm(Math.min(...this.turns.keys()));
+    for (const lease of due) if (lease.age() > 0.4 * lease.ttl) lease.check();
+    if (due.length === 1) due[0].renewAlone();
+    else if (due.length) this.groupByToken(due);
+  }
+  /** Sends the leases as their tokens arrive, so that a slow token holds up only its own room. */
+  groupByToken(due) {
+    const waiting = /* @__PURE__ */ new Map();
+    for (const lease of due) addTo(waiting, lease.room, lease);
+    const take = (room) => {
+      const leases = waiting.get(room) ?? [];
+      waiting.delete(room);
+      if (!waiting.size) clearTimeout(late);
+      return leases;
+    };
+    const giveUp = (room) => {
+      for (const lease of take(room)) lease.renewAlone();
+    };
+    const late = setTimeout(() => [...waiting.keys()].forEach(giveUp), Math.min(shortestTtl(due) / 5, clockCheck));
+    const ready = /* @__PURE__ */ new Map();
+    const flush = () => {
+      for (const [authorization, leases] of ready) this.send(leases, authorization);
+      ready.clear();
+    };
+    const authorize = async (room) => {
+      const token = await this.transport.options.token(room);
+      const authorization = token ? bearer(token) : "";
+      if (!ready.size) setTimeout(flush);
+      for (const lease of take(room)) addTo(ready, authorization, lease);
+    };
+    for (const room of [...waiting.keys()]) authorize(room).catch(() => giveUp(room));
+  }
+  /** Splits leases that have one token into requests. */
+  send(all, authorization) {
+    const leases = all.filter((lease) => !lease.ended);
+    if (leases.length === 1) return leases[0].renewAlone();
+    for (let from = 0, to = 0; from < leases.length; from = to) {
+      let bytes = envelope.length + leases[to++].item.bytes;
+      for (; to < leases.length && bytes + 1 + leases[to].item.bytes <= maxBytes; to++) {
+        bytes += 1 + leases[to].item.bytes;
+      }
+      this.renew(leases.slice(from, to), authorization);
+    }
+  }
+  /**
+   * Sends one request, and repeats it until a response decides, or all of its leases have ended. Earlier attempts stay
+   * open, because a late response still counts.
+   */
+  renew(leases, authorization) {
+    const { transport } = this;
+    const body = `{"locks":[${leases.map((lease) => lease.item.text).join()}]}`;
+    const ttl = shortestTtl(leases);
+    const open = /* @__PURE__ */ new Set();
+    let [attempts, running] = [0, leases.length];
+    let timer;
+    const watch = () => {
+      for (const lease of leases) lease.check();
+    };
+    const slow = setTimeout(watch, Math.min(ttl / 5, clockCheck));
+    const finish = () => {
+      running = 0;
+      clearTimeout(timer);
+      clearTimeout(slow);
+      for (const lease of leases) lease.onEnd = void 0;
+      for (const attempt2 of open) attempt2.abort();
+    };
+    for (const lease of leases) lease.onEnd = () => --running || finish();
+    const attempt = async () => {
+      const [number, node, age] = [++attempts, transport.current, stopwatch()];
+      const repeatIn = (ms) => {
+        clearTimeout(timer);
+        timer = setTimeout(() => {
+          transport.leave(node);
+          void attempt();
+        }, ms);
+      };
+      repeatIn(ttl / 5);
+      const outcome = await this.exchange(node, body, authorization, open);
+      if (!running) return;
+      if (outcome === "unavailable") {
+        const allHaveFailed = number % Math.max(2, transport.servers.length) === 0;
+        if (number === attempts) repeatIn(allHaveFailed ? Math.min(ttl / 30, 1e3) : 0);
+        return;
+      }
+      finish();
+      for (const [i, lease] of leases.entries()) {
+        if (outcome && !outcome.has(i)) lease.confirm(age);
+        else lease.renewAlone();
+      }
+    };
+    void attempt();
+  }
+  /** Returns the indexes of the locks that were not renewed, or nothing after a response that is not this route's. */
+  async exchange(node, body, authorization, open) {
+    var _a;
+    const server = this.transport.servers[node];
+    const headers = { "Content-Type": "application/json", ...authorization && { Authorization: authorization } };
+    let attempt;
+    try {
+      (_a = this.senders)[node] ?? (_a[node] = senderFor(this.transport.options.fetch, server));
+      attempt = this.senders[node]({ method: "POST", path: "/v1/renewals", headers, body });
+      open.add(attempt);
+      const response = await attempt.response;
+      const result = interpret(server, response, await response.text(), "not_renewed");
+      if (result instanceof ConclaveError8) {
+        return response.status === 503 && result.retry === "safe" ? "unavailable" : void 0;
+      }
+      const { not_renewed } = result;
+      const isList = Array.isArray(not_renewed) && not_renewed.every(Number.isInteger);
+      return isList ? new Set(not_renewed) : void 0;
+    } catch (error) {
+      return attempt?.isUnsent(error) ? "unavailable" : void 0;
+    } finally {
+      if (attempt) open.delete(attempt);
+    }
+  }
+};
+
 // src/lock.ts
 var lockPath = (store, key) => `/locks/${segment("store", store)}/${segment("key", key)}`;
-var sessionOver = "the room's session has ended";
 async function withLock(api, target, work, options) {
   const holding = await hold(api, target, options);
   let result;
@@ -1265,7 +1549,8 @@ async function hold(api, { store, key, guardsAll }, options) {
   signal?.throwIfAborted();
   const grant = await acquire(api, lockPath(store, key), owner, { ttl, wait, signal }, terms);
   const { fence } = grant;
-  const lease = new Lease(key, ttl, () => grant.age(), grant.renew);
+  const own = { room: api.room, store, key, fence };
+  const lease = new Lease({ ...own, owner }, ttl, grant, renewerOf(api.transport));
   const session = { room: api.room, endedHere: false };
   api.transport.grants.add(session);
   const release = async () => {
@@ -1278,7 +1563,6 @@ async function hold(api, { store, key, guardsAll }, options) {
   };
   if (lease.signal.aborted) await release();
   lease.signal.throwIfAborted();
-  const own = { room: api.room, store, key, fence };
   const guarded = { owner, grants: [...grants, own], guards: [...guards2, own] };
   return {
     api: api.holding(guardsAll ? guarded : { ...guarded, guards: guards2 }),
@@ -1288,51 +1572,10 @@ async function hold(api, { store, key, guardsAll }, options) {
     release
   };
 }
-var Lease = class {
-  constructor(key, ttl, age, renew) {
-    this.key = key;
-    this.ttl = ttl;
-    this.age = age;
-    __publicField(this, "lost", new AbortController());
-    __publicField(this, "signal", this.lost.signal);
-    __publicField(this, "renewals");
-    __publicField(this, "expiry");
-    __publicField(this, "ended", false);
-    __publicField(this, "whyUnrenewed", "it could not be renewed in time");
-    this.renewals = setInterval(() => {
-      renew().catch((error) => {
-        if (this.ended) return;
-        if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
-        if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
-        if (isFinalRefusal(error) || !(error instanceof ConclaveError7)) this.whyUnrenewed = `${Object(error).message}`;
-      });
-    }, ttl / 4);
-    this.check();
-  }
-  /** Aborts the signal if the last confirmation is too old. A tenth of the TTL is a margin for late timers. */
-  check() {
-    clearTimeout(this.expiry);
-    const left = 0.9 * this.ttl - this.age();
-    if (left <= 0) this.lose(this.whyUnrenewed);
-    else this.expiry = setTimeout(() => this.check(), Math.min(left, 1e3));
-  }
-  lose(reason) {
-    this.end();
-    const { key } = this;
-    this.lost.abort(
-      new ConclaveError7("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
-    );
-  }
-  end() {
-    this.ended = true;
-    clearInterval(this.renewals);
-    clearTimeout(this.expiry);
-  }
-};
 
 // src/transaction.ts
 import {
-  ConclaveError as ConclaveError8
+  ConclaveError as ConclaveError9
 } from "../client/index.js";
 function storeOf(options) {
   const store = "store" in options ? options.store : "default";
@@ -1493,7 +1736,7 @@ async function transact(api, store, work) {
     }
     if (outcome && await attempt.commit(true)) return outcome.result;
     if (Date.now() >= deadline) {
-      throw new ConclaveError8(
+      throw new ConclaveError9(
         "conflict",
         `others changed what the transaction read, ${conflicts + 1} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
@@ -1779,7 +2022,7 @@ function backendTokens(key) {
 }
 
 // src/watch-rooms.ts
-import { ConclaveError as ConclaveError9, parseJSON as parseJSON3 } from "../client/index.js";
+import { ConclaveError as ConclaveError10, parseJSON as parseJSON3 } from "../client/index.js";
 var responseTimeout2 = 6e3;
 var longestSilence = 45e3;
 var mostUnreadable = 5;
@@ -1842,7 +2085,7 @@ var RoomsWatch = class {
   /** Yields the updates of one connection, and returns why it has ended. */
   async *follow(server) {
     const headers = await this.headers();
-    if (headers instanceof ConclaveError9) return headers;
+    if (headers instanceof ConclaveError10) return headers;
     const send = senderFor(this.transport.options.fetch, server);
     const attempt = send({ method: "GET", path: this.path, headers, mayWait: true });
     const hangUp = () => attempt.abort();
@@ -1853,7 +2096,7 @@ var RoomsWatch = class {
       if (!isEventStream(response.headers?.get("Content-Type"))) {
         const error = interpret(server, response, await response.text(), "no field");
         if (error.code !== "not_found") return error;
-        return new ConclaveError9("unavailable", `${server} cannot watch several rooms: that needs 0.16.0`, "safe");
+        return new ConclaveError10("unavailable", `${server} cannot watch several rooms: that needs 0.16.0`, "safe");
       }
       if (!response.body) return badRequest("fetch: its response has no body to read events from");
       this.copy.forgetPages();
@@ -1876,12 +2119,12 @@ var RoomsWatch = class {
         }
         timer = setTimeout(hangUp, longestSilence);
       }
-      return new ConclaveError9("unavailable", `${server} has ended the stream`, "safe");
+      return new ConclaveError10("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
-        return new ConclaveError9("internal", `the stream from ${server} is garbled: ${error}`, "never");
+        return new ConclaveError10("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
-      return new ConclaveError9("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
+      return new ConclaveError10("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
     } finally {
       clearTimeout(timer);
       this.signal.removeEventListener("abort", hangUp);
@@ -1896,7 +2139,7 @@ var RoomsWatch = class {
       return token ? { ...headers, Authorization: bearer(token) } : headers;
     } catch (error) {
       if (!this.lastId) throw error;
-      return new ConclaveError9("unavailable", `no token: ${error}`, "safe");
+      return new ConclaveError10("unavailable", `no token: ${error}`, "safe");
     }
   }
 };
@@ -1963,7 +2206,7 @@ var Sessions = class {
 };
 
 // src/webhook.ts
-import { ConclaveError as ConclaveError10, parseJSON as parseJSON4 } from "../client/index.js";
+import { ConclaveError as ConclaveError11, parseJSON as parseJSON4 } from "../client/index.js";
 async function verifyWebhook(delivery, options) {
   checkOptions("verifyWebhook", options, ["secret", "tolerance"]);
   const { secret, tolerance = 3e5 } = options;
@@ -1985,7 +2228,7 @@ async function verifyWebhook(delivery, options) {
   }
   return { ...parseJSON4(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError10("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError11("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -2055,7 +2298,7 @@ function createBackend(options) {
 }
 export {
   ALL_ROOMS,
-  ConclaveError11 as ConclaveError,
+  ConclaveError12 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

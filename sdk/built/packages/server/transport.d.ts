@@ -51,7 +51,7 @@ export declare class Transport {
     readonly options: TransportOptions;
     readonly servers: string[];
     /** The index of the node in use. It moves on when that node fails. */
-    private current;
+    current: number;
     private readonly liveness;
     readonly queues?: Queues;
     private readonly senders;
@@ -84,7 +84,7 @@ export declare class Transport {
      * the turn. It polls, because Workers let requests share no promise.
      */
     private takeTurn;
-    private leave;
+    leave(node: number): void;
     /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
     private exchange;
     /**

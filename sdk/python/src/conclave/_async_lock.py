@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import math
 import weakref
+from urllib.parse import unquote
 
 from ._errors import ConclaveError, log
 from ._http_async import AsyncTransport
 from ._http_lock import HttpLock, _caller, held_in
 from ._interrupt import Interrupter
+from ._json import dumps
 from ._model import Place
 from ._nesting import refuse_nesting
 from ._time import now
@@ -27,6 +30,8 @@ class AsyncLock(HttpLock):
         super().__init__(transport, room_path, place, ttl, wait, lends=False)
         self._unrenewed = asyncio.Event()  # the lock is lost, its block has ended, or its task was cancelled
         self._clean_up, self._start_withdrawal = transport.clean_up, transport.withdraw
+        self._renewer = transport.renewer
+        self._renew_at = self._turn = math.inf  # `_turn` is when the renewer last meant to renew it
         self._keeper: asyncio.Task[None] | None = None
         self._next_check: asyncio.TimerHandle | None = None
 
@@ -42,10 +47,10 @@ class AsyncLock(HttpLock):
         self._block = Interrupter() if self._scoped else None
         if self._block and not self._terms.keys() & {"mode", "permits"}:
             _blocks[id(self._transport), self._path] = self
-        self._home, self._renew_at = asyncio.get_running_loop(), now() + self._ttl / 3
+        self._home = asyncio.get_running_loop()
         if not self._scoped:  # only a task notices the end of its event loop
             self._start_renewals()
-        self._check_lease_in(min(self._ttl / 3, self._trusted_until - now()))
+        self._check_lease_in(min(self._ttl / 6, self._trusted_until - now()))
 
     def _can_wait_for(self, outer: HttpLock) -> bool:
         """Only another task of the same thread may, unless it asks through the handle of that lock."""
@@ -99,7 +104,14 @@ class AsyncLock(HttpLock):
 
     def _check_lease_in(self, pause: float) -> None:
         """Check at least once a second, because the event loop's clock stops while the machine is suspended."""
+        self._stop_watching()
         self._next_check = self._home.call_later(min(1, pause), self._check_lease)
+
+    def _stop_watching(self) -> None:
+        """Leave the checks of the lease to the renewer."""
+        if self._next_check:
+            self._next_check.cancel()
+            self._next_check = None
 
     def _check_lease(self) -> None:
         if self._ended:  # it was released while its event loop was stopped
@@ -119,11 +131,31 @@ class AsyncLock(HttpLock):
         self._keeper.add_done_callback(self._renewals_ended)
 
     async def _keep(self) -> None:
-        pause = self._renew_at - now()
         while not (self.lost or self._ended):
+            await self._renewer().keep(self)
+            await self._renew_alone()
+        self._check_lease()
+
+    async def _renew_alone(self) -> None:
+        """Send this lock's own renewals, from when it is due until one of them succeeds."""
+        due = self._renew_at
+        pause = due - now()
+        self._check_lease_in(self._trusted_until - now())
+        while self._renew_at == due and not (self.lost or self._ended):
             await asyncio.sleep(pause - (now() + pause) % _RENEWAL_GRID if pause > 2 * _RENEWAL_GRID else pause)
             pause = await self._keep_once()
-        self._check_lease()
+
+    def _trust(self, sent_at: float) -> None:
+        super()._trust(sent_at)
+        self._renew_at = sent_at + self._ttl / 3
+
+    @functools.cached_property
+    def _renewal(self) -> bytes:
+        """The lock's item in a request for many."""
+        room, (store, key) = unquote(self._room_path.rpartition("/")[2]), self.place
+        return dumps(
+            {"room": room, "store": store, "key": key, "fence": self.fence, "owner": self._named.name}
+        ).encode()
 
     def _stop_renewals(self) -> None:
         if self._home is asyncio.get_running_loop():  # otherwise it has stopped

@@ -22,6 +22,7 @@ from ._http_kinds import Kind
 from ._http_names import Names
 from ._http_outcome import NotSentError, no_connection, no_response
 from ._http_queue import CallQueue, Ticket
+from ._http_renewer import Renewer
 from ._http_request import Request, Response
 from ._http_rounds import Rounds
 from ._json import Object
@@ -55,8 +56,8 @@ class _Connector(aiohttp.TCPConnector):
 class _Pool:
     """The connections of one event loop. aiohttp cannot drop the idle ones, so each move starts a new session."""
 
-    def __init__(self, names: Names, order: Order) -> None:
-        self._names, self._order = names, order
+    def __init__(self, names: Names, order: Order, renewer: Renewer) -> None:
+        self._names, self._order, self.renewer = names, order, renewer
         self._newest: aiohttp.ClientSession | None = None
         self._moves = 0
         self.queue = CallQueue()
@@ -167,11 +168,15 @@ class AsyncTransport(Transport):
         self._liveness.heard_from(server)
         return response.status, content, response.headers
 
+    def renewer(self) -> Renewer:
+        """Return the renewer of the present event loop."""
+        return self._pool().renewer
+
     def _pool(self) -> _Pool:
         """Return the connections of the present event loop. Some frameworks start a loop for each request."""
         loop = asyncio.get_running_loop()
         if loop not in self._sessions:
-            pool = _Pool(self._names, self._in_turn)
+            pool = _Pool(self._names, self._in_turn, Renewer(self))
             self._sessions[loop] = pool, loop.create_task(self._keep(pool), name="conclave connections")
         return self._sessions[loop][0]
 

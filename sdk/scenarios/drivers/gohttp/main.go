@@ -41,6 +41,7 @@ type backend struct {
 	http    *client.HTTP
 	room    string
 	held    *client.Lock
+	many    []*client.Lock
 	unlock  func() error
 	unwatch func()
 	cancel  atomic.Pointer[context.CancelFunc] // of the newest lock
@@ -145,6 +146,12 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		return b.lock(ctx, c, ok)
 	case "unlock":
 		return b.unlock()
+	case "hold":
+		return b.hold(ctx, c)
+	case "let_go":
+		lost := slices.DeleteFunc(b.many, func(l *client.Lock) bool { return l.Unlock(ctx) == nil })
+		ok["lost"] = len(lost)
+		return nil
 	case "subscribe":
 		return b.subscribe(ctx, c)
 	}
@@ -232,6 +239,17 @@ func (b *backend) lock(ctx context.Context, c call, ok fields) error {
 	b.unlock = func() error {
 		close(leaving)
 		return <-result
+	}
+	return nil
+}
+
+func (b *backend) hold(ctx context.Context, c call) error {
+	for i := range c.Count {
+		l, err := b.http.Lock(ctx, b.room, fmt.Sprint(c.Key, i), client.TTL(millis(c.TTLMs)))
+		if err != nil {
+			return err
+		}
+		b.many = append(b.many, l)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import json
 import logging
 import sys
 import threading
+from collections import deque
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -46,6 +47,7 @@ class Client:
         self._room: Any = None
         self._name = ""
         self._held: Any = None
+        self._many: deque[Any] = deque()
         self._leaving = threading.Event()
         self._scope: asyncio.Future[None] | None = None
         self._watch: asyncio.Task[None] | None = None
@@ -165,6 +167,14 @@ class Client:
         if not granted.done():
             await self._scope
         return {"fence": granted.result()}
+
+    async def hold(self, c: Fields) -> None:
+        for number in range(c["count"]):
+            self._many.append(await self._room.acquire(f"{c['key']}{number}", ttl=c["ttl_ms"] / 1000))
+
+    async def let_go(self, _: Fields) -> Fields:
+        results = await asyncio.gather(*(held.release() for held in self._many), return_exceptions=True)
+        return {"lost": sum(isinstance(result, conclave.LockLost) for result in results)}
 
     async def unlock(self, _: Fields) -> None:
         self._leaving.set()

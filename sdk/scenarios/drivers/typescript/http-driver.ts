@@ -39,6 +39,7 @@ class Client {
   private readonly watching = new AbortController()
   private room!: ServerRoom
   private held!: HeldLock<Record<string, any>>
+  private readonly many: { release(): Promise<void>; signal: AbortSignal }[] = []
   /** Ends the scope of the lock that is held, and resolves when `lock` has returned. */
   private unlock?: () => Promise<void>
   /** Cancels the newest `lock`. */
@@ -105,6 +106,14 @@ class Client {
         const scope = c.fenced ? this.room.fenced(c.key, work, options) : this.room.lock(c.key, work, options)
         scope.catch(failed)
       }),
+    hold: async c => {
+      for (let i = 0; i < c.count; i++) this.many.push(await this.room.acquire(`${c.key}${i}`, { ttl: c.ttl_ms }))
+      return {}
+    },
+    let_go: async () => {
+      await Promise.allSettled(this.many.map(held => held.release()))
+      return { lost: this.many.filter(held => held.signal.aborted).length }
+    },
     unlock: async () => void (await this.unlock?.()),
   }
 

@@ -1,0 +1,219 @@
+import { ConclaveError } from '@conclave/client'
+import { type Attempt, type Send, senderFor } from './attempt.js'
+import type { Lease } from './lease.js'
+import { interpret } from './outcome.js'
+import { canShare } from './runtime.js'
+import { stopwatch } from './time.js'
+import { bearer, type Transport } from './transport.js'
+
+const maxBytes = 32 * 1024
+const envelope = '{"locks":[]}'
+/** The least time between two turns, in milliseconds. */
+const shortestStep = 62.5
+/** Timers stop while the machine sleeps, so the clocks are compared this often. */
+const clockCheck = 1_000
+
+/** Returns the time between the turns that a lease can have. Powers of two let different TTLs share turns too. */
+function turnStep(ttl: number): number {
+  let step = shortestStep
+  while (2 * step <= ttl / 16) step *= 2
+  return step
+}
+
+const shortestTtl = (leases: Lease[]) => leases.reduce((least, { ttl }) => Math.min(least, ttl), Infinity)
+
+function addTo<K, V>(lists: Map<K, V[]>, key: K, item: V) {
+  if (!lists.get(key)?.push(item)) lists.set(key, [item])
+}
+
+const renewers = new WeakMap<Transport, Renewer>()
+
+/** Returns nothing where the requests that a runtime serves must share no timer. */
+export function renewerOf(transport: Transport): Renewer | undefined {
+  if (canShare() && !renewers.has(transport)) renewers.set(transport, new Renewer(transport))
+  return renewers.get(transport)
+}
+
+/**
+ * Renews the locks of a backend together, by the rules N1 to N4 of writing-a-client.md. It is only a shortcut: whatever
+ * it does not renew, the lease renews alone. Its timer runs only while it has leases.
+ */
+export class Renewer {
+  /** The leases by the time of their turn, which counts from `start`. */
+  private readonly turns = new Map<number, Set<Lease>>()
+  private readonly start = performance.now()
+  private timer?: ReturnType<typeof setTimeout>
+  private firesAt = Infinity
+  /** Returns how long the machine has slept since the timer was started. */
+  private slept = () => 0
+  private readonly senders: Send[] = []
+
+  constructor(private readonly transport: Transport) {}
+
+  /** Adds a lease to the last turn before it is due. */
+  add(lease: Lease): void {
+    const step = turnStep(lease.ttl)
+    const left = lease.untilDue()
+    const time = Math.floor((performance.now() - this.start + left) / step) * step
+    const turn = this.turns.get(time) ?? new Set()
+    this.turns.set(time, turn.add(lease))
+    lease.onEnd = () => {
+      turn.delete(lease)
+      if (!turn.size) this.turns.delete(time)
+      if (!this.turns.size) this.stop()
+    }
+    if (time < this.firesAt) this.arm(time)
+  }
+
+  private stop() {
+    clearTimeout(this.timer)
+    this.firesAt = Infinity
+  }
+
+  private arm(time: number) {
+    const now = performance.now()
+    if (this.firesAt === Infinity) {
+      const age = stopwatch()
+      this.slept = () => age() - (performance.now() - now)
+    }
+    clearTimeout(this.timer)
+    this.firesAt = Math.min(time, now - this.start + clockCheck, this.firesAt)
+    this.timer = setTimeout(() => this.takeTurn(), Math.max(0, Math.ceil(this.firesAt - (now - this.start))))
+  }
+
+  /** Renews the leases whose turn has come. After the machine has slept, that is all of them. */
+  private takeTurn() {
+    const now = this.slept() > shortestStep ? Infinity : performance.now() - this.start
+    const due: Lease[] = []
+    for (const [time, turn] of this.turns) {
+      if (time > now) continue
+      this.turns.delete(time)
+      for (const lease of turn) {
+        lease.onEnd = undefined
+        due.push(lease)
+      }
+    }
+    this.stop()
+    if (this.turns.size) this.arm(Math.min(...this.turns.keys()))
+    // The others watch their expiry only once their token or their request is slow.
+    for (const lease of due) if (lease.age() > 0.4 * lease.ttl) lease.check()
+    if (due.length === 1) due[0]!.renewAlone()
+    else if (due.length) this.groupByToken(due)
+  }
+
+  /** Sends the leases as their tokens arrive, so that a slow token holds up only its own room. */
+  private groupByToken(due: Lease[]) {
+    const waiting = new Map<string, Lease[]>()
+    for (const lease of due) addTo(waiting, lease.room, lease)
+    const take = (room: string) => {
+      const leases = waiting.get(room) ?? []
+      waiting.delete(room)
+      if (!waiting.size) clearTimeout(late)
+      return leases
+    }
+    const giveUp = (room: string) => {
+      for (const lease of take(room)) lease.renewAlone()
+    }
+    const late = setTimeout(() => [...waiting.keys()].forEach(giveUp), Math.min(shortestTtl(due) / 5, clockCheck))
+    const ready = new Map<string, Lease[]>()
+    const flush = () => {
+      for (const [authorization, leases] of ready) this.send(leases, authorization)
+      ready.clear()
+    }
+    const authorize = async (room: string) => {
+      const token = await this.transport.options.token(room)
+      const authorization = token ? bearer(token) : ''
+      if (!ready.size) setTimeout(flush)
+      for (const lease of take(room)) addTo(ready, authorization, lease)
+    }
+    for (const room of [...waiting.keys()]) authorize(room).catch(() => giveUp(room))
+  }
+
+  /** Splits leases that have one token into requests. */
+  private send(all: Lease[], authorization: string) {
+    const leases = all.filter(lease => !lease.ended)
+    if (leases.length === 1) return leases[0]!.renewAlone()
+    for (let from = 0, to = 0; from < leases.length; from = to) {
+      let bytes = envelope.length + leases[to++]!.item.bytes
+      for (; to < leases.length && bytes + 1 + leases[to]!.item.bytes <= maxBytes; to++) {
+        bytes += 1 + leases[to]!.item.bytes
+      }
+      this.renew(leases.slice(from, to), authorization)
+    }
+  }
+
+  /**
+   * Sends one request, and repeats it until a response decides, or all of its leases have ended. Earlier attempts stay
+   * open, because a late response still counts.
+   */
+  private renew(leases: Lease[], authorization: string) {
+    const { transport } = this
+    const body = `{"locks":[${leases.map(lease => lease.item.text).join()}]}`
+    const ttl = shortestTtl(leases)
+    const open = new Set<Attempt>()
+    let [attempts, running] = [0, leases.length]
+    let timer: ReturnType<typeof setTimeout>
+    const watch = () => {
+      for (const lease of leases) lease.check()
+    }
+    const slow = setTimeout(watch, Math.min(ttl / 5, clockCheck))
+    const finish = () => {
+      running = 0
+      clearTimeout(timer)
+      clearTimeout(slow)
+      for (const lease of leases) lease.onEnd = undefined
+      for (const attempt of open) attempt.abort()
+    }
+    for (const lease of leases) lease.onEnd = () => --running || finish()
+
+    const attempt = async () => {
+      const [number, node, age] = [++attempts, transport.current, stopwatch()]
+      const repeatIn = (ms: number) => {
+        clearTimeout(timer)
+        timer = setTimeout(() => {
+          transport.leave(node)
+          void attempt()
+        }, ms)
+      }
+      repeatIn(ttl / 5)
+      const outcome = await this.exchange(node, body, authorization, open)
+      if (!running) return
+      if (outcome === 'unavailable') {
+        const allHaveFailed = number % Math.max(2, transport.servers.length) === 0
+        if (number === attempts) repeatIn(allHaveFailed ? Math.min(ttl / 30, 1_000) : 0)
+        return
+      }
+      finish()
+      for (const [i, lease] of leases.entries()) {
+        if (outcome && !outcome.has(i)) lease.confirm(age)
+        else lease.renewAlone()
+      }
+    }
+    void attempt()
+  }
+
+  /** Returns the indexes of the locks that were not renewed, or nothing after a response that is not this route's. */
+  private async exchange(node: number, body: string, authorization: string, open: Set<Attempt>) {
+    const server = this.transport.servers[node]!
+    const headers = { 'Content-Type': 'application/json', ...(authorization && { Authorization: authorization }) }
+    let attempt: Attempt | undefined
+    try {
+      this.senders[node] ??= senderFor(this.transport.options.fetch, server)
+      attempt = this.senders[node]({ method: 'POST', path: '/v1/renewals', headers, body })
+      open.add(attempt)
+      const response = await attempt.response
+      const result = interpret(server, response, await response.text(), 'not_renewed')
+      // A proxy's own page has the code `unavailable` too, but only its 429 is safe to repeat.
+      if (result instanceof ConclaveError) {
+        return response.status === 503 && result.retry === 'safe' ? 'unavailable' : undefined
+      }
+      const { not_renewed } = result as { not_renewed: unknown }
+      const isList = Array.isArray(not_renewed) && not_renewed.every(Number.isInteger)
+      return isList ? new Set<number>(not_renewed) : undefined
+    } catch (error) {
+      return attempt?.isUnsent(error) ? 'unavailable' : undefined
+    } finally {
+      if (attempt) open.delete(attempt)
+    }
+  }
+}
