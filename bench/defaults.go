@@ -22,8 +22,9 @@ const (
 	listedKeys    = 900
 	storedKeys    = 100_000
 	heldLocks     = 5_000
-	arrivals      = 2_000 // independent puts a second
-	arrivalLanes  = 256   // enough that none of them waits for another
+	arrivals      = 2_000       // independent puts a second
+	arrivalLanes  = 256         // enough that none of them waits for another
+	takenOver     = heldFor / 3 // one period of renewals, so that the locks are due at all moments
 	heldFor       = leaseSeconds * time.Second
 	leaseSeconds  = 15 // the default of Conclave's client
 )
@@ -269,8 +270,9 @@ func (a appRun) locks(ctx context.Context) (figures, error) {
 }
 
 func (a appRun) hold(ctx context.Context) (figures, error) {
-	unlocks := make([]func() error, heldLocks)
-	taken, err := a.each(heldLocks, func(i int) (err error) {
+	unlocks, first := make([]func() error, heldLocks), time.Now()
+	_, err := a.each(heldLocks, func(i int) (err error) {
+		time.Sleep(time.Until(first.Add(takenOver * time.Duration(i) / heldLocks)))
 		unlocks[i], err = a.apps[0].lock(ctx, i)
 		return err
 	})
@@ -278,11 +280,18 @@ func (a appRun) hold(ctx context.Context) (figures, error) {
 		return figures{}, err
 	}
 	begin := time.Now().Add(time.Second) // so the locks are held for longer than a lease
-	spent, _, err := a.spent(ctx, begin, begin.Add(heldFor))
+	spent, own, err := a.spent(ctx, begin, begin.Add(heldFor))
 	if err != nil {
 		return figures{}, err
 	}
-	taken.CorePercent = 100 * spent.Seconds() / heldFor.Seconds()
 	_, err = a.each(heldLocks, func(i int) error { return unlocks[i]() })
-	return taken, err
+	return holding(spent, own, heldFor), err
+}
+
+// holding returns the figures of heldLocks locks. Their CPU times are for each lock and second.
+func holding(nodes, own, held time.Duration) figures {
+	f := figures{Seconds: held.Seconds(), CorePercent: 100 * nodes.Seconds() / held.Seconds()}
+	lockSeconds := int(heldLocks * held.Seconds())
+	f.Client = f.costing(own, lockSeconds).CPU
+	return f.costing(nodes, lockSeconds)
 }

@@ -22,7 +22,7 @@ type step struct {
 	//   - arrive: the Operation starts Rate times a second with random gaps, for Seconds.
 	//   - burst: the Operation starts Callers times at once.
 	//   - bank: it opens Rooms accounts, and takes the leader's lock.
-	//   - acquire: Callers take Locks locks between them, which are then renewed.
+	//   - acquire: Callers take Locks locks between them, evenly over Seconds, which are then renewed.
 	//   - idle: nothing but those renewals happens for Seconds.
 	//   - release: Callers release those locks. It fails if one was lost.
 	Do        string  `json:"do"`
@@ -120,7 +120,8 @@ func (g *generator) measure(row languageRow) (figures, error) {
 
 // hold measures the step while the generator holds heldLocks locks.
 func (g *generator) hold(idle step) (figures, error) {
-	if _, err := g.run(step{Do: "acquire", Callers: appGoroutines, Locks: heldLocks}); err != nil {
+	acquire := step{Do: "acquire", Callers: appGoroutines, Locks: heldLocks, Seconds: takenOver.Seconds()}
+	if _, err := g.run(acquire); err != nil {
 		return figures{}, err
 	}
 	r, err := g.run(idle)
@@ -128,10 +129,7 @@ func (g *generator) hold(idle step) (figures, error) {
 		return figures{}, err
 	}
 	_, err = g.run(step{Do: "release", Callers: appGoroutines})
-	lockSeconds := heldLocks * r.Seconds
-	f := figures{Seconds: r.Seconds, Client: r.CPU * 1e6 / lockSeconds}
-	f.CorePercent = 100 * r.nodesCPU.Seconds() / r.Seconds
-	return f.costing(r.nodesCPU, int(lockSeconds)), err
+	return holding(r.nodesCPU, time.Duration(r.CPU*1e9), time.Duration(r.Seconds*1e9)), err
 }
 
 func (g *generator) run(s step) (r stepResult, err error) {

@@ -156,10 +156,14 @@ const steps = {
     await Promise.all(Array.from({ length: rooms }, (_, i) => operations.open(i)))
     await operations.lead(0)
   },
-  acquire({ callers, locks }) {
-    const end = calls + locks
+  acquire({ callers, locks, seconds }) {
+    const [first, begun] = [calls, performance.now()]
     return together(callers, async () => {
-      while (calls < end) releases.push(await operations.acquire(calls++))
+      while (calls < first + locks) {
+        const call = calls++
+        await sleep(Math.max(0, begun + (1000 * seconds * (call - first)) / locks - performance.now()))
+        releases.push(await operations.acquire(call))
+      }
     })
   },
   idle: ({ seconds }) => sleep(seconds * 1000),

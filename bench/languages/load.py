@@ -212,11 +212,12 @@ class Steps:
         await asyncio.gather(*map(self.operations["open"], range(rooms)))
         await self.operations["lead"](0)
 
-    async def acquire(self, callers: int, locks: int, **_: object) -> None:
-        calls = itertools.islice(self.calls, locks)
+    async def acquire(self, callers: int, locks: int, seconds: float, **_: object) -> None:
+        calls, begun = enumerate(itertools.islice(self.calls, locks)), time.monotonic()
 
         async def caller() -> None:
-            for call in calls:
+            for number, call in calls:
+                await asyncio.sleep(begun + seconds * number / locks - time.monotonic())
                 self.releases.append(await self.operations["acquire"](call))
 
         await asyncio.gather(*(caller() for _ in range(callers)))
