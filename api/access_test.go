@@ -94,6 +94,7 @@ var routeRules = map[string]struct {
 	"PATCH /v1/rooms/:room/peers/:peer":     {body: `{"role":"viewer"}`, who: hosts},
 	"DELETE /v1/rooms/:room/peers/:peer":    {who: hosts},
 	"PUT /v1/rooms/:room/peers/:peer/alive": {who: backends},
+	"PUT /v1/rooms/:room/barred/:user":      {who: backends},
 	"DELETE /v1/rooms/:room/barred/:user":   {who: hosts},
 
 	"POST /v1/rooms/:room/messages":              {body: `{"topic":"t","data":1}`, who: participants},

@@ -98,6 +98,9 @@ func testG13_TheCallerLearnsWhatIsOpenToIt(t *testing.T) {
 		if got != want || !c.Tokens || (c.ExpiresAt == "") != (shown == "secret") {
 			t.Errorf("got %+v, want %s", c, want)
 		}
+		if told := c.Profiles["large"].Peers > 0; told != slices.Contains(c.May, wire.MayInspect) {
+			t.Errorf("%s: got the profiles %v", want, c.Profiles)
+		}
 	}
 	olga := []string{"Authorization", "Bearer " + keys.token(token.Claims{User: "olga", Role: "operator"})}
 	s.do("POST", "/v1/policy/revoke", `{"user":"olga"}`, keys.operator()...).want(200)

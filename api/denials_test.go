@@ -32,7 +32,7 @@ func testRevocations_AreListedWhileInForce(t *testing.T) {
 		return got.Revocations
 	}
 	for _, body := range []string{
-		`{"user":"mal ","for_ms":120000}`, `{"user":"bob"}`, `{"key":"APIcall","leaked":true}`,
+		`{"user":"mal ","for_ms":120000}`, `{"user":"bob"}`, `{"key":"APIcall","leaked":true,"force":true}`,
 	} {
 		s.do("POST", "/v1/policy/revoke", body, keys.operator()...).want(200)
 	}
@@ -45,6 +45,34 @@ func testRevocations_AreListedWhileInForce(t *testing.T) {
 	s.do("POST", "/v1/policy/unrevoke", `{"user":"bob"}`, keys.operator()...).want(200)
 	if diff := cmp.Diff([]wire.Revocation{leaked}, list()); diff != "" {
 		t.Errorf("after one has ended and one was undone (-want +got):\n%s", diff)
+	}
+}
+
+func TestRevoke_RefusesAnUnknownKeyAndTellsTheEnd(t *testing.T) {
+	memnet.Bubble(t, testRevoke_RefusesAnUnknownKeyAndTellsTheEnd)
+}
+
+func testRevoke_RefusesAnUnknownKeyAndTellsTheEnd(t *testing.T) {
+	s, keys := newGuarded(t)
+	const route = "/v1/policy/revoke"
+	revoke := func(body string) (got wire.Revoked) {
+		decodeInto(t, s.do("POST", route, body, keys.operator()...).want(200).body, &got)
+		return got
+	}
+	s.do("POST", route, `{"key":"acm"}`, keys.as("eve", "host")...).refused("forbidden")
+	for _, body := range []string{`{"key":"acm"}`, `{"key":"acm","leaked":true}`, `{"user":"bob","force":true}`} {
+		s.do("POST", route, body, keys.operator()...).refused("bad_request")
+	}
+	if made := s.store.View().Revocations(); len(made) > 0 {
+		t.Fatalf("refused requests have revoked %+v", made)
+	}
+	revoke(`{"key":"acm","leaked":true,"force":true}`)
+	if got := revoke(`{"key":"acm","force":true}`); !got.Leaked || got.Until != "" {
+		t.Errorf("a key that is revoked for good: got %+v", got)
+	}
+	day, hour := revoke(`{"user":"bob"}`), revoke(`{"user":"bob","for_ms":3600000}`)
+	if lengthOf(t, day.Until, hour.Until) != 0 {
+		t.Errorf("a shorter revocation says that it ends at %s, want %s", hour.Until, day.Until)
 	}
 }
 

@@ -1074,6 +1074,20 @@ paths:
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
       - {$ref: "#/components/parameters/Conclave-Peer-Key"}
+    put:
+      operationId: banUser
+      tags: [peers]
+      summary: Ban a user, who need not be in the room
+      description: >-
+        For servers and operators. The user's peers are removed. The ban lasts as long as that of a removed peer, and
+        does not apply to tokens with the role `server` or `operator`.
+      parameters:
+        - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Audit"}
+      responses:
+        <<: *write
+        "200": {$ref: "#/components/responses/DoneResponse"}
     delete:
       operationId: admitUser
       tags: [peers]
@@ -1476,15 +1490,27 @@ paths:
               type: object
               properties:
                 user: {type: string}
-                key: {type: string, description: The id of the key.}
+                key: {type: string, description: "The id of the key. If the node's keys file lacks it, the request is refused with `bad_request` and the reason `unknown_key`."}
                 for_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000, description: "Default: 86400000."}
                 leaked: {type: boolean, description: "With `key`, and in place of `for_ms`: refuse all of the key's tokens, whatever their `iat`, until `unrevoke`."}
+                force: {type: boolean, description: "With `key`: revoke it although the node's keys file lacks it."}
               additionalProperties: false
       responses:
         <<: *operators
         "413": {$ref: "#/components/responses/LimitExceeded"}
         "504": {$ref: "#/components/responses/UnknownOutcome"}
-        "200": {$ref: "#/components/responses/DoneResponse"}
+        "200":
+          description: The tokens are revoked. A revocation never shortens an earlier one.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  rev: {$ref: "#/components/schemas/Rev"}
+                  until: {type: string, format: date-time, description: When the revocation ends.}
+                  leaked: {type: boolean, description: "The key is revoked for good, so there is no `until`."}
+                required: [rev]
 
   /v1/policy/revocations:
     get:
@@ -2405,6 +2431,11 @@ components:
             `operate`: manage members and policies.
           type: array
           items: {type: string, enum: [monitor, inspect, operate]}
+        needs_policy: {type: boolean, description: "With `inspect`: users are refused in rooms that no policy covers."}
+        profiles:
+          description: "With `inspect`: the limits of each profile that the node knows, by its name."
+          type: object
+          additionalProperties: {$ref: "#/components/schemas/Limits"}
       required: [tokens, may]
     Charts:
       type: object

@@ -257,6 +257,7 @@ var requests = map[string]struct {
 	"keepPeer":           {"PUT", "/v1/rooms/r/peers/PEER/alive", "", []string{"Conclave-Peer", "PEER", "Conclave-Peer-Key", "KEY"}, 200},
 	"listBans":           {"GET", "/v1/rooms/r/barred", "", nil, 200},
 	"listRevocations":    {"GET", "/v1/policy/revocations", "", nil, 200},
+	"banUser":            {"PUT", "/v1/rooms/r/barred/cy", "", nil, 200},
 	"admitUser":          {"DELETE", "/v1/rooms/r/barred/bob", "", nil, 200},
 	"getPolicy":          {"GET", "/v1/policy?rooms=acme:*", "", nil, 200},
 	"putPolicy":          {"PUT", "/v1/policy?rooms=r*", `{"roles":{"guest":{"join":true}}}`, []string{"If-None-Match", "*"}, 200},

@@ -117,6 +117,7 @@ func (s *Server) clientRoutes(g *gin.Engine) {
 	room.DELETE("/peers/:peer", s.front.Handle(s.rooms.DeletePeer))
 	room.PUT("/peers/:peer/alive", s.front.Handle(s.rooms.KeepPeer))
 	s.front.Read(room, "/barred", s.rooms.ListBans)
+	room.PUT("/barred/:user", s.front.Handle(s.rooms.Bar))
 	room.DELETE("/barred/:user", s.front.Handle(s.rooms.Unbar))
 
 	room.POST("/messages", s.front.Handle(s.rooms.PostMessage))

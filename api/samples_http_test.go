@@ -211,6 +211,8 @@ func testHTTP_SpeaksTheSamplesOfPolicies(t *testing.T) {
 	x.ask("GET", "/v1/policy/revocations", "").want(200)
 	x.s.bar(sampleRoom, "di")
 	x.ask("GET", "/v1/rooms/"+sampleRoom+"/barred", "").want(200)
+	x.ask("PUT", "/v1/rooms/"+sampleRoom+"/barred/ed", "").want(200)
+	x.ask("POST", "/v1/policy/revoke", `{"key":"old","leaked":true,"force":true}`).want(200)
 	compareSamples(t, "http_policy.json", x.list)
 }
 

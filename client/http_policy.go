@@ -98,28 +98,27 @@ func (h *HTTP) CheckPolicy(ctx context.Context, text string) (*wire.PolicyCheck,
 // user's connections are closed. Tokens that are issued later are accepted if they have an iat claim, except
 // LiveKit's: see UnrevokeUser.
 func (h *HTTP) RevokeUser(ctx context.Context, user string, length time.Duration) error {
-	return h.revoke(ctx, "user", user, length)
+	_, err := h.Revoke(ctx, wire.Revoke{User: user, ForMs: length.Milliseconds()})
+	return err
 }
 
-// RevokeKey refuses all tokens that were signed with a key, like RevokeUser.
+// RevokeKey refuses all tokens that were signed with a key, like RevokeUser. The node's keys file must have the key.
 func (h *HTTP) RevokeKey(ctx context.Context, id string, length time.Duration) error {
-	return h.revoke(ctx, "key", id, length)
+	_, err := h.Revoke(ctx, wire.Revoke{Key: id, ForMs: length.Milliseconds()})
+	return err
 }
 
-// RevokeLeakedKey refuses all tokens of a key, also those that are signed later, until UnrevokeKey is called. It needs
-// the feature "leaked_keys".
+// RevokeLeakedKey refuses all tokens of a key, also those that are signed later, until UnrevokeKey is called. The
+// node's keys file must have the key.
 func (h *HTTP) RevokeLeakedKey(ctx context.Context, id string) error {
-	c := newCall(http.MethodPost, "/v1/policy/revoke", map[string]any{"key": id, "leaked": true})
-	c.repeat = true // it refuses the same again
-	return h.do(ctx, c, nil)
+	_, err := h.Revoke(ctx, wire.Revoke{Key: id, Leaked: true})
+	return err
 }
 
-func (h *HTTP) revoke(ctx context.Context, what, name string, length time.Duration) error {
-	body := map[string]any{what: name}
-	if length != 0 {
-		body["for_ms"] = length.Milliseconds()
-	}
-	c := newCall(http.MethodPost, "/v1/policy/revoke", body)
+// Revoke is the general form of RevokeUser, RevokeKey and RevokeLeakedKey. It can also revoke a key that has left the
+// keys file, and returns when the revocation ends.
+func (h *HTTP) Revoke(ctx context.Context, r wire.Revoke) (*wire.Revoked, error) {
+	c := newCall(http.MethodPost, "/v1/policy/revoke", r)
 	c.repeat = true // it refuses the same again
-	return h.do(ctx, c, nil)
+	return answer[wire.Revoked](ctx, h, c)
 }

@@ -123,5 +123,8 @@ func checkCommand(v *fsm.View, c *fsm.Command, size int) *fsm.Refusal {
 	if v.Rules() < fsm.OtherRoomsRules && c.Txn.NamesOtherRooms() {
 		return fsm.OtherRoomsTooNew()
 	}
+	if v.Rules() < fsm.BarRules && c.Kind == fsm.CommandBar {
+		return fsm.BarTooNew()
+	}
 	return c.Check()
 }

@@ -112,7 +112,7 @@ func (cmd *Command) Check() *Refusal {
 		}
 	case CommandAuth:
 		f.check("auth", cmd.Caller.Kind == CallerPeer && cmd.Caller.Token != nil)
-	case CommandUnbar:
+	case CommandBar, CommandUnbar:
 		f.name("user", cmd.Target, MaxNameBytes)
 	case CommandWebhook:
 		f.webhook(cmd.Webhook)

@@ -128,6 +128,7 @@ const (
 	CommandUnbar   CommandKind = 16 // the user Target may come back
 	CommandWebhook CommandKind = 17 // Webhook; it has no room
 	CommandCall    CommandKind = 18 // the call server of the room tells of an event: Call
+	CommandBar     CommandKind = 19 // a backend bans the user Target, who need not be in the room
 )
 
 // Command is one request of a client.

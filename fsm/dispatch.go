@@ -213,6 +213,8 @@ func (c *change) dispatch(cmd *Command, r *Result) *Refusal {
 		return c.cancel(cmd, r)
 	case CommandAuth:
 		return c.auth(&cmd.Caller)
+	case CommandBar:
+		return c.barByName(cmd.Target)
 	case CommandUnbar:
 		return c.unbar(cmd.Target)
 	case CommandCall:

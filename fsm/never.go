@@ -49,6 +49,8 @@ func (r *Rights) Lacks(c *Command) *Refusal {
 		return r.ever(access.Join, "", "")
 	case CommandAcquire:
 		return r.ever(access.Lock, c.Acquire.Store, c.Acquire.Key)
+	case CommandBar:
+		return r.mayBarByName()
 	case CommandLeave, CommandUnbar:
 		if !c.cleansUp() {
 			return r.ever(access.RemovePeer, "", "")

@@ -267,7 +267,7 @@ func (g *generator) command() Command {
 		return g.claim()
 	}
 	cmd := Command{
-		Kind: CommandKind(g.n("kind", int(CommandCall))), Room: pick(g, "room", []string{"a", "b"}), Caller: g.caller(),
+		Kind: CommandKind(g.n("kind", int(CommandBar))), Room: pick(g, "room", []string{"a", "b"}), Caller: g.caller(),
 	}
 	identity := g.n("identity", 3)
 	switch {
@@ -362,7 +362,7 @@ func (g *generator) command() Command {
 		}
 	case CommandAuth:
 		cmd.Caller.Token = g.token()
-	case CommandUnbar:
+	case CommandBar, CommandUnbar:
 		cmd.Target = "u"
 	case CommandLimits:
 		cmd.Room = ""

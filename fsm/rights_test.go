@@ -449,6 +449,34 @@ func TestRights_OfPeers(t *testing.T) {
 	try("it leaves", Command{Kind: CommandLeave, Room: "r", Caller: co, Target: co.Peer}, "")
 }
 
+func TestRights_OnlyABackendBansByName(t *testing.T) {
+	w := newWorld(t)
+	host := w.joinedAs("r", "ann", "host")
+	bar := Command{Kind: CommandBar, Room: "r", Caller: host, Target: "ben"}
+	if r := w.one(bar); code(r) != CodeForbidden {
+		t.Errorf("a host: %v", r.Refusal)
+	}
+	bar.Caller = withToken("app", "server")
+	w.must(bar)
+	join := joinCommand("r")
+	join.Caller = withToken("ben", "guest")
+	if r := w.one(join); code(r) != CodeForbidden || r.Refusal.Details.Reason != "barred" {
+		t.Errorf("the banned user joins: %v", r.Refusal)
+	}
+	bar.Target = "ann"
+	w.must(bar)
+	w.due()
+	if s := w.s.Publish().Session("r"); s != nil && s.Peer(host.Peer) != nil {
+		t.Error("the peer of a banned user is still there")
+	}
+
+	old := newWorldAt(t, absentUsersAreBanned-1)
+	old.joined("r")
+	if r := old.one(bar); code(r) != CodeBadRequest {
+		t.Errorf("under earlier rules: %v", r.Refusal)
+	}
+}
+
 func TestRights_ABarredUserStaysOut(t *testing.T) {
 	w := newWorld(t)
 	host, ben := w.joinedAs("r", "ann", "host"), w.joinedAs("r", "ben", "guest")

@@ -150,6 +150,7 @@ const (
 	failedTxnOpensNothing = 13 // see Txn.onlyRead
 	defaultSilenceEnds    = 13 // see State.clearDefaultSilence
 	endingRoomSaysSo      = 13 // in the refusal of a lease
+	absentUsersAreBanned  = 13 // see CommandBar
 )
 
 // has reports whether a rule is in force.

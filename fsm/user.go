@@ -106,6 +106,35 @@ func (c *change) peersOf(user string) (peers []*Peer) {
 	return peers
 }
 
+// BarRules are the rules from which on CommandBar exists.
+const BarRules = absentUsersAreBanned
+
+// BarTooNew refuses CommandBar before those rules have begun.
+func BarTooNew() *Refusal {
+	return badRequest("user", "a user who is not in the room can be banned only once the cluster's upgrade is finished")
+}
+
+// barByName bans a user who may have left already.
+func (c *change) barByName(user string) *Refusal {
+	if !c.has(absentUsersAreBanned) {
+		return BarTooNew()
+	}
+	if no := c.rights.mayBarByName(); no != nil {
+		return no
+	}
+	return c.bar(user)
+}
+
+// mayBarByName refuses all but backends, because a host could fill the session's users with invented names.
+func (r *Rights) mayBarByName() *Refusal {
+	if !r.bound || builtIn(r.Who.Role) {
+		return nil
+	}
+	return &Refusal{
+		Code: CodeForbidden, Message: "only servers and operators may ban a user by name", Details: Details{Action: "bar"},
+	}
+}
+
 // bar keeps a user out until the session ends. The user's peers may do nothing from now on. They leave by a timer each,
 // because one command must not end all that they have.
 func (c *change) bar(user string) *Refusal {

@@ -14,6 +14,23 @@ type Revocation struct {
 	Leaked bool   `json:"leaked,omitempty"` // all tokens of the key are refused for good, so it has neither time
 }
 
+// Revoke asks to refuse the tokens of either a user or a signing key.
+type Revoke struct {
+	User   string `json:"user,omitempty"`
+	Key    string `json:"key,omitempty"`
+	ForMs  int64  `json:"for_ms,omitempty"` // 0 means 24 hours
+	Leaked bool   `json:"leaked,omitempty"` // with Key, and in place of ForMs: also its later tokens, for good
+	Force  bool   `json:"force,omitempty"`  // with Key: although the node's keys file lacks it
+}
+
+// Revoked is the response to Revoke.
+type Revoked struct {
+	Rev uint64 `json:"rev"`
+	// Until is the end that applies, which an earlier revocation may have made later. It is empty if Leaked is set.
+	Until  string `json:"until,omitempty"`
+	Leaked bool   `json:"leaked,omitempty"`
+}
+
 // Bans lists the users who are banned from a session.
 type Bans struct {
 	Barred []Ban `json:"barred"`

@@ -42,6 +42,10 @@ type Caller struct {
 	Role      string   `json:"role,omitempty"`
 	ExpiresAt string   `json:"expires_at,omitempty"` // of the token, if the caller needs it
 	May       []string `json:"may"`
+	// NeedsPolicy means that users are refused in rooms without a policy. Only those who may inspect are told.
+	NeedsPolicy bool `json:"needs_policy,omitempty"`
+	// Profiles are those that the node knows, by their names. Only those who may inspect are told.
+	Profiles map[string]Limits `json:"profiles,omitempty"`
 }
 
 // What a Caller may do at the port that it has asked, besides what a policy allows.

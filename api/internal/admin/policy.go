@@ -3,7 +3,6 @@ package admin
 import (
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -17,9 +16,6 @@ import (
 
 // The routes for policies, which say what each role may do. They are for operators. The state machine applies the
 // changes, so that each write is judged by the policy before it in the log.
-
-// defaultRevocation is how long revoked tokens are refused. Only LiveKit's can be valid for longer.
-const defaultRevocation = 24 * 3_600_000
 
 // rooms takes the pattern of the rooms that a policy is for.
 func rooms(in *web.Input) (pattern string, ok bool) {
@@ -167,41 +163,6 @@ func (s *Handlers) operate(c *gin.Context, in *web.Input, cmd *fsm.Command) (*fs
 		s.front.AuditHTTP(in, "set_policy", &cmd.Caller, r.Rev, "rooms", cmd.Policy.Rooms)
 	}
 	return r, nil
-}
-
-// Revoke answers POST /v1/policy/revoke: the tokens of a user, or those that a key has signed, are refused unless they
-// are newer, and the connections of their peers are closed.
-func (s *Handlers) Revoke(c *gin.Context, in *web.Input) error {
-	o := in.Object()
-	x := revocation(o)
-	x.For = defaultRevocation
-	if ms, ok := o.Number("for_ms", 1, protocol.MaxEntryTTL); ok {
-		x.For = ms
-	}
-	if x.Leaked = o.Flag("leaked"); x.Leaked && (x.Key == "" || o.Has("for_ms")) {
-		o.Refuse("leaked", "needs key, and no for_ms")
-	}
-	o.Done()
-	r, err := s.operate(c, in, &fsm.Command{Kind: fsm.CommandRevoke, Revoke: x})
-	if err != nil {
-		return err
-	}
-	// Tokens tell their age in whole seconds, so all of this second are revoked. Answer when it is over: a token that
-	// is signed after the answer must count.
-	select {
-	case <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))):
-	case <-c.Request.Context().Done():
-	}
-	return web.Answer(c, http.StatusOK, r.Rev, protocol.RevBody(r.Rev)(nil))
-}
-
-// revocation takes the user or the key that a revocation is about.
-func revocation(o *protocol.Object) *fsm.Revoke {
-	x := &fsm.Revoke{User: o.Bounded("user", protocol.MaxKeyBytes), Key: o.Bounded("key", protocol.MaxKeyBytes)}
-	if (x.User == "") == (x.Key == "") {
-		o.Refuse("user", "send either user or key")
-	}
-	return x
 }
 
 // TestPolicy answers POST /v1/policy/test: whether somebody may do something now, and which line of the policy says so.

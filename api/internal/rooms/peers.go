@@ -161,19 +161,3 @@ func (s *Handlers) DeletePeer(c *gin.Context, in *web.Input) error {
 	}
 	return web.Answer(c, http.StatusOK, r.Rev, protocol.RevBody(r.Rev)(nil))
 }
-
-// Unbar answers DELETE …/barred/{user}: a user who was removed may come back.
-func (s *Handlers) Unbar(c *gin.Context, in *web.Input) error {
-	cmd := web.NewCommand(in, fsm.CommandUnbar)
-	cmd.Target = in.Segment("user", func(user string) string {
-		if protocol.BadText(user) {
-			return "is not the name of a user"
-		}
-		return ""
-	})
-	r, err := s.front.Do(in, cmd, "")
-	if err != nil {
-		return err
-	}
-	return web.Answer(c, http.StatusOK, r.Rev, protocol.RevBody(r.Rev)(nil))
-}

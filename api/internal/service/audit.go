@@ -37,6 +37,8 @@ func ActOnOthers(c *fsm.Command, r *fsm.Result) (action string, what []any) {
 		return "end_session", []any{"session", r.Session}
 	case c.Kind == fsm.CommandLeave && c.Target != c.Caller.Peer:
 		return "remove_peer", []any{"target", c.Target, "bar", c.Bar}
+	case c.Kind == fsm.CommandBar:
+		return "ban_user", []any{"target", c.Target}
 	case c.Kind == fsm.CommandUnbar:
 		return "admit_user", []any{"target", c.Target}
 	case c.Kind == fsm.CommandSetPeer && c.SetPeer.Role != nil:

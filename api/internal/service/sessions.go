@@ -73,6 +73,15 @@ func (s *Service) HasProfile(name string) bool {
 	return ok
 }
 
+// ProfileLimits returns the limits of each profile that this node knows.
+func (s *Service) ProfileLimits() map[string]wire.Limits {
+	all := make(map[string]wire.Limits, len(s.profiles))
+	for name, p := range s.profiles {
+		all[name] = p.Limits
+	}
+	return all
+}
+
 // ProfileFor returns the profile of the session that a caller may open. That of the room's policy comes first. Users of
 // an app cannot choose it: it is that of their token.
 func (s *Service) ProfileFor(who *Principal, room, asked string) (profile string, _ *wire.Error) {

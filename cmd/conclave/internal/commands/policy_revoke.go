@@ -2,9 +2,8 @@ package commands
 
 import (
 	"cmp"
-	"context"
+	"errors"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -34,16 +33,15 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 --for has elapsed or you run conclave policy unrevoke.`,
 		Args: cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
-			revoke, name := h.RevokeUser, user
 			if (user == "") == (key == "") {
 				return cli.Usagef("want either --user or --key")
-			} else if key != "" {
-				revoke, name = h.RevokeKey, key
 			}
 			if leaked && key == "" {
 				return cli.Usagef("--leaked needs --key, the id of the key whose secret has leaked")
-			} else if leaked {
-				revoke = func(ctx context.Context, id string, _ time.Duration) error { return h.RevokeLeakedKey(ctx, id) }
+			}
+			request := wire.Revoke{User: user, Key: key, Leaked: leaked, Force: force && key != ""}
+			if !leaked {
+				request.ForMs = length.Milliseconds()
 			}
 			var keys []wire.SigningKey
 			if key != "" { // afterwards, this caller may be locked out
@@ -53,21 +51,25 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 				} else if err == nil {
 					keys = status.Keys
 				}
-				var ids []string
-				for _, k := range keys {
-					ids = append(ids, k.ID)
-				}
-				if !force && !slices.Contains(ids, key) {
-					return cli.Usagef("the node's keys file has no key %q, so nothing was revoked. Its keys are: %s. "+
-						"To revoke a key that has left that file, add --force", key, cmp.Or(strings.Join(ids, ", "), "none"))
-				}
 			}
-			if err := revoke(cmd.Context(), name, length); err != nil {
+			revoked, err := h.Revoke(cmd.Context(), request)
+			if e, ok := errors.AsType[*wire.Error](err); ok && e.Details["reason"] == "unknown_key" {
+				return cli.Usagef("%s", e.Message)
+			} else if err != nil {
 				return err
 			}
 			explainRevocation(cmd.ErrOrStderr(), keys, key, leaked)
+			name := cmp.Or(user, key)
 			answer := map[string]string{"revoked": name}
-			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) { cli.Row(w, "revoked", name) })
+			if revoked.Until != "" {
+				answer["until"] = revoked.Until
+			}
+			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) {
+				cli.Row(w, "revoked", name)
+				if revoked.Until != "" {
+					cli.Row(w, "until", revoked.Until)
+				}
+			})
 		}),
 	}
 	f := cmd.Flags()

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"conclave/client/wire"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/internal/usertext"
 )
@@ -57,7 +58,7 @@ func (c *checker) revoke(ctx context.Context, ids []string) error {
 	}
 	defer closeAll()
 	for _, id := range ids {
-		if err := h.RevokeLeakedKey(ctx, id); err != nil {
+		if _, err := h.Revoke(ctx, wire.Revoke{Key: id, Leaked: true, Force: true}); err != nil {
 			return err
 		}
 		c.log.Warn("revoked a key that is listed in "+cli.LeakedKeysFile, "key", id)
