@@ -18,6 +18,9 @@ const bare = (name: string) => /^[`'"]*([-$~/]*[\w./-]*\w)/.exec(name)?.[1] ?? '
 
 const looksLikeCode = (word: string) => /^[-$~/]|_|[a-z][A-Z]/.test(word)
 
+/** `ifRev`, `IfRev` and `if_rev` name the same term. */
+const termOf = (text: string) => stemsOf(text.replace(/([a-z])(?=[A-Z])/g, '$1 ')).join(' ')
+
 /** A flag is also found without its dashes if it has several words, and by its environment variable. */
 const spellings = (name: string) => [
   name,
@@ -40,7 +43,7 @@ export function createDefinitions(sections: Section[]): (question: string) => Fo
       return { url, link: url.replace(/#.*/, `#${anchor}`), page, heading, text: passages[passage]!, terms: [] }
     }
     for (const definition of definitions) for (const name of definition.names) add(bare(name), row(definition))
-    for (const term of terms) for (const name of term.names) byTerm.set(stemsOf(name).join(' '), row(term))
+    for (const term of terms) for (const name of term.names) byTerm.set(termOf(name), row(term))
   }
   const find = (word: string): Found[] => {
     const name = spellings(bare(word)).find(name => byName.has(name.toLowerCase()))
@@ -52,5 +55,5 @@ export function createDefinitions(sections: Section[]): (question: string) => Fo
     if (words.length === 1) return find(words[0]!).slice(0, 3)
     return words.flatMap(word => (looksLikeCode(bare(word)) ? find(word) : [])).slice(0, 1)
   }
-  return question => findName(question).concat(byTerm.get(stemsOf(question).join(' ')) ?? [])
+  return question => findName(question).concat(byTerm.get(termOf(question)) ?? [])
 }

@@ -2,7 +2,7 @@
 import { ConclaveError, parseJSON } from '@conclave/client'
 import useSWR, { type SWRConfiguration, type SWRResponse } from 'swr'
 import { Signal } from './signal.js'
-import { token } from './token.js'
+import { signIns, token } from './token.js'
 
 /** The address of the node, with the prefix that a proxy may have. */
 export const server: string = new URL('..', location.href).href.replace(/\/$/, '')
@@ -12,7 +12,7 @@ export const nodeAnswers = new Signal(true)
 
 /** Why the node has refused the token. */
 export const refusal = new Signal<ConclaveError | undefined>(undefined)
-token.subscribe(() => refusal.set(undefined))
+for (const change of [token, signIns]) change.subscribe(() => refusal.set(undefined))
 
 let clockAhead = 0
 

@@ -11,7 +11,7 @@ import { type Route, useRoute } from './route.js'
 import type { Caller } from './shapes.js'
 import { SignIn } from './sign-in.js'
 import { useSignal } from './signal.js'
-import { signIns } from './token.js'
+import { signIns, token } from './token.js'
 import { Trouble } from './trouble.js'
 import { Acts, hasTyped } from './ui/acts.js'
 import { Boundary } from './ui/boundary.js'
@@ -44,7 +44,8 @@ function Gate() {
   const { data: caller, error } = useRead<Caller>('/v1/caller')
   const refused = useSignal(refusal)
   const keepsText = useSignal(hasTyped) // the dialog then asks for a new token itself
-  if (!keepsText && (refused || caller?.may.length === 0)) return <SignIn refused={refused} caller={caller} />
+  const failure = refused ?? (!caller && token.get() ? error : undefined)
+  if (!keepsText && (failure || caller?.may.length === 0)) return <SignIn failure={failure} caller={caller} />
   if (!caller) {
     return (
       <main className="alone">

@@ -2,6 +2,7 @@ import { useEffect, useState } from 'react'
 import { useCaller, useMay } from './caller.js'
 import { isUp, useCluster } from './cluster/status.js'
 import { clock, some } from './format.js'
+import { drafts } from './policies/drafts.js'
 import { link } from './route.js'
 import { useSignal } from './signal.js'
 import { nodeAnswers } from './api.js'
@@ -95,9 +96,14 @@ function User() {
       <span title={expires_at && `The token ends at ${clock(expires_at)}`}>
         <Text>{user ?? 'Monitoring'}</Text>
       </span>
-      <button type="button" className="quiet" onClick={() => setToken('')}>
+      <button type="button" className="quiet" onClick={signOut}>
         Sign out
       </button>
     </span>
   )
+}
+
+function signOut(): void {
+  const unset = drafts.get().size
+  if (unset === 0 || confirm(`Sign out, and discard ${some(unset, 'policy draft')}?`)) setToken('')
 }

@@ -7,6 +7,10 @@ export interface Caller {
   role?: string
   expires_at?: string
   may: ('monitor' | 'inspect' | 'operate')[]
+  /** Users are refused in rooms without a policy. Otherwise the built-in roles apply there. */
+  needs_policy?: boolean
+  /** The limits of each profile, by its name. */
+  profiles?: Record<string, Record<string, number>>
 }
 
 export interface Member {
@@ -169,6 +173,7 @@ export interface Revocation {
   key?: string
   at?: string
   until?: string
+  leaked?: boolean
 }
 
 export interface Ban {

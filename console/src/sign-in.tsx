@@ -4,23 +4,23 @@ import { server } from './api.js'
 import { sentence } from './format.js'
 import { useTitle } from './route.js'
 import type { Caller } from './shapes.js'
-import { pastedToken, setToken, token } from './token.js'
+import { pastedToken, signIn, token } from './token.js'
 import { Field } from './ui/parts.js'
 import { Text } from './ui/text.js'
 
 /** Asks for a token. `caller` is somebody whose token is valid, but opens nothing here. */
-export function SignIn({ refused, caller }: { refused?: ConclaveError; caller?: Caller }) {
+export function SignIn({ failure, caller }: { failure?: ConclaveError; caller?: Caller }) {
   useTitle('Sign in')
   const [mistake, setMistake] = useState('')
   const submit = (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault()
     try {
-      setToken(pastedToken(String(new FormData(event.currentTarget).get('token')).trim()))
+      signIn(pastedToken(String(new FormData(event.currentTarget).get('token')).trim()))
     } catch (error) {
       setMistake((error as Error).message)
     }
   }
-  const why = mistake || whyNot(refused, caller)
+  const why = mistake || whyNot(failure, caller)
   return (
     <main className="alone">
       <form className="card form" onSubmit={submit}>
@@ -50,11 +50,12 @@ export function SignIn({ refused, caller }: { refused?: ConclaveError; caller?: 
   )
 }
 
-function whyNot(refused?: ConclaveError, caller?: Caller): string {
+function whyNot(failure?: ConclaveError, caller?: Caller): string {
   if (!token.get()) return ''
-  if (!refused) return `The console is for operators. This token has the role ${caller?.role ?? 'of a user'}.`
-  if (refused.details.reason === 'expired') {
+  if (!failure) return `The console is for operators. This token has the role ${caller?.role ?? 'of a user'}.`
+  if (failure.details.reason === 'expired') {
     return 'Your token has expired. To continue where you were, run the command with --print, and paste what it prints.'
   }
-  return `The node refuses this token. ${sentence(refused.message)}`
+  const what = failure.code === 'unauthenticated' ? 'The node refuses this token.' : 'Signing in has failed.'
+  return `${what} ${sentence(failure.message)}`
 }

@@ -22,7 +22,12 @@ const isToken = (text: string): boolean => /^[\w.~+/-]+=*$/.test(text)
 export const signIns = new Signal(0)
 
 export function setToken(text: string): void {
-  if (text !== token.get()) signIns.set(signIns.get() + 1)
+  if (text !== token.get()) signIn(text)
+}
+
+/** Begins anew, also with the same token: what has failed before may work now. */
+export function signIn(text: string): void {
+  signIns.set(signIns.get() + 1)
   renewToken(text)
 }
 

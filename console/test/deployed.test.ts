@@ -110,51 +110,45 @@ describe.for(engines.filter(({ name }) => name !== 'webkit'))('in $name', ({ nam
   afterAll(() => engine?.stop())
 
   test.for([
-    { way: 'over TLS', server: `https://${plain}`, signs: true, possible: true },
+    { way: 'over TLS', server: `https://${plain}`, possible: true },
     {
       way: 'below the prefix of a proxy',
       server: `https://${proxy}/conclave`,
-      signs: true,
       possible: existsSync(nginx),
     },
-    { way: 'at the admin port', server: `http://${admin}`, signs: false, possible: true },
-  ])(
-    'the console watches, changes and links to the manual $way',
-    async ({ way, server, signs, possible }, { skip }) => {
-      if (!isInstalled || !possible) skip()
-      const room = `${name}/${way}`
-      const trust = server.startsWith('https') ? ['--ca', 'ca.crt'] : []
-      const token = conclave('token', 'new', ...operator, '--role', 'operator')
-      const command = (...args: string[]) => conclave(...args, '--server', server, ...trust, '--token', token)
-      command('room', 'open', room)
-      const tab = await engine.open(
-        conclave('console', room, '--print', '--server', server, ...trust, ...(signs ? operator : [])),
-      )
-      const { sees, clicks, types } = userOf(tab)
-      await sees('Live on')
-      command('put', room, 'a/b', '"from outside"')
-      await sees(/created a\/b.*from outside/)
+    { way: 'at the admin port', server: `http://${admin}`, possible: true },
+  ])('the console watches, changes and links to the manual $way', async ({ way, server, possible }, { skip }) => {
+    if (!isInstalled || !possible) skip()
+    const room = `${name}/${way}`
+    const trust = server.startsWith('https') ? ['--ca', 'ca.crt'] : []
+    const token = conclave('token', 'new', ...operator, '--role', 'operator')
+    const command = (...args: string[]) => conclave(...args, '--server', server, ...trust, '--token', token)
+    command('room', 'open', room)
+    const tab = await engine.open(conclave('console', room, '--print', '--server', server, ...trust, ...operator))
+    const { sees, clicks, types } = userOf(tab)
+    await sees('Live on')
+    command('put', room, 'a/b', '"from outside"')
+    await sees(/created a\/b.*from outside/)
 
-      await clicks('button', 'Allow changes')
-      await clicks('button', 'Add a key')
-      await types('key', 'c/d')
-      await types('value', '12345678901234567891')
-      await clicks('dialog button', 'Add')
-      await sees(/c\/d is added.*12345678901234567891/)
-      expect(command('get', room, 'c/d')).toContain('12345678901234567891')
+    await clicks('button', 'Allow changes')
+    await clicks('button', 'Add a key')
+    await types('key', 'c/d')
+    await types('value', '12345678901234567891')
+    await clicks('dialog button', 'Add')
+    await sees(/c\/d is added.*12345678901234567891/)
+    expect(command('get', room, 'c/d')).toContain('12345678901234567891')
 
-      await clicks('nav a', 'Cluster')
-      await sees(/leads, and no voter may fail now.*Memory/)
-      await clicks('nav a', 'Policies')
-      await sees(/set at revision.*Nothing is revoked/)
-      await clicks('nav a', 'Webhooks')
-      await sees('There are no webhooks')
-      await sees('Manual')
-      const manual = `fetch(document.querySelector('nav a[target]').href).then(r => \`\${r.status} \${r.url}\`)`
-      expect(await tab.run(manual)).toBe(`200 ${server}/docs/`)
-      await tab.close()
-    },
-  )
+    await clicks('nav a', 'Cluster')
+    await sees(/leads, and no voter may fail now.*Memory/)
+    await clicks('nav a', 'Policies')
+    await sees(/set at revision.*Nothing is revoked/)
+    await clicks('nav a', 'Webhooks')
+    await sees('There are no webhooks')
+    await sees('Manual')
+    const manual = `fetch(document.querySelector('nav a[target]').href).then(r => \`\${r.status} \${r.url}\`)`
+    expect(await tab.run(manual)).toBe(`200 ${server}/docs/`)
+    await tab.close()
+  })
 
   test.skipIf(!isInstalled)('the port for clients names the admin port instead of serving the console', async () => {
     const tab = await engine.open(`https://${split}/docs/`)

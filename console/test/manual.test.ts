@@ -44,6 +44,12 @@ test.each(['contention', 'hot key'])('%s finds the section on contention first',
   expect(search(question)[0]?.url).toBe('writes.html#contention-counters-and-hot-keys')
 })
 
+test.each(['if_rev', 'ifRev', 'IfRev'])('%s finds the revision in the glossary', question => {
+  expect(search(question).slice(0, 3)).toContainEqual(
+    expect.objectContaining({ url: expect.stringMatching(/^concepts/), text: expect.stringMatching(/^revision/) }),
+  )
+})
+
 test('nine in ten of a broad set of questions are answered by one of the first three results', () => {
   const missed = broadQuestions.filter(([question, answers]) => {
     return !search(question)

@@ -29,7 +29,17 @@ export class Stage {
   private readonly secret = randomBytes(32).toString('hex')
   private readonly olga = this.token('olga', 'operator')
   /** The flags of all nodes. */
-  readonly flags = ['--auth', 'jwt', '--keys', this.keys, '--log-level', 'info', '--log-format', 'json']
+  readonly flags = [
+    '--auth',
+    'jwt',
+    '--keys',
+    this.keys,
+    '--development=false',
+    '--log-level',
+    'info',
+    '--log-format',
+    'json',
+  ]
   cluster!: Cluster
   browser!: Browser
   /** What pages have done that they must not: errors, offences against their policy, requests to other origins. */
@@ -113,7 +123,7 @@ export class Stage {
     page.on('websocket', socket => check(socket.url()))
     page.on('pageerror', error => fault(error.stack ?? error.message))
     page.on('dialog', dialog => {
-      if (dialog.type() !== 'beforeunload') fault(`a script has run: ${dialog.message()}`)
+      if (!['beforeunload', 'confirm'].includes(dialog.type())) fault(`a script has run: ${dialog.message()}`)
       else if (this.leavesUnsaved) void dialog.accept()
     })
     page.on('console', message => {

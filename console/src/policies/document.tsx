@@ -1,8 +1,9 @@
+import { useCaller } from '../caller.js'
 import { bytes, count } from '../format.js'
 import { oneLine } from '../json.js'
 import type { Policy, PolicyCheck } from '../shapes.js'
 import { ActButton, useActing } from '../ui/acts.js'
-import { Card, ReadFailure } from '../ui/parts.js'
+import { Card, Empty, ReadFailure } from '../ui/parts.js'
 import { printable } from '../ui/text.js'
 import { useSettled } from '../ui/time.js'
 import { DeletePolicy, SetPolicy } from './acts.js'
@@ -25,6 +26,7 @@ interface Props {
 /** One policy as a text and as a table. The node writes the stored policy as YAML, and checks each draft. */
 export function Document({ rooms, patterns, choose, policy, draft, deciding }: Props) {
   const acting = useActing()
+  const isOnlyExample = useCaller().needs_policy && policy?.rev === 0
   const json = policy && oneLine([policy, 'policy'], Infinity)
   const stored = useCheck(json).data
   const text = draft?.text ?? (stored?.text === json ? stored?.yaml : undefined)
@@ -46,7 +48,10 @@ export function Document({ rooms, patterns, choose, policy, draft, deciding }: P
       <Card title="Policy" tools={select}>
         <p className="facts">
           {draft && <strong className="dot warn">Your draft is not set yet</strong>}
-          {policy && <span>{policy.rev ? `set at revision ${count(policy.rev)}` : 'built in'}</span>}
+          {!!policy?.rev && <span>set at revision {count(policy.rev)}</span>}
+          {policy?.rev === 0 && !draft && (
+            <span>{isOnlyExample ? 'not set: this text is an example' : 'built in'}</span>
+          )}
           {policy?.used && (
             <span>
               uses {count(policy.used.rooms)} rooms, {count(policy.used.peers)} peers, {bytes(policy.used.bytes)}
@@ -70,7 +75,13 @@ export function Document({ rooms, patterns, choose, policy, draft, deciding }: P
         />
         <Buttons rooms={rooms} policy={policy} draft={draft} check={current} />
       </Card>
-      <Rights check={check} deciding={draft ? undefined : deciding} />
+      {isOnlyExample && !draft ? (
+        <Card title="Who may do what">
+          <Empty title="No user may do anything">Without a policy, only servers and operators have rights.</Empty>
+        </Card>
+      ) : (
+        <Rights key={rooms} check={check} isDraft={!!draft} deciding={draft ? undefined : deciding} />
+      )}
     </div>
   )
 }

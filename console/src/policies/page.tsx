@@ -14,7 +14,7 @@ import { Revocations, Revoke } from './revocations.js'
 /** What each role may do, and why. */
 export function PoliciesPage({ query }: { query: URLSearchParams }) {
   useTitle('Policies')
-  const { tokens } = useCaller()
+  const { tokens, needs_policy } = useCaller()
   const { policies, error } = usePolicies()
   const unset = useSignal(drafts)
   const [deciding, setDeciding] = useState<Answer>()
@@ -52,8 +52,10 @@ export function PoliciesPage({ query }: { query: URLSearchParams }) {
       )}
       {tokens && policies?.[0]?.rev === 0 && (
         <p className="note warn">
-          <strong>No policy is set for all rooms,</strong> so users are refused in rooms that no other pattern matches.
-          The built-in roles apply only under <code>conclave dev</code> and in tests.
+          <strong>No policy is set for all rooms,</strong> so{' '}
+          {needs_policy
+            ? 'users are refused in rooms that no other pattern matches.'
+            : 'these development nodes apply the built-in roles. In production, users are refused instead.'}
         </p>
       )}
       {policies && (

@@ -2,6 +2,7 @@ import type { Peer } from '@conclave/client'
 import { type FormEvent, useEffect, useState } from 'react'
 import useSWR from 'swr'
 import { ask, path, stale, useRead } from '../api.js'
+import { useCaller } from '../caller.js'
 import { sentence } from '../format.js'
 import { nameOf } from '../room/watch.js'
 import type { Policy, PolicyTest } from '../shapes.js'
@@ -32,6 +33,8 @@ export interface Answer extends PolicyTest {
   /** The pattern of the policy that has decided, and the number of its line. */
   rooms?: string
   number?: number
+  /** No policy is set for the room. */
+  unset?: boolean
 }
 
 /** Answers "may Bob change pinned in this room, and which line says so?". The node decides, as for a real request. */
@@ -122,7 +125,7 @@ function useAnswer(asked: Asked | undefined, policies: Policy[]) {
   const policy = asked && policyOf(asked.room, policies)
   const read = async (): Promise<Answer> => {
     const test = await ask<PolicyTest>('/v1/policy/test', { method: 'POST', body: asked!.body })
-    return { ...test, rooms: policy?.rooms, number: await lineOf(test.line, policy) }
+    return { ...test, rooms: policy?.rooms, unset: !policy?.rev, number: await lineOf(test.line, policy) }
   }
   return useSWR<Answer, Error>(asked && ['test', asked, policy?.rooms, policy?.rev], read, { refreshInterval: 5000 })
 }
@@ -152,8 +155,11 @@ async function lineOf(path?: string, policy?: Policy): Promise<number | undefine
   return (await checkPolicy(yaml)).rules?.find(rule => rule.path === path)?.line
 }
 
-function Verdict({ answer: { allowed, line, reason, rooms = '*', number } }: { answer: Answer }) {
-  const policy = (
+function Verdict({ answer: { allowed, line, reason, rooms = '*', number, unset } }: { answer: Answer }) {
+  const noneApplies = useCaller().needs_policy && unset
+  const policy = unset ? (
+    'the built-in policy'
+  ) : (
     <>
       the policy of <code>{printable(rooms)}</code>
     </>
@@ -161,14 +167,14 @@ function Verdict({ answer: { allowed, line, reason, rooms = '*', number } }: { a
   return (
     <p className={allowed ? 'note good' : 'note bad'}>
       <strong>{allowed ? 'Yes.' : 'No.'}</strong>{' '}
-      {line && (
+      {line && !noneApplies && (
         <>
           {number ? `Line ${number}` : 'A line'} of {policy} says so: <code>{printable(line)}</code>.{' '}
         </>
       )}
-      {allowed && !line && 'This caller needs no line: it may do everything. '}
+      {allowed && (!line || noneApplies) && 'This caller needs no line: it may do everything. '}
       {reason && <Text>{sentence(reason)}</Text>}
-      {!allowed && <> Here {policy} decides.</>}
+      {!allowed && !noneApplies && <> Here {policy} decides.</>}
     </p>
   )
 }

@@ -1,11 +1,11 @@
 // Revoking tokens, the list of what is revoked, and undoing it.
 import { useState } from 'react'
-import { act, ask, stale, useRead } from '../api.js'
+import { act, stale, useRead } from '../api.js'
 import { moment, some } from '../format.js'
 import type { Revocation, Sessions } from '../shapes.js'
 import { ActButton, Ask, typedName } from '../ui/acts.js'
 import { List } from '../ui/list.js'
-import { Card, Empty, Field, ReadFailure, verbatim } from '../ui/parts.js'
+import { Card, Check, Empty, Field, ReadFailure, verbatim } from '../ui/parts.js'
 import { printable, Text } from '../ui/text.js'
 import { Ago, useSettled } from '../ui/time.js'
 
@@ -18,17 +18,22 @@ export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
   const [typed, setTyped] = useState(first.name ?? '')
   const name = typedName(typed, first.name)
   const run = async (field: (name: string) => string) => {
-    const nobody = what === 'user' && !!name && connectedIn(await ask(sessionsOf(name))).length === 0
-    await act('POST', '/v1/policy/revoke', { body: { [what]: name, for_ms: Number(field('hours')) * 3_600_000 } })
-    return `The tokens of ${printable(name)} are revoked.${nobody ? ' Nobody with this id was in a room.' : ''}`
+    const body = { [what]: name, for_ms: Number(field('hours')) * 3_600_000, force: !!field('force') || undefined }
+    const { until, leaked } = await act<Pick<Revocation, 'until' | 'leaked'>>('POST', '/v1/policy/revoke', { body })
+    const end = leaked ? ' for good' : until ? ` until ${moment(until)}` : ''
+    return `The tokens of ${printable(name)} are revoked${end}.`
   }
   const title = <>Revoke the tokens of {name ? <Text>{name}</Text> : `a ${what}`}?</>
   return (
-    <Ask title={title} confirm="Revoke" danger run={run}>
+    <Ask title={title} confirm="Revoke" danger disabled={!name} basis={`${what} ${name}`} run={run}>
       <p>
         They are refused in all rooms, and their connections are closed. Tokens that are issued later are accepted,
         except a user's LiveKit tokens: those are refused until the time is over or you undo the revocation. This may
         affect your own token.
+      </p>
+      <p>
+        Their locks stay until the room's grace period is over, or until the lease ends if a lock was taken over HTTP.
+        To free one sooner, break it.
       </p>
       <div className="pair">
         <Field label={what === 'user' ? 'User' : 'Id of the key'}>
@@ -42,7 +47,11 @@ export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
         </Field>
       </div>
       <div role="status">{what === 'user' && name && <Whereabouts user={name} />}</div>
-      <Field label="For how many hours" hint="Only LiveKit's tokens can be valid for longer than 24.">
+      {what === 'key' && <Check name="force">Force: revoke it even if it has left the node's keys file</Check>}
+      <Field
+        label="For how many hours"
+        hint="Only LiveKit's tokens can be valid for longer than 24. A longer revocation that is in force stays."
+      >
         <input name="hours" type="number" min={1} max={8760} defaultValue={24} required />
       </Field>
     </Ask>
@@ -51,7 +60,7 @@ export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
 
 const namedRooms = 3
 
-/** Any text can be revoked, so this shows whether it is the id of somebody. */
+/** Any text can be revoked, so this shows where it is the id of a peer. The nodes keep no list of other callers. */
 function Whereabouts({ user }: { user: string }) {
   const { data, error } = useRead<Sessions>(useSettled(user, 200) === user ? sessionsOf(user) : null, 3000)
   if (!data) return <ReadFailure error={error} />
@@ -60,10 +69,10 @@ function Whereabouts({ user }: { user: string }) {
     return (
       <p className="note warn">
         <strong>
-          Nobody with the id <Text>{user}</Text> is in a room.
+          No participant with the id <Text>{user}</Text> was found.
         </strong>{' '}
-        The id is the subject of the token, not the display name, and capitals count. To be sure, use Revoke beside the
-        person in their room.
+        Observers and callers over HTTP are not listed, but are revoked too. The id is the subject of the token, not the
+        display name, and capitals count.
       </p>
     )
   }

@@ -28,13 +28,14 @@ export const actions: Record<string, 'Key' | 'Topic' | 'Role' | ''> = {
 }
 
 /** A table of roles and actions. While the text has a mistake, it shows the last one without. */
-export function Rights({ check, deciding }: { check?: PolicyCheck; deciding?: string }) {
+export function Rights({ check, isDraft, deciding }: { check?: PolicyCheck; isDraft: boolean; deciding?: string }) {
   const valid = useRef<PolicyCheck>(undefined)
   if (check?.policy) valid.current = check
   const roles = Object.keys(valid.current?.policy?.roles ?? {})
   const rules = valid.current?.rules ?? []
+  const when = check?.problem ? 'in your draft, before the mistake' : 'once your draft is set'
   return (
-    <Card title="Who may do what" tools={check?.problem && <span className="soft">before the mistake</span>}>
+    <Card title="Who may do what" tools={isDraft && <span className="soft">{when}</span>}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the arrow keys scroll what has the focus */}
       <section className="rights" tabIndex={0} aria-label="Roles and actions">
         <table>

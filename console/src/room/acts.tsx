@@ -1,5 +1,5 @@
 // What an operator does to the people and locks of a room.
-import type { Peer } from '@conclave/client'
+import type { ConclaveError, Peer } from '@conclave/client'
 import { act, ask, path, stale, useRead, withQuery } from '../api.js'
 import { useCaller } from '../caller.js'
 import type { Holder, Lock, Locks, Owner, RoomInfo } from '../shapes.js'
@@ -22,14 +22,25 @@ export function ownerName({ owner, name, user, peer, address }: Omit<Owner, 'sin
   return `${user || 'Server'} ${owner.slice(0, 8)}${address ? ` at ${address}` : ''}`
 }
 
+/** Makes `undefined` of the refusal for a peer that has left. */
+function unlessLeft(error: ConclaveError): undefined {
+  if (error.code !== 'not_found') throw error
+  return undefined
+}
+
 /** Without a peer, the message is for everybody. */
 export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {
   const run = async (field: (name: string) => string) => {
     const data = field('json') ? checkedJson(field('data')) : JSON.stringify(field('data'))
     const rest = JSON.stringify({ topic: field('topic'), to: to && { peers: [to.peer] } })
     const body = `{"data":${data},${rest.slice(1)}` // the data goes as it was typed, with all its digits
-    await act('POST', path`/v1/rooms/${room}/messages`, { body, headers: inSession(session) })
-    return 'The message is sent.'
+    const headers = inSession(session)
+    // The nodes accept a message for a peer that is not there.
+    const present = to && (await ask<Peer>(path`/v1/rooms/${room}/peers/${to.peer}`, { headers }).catch(unlessLeft))
+    if (to && !present) throw new Error(`The message was not sent, because ${nameOf(to)} has left the room.`)
+    await act('POST', path`/v1/rooms/${room}/messages`, { body, headers })
+    if (present?.state !== 'detached') return 'The message is sent.'
+    return `The message is sent, but ${printable(nameOf(present))} has lost the connection and may never get it.`
   }
   const title = <>Send a message to {to ? <Text>{nameOf(to)}</Text> : 'everybody'}</>
   return (
@@ -53,8 +64,11 @@ export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
   const run = async (field: (name: string) => string) => {
     const bar = !!field('bar')
     const target = withQuery(path`/v1/rooms/${room}/peers/${peer.peer}`, { bar })
-    await act('DELETE', target, { headers: inSession(session) })
-    return `${printable(nameOf(peer))} is removed${bar ? ' and banned' : ''}.`
+    const [name, headers] = [printable(nameOf(peer)), inSession(session)]
+    const removed = await act('DELETE', target, { headers }).catch(unlessLeft)
+    if (removed) return `${name} is removed${bar ? ' and banned' : ''}.`
+    if (bar) await act('PUT', path`/v1/rooms/${room}/barred/${peer.user!}`, { headers })
+    return `${name} had already left${bar ? ', and is banned' : ''}.`
   }
   const title = (
     <>

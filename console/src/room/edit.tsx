@@ -1,9 +1,9 @@
 // Changes of a value. Each has a condition, so that an operator loses nobody's write either.
 import type { ConclaveError, Entry } from '@conclave/client'
-import { useCallback, useEffect, useState } from 'react'
-import { act, now, path, send, withQuery } from '../api.js'
+import { useCallback, useEffect, useId, useState } from 'react'
+import useSWR from 'swr'
+import { act, ask, now, path, send, withQuery } from '../api.js'
 import { depthOf, indent, oneLine } from '../json.js'
-import { useSignal } from '../signal.js'
 import { Ask, checkedJson } from '../ui/acts.js'
 import { Failure, Field, verbatim } from '../ui/parts.js'
 import { Key, printable, Text } from '../ui/text.js'
@@ -50,6 +50,18 @@ function change(target: Target, text: string, { rev, expires_at, bound_to }: Ent
   })
 }
 
+/** The entry as it is now, or `null`. The dialog reads it itself, because it outlasts the page of the room. */
+function usePresent(address: string, session: string, first: Entry): Entry | null {
+  const read = () =>
+    ask<Entry>(address, { headers: inSession(session) }).catch((error: ConclaveError) => {
+      if (error.code !== 'not_found') throw error
+      return null
+    })
+  // The id keeps this dialog from showing what an earlier one has read.
+  const { data = first } = useSWR(['entry', address, useId()], read, { refreshInterval: 2000 })
+  return data
+}
+
 export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry; watch: RoomWatch }) {
   const { store, name, session } = target
   const [text, setText] = useState('')
@@ -57,7 +69,7 @@ export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry
   const [rev, setRev] = useState<number>()
   const [error, setError] = useState<Error>()
   const address = keyPath(target)
-  const present = useSignal(watch.seen).entries.find(entry => entry.store === store && entry.key === name)
+  const present = usePresent(address, session, entry)
 
   // The text comes as it is stored. Through JavaScript, numbers and the order of members could change.
   const load = useCallback(() => {
@@ -91,7 +103,7 @@ export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry
     </>
   )
   return (
-    <Ask title={title} confirm={rev === 0 ? 'Create' : 'Write'} wide disabled={rev === undefined} run={run}>
+    <Ask title={title} confirm={rev === 0 ? 'Create' : 'Write'} wide disabled={rev === undefined} basis={rev} run={run}>
       <Field label="Value, as JSON" hint="It is written only if nobody else has changed it meanwhile.">
         <textarea
           rows={12}

@@ -5,7 +5,7 @@ import type { Holder, Lock } from '../shapes.js'
 import { ActButton } from '../ui/acts.js'
 import { List } from '../ui/list.js'
 import { Card, Empty, ReadFailure } from '../ui/parts.js'
-import { Json, Key, Text } from '../ui/text.js'
+import { CutName, Json, Key, Text } from '../ui/text.js'
 import { Ago, useNow } from '../ui/time.js'
 import { BreakLock, type InRoom, ownerName } from './acts.js'
 import { useLocks } from './reads.js'
@@ -69,7 +69,7 @@ function OneLock(props: LockProps) {
         {waiter => (
           <>
             <span className="cut">
-              <Text>{ownerName(waiter)}</Text>
+              <CutName>{ownerName(waiter)}</CutName>
             </span>
             <span className="facts">
               <span>

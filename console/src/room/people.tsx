@@ -9,7 +9,7 @@ import { link } from '../route.js'
 import { ActButton } from '../ui/acts.js'
 import { List, useUnfolded } from '../ui/list.js'
 import { Card, Empty, matches, Search } from '../ui/parts.js'
-import { Json, Text } from '../ui/text.js'
+import { CutName, Json, Text } from '../ui/text.js'
 import { Ago, useSettled } from '../ui/time.js'
 import { Tree } from '../ui/tree.js'
 import { RemovePeer, SendMessage } from './acts.js'
@@ -73,7 +73,7 @@ function Summary(props: Props & { peer: Peer; open: boolean; toggle(peer: string
       <Avatar peer={peer} />
       <span className="name">
         <strong className="cut">
-          <Text>{nameOf(peer)}</Text>
+          <CutName>{nameOf(peer)}</CutName>
         </strong>
         {peer.role && (
           <span className="badge cut">

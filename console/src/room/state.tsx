@@ -7,7 +7,7 @@ import { link } from '../route.js'
 import { ActButton } from '../ui/acts.js'
 import { List, useUnfolded } from '../ui/list.js'
 import { Card, Empty, matches, Search } from '../ui/parts.js'
-import { Json, Text } from '../ui/text.js'
+import { CutName, Json, Text } from '../ui/text.js'
 import { Ago, useNow } from '../ui/time.js'
 import { Tree } from '../ui/tree.js'
 import { AddKey, ChangeValue, DeleteKey } from './edit.js'
@@ -69,12 +69,12 @@ function Summary(props: { entry: Entry; watch: RoomWatch; open: boolean; toggle(
   return (
     <button type="button" className={`fold entry ${isFresh ? 'fresh' : ''}`} aria-expanded={open} onClick={toggle}>
       <code className={open ? 'key' : 'key cut'}>
-        <Text>{entry.key}</Text>
+        {open ? <Text>{entry.key}</Text> : <CutName>{entry.key}</CutName>}
       </code>
       <span className="facts">
         <span>version {count(entry.version)}</span>
         <span className="author cut">
-          <Text>{watch.who(entry.by)}</Text>
+          <CutName>{watch.who(entry.by)}</CutName>
         </span>
         <Ago at={entry.at} />
       </span>

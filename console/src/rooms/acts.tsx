@@ -2,10 +2,11 @@ import type { ConclaveError } from '@conclave/client'
 import { useRef, useState } from 'react'
 import useSWR from 'swr'
 import { act, ask, path, stale, useRead } from '../api.js'
+import { useCaller } from '../caller.js'
 import { some } from '../format.js'
 import { type InRoom, inSession } from '../room/acts.js'
 import { link } from '../route.js'
-import type { RoomInfo } from '../shapes.js'
+import type { Caller, RoomInfo } from '../shapes.js'
 import { Ask } from '../ui/acts.js'
 import { Check, Field, verbatim } from '../ui/parts.js'
 import { printable, Text } from '../ui/text.js'
@@ -18,14 +19,25 @@ const findRoom = (room: string): Promise<RoomInfo | null> =>
     throw error
   })
 
+/** Returns the profiles that a room can change to: those that lower none of its limits. */
+function raisesOf(room: RoomInfo, profiles: NonNullable<Caller['profiles']>): string[] {
+  // The limits of a persistent room may be a backend's, which are higher than those of its profile.
+  const present = Object.entries<number>(profiles[room.profile] ?? room.limits)
+  const lowers = (name: string) => present.some(([limit, was]) => (profiles[name]![limit] ?? was) < was)
+  return Object.keys(profiles).filter(name => name !== room.profile && !lowers(name))
+}
+
 /** The API opens a room that exists without a word, and leaves its profile as it is. So this looks first. */
 export function OpenRoom() {
   const [room, setRoom] = useState('')
-  const [profile, setProfile] = useState('')
+  const [chosen, choose] = useState('')
   const [lasting, setLasting] = useState(false)
   const isName = useSettled(room, 200) === room && !/^\.{0,2}$/.test(room)
   const existing = useSWR(isName && ['find', room], () => findRoom(room)).data
-  const raises = !!existing && !!profile && profile !== existing.profile
+  const { profiles = {} } = useCaller()
+  const offered = existing ? raisesOf(existing, profiles) : Object.keys(profiles)
+  const profile = offered.includes(chosen) ? chosen : ''
+  const raises = !!existing && !!profile
   const changes = existing
     ? [raises && `raise it to ${profile}`, lasting && !existing.lasting && 'make it persistent']
     : []
@@ -45,7 +57,7 @@ export function OpenRoom() {
   }
   const confirm = !existing ? 'Open' : change ? change[0]!.toUpperCase() + change.slice(1) : 'Go to the room'
   return (
-    <Ask title="Open a room" confirm={confirm} run={run}>
+    <Ask title="Open a room" confirm={confirm} basis={`${room} ${chosen}`} run={run}>
       <Field label="Name">
         <input
           dir="auto"
@@ -55,8 +67,13 @@ export function OpenRoom() {
           {...verbatim}
         />
       </Field>
-      <Field label="Profile" hint="It sets the limits of the room. Leave it empty for the nodes' default.">
-        <input onChange={event => setProfile(event.target.value.trim())} {...verbatim} />
+      <Field label="Profile" hint="It sets the limits of the room.">
+        <select value={profile} onChange={event => choose(event.target.value)}>
+          <option value="">{existing ? `Keep ${existing.profile}` : 'The default'}</option>
+          {offered.map(name => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
       </Field>
       <Check name="lasting" onChange={setLasting}>
         Persistent. Otherwise the room ends after five minutes without people or writes
@@ -64,8 +81,8 @@ export function OpenRoom() {
       <div role="status">
         {existing && (
           <p className="note warn">
-            <strong>This room exists,</strong> with the profile <Text>{existing.profile}</Text>.
-            {raises && ' Its limits can be raised, but never lowered again.'}
+            <strong>This room exists,</strong> with the profile <Text>{existing.profile}</Text>. Its limits can be
+            raised, but never lowered.
           </p>
         )}
       </div>

@@ -4,7 +4,6 @@ import type { Retry } from '@conclave/client'
 import {
   createContext,
   type FormEvent,
-  type MouseEvent,
   type ReactNode,
   type SyntheticEvent,
   useContext,
@@ -14,8 +13,10 @@ import {
   useState,
 } from 'react'
 import { useSWRConfig } from 'swr'
-import { refusal } from '../api.js'
+import { ask, refusal } from '../api.js'
+import { useCaller } from '../caller.js'
 import { sentence } from '../format.js'
+import type { Caller } from '../shapes.js'
 import { Signal, useSignal } from '../signal.js'
 import { pastedToken, renewToken, signIns } from '../token.js'
 import { Boundary } from './boundary.js'
@@ -122,13 +123,16 @@ interface AskProps {
   danger?: boolean
   wide?: boolean
   disabled?: boolean
+  /** What an attempt rests on. When that changes, the reason for an earlier refusal no longer applies, and goes. */
+  basis?: unknown
   /** Does it, and returns a sentence that says so. `field` has the texts of the dialog's inputs; names are trimmed. */
   run(field: (name: string) => string): Promise<string>
   children: ReactNode
 }
 
 /** Asks once, does it, and stays open with the reason if the node refuses. */
-export function Ask({ title, confirm, danger, wide, disabled, run, children }: AskProps) {
+export function Ask({ title, confirm, danger, wide, disabled, basis, run, children }: AskProps) {
+  const caller = useCaller()
   const { show } = useContext(ActingContext)
   const { mutate } = useSWRConfig()
   const id = useId()
@@ -142,6 +146,8 @@ export function Ask({ title, confirm, danger, wide, disabled, run, children }: A
     dialog.current?.showModal()
     return () => hasTyped.set(false)
   }, [])
+  // biome-ignore lint/correctness/useExhaustiveDependencies: it runs for each new basis
+  useEffect(() => setError(error => (error?.retry === 'unknown' ? error : undefined)), [basis])
 
   const typed = ({ target }: FormEvent) => {
     if ((target as Element).matches('textarea, input:not([type=checkbox])')) hasTyped.set(true)
@@ -160,7 +166,7 @@ export function Ask({ title, confirm, danger, wide, disabled, run, children }: A
     setBusy(true)
     setError(undefined)
     try {
-      if (needsToken) renewToken(pastedToken(field('token')))
+      if (needsToken) renewToken(await checkedToken(pastedToken(field('token')), caller))
       lastSuccess.set({ text: await run(field) })
       dialog.current?.close()
     } catch (thrown) {
@@ -212,7 +218,6 @@ export function Ask({ title, confirm, danger, wide, disabled, run, children }: A
             className={danger ? 'primary danger' : 'primary'}
             disabled={disabled && !needsToken}
             aria-busy={busy}
-            onClick={notTwice}
           >
             {confirm}
           </button>
@@ -222,17 +227,31 @@ export function Ask({ title, confirm, danger, wide, disabled, run, children }: A
   )
 }
 
-/** The first click may have changed the question. The second one of a double click does not answer that. */
-function notTwice(click: MouseEvent): void {
-  if (click.detail > 1) click.preventDefault()
+/**
+ * The first click may have put another control under the pointer, or changed what this one does. So no control takes
+ * the second click of a double click.
+ */
+export function ignoreSecondClick(click: MouseEvent): void {
+  if (click.detail <= 1 || !(click.target as Element).closest('button, a, .check')) return
+  click.preventDefault()
+  click.stopPropagation()
+}
+
+/** Returns a token that may do all that the present one could. A weaker one would close the page behind the dialog. */
+async function checkedToken(text: string, present: Caller): Promise<string> {
+  const { may, role } = await ask<Caller>('/v1/caller', { headers: { Authorization: `Bearer ${text}` } })
+  if (present.may.every(part => may.includes(part))) return text
+  throw new Error(`This token ${role ? `has the role ${role}, and ` : ''}may do less than yours. Paste another.`)
 }
 
 /** A pasted name often has a space at its end, and would then name something else. A longer text stays as it is. */
 function fieldsOf(form: HTMLFormElement): (name: string) => string {
   const texts = new FormData(form)
   return name => {
-    const text = String(texts.get(name) ?? '')
-    return form.elements.namedItem(name) instanceof HTMLTextAreaElement ? text : text.trim()
+    const [text, control] = [String(texts.get(name) ?? ''), form.elements.namedItem(name)]
+    if (!(control instanceof HTMLInputElement)) return text
+    if (control.required && !text.trim()) throw new Error('A name must have more than spaces.')
+    return text.trim()
   }
 }
 

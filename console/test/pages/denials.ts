@@ -11,7 +11,7 @@ test('a revocation shows whom it hits, is named in the timeline, is listed, and 
   await switchToAct(page)
   await press(button(page, 'Revoke tokens'))
   await type(dialog.getByLabel('User', { exact: true }), 'Mal')
-  await sees(dialog, 'Nobody with the id Mal is in a room')
+  await sees(dialog, /No participant with the id Mal was found. Observers .* are revoked too/)
   await type(dialog.getByLabel('User', { exact: true }), 'mal ')
   await sees(dialog, 'mal is in raid.')
   await expectAccessible(page)

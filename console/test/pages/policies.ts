@@ -1,6 +1,19 @@
 import { expect, onTestFinished } from 'vitest'
 import { narrow } from '../stage.js'
-import { button, confirm, expectAccessible, open, part, press, sees, stage, switchToAct, test, type } from './shared.js'
+import {
+  button,
+  confirm,
+  expectAccessible,
+  open,
+  part,
+  press,
+  sees,
+  shot,
+  stage,
+  switchToAct,
+  test,
+  type,
+} from './shared.js'
 
 const text = `# a comment
 roles:
@@ -91,13 +104,45 @@ test('an answer is asked again when the policy changes', async () => {
   await stage.api('DELETE', '/v1/policy?rooms=asked')
 })
 
-test('without a policy for all rooms, the page says that users are refused', async () => {
+test('without a policy for all rooms, the page shows no rights, and a user can go back to signing in', async () => {
   const { policy } = await stage.api('GET', '/v1/policy/default')
   onTestFinished(() => stage.api('PUT', '/v1/policy?rooms=*', policy))
-  const page = await open('policies')
+  const page = await open('policies?room=uncovered&action=join')
+  const [rights, question] = [part(page, 'Who may do what'), part(page, 'May somebody do this?')]
+  await sees(rights, 'yes')
   await switchToAct(page)
   await press(button(page, 'Delete the policy'))
   await sees(page.getByRole('dialog'), 'If there is none, their users are refused')
   await confirm(page, 'Delete the policy', { action: 'delete_policy' })
-  await sees(page.getByRole('main'), 'No policy is set for all rooms')
+  await sees(page.getByRole('main'), 'No policy is set for all rooms, so users are refused')
+  await sees(rights, 'No user may do anything')
+  expect(await rights.textContent()).not.toContain('yes')
+  await press(button(question, 'Test'))
+  await sees(question, 'No. Users are refused while no policy covers this room')
+  expect(await question.textContent()).not.toContain('decides')
+  await expectAccessible(page)
+  await shot(page, 'no-policy')
+
+  const signIn = async (token: string) => {
+    await type(page.getByLabel("operator's token"), token)
+    await page.keyboard.press('Enter')
+  }
+  await press(button(page, 'Sign out'))
+  await signIn(stage.token('bob', 'guest'))
+  await sees(page.getByRole('alert'), /Signing in has failed.*no policy/)
+  await page.reload()
+  await sees(page.getByRole('alert'), /Signing in has failed.*no policy/)
+  await shot(page, 'sign-in')
+  await signIn(stage.token('eve', 'operator'))
+  await sees(page.getByRole('banner'), 'eve')
+})
+
+test('a policy for a name of only spaces is refused', async () => {
+  const page = await open('policies')
+  await switchToAct(page)
+  await press(button(page, 'New policy'))
+  await type(page.getByRole('dialog').getByLabel('Rooms'), '  ')
+  await page.keyboard.press('Enter')
+  await sees(page.getByRole('dialog').getByRole('alert'), 'A name must have more than spaces')
+  expect(await page.getByLabel('Rooms of the policy').locator('option').allTextContents()).not.toContain('')
 })

@@ -1,6 +1,19 @@
 import { expect } from 'vitest'
 import { manyRooms } from '../../scripts/scene.js'
-import { button, confirm, expectAccessible, open, press, sees, stage, switchToAct, test, type } from './shared.js'
+import {
+  button,
+  confirm,
+  expectAccessible,
+  open,
+  part,
+  press,
+  sees,
+  shot,
+  stage,
+  switchToAct,
+  test,
+  type,
+} from './shared.js'
 
 test('the list of rooms asks only for the pages in sight, and searches, sorts, ends and opens', async () => {
   await manyRooms(stage, 450) // this is the first test, so there are no others
@@ -80,6 +93,18 @@ test('a room that somebody has joined since the dialog opened ends only after a 
   await confirm(page, 'End the room', { action: 'end_session', room: 'late' })
 })
 
+test('a room that has not grown ends at the first question, as the manual says', async () => {
+  await stage.api('PUT', '/v1/rooms/swapped')
+  const ada = await stage.join('swapped', 'Ada')
+  const page = await open('rooms/swapped')
+  await switchToAct(page)
+  await sees(part(page, 'People'), 'Ada')
+  await press(button(page, 'End the room'))
+  await ada.leave()
+  await stage.join('swapped', 'Bob')
+  await confirm(page, 'End the room', { action: 'end_session', room: 'swapped' })
+})
+
 test('opening a room that exists says so, and offers to raise its profile', async () => {
   await stage.api('PUT', '/v1/rooms/grown')
   const page = await open('rooms')
@@ -87,8 +112,16 @@ test('opening a room that exists says so, and offers to raise its profile', asyn
   await switchToAct(page)
   await press(button(page, 'Open a room'))
   await type(dialog.getByLabel('Name'), ' grown ')
-  await type(dialog.getByLabel('Profile'), 'large')
   await sees(dialog, 'This room exists, with the profile standard')
+  expect(await dialog.getByRole('option').allTextContents()).not.toContain('100ms')
+  await press(dialog.getByLabel('Profile'), 'l')
+  await shot(page, 'open-room')
   await confirm(page, 'Raise it to large', { room: 'grown' })
   expect((await stage.api('GET', '/v1/rooms/grown')).profile).toBe('large')
+
+  await press(page.getByRole('link', { name: 'All rooms' }))
+  await press(button(page, 'Open a room'))
+  await type(dialog.getByLabel('Name'), 'grown')
+  await sees(dialog, 'This room exists, with the profile large')
+  expect(await dialog.getByRole('option').allTextContents()).toEqual(['Keep large'])
 })

@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import type { Locator, Page } from 'playwright-core'
 import { afterAll, afterEach, test as always, beforeAll, expect } from 'vitest'
 import { hasBrowser } from '../../../sdk/test/browser.js'
@@ -80,6 +81,17 @@ export async function confirm(page: Page, name: string, line: Record<string, unk
   await dialog.waitFor({ state: 'detached' })
   const added = stage.audit().filter(line => !earlier.has(JSON.stringify(line)))
   expect(added).toContainEqual(expect.objectContaining({ user: 'eve', note: 'console', ...line }))
+}
+
+/** With SHOTS=DIRECTORY, this saves screenshots there, as on a desktop and on a phone. */
+export async function shot(page: Page, name: string): Promise<void> {
+  if (!process.env.SHOTS) return
+  const size = page.viewportSize()!
+  for (const [device, other] of Object.entries({ wide, narrow })) {
+    await page.setViewportSize(other)
+    await page.screenshot({ path: join(process.env.SHOTS, `${name}-${device}.png`) })
+  }
+  await page.setViewportSize(size)
 }
 
 export { expectAccessible } from '../accessible.js'

@@ -1,7 +1,20 @@
 import { expect } from 'vitest'
-import { button, confirm, expectAccessible, open, part, press, sees, stage, switchToAct, test, type } from './shared.js'
+import {
+  button,
+  confirm,
+  expectAccessible,
+  open,
+  part,
+  press,
+  sees,
+  shot,
+  stage,
+  switchToAct,
+  test,
+  type,
+} from './shared.js'
 
-test('a reload with a draft of a policy asks first', async () => {
+test('a reload or signing out with a draft of a policy asks first', async () => {
   const page = await open('policies')
   const editor = page.getByLabel('The policy in YAML')
   await switchToAct(page)
@@ -13,6 +26,14 @@ test('a reload with a draft of a policy asks first', async () => {
   await page.evaluate(() => void setTimeout(() => location.reload()))
   expect(await asked).toBe('beforeunload')
   expect(await editor.inputValue()).toBe('roles: {} # mine')
+
+  const question = page.waitForEvent('dialog').then(dialog => dialog.dismiss().then(() => dialog.message()))
+  await press(button(page, 'Sign out'))
+  expect(await question).toBe('Sign out, and discard 1 policy draft?')
+  expect(await editor.inputValue()).toBe('roles: {} # mine')
+  stage.leavesUnsaved = true
+  await press(button(page, 'Sign out'))
+  await sees(page.getByRole('main'), 'This cluster checks tokens')
 })
 
 test('what is typed into a dialog outlasts Esc, the Back button and the end of the token', async () => {
@@ -35,10 +56,51 @@ test('what is typed into a dialog outlasts Esc, the Back button and the end of t
   await sees(page.locator('h1'), 'Rooms')
   await stage.api('POST', '/v1/policy/revoke', { user: 'tim' }) // it is refused like an expired one, and at once
   await press(button(dialog, 'Add'))
+  for (const [token, why] of [
+    [stage.token('bob', 'guest'), 'This token has the role guest'],
+    [stage.token('app', 'server'), 'This token has the role server'],
+    [stage.token('eve', 'operator', { iat: 1, exp: 2 }), 'expired'],
+  ] as const) {
+    await type(dialog.getByLabel('New token'), token)
+    await page.keyboard.press('Enter')
+    await sees(dialog.getByRole('alert'), why)
+  }
+  await shot(page, 'new-token')
   await type(dialog.getByLabel('New token'), stage.address(''))
   await expectAccessible(page)
   await confirm(page, 'Add', { action: 'write_key', key: 'k' })
   expect((await stage.api('GET', '/v1/rooms/typed/stores/default/keys/k')).value).toBe('a long text')
   await sees(page.getByRole('banner'), 'eve')
   await stage.api('POST', '/v1/policy/unrevoke', { user: 'tim' })
+})
+
+test('a conflict can be resolved after the Back button, and its refusal then goes', async () => {
+  const key = '/v1/rooms/contested/stores/default/keys/k'
+  await stage.api('PUT', `${key}?open_ms=600000`, 1)
+  const page = await open('rooms?search=contested')
+  const dialog = page.getByRole('dialog')
+  const field = dialog.getByRole('textbox')
+  await press(page.getByRole('link', { name: 'contested' }))
+  await switchToAct(page)
+  await press(button(page, /^k /))
+  await press(button(page, 'Change: k'))
+  await expect.poll(() => field.inputValue()).toBe('1')
+  await type(field, '"mine"')
+  await page.goBack()
+  await sees(page.locator('h1'), 'Rooms')
+  for (const [value, choice] of [
+    [2, 'Begin again with this'],
+    [3, 'Keep my text'],
+  ] as const) {
+    await type(field, '"mine"')
+    await stage.api('PUT', key, value)
+    await press(button(dialog, 'Write'))
+    await sees(dialog.getByRole('alert'), 'Nothing was written')
+    await sees(dialog, `has written version ${value} meanwhile`)
+    await shot(page, 'conflict')
+    await press(button(dialog, choice))
+    await dialog.getByRole('alert').waitFor({ state: 'detached' })
+  }
+  await confirm(page, 'Write', { action: 'write_key', key: 'k' })
+  expect((await stage.api('GET', key)).value).toBe('mine')
 })

@@ -1,0 +1,127 @@
+// What the console reports must be what has happened.
+import type { Page } from 'playwright-core'
+import { expect, onTestFinished } from 'vitest'
+import { moment } from '../../src/format.js'
+import {
+  button,
+  confirm,
+  expectAccessible,
+  open,
+  part,
+  press,
+  sees,
+  shot,
+  stage,
+  switchToAct,
+  test,
+  type,
+} from './shared.js'
+
+const toast = (page: Page) => page.locator('.toast').getByRole('status')
+
+test('a key that the node lacks is revoked only with force', async () => {
+  onTestFinished(() => stage.api('POST', '/v1/policy/unrevoke', { key: 'op' }))
+  const page = await open('policies', { phone: true })
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(page, 'Revoke tokens'))
+  await sees(dialog, /locks stay until the room's grace period is over/)
+  await press(dialog.getByLabel('Whose tokens'), 'A')
+  const cutOff = await dialog.getByLabel('Whose tokens').evaluate(select => {
+    const shown = select.clientWidth
+    select.style.width = 'max-content'
+    const needed = select.clientWidth
+    select.style.width = ''
+    return needed > shown
+  })
+  expect(cutOff).toBe(false)
+  await type(dialog.getByLabel('Id of the key'), 'op')
+  await page.keyboard.press('Enter')
+  await sees(dialog.getByRole('alert'), /no key "op", so nothing was revoked. Its keys are: .*ops/)
+  expect((await stage.api('GET', '/v1/policy/revocations')).revocations).not.toContainEqual(
+    expect.objectContaining({ key: 'op' }),
+  )
+  await expectAccessible(page)
+  await shot(page, 'revoke-key')
+  await press(dialog.getByRole('checkbox'), 'Space')
+  await confirm(page, 'Revoke', { action: 'revoke_tokens', of_key: 'op' })
+})
+
+test('the revocation of an observer claims no absence, and shows the end that applies', async () => {
+  const { until } = await stage.api('POST', '/v1/policy/revoke', { user: 'obs' })
+  onTestFinished(() => stage.api('POST', '/v1/policy/unrevoke', { user: 'obs' }))
+  await stage.api('PUT', '/v1/rooms/watched')
+  const observer = await stage.join('watched', 'Obs', 'host', { observe: true })
+  const page = await open('policies')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(page, 'Revoke tokens'))
+  await type(dialog.getByLabel('User', { exact: true }), 'obs')
+  await sees(dialog, 'Observers and callers over HTTP are not listed')
+  await type(dialog.getByLabel('For how many hours'), '1')
+  await shot(page, 'revoke-user')
+  await press(button(dialog, 'Revoke'))
+  await sees(toast(page), 'revoked')
+  // Minutes suffice, and the node's clocks may move the end by a few milliseconds.
+  const ends = [-1000, 1000].map(ms => moment(new Date(Date.parse(until) + ms).toISOString()).slice(0, -3))
+  expect(ends.map(end => `The tokens of obs are revoked until ${end}`)).toContain(
+    (await toast(page).textContent())!.slice(0, -4),
+  )
+  await expect.poll(() => observer.status).toBe('closed')
+})
+
+test('a person who has just left gets no message, and is banned all the same', async () => {
+  await stage.api('PUT', '/v1/rooms/hasty')
+  const page = await open('rooms/hasty')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  const actOnLeaver = async (name: string, act: string) => {
+    const person = await stage.join('hasty', name)
+    await press(button(part(page, 'People'), new RegExp(`^${name}`)))
+    await press(button(page, `${act}: ${name}`))
+    await dialog.waitFor()
+    await person.leave()
+  }
+  await actOnLeaver('Ada', 'Message')
+  await type(dialog.getByLabel('Topic'), 'notice')
+  await type(dialog.getByRole('textbox', { name: 'Message', exact: true }), 'Hello')
+  await press(button(dialog, 'Send'))
+  await sees(dialog.getByRole('alert'), 'The message was not sent, because Ada has left the room.')
+  await shot(page, 'message')
+  await press(button(dialog, 'Cancel'))
+
+  await actOnLeaver('Bob', 'Remove')
+  await confirm(page, 'Remove', { action: 'ban_user', target: 'bob' })
+  await sees(toast(page), 'Bob had already left, and is banned.')
+  await sees(part(page, 'Banned'), 'bob')
+  await expect(stage.join('hasty', 'Bob')).rejects.toMatchObject({ details: { reason: 'barred' } })
+})
+
+test('no control takes the second click of a double click', async () => {
+  const page = await open('policies')
+  const allow = page.getByRole('switch', { name: 'Allow changes' })
+  await allow.dblclick()
+  expect(await allow.getAttribute('aria-checked')).toBe('true')
+  await expect.poll(() => page.getByLabel('The policy in YAML').isEditable()).toBe(true)
+  await type(page.getByLabel('The policy in YAML'), 'roles: {}')
+  await button(page, 'Discard the draft').dispatchEvent('click', { detail: 2 })
+  await sees(part(page, 'Policy'), 'Your draft is not set yet')
+})
+
+test('on a phone, long keys and names show their ends', async () => {
+  const long = 'a-very-long-name-'.repeat(5)
+  const ada = await stage.join('alike', `${long}ada`, 'host')
+  for (const end of ['01', '02']) await ada.set(long + end, 1)
+  const page = await open('rooms/alike', { phone: true })
+  const isInSight = (end: Element) => {
+    const row = end.closest('.cut')!.getBoundingClientRect()
+    return end.scrollWidth <= end.clientWidth && end.getBoundingClientRect().right <= row.right + 1
+  }
+  for (const end of ['ng-name-01', 'ng-name-02']) {
+    expect(await part(page, 'State').getByText(end, { exact: true }).evaluate(isInSight)).toBe(true)
+  }
+  await shot(page, 'long-keys')
+  await press(button(page, 'People'))
+  expect(await part(page, 'People').getByText('g-name-ada', { exact: true }).evaluate(isInSight)).toBe(true)
+  await shot(page, 'long-names')
+})
