@@ -5,6 +5,7 @@ import { NextStep } from './next-step.js'
 import { Person } from './person.js'
 import { Race } from './race.js'
 import { defaults, hooks, type Node, nodes, roomName } from './state.js'
+import { ignoreSecondClick } from './writes.js'
 
 /** Ada and Bob, on different servers: Bob joins after Ada, and not where she is. */
 function People({ nodes, stopped }: { nodes: Node[]; stopped: boolean }) {
@@ -47,7 +48,7 @@ function Demo() {
   const servers = list.map(n => n.url)
   const home = (list.find(n => n.up) ?? list[0])?.url
   return (
-    <main>
+    <main onClickCapture={ignoreSecondClick}>
       <nav>
         <img src={document.querySelector<HTMLLinkElement>('link[rel=icon]')?.href} alt="" width={28} height={28} />
         <strong>Conclave</strong>

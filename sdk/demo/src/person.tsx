@@ -1,6 +1,6 @@
 import { type CSSProperties, type FormEvent, type PointerEvent, useContext, useEffect, useState } from 'react'
 import { asText, hooks, isRecord, options } from './state.js'
-import { once, useWrites, WriteContext } from './writes.js'
+import { useWrites, WriteContext } from './writes.js'
 
 const { useEditLock, useOthers, usePresence, useQueue, useRoom, useSelect, useSelf, useStatus, useValue } = hooks
 
@@ -90,7 +90,7 @@ function Pinned({ name }: { name: string }) {
       <div className="pinned">
         <span className="label">Pinned by {asText(pinned.by ?? 'the command line')}</span>
         <p>{asText(pinned.text)}</p>
-        <button type="button" className="quiet" aria-label="Unpin" onClick={once(unpin)}>
+        <button type="button" className="quiet" aria-label="Unpin" onClick={unpin}>
           ×
         </button>
       </div>
@@ -136,7 +136,7 @@ function Stage({ name }: { name: string }) {
           className="tile"
           style={colour(p)}
           aria-pressed={stage === p}
-          onClick={once(() => write(() => setStage(stage === p ? undefined : p)))}
+          onClick={() => write(() => setStage(stage === p ? undefined : p))}
         >
           <Avatar name={p} large />
           <span>{stage === p ? `${p} is on stage` : p}</span>
@@ -206,7 +206,7 @@ function Hands() {
           </li>
         ))}
       </ol>
-      <button type="button" className="quiet" onClick={once(toggle)}>
+      <button type="button" className="quiet" onClick={toggle}>
         {hands.place ? 'Lower your hand' : 'Raise your hand'}
       </button>
     </fieldset>

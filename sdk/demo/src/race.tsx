@@ -12,14 +12,17 @@ const pause = (ms: number) => new Promise(done => setTimeout(done, ms))
 const newRun = (room: Room<State>) => `${room.time}.${Math.random().toString(36).slice(2, 6)}`
 const nameIn = (run: string, i: number) => `Client ${i + 1} of ${run}`
 
-/** Makes room in the poll: the votes of this tab's last run go, and those of all runs that are a minute old. */
-function dropEarlierVotes(room: Room<State>, last?: string): Promise<unknown> {
-  return changeVotes(room, votes => {
-    for (const name of Object.keys(votes)) {
+/** Clears the votes of this tab's last run, and those of all runs that are a minute old. Returns how many they were. */
+async function dropEarlierVotes(room: Room<State>, last?: string): Promise<number> {
+  let dropped: string[] = []
+  await changeVotes(room, votes => {
+    dropped = Object.keys(votes).filter(name => {
       const [, run, time] = /^Client \d+ of ((\d+)\.\w*)$/.exec(name) ?? []
-      if (run && (run === last || Number(time) < room.time - 60_000)) delete votes[name]
-    }
+      return run && (run === last || Number(time) < room.time - 60_000)
+    })
+    for (const name of dropped) delete votes[name]
   })
+  return dropped.length
 }
 
 /** Lets all clients vote at the same moment in one way, and returns how many votes have arrived. */
@@ -41,6 +44,7 @@ async function race(voters: Room<State>[], run: string, way: Way): Promise<numbe
 /** Lets twenty clients vote in both ways at once, and shows the two results side by side. */
 export function Race({ servers, stopped }: { servers: string[]; stopped: boolean }) {
   const [arrived, setArrived] = useState<Partial<Record<Way, number>>>({})
+  const [cleared, setCleared] = useState(0)
   const [running, setRunning] = useState(false)
   const [failure, setFailure] = useState('')
   const rooms = useRef<Room<State>[]>([])
@@ -54,7 +58,7 @@ export function Race({ servers, stopped }: { servers: string[]; stopped: boolean
     }
     const tooLate = pause(20_000).then(() => Promise.reject(new Error('the clients could not connect')))
     const voters = await Promise.race([Promise.all(rooms.current.map(r => r.ready)), tooLate])
-    await dropEarlierVotes(voters[0]!, lastRun.current)
+    setCleared(await dropEarlierVotes(voters[0]!, lastRun.current))
     const run = newRun(voters[0]!)
     lastRun.current = run
     const [old, conclave] = await Promise.all([race(voters, run, 'old'), race(voters, run, 'conclave')])
@@ -69,6 +73,7 @@ export function Race({ servers, stopped }: { servers: string[]; stopped: boolean
   const start = () => {
     setRunning(true)
     setArrived({})
+    setCleared(0)
     setFailure('')
     void vote()
       .catch(fail)
@@ -84,7 +89,10 @@ export function Race({ servers, stopped }: { servers: string[]; stopped: boolean
   return (
     <section className="card race">
       <h2>Twenty people vote at the same moment</h2>
-      <p>Each client votes twice: as most stores do it, and with Conclave in the lunch poll.</p>
+      <p>
+        Each client votes twice: as most stores do it, and with Conclave in the lunch poll.
+        <span aria-live="polite">{cleared > 0 && ` This run first cleared the ${cleared} votes of earlier runs.`}</span>
+      </p>
       <div className="controls">
         <button type="button" className="primary" disabled={running || stopped} onClick={start}>
           {running ? 'Voting…' : `Vote with ${clients} clients`}

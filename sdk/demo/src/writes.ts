@@ -33,7 +33,9 @@ export function useWrites(stopped: boolean): [write: Write, problem: string] {
   return [write, stopped && saving ? devHasStopped : problem]
 }
 
-/** Returns a handler for a button that toggles. It ignores the second click of a double click. */
-export const once = (act: () => unknown) => (click: MouseEvent) => {
-  if (click.detail <= 1) act()
+/** Drops the second click of a double click: the first may have flipped the button, or moved another into its place. */
+export function ignoreSecondClick(click: MouseEvent<HTMLElement>) {
+  if (click.detail <= 1 || !(click.target as Element).closest('button')) return
+  click.preventDefault()
+  click.stopPropagation()
 }

@@ -122,6 +122,9 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     await page.getByRole('button', { name: 'Vote with 20 clients' }).click()
     await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
     expect(await page.locator('.result.old strong').innerText()).toMatch(/^1?\d of 20$/)
+    await page.getByRole('button', { name: 'Vote with 20 clients' }).click()
+    await page.getByText(/This run first cleared the \d+0 votes of earlier runs/).waitFor()
+    await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
     expect(errors).toEqual([])
 
     await page.getByRole('button', { name: /^Kill n/ }).click()

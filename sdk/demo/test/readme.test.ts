@@ -6,7 +6,7 @@ import { hasBrowser, startBrowser } from '../../test/browser.js'
 import { startDev } from './dev.js'
 
 test.skipIf(!hasBrowser)(
-  "the README's page counts all clicks, survives a reload while n1 is down, and shows a write's error",
+  "the README's page counts all clicks, survives a reload while n1 is down, and shows errors and outages",
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'readme-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
@@ -30,6 +30,10 @@ test.skipIf(!hasBrowser)(
     const alerted = bob.waitForEvent('dialog').then(dialog => dialog.dismiss().then(() => dialog.message()))
     await bob.getByText('Pizza: many').click()
     expect(await alerted).toMatch(/^Not saved: /)
+
+    expect(await ada.getByText('Offline').isVisible()).toBe(false)
+    await dev.stop()
+    await ada.getByText('Offline: clicks are not saved yet.').waitFor()
   },
   300_000,
 )
