@@ -11,7 +11,7 @@ roles:
     claim: {key: seat/*, max_keys: 1, value: [$user, true]}   # one seat for each user, in all tabs together
     write:
       - {key: vote/$user, value: ['1', '2', '3', '5', '8', '13', '21', '?'], max_total: 200, while: {open: true}}
-      - {key: voted/$user, value: true, while: {open: true}}
+      - {key: voted/$user, value: {max_length: 100}, while: {open: true}}
     send:
       - {topic: chat, value: {max_length: 500}}   # with a value, only messages that a host can delete
       - {topic: ~presence, value: {fields: {x: {min: 0, max: 100}, y: {min: 0, max: 100}}, nullable: true}}

@@ -1,6 +1,6 @@
 import { cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Browser, Page } from 'playwright-core'
+import type { Browser, Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../test/browser.js'
 import { binary, freePorts } from '../../test/cluster.js'
@@ -54,6 +54,16 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     await button(loser, 'Seat 1 Free').click()
     await button(loser, 'Seat 1 Yours').waitFor()
 
+    // A tab that a page opens gets a copy of its storage, as a duplicated one does.
+    const opened = context.waitForEvent('page')
+    await loser.evaluate(() => void open(location.href))
+    const duplicate = await opened
+    await button(duplicate, 'Seat 1 Yours, in another tab').click()
+    await button(loser, 'Seat 1 Yours, in another tab').click()
+    await button(duplicate, 'Seat 1 Yours, in another tab').waitFor()
+    await duplicate.close()
+    await loser.getByText('People here: 2').waitFor()
+
     const withoutStorage = await context.newPage()
     await withoutStorage.addInitScript(`Object.defineProperty(window, 'sessionStorage', {
       get() { throw new DOMException('storage is blocked', 'SecurityError') },
@@ -63,6 +73,24 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     await withoutStorage.close()
     expect(errors).toEqual([])
     return loser
+  }
+
+  /** The token route hangs, then fails, and then works. */
+  async function expectToLogInLate(url: string) {
+    const page = await browser.newPage()
+    const held = new Promise<Route>(done => void page.route('**/api/token', done, { times: 1 }))
+    await page.goto(url)
+    await page.getByText('Joining…').waitFor()
+    const failed = page.getByText('Cannot log in: /api/token responds with 500. Trying again…').waitFor()
+    let recover = () => {}
+    const recovered = new Promise<void>(done => (recover = done))
+    const first = await held
+    await page.route('**/api/token', route => recovered.then(() => route.continue()))
+    await first.fulfill({ status: 500 })
+    await failed
+    recover()
+    await page.getByText('People here').waitFor()
+    await page.close()
   }
 
   /** The guest has seat 1. In development a host frees it, and a build has no way to become one. */
@@ -110,6 +138,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     const { url, output, stop } = await start(app, 'npm', 'run', script, '--', '--port', `${await freePorts(1)}`)
     const page = await race(url)
     await expectHost(page, url, script === 'dev')
+    await expectToLogInLate(url)
 
     const secret = '.conclave/data/dev.secret'
     expect(await (await fetch(url + secret)).text()).not.toContain(readFileSync(join(app, secret), 'utf8').trim())

@@ -65,6 +65,9 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
   await say(ada, 'Welcome! We have two stories today.')
   await say(bob, 'Buy <b>cheap</b> watches')
   await ada.getByRole('listitem').filter({ hasText: 'watches' }).getByRole('button').click()
+  // The second click of a double click finds the message before it under the pointer. Cy must still see that.
+  const welcome = ada.getByRole('listitem').filter({ hasText: 'Welcome' })
+  await welcome.getByRole('button').dispatchEvent('click', { detail: 2 })
   await bob.getByText('watches').waitFor({ state: 'detached' })
   const cy = await enter(browser, ada.url(), 'Cy', errors, { viewport: { width: 375, height: 740 }, isMobile: true })
   await cy.getByRole('log').getByText('Ada Welcome!').waitFor()
@@ -101,6 +104,17 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
   await ada.locator('.seat', { hasText: 'Bob' }).getByRole('button', { name: 'Make host' }).click()
   await startRound(bob, 'Export as CSV', '10')
   await cy.getByRole('listitem').filter({ hasText: 'Export as CSV' }).getByText('No votes').waitFor()
+
+  // Di leaves before the reveal, and keeps her name.
+  await startRound(ada, 'Undo', '300')
+  const di = await enter(browser, ada.url(), 'Di', errors)
+  await button(di, 'Take seat 8').dblclick({ delay: 200 })
+  await button(di, '5').click()
+  await ada.getByLabel('Di: has voted').waitFor()
+  await di.close()
+  await ada.getByText('3 here').waitFor()
+  await button(ada, 'Reveal the cards').click()
+  await cy.getByRole('listitem').filter({ hasText: 'Undo' }).getByText('Di: 5').waitFor()
 
   // Cy is offline while the next round begins, and votes for the story that is still on the screen.
   await startRound(ada, 'Dark mode', '300')

@@ -2,7 +2,7 @@
 import { createRoot } from 'react-dom/client'
 import { App } from './App'
 import { Call, Cameras } from './Call'
-import { getToken, login } from './login'
+import { firstLogin, getToken } from './login'
 import { ConclaveRoom } from './room'
 
 function showError(error: unknown) {
@@ -13,7 +13,7 @@ function showError(error: unknown) {
 
 const root = createRoot(document.getElementById('root')!, { onUncaughtError: showError })
 
-login().then(({ token, servers, livekit }) => {
+firstLogin(text => root.render(<p role="status">{text}</p>)).then(({ token, servers, livekit }) => {
   root.render(
     <Call url={livekit} token={token}>
       <ConclaveRoom servers={servers} token={getToken} fallback={error => error?.message ?? 'Joining…'}>
@@ -22,4 +22,4 @@ login().then(({ token, servers, livekit }) => {
       </ConclaveRoom>
     </Call>,
   )
-}, showError)
+})

@@ -1,6 +1,6 @@
 'use client'
 import type { ConclaveError } from '@conclave/client'
-import { useCallback, useEffect, useState } from 'react'
+import { type MouseEvent, useCallback, useEffect, useState } from 'react'
 import { explain } from '@/lib/explain'
 import { RoomProvider, useCan, useEntries, useOthers, useRoom, useStatus } from '@/lib/hooks'
 import { Chat } from './chat'
@@ -24,6 +24,13 @@ export function JoinTable({ id, user, servers }: { id: string; user: string; ser
   )
 }
 
+/** Drops the second click of a double click: the first may have flipped the button, or moved another into its place. */
+function ignoreSecondClick(click: MouseEvent) {
+  if (click.detail <= 1 || !(click.target as Element).closest('button')) return
+  click.preventDefault()
+  click.stopPropagation()
+}
+
 export function Table() {
   const room = useRoom()
   const status = useStatus()
@@ -41,7 +48,7 @@ export function Table() {
     return <main className="panel narrow"><h1>{reason}</h1>{savedResults}</main>
   }
   return (
-    <main className="room">
+    <main className="room" onClickCapture={ignoreSecondClick}>
       <header>
         <h1>Planning poker</h1>
         <p role="status">

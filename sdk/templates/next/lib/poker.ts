@@ -25,8 +25,8 @@ export type Poker = RoomType<{
     round?: Round
     [seat: `seat/${number}`]: unknown
     [vote: `vote/${string}`]: Card
-    /** Tells the other guests that somebody has voted, but not how. */
-    [voted: `voted/${string}`]: true
+    /** Tells the other guests that somebody has voted, but not how. It has the voter's name, in case they leave. */
+    [voted: `voted/${string}`]: string
     [result: `result/${number}`]: Result
   }
   presence: { x: number; y: number } | null
@@ -49,10 +49,10 @@ export function startRound(room: Room<Poker>, round: Round | undefined, story: s
 
 /** Votes in the round that the player sees. Without `while`, a vote that is cast offline could count for the next. */
 export function vote(room: Room<Poker>, round: Round | undefined, card: Card) {
-  const user = room.self?.user
+  const { user, name } = room.self ?? {}
   return room.transact(state => {
     state[`vote/${user}`] = card
-    state[`voted/${user}`] = true
+    state[`voted/${user}`] = name?.slice(0, 100) || 'Somebody' // the policy allows no more
   }, { while: { round, open: true } })
 }
 
@@ -66,7 +66,9 @@ export async function reveal(room: Room<Poker>, number: number) {
     if (state.round?.number !== number || state[`result/${number}`]) return // another host was faster
     const votes = tx.entries('vote/').map(({ key, value }) => {
       const user = key.slice('vote/'.length)
-      return { user, name: room.peers.find(peer => peer.user === user)?.name ?? 'Somebody', card: value }
+      // A peer's name comes from its token, so it is preferred to the one that the voter has written.
+      const name = room.peers.find(peer => peer.user === user)?.name ?? state[`voted/${user}`] ?? 'Somebody'
+      return { user, name, card: value }
     })
     const points = votes.map(({ card }) => Number(card)).filter(Number.isFinite)
     const average = points.length ? Math.round((10 * points.reduce((a, b) => a + b)) / points.length) / 10 : null

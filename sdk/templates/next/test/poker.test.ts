@@ -22,7 +22,7 @@ test('votes are secret until the host reveals them', async () => {
   const cy = await join('one', 'cy', 'guest')
   await vote(cy, login, '8')
   expect(cy.entries('vote/').map(entry => entry.key)).toEqual(['vote/cy'])
-  expect(cy.get('voted/bob')).toBe(true)
+  expect(cy.get('voted/bob')).toBe('bob')
 
   await reveal(ada, 1)
   const result = { story: 'Login', average: 5.5, votes: [{ name: 'bob', card: '3' }, { name: 'cy', card: '8' }] }

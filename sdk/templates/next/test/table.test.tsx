@@ -14,7 +14,7 @@ test('a guest sees who has voted, reads the chat, and plays a card', async () =>
   const onWrite = vi.fn()
   render(
     <FixedRoom
-      state={{ open: true, round, 'voted/ada': true }}
+      state={{ open: true, round, 'voted/ada': 'Ada' }}
       self={{ user: 'bob', name: 'Bob' }}
       others={[{ user: 'ada', name: 'Ada', role: 'host' }]}
       claims={{ 'seat/1': 'ada', 'seat/2': 'bob' }}

@@ -1,7 +1,7 @@
 /// <reference types="vite/client" />
 import { createRoot } from 'react-dom/client'
 import { App } from './App'
-import { getToken, login } from './login'
+import { firstLogin, getToken } from './login'
 import { RoomProvider } from './room'
 
 function showError(error: unknown) {
@@ -13,10 +13,10 @@ function showError(error: unknown) {
 const root = createRoot(document.getElementById('root')!, { onUncaughtError: showError })
 const joining = (error?: Error) => error?.message ?? 'Joining…'
 
-login().then(({ user, room, servers }) => {
+firstLogin(text => root.render(<p role="status">{text}</p>)).then(({ user, room, servers }) => {
   root.render(
     <RoomProvider room={room} servers={servers} token={getToken} tokenUser={user} fallback={joining}>
       <App />
     </RoomProvider>,
   )
-}, showError)
+})

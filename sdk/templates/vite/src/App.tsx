@@ -41,6 +41,9 @@ export function App() {
 function Seat({ number, tell }: { number: number; tell: Tell }) {
   const seat = useClaim(`seat/${number}`)
   const canSit = useCan('claim', `seat/${number}`)
+  const [self] = useSelf()
+  // A duplicated tab is the same user, and can take the seat over.
+  const other = seat.holder?.user === self?.user ? 'Yours, in another tab' : (seat.holder?.name ?? 'Taken')
   const [lost, setLost] = useState('')
   useEffect(() => {
     if (!lost || seat.holder) return
@@ -60,7 +63,7 @@ function Seat({ number, tell }: { number: number; tell: Tell }) {
   const refused = (e: ConclaveError) => tell(e.code === 'limit_exceeded' ? 'You have a seat already.' : explain(e))
   return (
     <button type="button" aria-pressed={seat.mine} disabled={!canSit} onClick={e => toggle(e).catch(refused)}>
-      Seat {number} {seat.holder ? <b>{seat.mine ? 'Yours' : (seat.holder.name ?? 'Taken')}</b> : <span>Free</span>}
+      Seat {number} {seat.holder ? <b>{seat.mine ? 'Yours' : other}</b> : <span>Free</span>}
     </button>
   )
 }

@@ -11,11 +11,24 @@ let route = '/api/token'
 if (import.meta.env.DEV && location.search === '?host') route = '/dev/host-token'
 
 /** Asks server/token.ts for a token, and where to use it. */
-export async function login() {
+async function login() {
   const headers = { Authorization: `Bearer ${visitor}` }
-  const answer = await fetch(route, { method: 'POST', headers })
+  const answer = await fetch(route, { method: 'POST', headers, signal: AbortSignal.timeout(10_000) })
   if (!answer.ok) throw new Error(`${route} responds with ${answer.status}`)
   return answer.json()
+}
+
+/** Logs in for the first time. It tells `show` what the page waits for, and tries until it succeeds. */
+export async function firstLogin(show: (text: string) => void) {
+  show('Joining…')
+  for (let pause = 1000; ; pause = Math.min(2 * pause, 15_000)) {
+    try {
+      return await login()
+    } catch (error) {
+      show(`Cannot log in: ${(error as Error).message}. Trying again…`)
+      await new Promise(done => setTimeout(done, pause))
+    }
+  }
 }
 
 export const getToken = async (): Promise<string> => (await login()).token
