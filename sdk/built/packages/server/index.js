@@ -2027,6 +2027,8 @@ var responseTimeout2 = 6e3;
 var longestSilence = 45e3;
 var mostUnreadable = 5;
 var promptResume = 2e3;
+var Silence = class extends ConclaveError9 {
+};
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
   const { signal, ...filter } = options ?? {};
@@ -2072,8 +2074,9 @@ var RoomsWatch = class {
   }
   /** It takes a timer, because the next attempt, or its token function, may hang. */
   noteOutage(cause) {
+    const delay = cause instanceof Silence ? 0 : promptResume;
     const log = () => this.warn(`is interrupted, and keeps trying: ${JSON.stringify(this.outage?.cause.message)}`);
-    this.outage = { cause, timer: this.outage?.timer ?? setTimeout(log, promptResume) };
+    this.outage = { cause, timer: this.outage?.timer ?? setTimeout(log, delay) };
   }
   endOutage() {
     clearTimeout(this.outage?.timer);
@@ -2091,6 +2094,11 @@ var RoomsWatch = class {
     const hangUp = () => attempt.abort();
     this.signal.addEventListener("abort", hangUp);
     let timer = setTimeout(hangUp, responseTimeout2);
+    let isSilent = false;
+    const giveUp = () => {
+      isSilent = true;
+      hangUp();
+    };
     try {
       const response = await attempt.response;
       if (!isEventStream(response.headers?.get("Content-Type"))) {
@@ -2117,10 +2125,13 @@ var RoomsWatch = class {
             yield update;
           }
         }
-        timer = setTimeout(hangUp, longestSilence);
+        timer = setTimeout(giveUp, longestSilence);
       }
       return new ConclaveError10("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
+      if (isSilent) {
+        return new Silence("unavailable", `${server} has sent nothing for ${longestSilence / 1e3} s`, "safe");
+      }
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
         return new ConclaveError10("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
