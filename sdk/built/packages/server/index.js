@@ -2027,7 +2027,7 @@ var responseTimeout2 = 6e3;
 var longestSilence = 45e3;
 var mostUnreadable = 5;
 var promptResume = 2e3;
-var Silence = class extends ConclaveError9 {
+var Silence = class extends ConclaveError10 {
 };
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
