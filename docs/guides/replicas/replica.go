@@ -101,20 +101,28 @@ func (r *replica) own(ctx context.Context, room, session string, granted func())
 		var timer sync.WaitGroup
 		defer timer.Wait()
 		defer cancel()
-		timer.Go(func() { r.endIfUnused(ctx, room, session) })
+		timer.Go(func() { r.endIfUnused(ctx, room, session, held) })
 		if err := r.handle(ctx, room, held); err != nil || ctx.Err() != nil {
 			return err
 		}
-		return r.http.EndRoom(ctx, room, client.InSession(session))
+		return r.end(ctx, room, session, held)
 	}, client.TTL(3*time.Second), client.Wait(0), client.InSession(session))
 }
 
+// end ends a room, unless this replica has lost it. EndRoom takes no fence, so a fenced write makes the decision.
+func (r *replica) end(ctx context.Context, room, session string, held *client.Fenced) error {
+	if _, err := held.Delete(ctx, "owner"); err != nil { // changes nothing, and works in a full room
+		return err
+	}
+	return r.http.EndRoom(ctx, room, client.InSession(session))
+}
+
 // endIfUnused replaces the idle timeout, which a held lock suspends. A room that has had a peer ends after its linger.
-func (r *replica) endIfUnused(ctx context.Context, room, session string) {
+func (r *replica) endIfUnused(ctx context.Context, room, session string, held *client.Fenced) {
 	for sleep(ctx, r.joinTimeout) {
 		peers, err := r.http.Peers(ctx, room)
 		if err == nil && len(peers) == 0 {
-			err = r.http.EndRoom(ctx, room, client.InSession(session))
+			err = r.end(ctx, room, session, held)
 		}
 		if err == nil {
 			return

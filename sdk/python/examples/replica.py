@@ -96,20 +96,25 @@ class Replica:
         """Serve a room under its lock, unless another replica was faster. Losing the lock cancels the block."""
         async with room.fenced("owner", ttl=3, wait=0) as held:
             self.answered(session)
-            timer = asyncio.create_task(self.end_if_unused(room))
+            timer = asyncio.create_task(self.end_if_unused(room, held))
             try:
                 await answer_call(room.name, held)
-                await room.end()
+                await self.end(room, held)
             finally:
                 timer.cancel()
 
-    async def end_if_unused(self, room: conclave.AsyncRoom) -> None:
+    async def end(self, room: conclave.AsyncRoom, held: conclave.AsyncFenced) -> None:
+        """End a room, unless this replica has lost it. `end` takes no fence, so a fenced write makes the decision."""
+        await held.delete("owner")  # changes nothing, and works in a full room
+        await room.end()
+
+    async def end_if_unused(self, room: conclave.AsyncRoom, held: conclave.AsyncFenced) -> None:
         """Replace the idle timeout, which a held lock suspends. A room that has had a peer ends after its linger."""
         while True:
             await asyncio.sleep(self.join_timeout)
             try:
                 if not await room.peers():
-                    await room.end()
+                    await self.end(room, held)
                 return
             except conclave.ConclaveError as error:
                 log.warning("room %r: %r", room.name, error)
