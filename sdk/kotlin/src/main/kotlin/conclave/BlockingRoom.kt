@@ -48,7 +48,8 @@ public class BlockingRoom private constructor(
     @Throws(ConclaveException::class, InterruptedException::class)
     public fun watch(prefix: String, listener: BlockingWatch.Listener): BlockingWatch {
         if (isClosed) throw room.core.endError()
-        val keys = Watch(keys = listOf("$prefix*"), topics = emptyList(), peerCount = true, ownLocks = true)
+        val pattern = checkPrefix(prefix) + "*"
+        val keys = Watch(keys = listOf(pattern), topics = emptyList(), peerCount = true, ownLocks = true)
         var watch: BlockingWatch? = null
         try {
             return blocking { BlockingWatch(observe(keys), listener).also { watch = it }.apply { start(room.core) } }
@@ -152,7 +153,7 @@ public sealed class BlockingStore(private val store: ConclaveStore, internal val
     @Throws(ConclaveException::class, InterruptedException::class)
     public fun list(prefix: String): Map<String, Any?> {
         val sessionsBefore = store.core.sessionsLost
-        val entries = readPages(prefix) { request ->
+        val entries = readPages(checkPrefix(prefix)) { request ->
             store.readBlocking(request).also { if (store.core.sessionsLost != sessionsBefore) throw sessionEnded() }
         }
         return entries.associateTo(LinkedHashMap()) { it.key to it.value.toJava() }
@@ -357,6 +358,12 @@ public class AcquiredLock internal constructor(
     /** The same as [release], for try-with-resources. */
     @Throws(LockLost::class)
     override fun close(): Unit = release()
+}
+
+/** No key contains a `*`, so a pattern such as Redis takes would silently match nothing. */
+internal fun checkPrefix(prefix: String): String {
+    if ('*' in prefix) throw badRequest("\"$prefix\" is a pattern: pass a prefix, without \"*\"")
+    return prefix
 }
 
 /** `toNanos` saturates at 292 years, which only a caller without a limit asks for. */

@@ -7,7 +7,7 @@ import kotlin.time.Duration
 
 /**
  * What the work of [BlockingStore.transact] reads and writes. Reads go to the servers, and include the work's own
- * earlier writes. Use it only inside that work, from one thread at a time.
+ * earlier writes. Use it only inside that work. Calls from several threads run one at a time.
  */
 public class BlockingTransaction internal constructor(private val draft: Draft) {
     /** What runs in a transaction. */
@@ -23,7 +23,7 @@ public class BlockingTransaction internal constructor(private val draft: Draft) 
     /** Returns the keys under a prefix in their order, with their values. The work runs again if they change. */
     @Throws(ConclaveException::class, InterruptedException::class)
     public fun list(prefix: String): Map<String, Any?> =
-        draft.entries(prefix, JsonElement.serializer()).mapValues { it.value.toJava() }.inKeyOrder()
+        draft.entries(checkPrefix(prefix), JsonElement.serializer()).mapValues { it.value.toJava() }.inKeyOrder()
 
     /** Replaces a value. */
     @Throws(ConclaveException::class)
@@ -44,7 +44,7 @@ public class BlockingTransaction internal constructor(private val draft: Draft) 
 
     /** Deletes all keys under a prefix. Keys that the work sets afterwards are kept. */
     @Throws(ConclaveException::class)
-    public fun deletePrefix(prefix: String): Unit = draft.deletePrefix(prefix)
+    public fun deletePrefix(prefix: String): Unit = draft.deletePrefix(checkPrefix(prefix))
 
     /**
      * Adds to a number without reading it, so transactions that share a counter do not conflict. An absent key counts

@@ -4,6 +4,8 @@ import kotlinx.serialization.KSerializer
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.serializer
+import java.util.concurrent.locks.ReentrantLock
+import kotlin.concurrent.withLock
 import kotlin.time.Duration
 
 /** What the block of [ConclaveStore.transact] reads and writes. Reads include the block's own earlier writes. */
@@ -57,49 +59,47 @@ internal class Draft(
     private val atomics = mutableListOf<JsonObject>()
     val values get() = core.values
 
-    @Volatile private var isOver = false
+    /** The block may call from several threads. A monitor would pin a virtual thread while Java's reads wait. */
+    private val calls = ReentrantLock()
+    private var isOver = false
 
-    override fun <T> get(key: String, serializer: KSerializer<T>): T? {
-        checkOpen()
+    override fun <T> get(key: String, serializer: KSerializer<T>): T? = whileOpen {
         checkNotComputed { it == key }
         if (!isOverwritten(key)) read += core.watch.checkKey(Place(store, key)).key
-        return core.values.decode(key, serializer, current(key)).also { noteRead(key, serializer, it) }
+        core.values.decode(key, serializer, current(key)).also { noteRead(key, serializer, it) }
     }
 
-    override fun <T> entries(prefix: String, serializer: KSerializer<T>): Map<String, T> {
-        checkOpen()
+    override fun <T> entries(prefix: String, serializer: KSerializer<T>): Map<String, T> = whileOpen {
         core.watch.checkKey(Place(store, "$prefix*"))
         checkNotComputed { it.startsWith(prefix) }
         batch.checkUnwritten(Place(store, prefix))
         listed += prefix
         val stored = under(prefix).entries.sortedWith(oldestFirst)
         val keys = stored.map { it.key } + written.keys.filter { it.startsWith(prefix) }
-        return keys.mapNotNull { key -> current(key)?.let { key to core.values.decodeValue(key, serializer, it) } }
+        keys.mapNotNull { key -> current(key)?.let { key to core.values.decodeValue(key, serializer, it) } }
             .toMap()
             .onEach { noteRead(it.key, serializer, it.value) }
     }
 
-    override fun <T> set(key: String, serializer: KSerializer<T>, value: T, ttl: Duration?, bind: Boolean) {
+    override fun <T> set(key: String, serializer: KSerializer<T>, value: T, ttl: Duration?, bind: Boolean) = whileOpen {
         val old = if (key in read || listed.any(key::startsWith)) current(key) else null
         write("put", key, "value" to core.values.replace(key, serializer, old, value), *lifetime(ttl, bind))
         moves.set(key, serializer, old, value)
     }
 
-    override fun delete(key: String) {
+    override fun delete(key: String): Unit = whileOpen {
         write("delete", key)
         moves.delete { it == key }
     }
 
-    override fun deletePrefix(prefix: String) {
-        checkOpen()
+    override fun deletePrefix(prefix: String) = whileOpen {
         checkNotComputed { it.startsWith(prefix) }
         written.keys.removeAll { it.startsWith(prefix) }
         moves.delete { it.startsWith(prefix) }
         cleared += prefix
     }
 
-    fun compute(verb: String, key: String, vararg more: Pair<String, Any?>) {
-        checkOpen()
+    fun compute(verb: String, key: String, vararg more: Pair<String, Any?>) = whileOpen {
         val place = Place(store, key)
         atomics += place.request(verb, "fence" to fences[place], *more)
     }
@@ -108,7 +108,7 @@ internal class Draft(
     fun <T> runOnce(block: (Transaction) -> T): T = try {
         block(this)
     } finally {
-        isOver = true
+        calls.withLock { isOver = true }
     }
 
     /** Returns the conditions under which all that the block has read is right. */
@@ -136,7 +136,6 @@ internal class Draft(
     }
 
     private fun write(verb: String, key: String, vararg more: Pair<String, Any?>) {
-        checkOpen()
         checkNotComputed { it == key }
         val place = Place(store, key)
         written[key] = place.request(verb, "fence" to fences[place], *more)
@@ -158,8 +157,9 @@ internal class Draft(
         throw badRequest("\"$key\" cannot be used after an atomic operation on it")
     }
 
-    private fun checkOpen() {
+    private inline fun <T> whileOpen(call: () -> T): T = calls.withLock {
         if (isOver) throw badRequest("the transaction is over: use it only inside its block")
+        call()
     }
 }
 

@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -54,6 +55,38 @@ class BlockingTransactionTest extends TwoRooms {
         assertEquals(40L, room.get("count"));
         assertEquals(40, room.list("done/").size());
         assertEquals(0, room.list("job/").size());
+    }
+
+    @Test
+    void theWorkMayUseSeveralThreads() throws Exception {
+        CyclicBarrier start = new CyclicBarrier(4);
+        for (int round = 1; round <= 200; round++) {
+            room.transact(tx -> {
+                Callable<Object> part = () -> {
+                    start.await();
+                    for (int i = 0; i < 25; i++) {
+                        tx.add("count", 1);
+                    }
+                    return null;
+                };
+                for (Future<Object> done : threads.invokeAll(Collections.nCopies(4, part))) {
+                    done.get();
+                }
+                return null;
+            });
+            assertEquals(100L * round, room.get("count"));
+        }
+    }
+
+    @Test
+    void aPatternIsRefusedAsAPrefix() throws Exception {
+        room.set("job/1", 1);
+        assertRefused("bad_request", () -> room.list("job/*"));
+        room.transact(tx -> {
+            assertRefused("bad_request", () -> tx.list("job/*"));
+            assertRefused("bad_request", () -> tx.deletePrefix("job/*"));
+            return null;
+        });
     }
 
     @Test
