@@ -212,7 +212,7 @@ func TestServer_describesItself(t *testing.T) { memnet.Bubble(t, testServer_desc
 func testServer_describesItself(t *testing.T) {
 	s := newTestServer(t, Config{Version: "1.2.3"})
 	got := s.do("GET", "/v1", "").want(200)
-	if want := `{"v":1,"version":"1.2.3","node":"n1","features":["claims_and_values","lasting","webhooks","call_endings","unrevoke","max_body","prefix_conditions","kept_messages","session_changed","tally","large_stores","presence","leaked_keys","app_rules","message_pages","key_ended","lock_instances","request_floors","conflict_skips","bounds","absent_fields","raise","stop_unless_bound","sums_only","quota_rules","policy_grace","nested_values","webhook_conditions","merge_as_put","socket_floors","prefix_events","batch"],"cluster":"c4f0b1e9d27a85c3610fe"}`; got.body != want {
+	if want := `{"v":1,"version":"1.2.3","node":"n1","features":["claims_and_values","lasting","webhooks","call_endings","unrevoke","max_body","prefix_conditions","kept_messages","session_changed","tally","large_stores","presence","leaked_keys","app_rules","message_pages","key_ended","lock_instances","request_floors","conflict_skips","bounds","absent_fields","raise","stop_unless_bound","sums_only","quota_rules","policy_grace","nested_values","webhook_conditions","merge_as_put","socket_floors","other_rooms","prefix_events","batch"],"cluster":"c4f0b1e9d27a85c3610fe"}`; got.body != want {
 		t.Errorf("got %s, want %s", got.body, want)
 	}
 	s.do("GET", "/v1?x=1", "").refused("bad_request")

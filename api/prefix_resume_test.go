@@ -27,7 +27,7 @@ func TestG7_AResumeBringsTheEventsOfSessionsThatHaveEnded(t *testing.T) {
 			s.end(room)
 		}
 		s.write("a/short", "k", "1")
-		time.Sleep(50 * time.Second)
+		s.store.advance(50 * time.Second)
 		s.write("other", "k", "1")
 		for _, line := range []string{
 			"a/short session started put result", "a/short session ended", "a/known put result", "a/known session ended",
@@ -48,7 +48,7 @@ func TestG7_AResumeSaysIfEventsOfEndedSessionsAreMissing(t *testing.T) {
 	for name, lose := range map[string]func(s *testServer) *testServer{
 		"after a minute": func(s *testServer) *testServer {
 			s.end("ends")
-			time.Sleep(61 * time.Second)
+			s.store.advance(61 * time.Second)
 			s.write("short", "k", "1")
 			s.end("short")
 			return s

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"testing"
 
 	"conclave/internal/memnet"
@@ -25,5 +26,10 @@ func TestHTTP_SpeaksTheSamplesOfPrefixesAndBatches(t *testing.T) {
 		x.ask("POST", "/v1/batch", `{"requests":[{"method":"GET","path":"/v1/rooms/acme%2F1/stores/default/keys/price"},`+
 			`{"method":"PUT","path":"/v1/rooms/acme%2F1/stores/default/keys/price","headers":{"If-None-Match":"*"},"body":11}]}`)
 		compareSamples(t, "http_batch.json", x.list)
+
+		x = &exchanges{s: s}
+		x.ask("POST", "/v1/renewals", fmt.Sprintf(`{"locks":[{"room":"acme","key":"agent","fence":%d,"owner":"o"},`+
+			`{"room":"acme/2","key":"agent","fence":1,"owner":"o"}]}`, s.lockFor("acme", "agent").Fence))
+		compareSamples(t, "http_renewals.json", x.list)
 	})
 }

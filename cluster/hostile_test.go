@@ -117,6 +117,7 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		methodReadIndex:  {struct{}{}, true, "it says nothing"},
 		methodRound:      {roundMessage{Term: 1, Number: 1}, true, "the answer counts for the leader that asked"},
 		methodRenew:      {renewRequest{Lease: fsm.LeaseRef{Room: "room", Key: "k", Fence: 1}}, true, "a client may be on any node"},
+		methodRenewAll:   {renewAllRequest{[]fsm.LeaseRef{{Room: "room", Key: "k", Fence: 1}}}, true, "as methodRenew"},
 		methodTimeLeft:   {timeLeftRequest{}, true, "it reads"},
 		methodHeartbeat:  {heartbeat{PeerAddr: leader.addr}, true, "it counts for its sender"},
 		methodStatus:     {struct{}{}, true, "it reads"},
@@ -170,6 +171,7 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 	}{
 		"a removal by a stranger": {methodMember, memberRequest{Op: memberRemove, ID: from.ID(), Force: true}},
 		"a renewal by a stranger": {methodRenew, renewRequest{}},
+		"renewals for a stranger": {methodRenewAll, renewAllRequest{}},
 		"the load for a stranger": {methodLoad, struct{}{}},
 		"refusals for a stranger": {methodRefusals, "room"},
 		"a status for a stranger": {methodLeaderStatus, struct{}{}},

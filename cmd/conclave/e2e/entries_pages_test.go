@@ -27,7 +27,7 @@ func TestGet_ARivalActsBetweenTwoPages(t *testing.T) {
 	list := func(rival func() error) (got client.Entries) {
 		proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(node)
-			if r.In.URL.Query().Has("after") {
+			if r.In.URL.Query().Has("all") {
 				if err := rival(); err != nil {
 					t.Error(err)
 				}

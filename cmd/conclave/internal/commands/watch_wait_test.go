@@ -40,6 +40,7 @@ func TestWatch_warns_in_each_outage(t *testing.T) {
 			if !strings.HasSuffix(r.URL.Path, "/events") {
 				return
 			}
+			w.Header().Set("Content-Type", "text/event-stream")
 			switch attempts.Add(1) {
 			case 1:
 				_, _ = io.WriteString(w, "data: {\"snapshot\":{},\"rev\":1}\n\n")
