@@ -195,3 +195,21 @@ func testPages_overSockets(t *testing.T) {
 	c.fails(wire.BadRequest, "peers", `"prefix":"p"`)
 	c.fails(wire.BadRequest, "locks", `"key":"a","limit":1`)
 }
+
+func TestPages_refuseAPatternAsAPrefix(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, unhurried())
+		s.open("r")
+		for _, list := range []string{"?", "?key=k&", "/r/stores/default?", "/r/stores/default?all=true&", "/r/locks?"} {
+			if d := s.do("GET", "/v1/rooms"+list+"prefix=r*", "").refused(wire.BadRequest); d["field"] != "prefix" {
+				t.Errorf("%s: got %v", list, d)
+			}
+		}
+	})
+	memnet.Bubble(t, func(t *testing.T) {
+		c := newSocketServer(t, Config{}).join("r", "")
+		for _, verb := range []string{"list", "locks"} {
+			c.fails(wire.BadRequest, verb, `"prefix":"r*"`)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package protocol
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"conclave/fsm"
 )
@@ -23,13 +24,19 @@ const (
 // PageSize is about how large a page of something in a session can be. Its last item may exceed MaxPageBytes.
 func PageSize(s *fsm.Session) int { return min(s.SnapshotBytes(), MaxPageBytes+s.Limits.ValueBytes) }
 
-func (o *Object) Page(prefix bool) Page { return TakePage(o.Str, o.Number, prefix) }
+func (o *Object) Page(prefix bool) Page { return TakePage(o.Str, o.Number, o.Refuse, prefix) }
 
 // TakePage takes limit and after, and prefix if the list supports it.
-func TakePage(text func(string) (string, bool), number func(string, int64, int64) (int64, bool), prefix bool) Page {
+func TakePage(
+	text func(string) (string, bool), number func(string, int64, int64) (int64, bool),
+	refuse func(field, format string, args ...any), prefix bool,
+) Page {
 	p := Page{Limit: MaxPage}
 	if prefix {
 		p.Prefix, _ = text("prefix")
+	}
+	if strings.Contains(p.Prefix, "*") { // no name has one, so the list would be empty
+		refuse("prefix", "must be the beginning of a name, without *")
 	}
 	p.After, _ = text("after")
 	if n, ok := number("limit", 1, MaxPage); ok {

@@ -22,7 +22,7 @@ func (s *Front) OnlyBackends(in *Input, restricted bool) func(*service.Sight) er
 }
 
 func (in *Input) Page(prefix bool) protocol.Page {
-	return protocol.TakePage(in.Text, in.Number, prefix)
+	return protocol.TakePage(in.Text, in.Number, in.Refuse, prefix)
 }
 
 // Choice takes a query parameter that is one of some words, "" if it is absent.
