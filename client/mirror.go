@@ -200,7 +200,7 @@ func (m *Mirror) Get(key string, in ...StoreOption) (entry Entry, ok bool) {
 	return entry, ok
 }
 
-// Entries returns the entries whose keys start with prefix, sorted by key.
+// Entries returns the entries whose keys start with prefix, sorted by key. Unlike a filter, a prefix has no *.
 func (m *Mirror) Entries(prefix string, in ...StoreOption) []Entry {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

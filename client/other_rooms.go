@@ -16,6 +16,8 @@ import (
 // This needs HTTP, and a server's or an operator's token for all of the rooms. In a joined Room, the transaction fails
 // with ErrBadRequest.
 func (tx *Tx) Room(name string) *Tx {
+	tx.lock()
+	defer tx.unlock()
 	at := slices.IndexFunc(tx.rooms, func(other *Tx) bool { return other.room.Name() == name })
 	if at >= 0 {
 		return tx.rooms[at]

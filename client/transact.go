@@ -14,7 +14,7 @@ import (
 )
 
 // Tx is a transaction while the function that was given to Transact runs. It is not valid after the
-// function has returned, and only one goroutine at a time may use it.
+// function has returned. Goroutines may share it, and their calls then run one at a time.
 type Tx struct {
 	*txRun
 	room    roomAccess
@@ -28,6 +28,9 @@ type Tx struct {
 
 // txRun is one run of a transaction's function, in all of its rooms.
 type txRun struct {
+	// busy guards the run and its rooms. A read holds it during its request, so a mutex would stall testing/synctest.
+	busy chan struct{}
+
 	rooms []*Tx            // the first is that of the transaction
 	known map[txKey]*Entry // read by runs before, all at one revision; nil: absent
 	ops   []Op
@@ -38,6 +41,9 @@ type txRun struct {
 	knownRev uint64   // the revision of known, until this run has used it
 	readRevs []uint64 // for each response that this run has read from, its revision, or 0 if that is unknown
 }
+
+func (run *txRun) lock()   { run.busy <- struct{}{} }
+func (run *txRun) unlock() { <-run.busy }
 
 // txKey is a key in one of a transaction's rooms: see Tx.name.
 type txKey struct {
@@ -104,9 +110,11 @@ func transact(
 	}()
 	for conflicts := 1; ; conflicts++ {
 		begun := time.Now()
-		tx := (&txRun{known: known, knownRev: knownRev}).enter(room)
+		tx := (&txRun{busy: make(chan struct{}, 1), known: known, knownRev: knownRev}).enter(room)
 		given := f(tx)
+		tx.lock()
 		tx.over = true
+		tx.unlock()
 		if given == nil {
 			given = tx.err
 		}
@@ -215,6 +223,8 @@ func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, 
 	if q.err != nil {
 		return nil, q.err
 	}
+	tx.lock()
+	defer tx.unlock()
 	k := lockName{storeName(q.Store), key}
 	e, done := tx.written[k]
 	if done = done || tx.hasCleared(k); !done {
@@ -262,6 +272,8 @@ func (tx *Tx) Delete(key string, opts ...WriteOption) error {
 }
 
 func (tx *Tx) write(op operation, opts []WriteOption) error {
+	tx.lock()
+	defer tx.unlock()
 	if tx.over {
 		return wire.Errorf(wire.BadRequest, "%s %q: the function that was given to Transact has returned", op.Do, op.Key)
 	}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"conclave/client/wire"
 )
 
 // maxListConflicts is how often a transaction that has read a list is tried. Any write under the prefix is a conflict,
@@ -38,6 +40,11 @@ func (tx *Tx) Entries(ctx context.Context, prefix string, in ...StoreOption) ([]
 	if err != nil {
 		return nil, err
 	}
+	if strings.Contains(prefix, "*") { // the servers do not see it if an earlier list covers it
+		return nil, wire.Errorf(wire.BadRequest, "Entries: %q is not a prefix: leave out the *", prefix)
+	}
+	tx.lock()
+	defer tx.unlock()
 	at := lockName{store, prefix}
 	l := tx.listingOf(at)
 	if l == nil {

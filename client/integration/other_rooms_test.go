@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 
 	"conclave/client"
@@ -139,5 +140,43 @@ func TestRoom_refuses_other_rooms_and_foreign_locks(t *testing.T) {
 			return err
 		}))
 		wantValue(t, s.http(), "room", "k", 0)
+	})
+}
+
+func TestTransact_keeps_the_writes_of_all_goroutines(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		h, ctx := startServers(t).http(), patience(t)
+		rooms := []string{"a", "b", "c", "d"}
+		for _, room := range rooms {
+			if _, err := h.OpenRoom(ctx, room); err != nil {
+				t.Fatal(err)
+			}
+		}
+		const rounds, writes = 50, 30
+		count := func(tx *client.Tx) error {
+			_, errList := tx.Entries(ctx, "list/")
+			_, _, err := client.GetAs[int](ctx, tx, "n")
+			for range writes {
+				err = errors.Join(err, tx.Add("n", 1))
+			}
+			return errors.Join(errList, err)
+		}
+		for range rounds {
+			_, err := h.Transact(ctx, "a", func(tx *client.Tx) error {
+				var all sync.WaitGroup
+				errs := make([]error, len(rooms))
+				for i, room := range rooms {
+					all.Go(func() { errs[i] = count(tx.Room(room)) })
+				}
+				all.Wait()
+				return errors.Join(errs...)
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, room := range rooms {
+			wantValue(t, h, room, "n", rounds*writes)
+		}
 	})
 }

@@ -84,3 +84,19 @@ func testTransact_over_a_list(t *testing.T) {
 		}
 	})
 }
+
+func TestTransact_refuses_a_pattern_as_a_prefix(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		room, ctx := startServers(t).join("r", 0), patience(t)
+		_, err := client.Transact(ctx, room, func(tx *client.Tx) error {
+			if _, err := tx.Entries(ctx, "vote/"); err != nil { // so the next list needs no request
+				return err
+			}
+			_, err := tx.Entries(ctx, "vote/*")
+			return err
+		})
+		if !errors.Is(err, client.ErrBadRequest) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
