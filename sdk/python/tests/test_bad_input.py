@@ -42,6 +42,8 @@ def use(request):
         (lambda r: r.change("k", lambda _: b""), "bad_request: .*type bytes"),
         (lambda r: r.transact(lambda tx: tx.set("k", {1})), "bad_request: .*type set"),
         (lambda r: r.transact(lambda tx: tx.delete_prefix(None)), "bad_request: prefix"),
+        (lambda r: r.to_dict("vote/*"), "bad_request: prefix: .*without"),
+        (lambda r: r.transact(lambda tx: tx.to_dict("vote/*")), "bad_request: prefix: .*without"),
         (lambda r: r.transact(lambda tx: [tx.set(f"k{n}", n) for n in range(129)]), "128"),
         (lambda r: r.transact(lambda tx: [tx.set(k, "x" * (1 << 20)) for k in "ab"]), "limit_exceeded: .*2 MiB"),
         (lambda r: r.append("k", "text"), "bad_request: items"),

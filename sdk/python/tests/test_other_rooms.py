@@ -1,3 +1,7 @@
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from conclave import ConclaveError, LockLost
@@ -73,3 +77,20 @@ def test_another_rooms_transaction_ends_with_the_function(backend, other):
 async def test_a_joined_room_refuses_other_rooms(room):
     with pytest.raises(ConclaveError, match="joined room"):
         await room.transact(lambda tx: tx.room("other").set("k", 1))
+
+
+def test_a_transaction_keeps_the_writes_of_all_threads(backend, other):
+    def switch_threads(frame, event, argument):
+        time.sleep(0.0001)
+        return switch_threads
+
+    def write_all(tx):
+        def write(n):
+            sys.settrace(lambda frame, *_: switch_threads if frame.f_code.co_filename.endswith("_draft.py") else None)
+            tx.room(other.name).set(f"k{n}", n)
+
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(write, range(64)))
+
+    backend.transact(write_all)
+    assert other.to_dict() == {f"k{n}": n for n in range(64)}

@@ -43,6 +43,12 @@ def segment(what: str, name: str) -> str:
     return quote(name, safe="")
 
 
+def check_prefix(prefix: str) -> None:
+    """Refuse a pattern, which no key would start with."""
+    if isinstance(prefix, str) and "*" in prefix:
+        raise bad_request(f"prefix: {prefix!r:.80} must be the beginning of keys, without *")
+
+
 def query_text(query: Object) -> str:
     """Encode a query. `urlencode` is slow, and most values need no escapes."""
     fields = [(name, str(value)) for name, value in query.items()]

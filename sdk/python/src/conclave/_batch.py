@@ -92,7 +92,7 @@ class Batch:
             if write.build:
                 write.build(draft)
         finally:
-            draft.over = True
+            draft.end()
         if draft.undecided:
             raise UndecidedError
         return draft

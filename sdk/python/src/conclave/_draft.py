@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
+from ._arguments import check_prefix
 from ._errors import bad_request
 from ._json import Object, clone, dumps, loads
 from ._model import Place
@@ -73,58 +75,66 @@ class Draft:
         self._room: str | None = None  # set in the drafts of other rooms
         self._others: dict[str, Draft] = {}
         self.all_operations = self.operations  # with those of other rooms, in the order of the calls
+        self._lock = threading.RLock()  # the function may use threads; the drafts of other rooms share it
 
     def in_room(self, room: str, source: Source) -> Draft:
         """Return the part of this run that concerns another room."""
-        if room not in self._others:
-            if not self._others:
-                self.all_operations = list(self.operations)
-            other = self._others[room] = Draft(source)
-            other._room, other.all_operations, other.over = room, self.all_operations, self.over
-        return self._others[room]
+        with self._lock:
+            if room not in self._others:
+                if not self._others:
+                    self.all_operations = list(self.operations)
+                other = self._others[room] = Draft(source)
+                other._room, other.all_operations, other.over = room, self.all_operations, self.over
+                other._lock = self._lock
+            return self._others[room]
 
     def end(self) -> None:
-        for draft in (self, *self._others.values()):
-            draft.over = True
+        with self._lock:
+            for draft in (self, *self._others.values()):
+                draft.over = True
 
     def read(self, place: Place) -> Any:
         """Return a copy of a key's value after the writes so far, or `ABSENT`."""
-        last = next((op for op in reversed([*self._earlier, *self.operations]) if op.affects(place)), None)
-        if last is None:
-            entry = self._source.entry(place)
-            if not any(store == place[0] and place[1].startswith(prefix) for store, prefix in self.lists):
-                self.keys[place] = entry["rev"] if entry else 0
-            return clone(entry["value"]) if entry else ABSENT
-        if last.do not in ("put", "patch", "delete"):
-            if any(op is last for op in self.operations):
-                raise bad_request(f"the key {place[1]!r} cannot be read after an atomic operation on it")
-            self.undecided = True  # in case the function catches the exception
-            raise UndecidedError
-        value = last.value()
-        if not any(op is last for op in self.operations):
-            self._expected[place] = {"absent": True} if value is ABSENT else {"value": last.value()}
-        return value
+        with self._lock:
+            last = next((op for op in reversed([*self._earlier, *self.operations]) if op.affects(place)), None)
+            if last is None:
+                entry = self._source.entry(place)
+                if not any(store == place[0] and place[1].startswith(prefix) for store, prefix in self.lists):
+                    self.keys[place] = entry["rev"] if entry else 0
+                return clone(entry["value"]) if entry else ABSENT
+            if last.do not in ("put", "patch", "delete"):
+                if any(op is last for op in self.operations):
+                    raise bad_request(f"the key {place[1]!r} cannot be read after an atomic operation on it")
+                self.undecided = True  # in case the function catches the exception
+                raise UndecidedError
+            value = last.value()
+            if not any(op is last for op in self.operations):
+                self._expected[place] = {"absent": True} if value is ABSENT else {"value": last.value()}
+            return value
 
     def may_end(self, place: Place) -> bool:
         """Report whether a key may have a deadline or a binding, whichever of the earlier writes are applied."""
         return may_end(self._source.entry(place)) or any(op.sets_end and op.affects(place) for op in self._earlier)
 
     def read_all(self, store: str, prefix: str) -> dict[str, Any]:
-        if any(op.overlaps(store, prefix) for op in self._earlier):
-            self.undecided = True
-            raise UndecidedError
-        entries, rev = self._source.entries(store, prefix)
-        self.lists[store, prefix] = {"store": store, "prefix": prefix, "count": len(entries), "max_rev": rev}
-        written = (op.key for op in self.operations if op.store == store)
-        keys = {entry["key"] for entry in entries} | {key for key in written if key and key.startswith(prefix)}
-        return {key: value for key in sorted(keys) if (value := self.read((store, key))) is not ABSENT}
+        check_prefix(prefix)
+        with self._lock:
+            if any(op.overlaps(store, prefix) for op in self._earlier):
+                self.undecided = True
+                raise UndecidedError
+            entries, rev = self._source.entries(store, prefix)
+            self.lists[store, prefix] = {"store": store, "prefix": prefix, "count": len(entries), "max_rev": rev}
+            written = (op.key for op in self.operations if op.store == store)
+            keys = {entry["key"] for entry in entries} | {key for key in written if key and key.startswith(prefix)}
+            return {key: value for key in sorted(keys) if (value := self.read((store, key))) is not ABSENT}
 
     def write(self, write: Object) -> None:
-        if self.over:
-            raise bad_request("the transaction is over; use it only inside its function")
-        self.operations.append(Operation.of({"room": self._room, **write} if self._room else write))
-        if self.all_operations is not self.operations:
-            self.all_operations.append(self.operations[-1])
+        with self._lock:
+            if self.over:
+                raise bad_request("the transaction is over; use it only inside its function")
+            self.operations.append(Operation.of({"room": self._room, **write} if self._room else write))
+            if self.all_operations is not self.operations:
+                self.all_operations.append(self.operations[-1])
 
     @property
     def conditions(self) -> list[Object]:

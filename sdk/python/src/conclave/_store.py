@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from types import EllipsisType, TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._arguments import present, segment
+from ._arguments import check_prefix, present, segment
 from ._batch import Write
 from ._change import DELETE, KEEP, changed, in_place, returned
 from ._claim import Claim
@@ -89,6 +89,7 @@ class Store:
 
     def to_dict(self, prefix: str = "") -> dict[str, Any]:
         """Return the values of all keys that start with `prefix`, sorted by key."""
+        check_prefix(prefix)
         self._watched(f"{prefix}*")
         return {key: self.get(key) for _, key in self._core.replica.under(self._store, prefix)}
 
