@@ -68,3 +68,10 @@ export const sessionEnded = new ConclaveError('session_ended', 'the session of t
 
 /** A conflict with an entry that the caller may not read. The local copy will never have it, so no retry can help. */
 export const isHiddenConflict = (e: ConclaveError) => e.code === 'conflict' && !!e.details.exists && e.details.rev === 0
+
+/** Refuses a pattern, with which no key would begin. */
+export function checkPrefix(prefix: string): string {
+  if (typeof prefix !== 'string' || prefix.includes('*'))
+    throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`)
+  return prefix
+}

@@ -18,7 +18,7 @@ import type { CallOptions, Traits } from './call.js'
 import { Claim } from './claim.js'
 import { now } from './clock.js'
 import type { Core } from './core.js'
-import { badRequest, ConclaveError } from './errors.js'
+import { badRequest, ConclaveError, checkPrefix } from './errors.js'
 import type { Item, Items } from './items.js'
 import { checkJSON, copy, equal, exactNumber, freeze, isContainer, kind, type Obj, put } from './json.js'
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
@@ -160,7 +160,7 @@ export class Store<S extends object> {
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   private list(prefix: string, withOwnWrites = false): Item[] {
     const { core, storeName: store } = this
-    core.watch.checkKey({ store, key: `${prefix}*` })
+    core.watch.checkKey({ store, key: `${checkPrefix(prefix)}*` })
     const { entries, byAge } = core.replica
     const { running } = core.writer
     const start = placeId({ store, key: prefix })

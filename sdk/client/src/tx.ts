@@ -1,6 +1,6 @@
 import { operation, type TxOperations, type Verb } from './atomic.js'
 import type { Core } from './core.js'
-import { badRequest } from './errors.js'
+import { badRequest, checkPrefix } from './errors.js'
 import type { Item, Items } from './items.js'
 import { checkJSON, copy, freeze, has, type Obj } from './json.js'
 import type { SetOptions } from './key-draft.js'
@@ -52,11 +52,7 @@ export function txArguments(
     core.watch.checkKey(draft.place)
     return draft
   }
-  const under = (prefix: string) => {
-    if (typeof prefix !== 'string' || prefix.includes('*'))
-      throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`)
-    return { store, key: prefix }
-  }
+  const under = (prefix: string) => ({ store, key: checkPrefix(prefix) })
   const entries = (prefix: string) => {
     tx.dependOnPrefix(under(prefix))
     return freeze(list(prefix))

@@ -93,6 +93,7 @@ test('a list ends with conflict under a steady stream of writes, and a pattern i
   // The deadline may find an attempt under way, or come early on a busy machine.
   expect(error.code).toMatch(/^(conflict|unknown_outcome|unavailable)$/)
   expect(await guest.read('sum')).toBeUndefined()
+  expect(() => host.entries('vote/*')).toThrow('is not a prefix')
   await expect(host.transact((_, tx) => tx.entries('vote/*'))).rejects.toThrow('is not a prefix')
   await expect(host.transact((_, tx) => tx.deletePrefix(undefined as never))).rejects.toThrow('is not a prefix')
 })
