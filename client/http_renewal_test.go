@@ -4,7 +4,10 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"conclave/client/wire"
 )
 
 func TestHTTP_Lock_outlasts_silent_and_slow_nodes(t *testing.T) {
@@ -40,4 +43,29 @@ func TestHTTP_Lock_outlasts_silent_and_slow_nodes(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestHTTP_a_lock_that_has_ended_no_longer_sets_the_pace_of_renewals(t *testing.T) {
+	granted := says(`{"fence":7}`)
+	outage := slices.Repeat([]http.HandlerFunc{refuses(wire.Errorf(wire.Unavailable, "no leader"))}, 2000)
+	httpBubble(t, append([]http.HandlerFunc{granted, granted}, outage...), func(t *testing.T, h *HTTP, asked *[]heard) {
+		long, err := h.Lock(t.Context(), "r", "long", TTL(64*time.Second))
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(19700 * time.Millisecond)
+		short, err := h.Lock(t.Context(), "r", "short", TTL(time.Second)) // both have their turn at 20 s
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-short.Done()
+		time.Sleep(time.Second / 2)
+		synctest.Wait()
+		before := len(*asked)
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		if n := len(*asked) - before; n == 0 || n > 40 || long.Err() != nil {
+			t.Errorf("got %d requests in 10 s and %v, want a round each second for a lock that is held", n, long.Err())
+		}
+	})
 }

@@ -24,7 +24,7 @@ func (r *renewer) renew(locks []*sharedLock) {
 	h := r.h
 	ctx, cancel := context.WithCancel(h.ctx)
 	defer cancel()
-	body, shortest := renewalsBody(locks)
+	body := renewalsBody(locks)
 	outcomes := make(chan renewalsOutcome)
 	var (
 		server   uint32
@@ -32,7 +32,7 @@ func (r *renewer) renew(locks []*sharedLock) {
 		repeatAt time.Time
 	)
 	for {
-		left := untilFirstExpiry(locks)
+		left, shortest := untilFirstExpiry(locks)
 		if left == never {
 			return
 		}
@@ -70,30 +70,30 @@ func (r *renewer) renew(locks []*sharedLock) {
 	}
 }
 
-// renewalsBody returns the request for some locks, and the shortest of their leases.
-func renewalsBody(locks []*sharedLock) (body []byte, shortest time.Duration) {
-	body, shortest = append(make([]byte, 0, len(locks)*(len(locks[0].item)+16)), `{"locks":[`...), never
+// renewalsBody returns the request for some locks.
+func renewalsBody(locks []*sharedLock) []byte {
+	body := append(make([]byte, 0, len(locks)*(len(locks[0].item)+16)), `{"locks":[`...)
 	for _, s := range locks {
-		body, shortest = append(append(body, s.item...), ','), min(shortest, s.lease)
+		body = append(append(body, s.item...), ',')
 	}
-	return append(body[:len(body)-1], "]}"...), shortest
+	return append(body[:len(body)-1], "]}"...)
 }
 
-// untilFirstExpiry ends the locks whose lease has run out, and returns when the next one will. It returns never if all
-// have ended.
-func untilFirstExpiry(locks []*sharedLock) time.Duration {
-	first := never
+// untilFirstExpiry ends the locks whose lease has run out, and returns when the next one will, and the shortest lease
+// that is still held. Both are never if all have ended.
+func untilFirstExpiry(locks []*sharedLock) (first, shortest time.Duration) {
+	first, shortest = never, never
 	for _, s := range locks {
 		if s.held.Err() != nil {
 			continue
 		}
 		if left := trusted(s.lease) - s.age(); left > 0 {
-			first = min(first, left)
+			first, shortest = min(first, left), min(shortest, s.lease)
 		} else {
 			s.expire()
 		}
 	}
-	return first
+	return first, shortest
 }
 
 func (h *HTTP) attemptRenewals(ctx context.Context, server uint32, body []byte, number int, to chan<- renewalsOutcome) {

@@ -2,6 +2,7 @@ import { ConclaveError } from '@conclave/client'
 import { type Attempt, type Send, senderFor } from './attempt.js'
 import type { Lease } from './lease.js'
 import { interpret } from './outcome.js'
+import { maxInFlight } from './queue.js'
 import { canShare } from './runtime.js'
 import { stopwatch } from './time.js'
 import { bearer, type Transport } from './transport.js'
@@ -20,7 +21,13 @@ function turnStep(ttl: number): number {
   return step
 }
 
-const shortestTtl = (leases: Lease[]) => leases.reduce((least, { ttl }) => Math.min(least, ttl), Infinity)
+const shortestTtl = (leases: Lease[]) =>
+  leases.reduce((least, { ttl, ended }) => (ended ? least : Math.min(least, ttl)), Infinity)
+
+/** Lets old leases watch their expiry. The others have time until their token or their request is slow. */
+function watchOld(leases: Lease[]) {
+  for (const lease of leases) if (lease.age() > 0.4 * lease.ttl) lease.check()
+}
 
 function addTo<K, V>(lists: Map<K, V[]>, key: K, item: V) {
   if (!lists.get(key)?.push(item)) lists.set(key, [item])
@@ -47,6 +54,7 @@ export class Renewer {
   /** Returns how long the machine has slept since the timer was started. */
   private slept = () => 0
   private readonly senders: Send[] = []
+  private requests = 0
 
   constructor(private readonly transport: Transport) {}
 
@@ -95,8 +103,7 @@ export class Renewer {
     }
     this.stop()
     if (this.turns.size) this.arm(Math.min(...this.turns.keys()))
-    // The others watch their expiry only once their token or their request is slow.
-    for (const lease of due) if (lease.age() > 0.4 * lease.ttl) lease.check()
+    watchOld(due)
     if (due.length === 1) due[0]!.renewAlone()
     else if (due.length) this.groupByToken(due)
   }
@@ -131,8 +138,13 @@ export class Renewer {
 
   /** Splits leases that have one token into requests. */
   private send(all: Lease[], authorization: string) {
+    watchOld(all) // the event loop may have been blocked since their turn
     const leases = all.filter(lease => !lease.ended)
-    if (leases.length === 1) return leases[0]!.renewAlone()
+    // With a token for each room, thousands of small requests would each take a connection. Single renewals queue.
+    if (leases.length <= (this.requests < maxInFlight ? 1 : maxInFlight)) {
+      for (const lease of leases) lease.renewAlone()
+      return
+    }
     for (let from = 0, to = 0; from < leases.length; from = to) {
       let bytes = envelope.length + leases[to++]!.item.bytes
       for (; to < leases.length && bytes + 1 + leases[to]!.item.bytes <= maxBytes; to++) {
@@ -149,15 +161,16 @@ export class Renewer {
   private renew(leases: Lease[], authorization: string) {
     const { transport } = this
     const body = `{"locks":[${leases.map(lease => lease.item.text).join()}]}`
-    const ttl = shortestTtl(leases)
+    this.requests++
     const open = new Set<Attempt>()
     let [attempts, running] = [0, leases.length]
     let timer: ReturnType<typeof setTimeout>
     const watch = () => {
       for (const lease of leases) lease.check()
     }
-    const slow = setTimeout(watch, Math.min(ttl / 5, clockCheck))
+    const slow = setTimeout(watch, Math.min(shortestTtl(leases) / 5, clockCheck))
     const finish = () => {
+      this.requests--
       running = 0
       clearTimeout(timer)
       clearTimeout(slow)
@@ -168,6 +181,7 @@ export class Renewer {
 
     const attempt = async () => {
       const [number, node, age] = [++attempts, transport.current, stopwatch()]
+      const ttl = shortestTtl(leases)
       const repeatIn = (ms: number) => {
         clearTimeout(timer)
         timer = setTimeout(() => {

@@ -171,7 +171,8 @@ class Renewer:
                         all_have_failed = number % max(2, len(transport._servers)) == 0
                         repeat_at = now() + (min(ttl / 30, 1) if all_have_failed else 0)
                 await asyncio.sleep(repeat_at - now())
-                if not any(lock in self._waiting for lock in locks):
+                ttl = min((lock._ttl for lock in locks if lock in self._waiting), default=0)
+                if not ttl:
                     break
                 transport._leave(server, moves)
         finally:
