@@ -1345,7 +1345,10 @@ function turnStep(ttl) {
   while (2 * step <= ttl / 16) step *= 2;
   return step;
 }
-var shortestTtl = (leases) => leases.reduce((least, { ttl }) => Math.min(least, ttl), Infinity);
+var shortestTtl = (leases) => leases.reduce((least, { ttl, ended }) => ended ? least : Math.min(least, ttl), Infinity);
+function watchOld(leases) {
+  for (const lease of leases) if (lease.age() > 0.4 * lease.ttl) lease.check();
+}
 function addTo(lists, key, item) {
   if (!lists.get(key)?.push(item)) lists.set(key, [item]);
 }
@@ -1365,6 +1368,7 @@ var Renewer = class {
     /** Returns how long the machine has slept since the timer was started. */
     __publicField(this, "slept", () => 0);
     __publicField(this, "senders", []);
+    __publicField(this, "requests", 0);
   }
   /** Adds a lease to the last turn before it is due. */
   add(lease) {
@@ -1408,7 +1412,7 @@ var Renewer = class {
     }
     this.stop();
     if (this.turns.size) this.arm(Math.min(...this.turns.keys()));
-    for (const lease of due) if (lease.age() > 0.4 * lease.ttl) lease.check();
+    watchOld(due);
     if (due.length === 1) due[0].renewAlone();
     else if (due.length) this.groupByToken(due);
   }
@@ -1441,8 +1445,12 @@ var Renewer = class {
   }
   /** Splits leases that have one token into requests. */
   send(all, authorization) {
+    watchOld(all);
     const leases = all.filter((lease) => !lease.ended);
-    if (leases.length === 1) return leases[0].renewAlone();
+    if (leases.length <= (this.requests < maxInFlight ? 1 : maxInFlight)) {
+      for (const lease of leases) lease.renewAlone();
+      return;
+    }
     for (let from = 0, to = 0; from < leases.length; from = to) {
       let bytes = envelope.length + leases[to++].item.bytes;
       for (; to < leases.length && bytes + 1 + leases[to].item.bytes <= maxBytes; to++) {
@@ -1458,15 +1466,16 @@ var Renewer = class {
   renew(leases, authorization) {
     const { transport } = this;
     const body = `{"locks":[${leases.map((lease) => lease.item.text).join()}]}`;
-    const ttl = shortestTtl(leases);
+    this.requests++;
     const open = /* @__PURE__ */ new Set();
     let [attempts, running] = [0, leases.length];
     let timer;
     const watch = () => {
       for (const lease of leases) lease.check();
     };
-    const slow = setTimeout(watch, Math.min(ttl / 5, clockCheck));
+    const slow = setTimeout(watch, Math.min(shortestTtl(leases) / 5, clockCheck));
     const finish = () => {
+      this.requests--;
       running = 0;
       clearTimeout(timer);
       clearTimeout(slow);
@@ -1476,6 +1485,7 @@ var Renewer = class {
     for (const lease of leases) lease.onEnd = () => --running || finish();
     const attempt = async () => {
       const [number, node, age] = [++attempts, transport.current, stopwatch()];
+      const ttl = shortestTtl(leases);
       const repeatIn = (ms) => {
         clearTimeout(timer);
         timer = setTimeout(() => {

@@ -16,6 +16,7 @@ export declare class Renewer {
     /** Returns how long the machine has slept since the timer was started. */
     private slept;
     private readonly senders;
+    private requests;
     constructor(transport: Transport);
     /** Adds a lease to the last turn before it is due. */
     add(lease: Lease): void;
