@@ -4,6 +4,11 @@ function fromWire({code, message = code, retry, details}) {
   new ConclaveError(code, message, retry, details);
 }
 
+function checkPrefix(prefix) {
+  if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
+  return prefix;
+}
+
 function byteLength(text) {
   let bytes = text.length;
   for (let i = 0; i < text.length; i++) {
@@ -730,13 +735,10 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     const draft = draftOf(key);
     return core.watch.bn(draft.f), draft;
   };
-  const under = prefix => {
-    if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
-    return {
-      store: store2,
-      key: prefix
-    };
-  };
+  const under = prefix => ({
+    store: store2,
+    key: checkPrefix(prefix)
+  });
   const entries = prefix => (tx.Ri(under(prefix)), freeze(list(prefix)));
   const atomic = verb => (key, operand, options) => (checkOptions(`tx.${verb}`, options, ofVerb[verb]), 
   tx.add(toWrite(placeOf(store2, key).key).nr(operation(verb, operand, options))));
@@ -3143,7 +3145,7 @@ var Store = class _Store {
     const {e: core, y: store2} = this;
     core.watch.bn({
       store: store2,
-      key: `${prefix}*`
+      key: `${checkPrefix(prefix)}*`
     });
     const {entries, Hn: byAge} = core.s;
     const {P: running} = core.n;
