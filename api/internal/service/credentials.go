@@ -64,7 +64,7 @@ func (s *Service) ChecksTokens() bool { return s.auth != nil }
 // Otherwise the token must be valid.
 func (s *Service) Identify(ctx context.Context, c Credentials) (*Principal, error) {
 	who, err := s.identify(ctx, c)
-	if err == nil {
+	if err == nil && (c.Room != "" || who.MayList()) { // no policy gives a user anything outside of a room
 		err = s.requirePolicy(ctx, who, c.Room)
 	}
 	return who, err
