@@ -2,7 +2,7 @@
 import type { ConclaveError, Peer } from '@conclave/client'
 import { act, ask, path, stale, useRead, withQuery } from '../api.js'
 import { useCaller } from '../caller.js'
-import type { Holder, Lock, Locks, Owner, RoomInfo } from '../shapes.js'
+import type { Holder, Lock, Locks, Owner, RoomInfo, Sessions } from '../shapes.js'
 import { Ask, checkedJson } from '../ui/acts.js'
 import { Check, Failure, Field, verbatim } from '../ui/parts.js'
 import { Key, printable, Text } from '../ui/text.js'
@@ -22,11 +22,20 @@ export function ownerName({ owner, name, user, peer, address }: Omit<Owner, 'sin
   return `${user || 'Server'} ${owner.slice(0, 8)}${address ? ` at ${address}` : ''}`
 }
 
-/** Makes `undefined` of the refusal for a peer that has left. */
-function unlessLeft(error: ConclaveError): undefined {
+/** Makes `undefined` of the refusal for a peer that has left, or a ban that has ended. */
+export function unlessGone(error: ConclaveError): undefined {
   if (error.code !== 'not_found') throw error
   return undefined
 }
+
+/** Reports whether the user of a peer that has left is in the room all the same, for example in a new tab. */
+async function isStillIn(room: string, { user }: Peer): Promise<boolean> {
+  if (!user) return false
+  const { sessions } = await ask<Sessions>(withQuery('/v1/sessions', { room, user }))
+  return sessions.some(({ present }) => present)
+}
+
+const asAnotherPeer = 'is now in the room as another peer'
 
 /** Without a peer, the message is for everybody. */
 export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {
@@ -36,8 +45,11 @@ export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {
     const body = `{"data":${data},${rest.slice(1)}` // the data goes as it was typed, with all its digits
     const headers = inSession(session)
     // The nodes accept a message for a peer that is not there.
-    const present = to && (await ask<Peer>(path`/v1/rooms/${room}/peers/${to.peer}`, { headers }).catch(unlessLeft))
-    if (to && !present) throw new Error(`The message was not sent, because ${nameOf(to)} has left the room.`)
+    const present = to && (await ask<Peer>(path`/v1/rooms/${room}/peers/${to.peer}`, { headers }).catch(unlessGone))
+    if (to && !present) {
+      const why = (await isStillIn(room, to)) ? asAnotherPeer : 'has left the room'
+      throw new Error(`The message was not sent, because ${nameOf(to)} ${why}.`)
+    }
     await act('POST', path`/v1/rooms/${room}/messages`, { body, headers })
     if (present?.state !== 'detached') return 'The message is sent.'
     return `The message is sent, but ${printable(nameOf(present))} has lost the connection and may never get it.`
@@ -65,10 +77,13 @@ export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
     const bar = !!field('bar')
     const target = withQuery(path`/v1/rooms/${room}/peers/${peer.peer}`, { bar })
     const [name, headers] = [printable(nameOf(peer)), inSession(session)]
-    const removed = await act('DELETE', target, { headers }).catch(unlessLeft)
+    const removed = await act('DELETE', target, { headers }).catch(unlessGone)
     if (removed) return `${name} is removed${bar ? ' and banned' : ''}.`
-    if (bar) await act('PUT', path`/v1/rooms/${room}/barred/${peer.user!}`, { headers })
-    return `${name} had already left${bar ? ', and is banned' : ''}.`
+    const isIn = !isBackend && (await isStillIn(room, peer))
+    if (isIn && !bar) throw new Error(`Nobody was removed, because ${name} ${asAnotherPeer}.`)
+    if (!bar) return `${name} had already left.`
+    await act('PUT', path`/v1/rooms/${room}/barred/${peer.user!}`, { headers })
+    return `${name} ${isIn ? 'is removed and' : 'had already left, and is'} banned.`
   }
   const title = (
     <>
@@ -106,7 +121,11 @@ export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock
   const target = path`/v1/rooms/${room}/locks/${lock.store}/${lock.key}`
   const run = async () => {
     if (!holder) checkDelay(await ask<Lock>(target))
-    await act('DELETE', withQuery(target, { break: true, fence: holder?.fence }), { headers: inSession(session) })
+    const breaking = withQuery(target, { break: true, fence: holder?.fence })
+    await act('DELETE', breaking, { headers: inSession(session) }).catch((error: ConclaveError) => {
+      if (!holder || error.code !== 'not_holder') throw error
+      throw new Error(`Nothing was broken, because ${ownerName(holder)} no longer holds the lock.`)
+    })
     return `The lock of ${printable(lock.key)} is broken.`
   }
   // Only the list of locks has the names of the waiters.

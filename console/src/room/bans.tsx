@@ -5,7 +5,7 @@ import { ActButton, Ask } from '../ui/acts.js'
 import { List } from '../ui/list.js'
 import { Card } from '../ui/parts.js'
 import { printable, Text } from '../ui/text.js'
-import { type InRoom, inSession } from './acts.js'
+import { type InRoom, inSession, unlessGone } from './acts.js'
 
 const keyOf = (ban: Ban): string => ban.user
 
@@ -36,8 +36,9 @@ export function Bans({ room, session }: InRoom) {
 
 function AdmitUser({ room, session, user }: InRoom & { user: string }) {
   const run = async () => {
-    await act('DELETE', path`/v1/rooms/${room}/barred/${user}`, { headers: inSession(session) })
-    return `${printable(user)} may join again.`
+    const target = path`/v1/rooms/${room}/barred/${user}`
+    const lifted = await act('DELETE', target, { headers: inSession(session) }).catch(unlessGone)
+    return lifted ? `${printable(user)} may join again.` : `The ban of ${printable(user)} had already ended.`
   }
   const title = (
     <>

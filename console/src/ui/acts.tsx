@@ -165,6 +165,7 @@ export function Ask({ title, confirm, danger, wide, disabled, basis, run, childr
     const field = fieldsOf(event.currentTarget)
     setBusy(true)
     setError(undefined)
+    lastSuccess.set(undefined) // it would look like the outcome of this act
     try {
       if (needsToken) renewToken(await checkedToken(pastedToken(field('token')), caller))
       lastSuccess.set({ text: await run(field) })

@@ -125,3 +125,71 @@ test('on a phone, long keys and names show their ends', async () => {
   expect(await part(page, 'People').getByText('g-name-ada', { exact: true }).evaluate(isInSight)).toBe(true)
   await shot(page, 'long-names')
 })
+
+test('a person who has left and joined again is not reported as gone', async () => {
+  await stage.api('PUT', '/v1/rooms/back')
+  const page = await open('rooms/back')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  const actOnReturner = async (name: string, act: string) => {
+    const person = await stage.join('back', name)
+    await press(button(part(page, 'People'), new RegExp(`^${name}`)))
+    await press(button(page, `${act}: ${name}`))
+    await dialog.waitFor()
+    await person.leave()
+    return stage.join('back', name)
+  }
+  await actOnReturner('Ada', 'Message')
+  await type(dialog.getByLabel('Topic'), 'notice')
+  await type(dialog.getByRole('textbox', { name: 'Message', exact: true }), 'Hello')
+  await press(button(dialog, 'Send'))
+  await sees(dialog.getByRole('alert'), 'The message was not sent, because Ada is now in the room as another peer.')
+  await press(button(dialog, 'Cancel'))
+
+  const bob = await actOnReturner('Bob', 'Remove')
+  await press(dialog.getByRole('checkbox'), 'Space')
+  await press(button(dialog, 'Remove'))
+  await sees(dialog.getByRole('alert'), 'Nobody was removed, because Bob is now in the room as another peer.')
+  expect(bob.status).toBe('connected')
+  await press(dialog.getByRole('checkbox'), 'Space')
+  await confirm(page, 'Remove', { action: 'ban_user', target: 'bob' })
+  await sees(toast(page), 'Bob is removed and banned.')
+  await expect.poll(() => bob.status).toBe('closed')
+})
+
+test('an earlier success is not shown beside a failure', async () => {
+  await stage.api('PUT', '/v1/rooms/twice')
+  const page = await open('rooms/twice')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  const send = async (json: string) => {
+    await button(page, 'Send a message').click()
+    await dialog.getByLabel('Topic').fill('notice')
+    await dialog.getByRole('textbox', { name: 'Message', exact: true }).fill(json)
+    await dialog.getByRole('checkbox').check()
+    await button(dialog, 'Send').click()
+  }
+  await send('1')
+  await sees(toast(page), 'The message is sent.')
+  await send('{')
+  await sees(dialog.getByRole('alert'), 'This is not JSON')
+  expect(await page.locator('.toast').textContent()).toBe('')
+})
+
+test('a lock or a ban that has ended meanwhile is reported in plain words', async () => {
+  const [lock, ban] = ['/v1/rooms/over/locks/default/stage', '/v1/rooms/over/barred/cy']
+  await stage.api('PUT', '/v1/rooms/over')
+  await stage.api('POST', lock, { ttl_ms: 600_000 })
+  await stage.api('PUT', ban)
+  const page = await open('rooms/over')
+  await switchToAct(page)
+  await press(button(page, 'Unban: cy'))
+  await stage.api('DELETE', ban)
+  await press(button(page.getByRole('dialog'), 'Unban'))
+  await sees(toast(page), 'The ban of cy had already ended.')
+
+  await press(button(page, /^Break/))
+  await stage.api('DELETE', `${lock}?break`)
+  await press(button(page, 'Break the lock'))
+  await sees(page.getByRole('alert'), /Nothing was broken, because olga \S+ no longer holds the lock\./)
+})
