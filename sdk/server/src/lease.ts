@@ -59,13 +59,12 @@ export class Lease {
   }
 
   /** Notes that a request of this age has renewed the lock. One that has run out meanwhile stays lost. */
-  confirm(age: () => number): void {
-    if (this.left() > 0) this.grant.age = age
-    this.carryOn()
+  extend(age: () => number): void {
+    if (this.left() > 0 && age() < this.age()) this.grant.age = age
   }
 
   /** Follows a confirmation. */
-  private carryOn() {
+  carryOn(): void {
     if (!this.renewer || this.left() <= 0) return this.renewAlone()
     if (this.ended) return
     this.stopTimers()

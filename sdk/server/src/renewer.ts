@@ -155,8 +155,8 @@ export class Renewer {
   }
 
   /**
-   * Sends one request, and repeats it until a response decides, or all of its leases have ended. Earlier attempts stay
-   * open, because a late response still counts.
+   * Sends one request, and repeats it until a response decides, or all of its leases have ended. Each attempt stays
+   * open for a TTL, because a late response still counts. On a slow link, the leases last only through those.
    */
   private renew(leases: Lease[], authorization: string) {
     const { transport } = this
@@ -175,9 +175,16 @@ export class Renewer {
       clearTimeout(timer)
       clearTimeout(slow)
       for (const lease of leases) lease.onEnd = undefined
+    }
+    const hangUp = () => {
       for (const attempt of open) attempt.abort()
     }
-    for (const lease of leases) lease.onEnd = () => --running || finish()
+    const onEnd = () => {
+      if (--running) return
+      finish()
+      hangUp()
+    }
+    for (const lease of leases) lease.onEnd = onEnd
 
     const attempt = async () => {
       const [number, node, age] = [++attempts, transport.current, stopwatch()]
@@ -190,7 +197,8 @@ export class Renewer {
         }, ms)
       }
       repeatIn(ttl / 5)
-      const outcome = await this.exchange(node, body, authorization, open)
+      const outcome = await this.exchange(node, body, authorization, open, ttl)
+      if (outcome instanceof Set) for (const [i, lease] of leases.entries()) if (!outcome.has(i)) lease.extend(age)
       if (!running) return
       if (outcome === 'unavailable') {
         const allHaveFailed = number % Math.max(2, transport.servers.length) === 0
@@ -198,8 +206,9 @@ export class Renewer {
         return
       }
       finish()
+      if (number === attempts) hangUp()
       for (const [i, lease] of leases.entries()) {
-        if (outcome && !outcome.has(i)) lease.confirm(age)
+        if (outcome && !outcome.has(i)) lease.carryOn()
         else lease.renewAlone()
       }
     }
@@ -207,10 +216,15 @@ export class Renewer {
   }
 
   /** Returns the indexes of the locks that were not renewed, or nothing after a response that is not this route's. */
-  private async exchange(node: number, body: string, authorization: string, open: Set<Attempt>) {
+  private async exchange(node: number, body: string, authorization: string, open: Set<Attempt>, ttl: number) {
     const server = this.transport.servers[node]!
     const headers = { 'Content-Type': 'application/json', ...(authorization && { Authorization: authorization }) }
     let attempt: Attempt | undefined
+    let isSilent = false
+    const limit = setTimeout(() => {
+      isSilent = true
+      attempt?.abort()
+    }, ttl)
     try {
       this.senders[node] ??= senderFor(this.transport.options.fetch, server)
       attempt = this.senders[node]({ method: 'POST', path: '/v1/renewals', headers, body })
@@ -225,8 +239,9 @@ export class Renewer {
       const isList = Array.isArray(not_renewed) && not_renewed.every(Number.isInteger)
       return isList ? new Set<number>(not_renewed) : undefined
     } catch (error) {
-      return attempt?.isUnsent(error) ? 'unavailable' : undefined
+      return isSilent || attempt?.isUnsent(error) ? 'unavailable' : undefined
     } finally {
+      clearTimeout(limit)
       if (attempt) open.delete(attempt)
     }
   }

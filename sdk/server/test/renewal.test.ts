@@ -94,3 +94,19 @@ test('a lock that has ended no longer sets the pace of the repeats', async () =>
   expect(state.open).toBeGreaterThan(1)
   expect(state.open).toBeLessThan(10)
 })
+
+test('locks that are renewed together outlast responses that take half of their TTL', async () => {
+  fakeTime()
+  const { options } = fakeNode()
+  let delay = 0
+  const fetch = async (url: string, init: RequestInit) => {
+    await sleep(delay)
+    init.signal?.throwIfAborted()
+    return options.fetch(url, init)
+  }
+  const room = createBackend({ ...options, fetch }).room('r')
+  const locks = await settled(Promise.all([room.acquire('a'), room.acquire('b')]))
+  delay = 7_500
+  await vi.advanceTimersByTimeAsync(120_000)
+  expect(locks.map(lock => lock.signal.aborted)).toEqual([false, false])
+})

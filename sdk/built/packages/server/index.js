@@ -1280,9 +1280,8 @@ var Lease = class {
     return this.ttl / 4 - this.age();
   }
   /** Notes that a request of this age has renewed the lock. One that has run out meanwhile stays lost. */
-  confirm(age) {
-    if (this.left() > 0) this.grant.age = age;
-    this.carryOn();
+  extend(age) {
+    if (this.left() > 0 && age() < this.age()) this.grant.age = age;
   }
   /** Follows a confirmation. */
   carryOn() {
@@ -1460,8 +1459,8 @@ var Renewer = class {
     }
   }
   /**
-   * Sends one request, and repeats it until a response decides, or all of its leases have ended. Earlier attempts stay
-   * open, because a late response still counts.
+   * Sends one request, and repeats it until a response decides, or all of its leases have ended. Each attempt stays
+   * open for a TTL, because a late response still counts. On a slow link, the leases last only through those.
    */
   renew(leases, authorization) {
     const { transport } = this;
@@ -1480,9 +1479,16 @@ var Renewer = class {
       clearTimeout(timer);
       clearTimeout(slow);
       for (const lease of leases) lease.onEnd = void 0;
+    };
+    const hangUp = () => {
       for (const attempt2 of open) attempt2.abort();
     };
-    for (const lease of leases) lease.onEnd = () => --running || finish();
+    const onEnd = () => {
+      if (--running) return;
+      finish();
+      hangUp();
+    };
+    for (const lease of leases) lease.onEnd = onEnd;
     const attempt = async () => {
       const [number, node, age] = [++attempts, transport.current, stopwatch()];
       const ttl = shortestTtl(leases);
@@ -1494,7 +1500,10 @@ var Renewer = class {
         }, ms);
       };
       repeatIn(ttl / 5);
-      const outcome = await this.exchange(node, body, authorization, open);
+      const outcome = await this.exchange(node, body, authorization, open, ttl);
+      if (outcome instanceof Set) {
+        for (const [i, lease] of leases.entries()) if (!outcome.has(i)) lease.extend(age);
+      }
       if (!running) return;
       if (outcome === "unavailable") {
         const allHaveFailed = number % Math.max(2, transport.servers.length) === 0;
@@ -1502,19 +1511,25 @@ var Renewer = class {
         return;
       }
       finish();
+      if (number === attempts) hangUp();
       for (const [i, lease] of leases.entries()) {
-        if (outcome && !outcome.has(i)) lease.confirm(age);
+        if (outcome && !outcome.has(i)) lease.carryOn();
         else lease.renewAlone();
       }
     };
     void attempt();
   }
   /** Returns the indexes of the locks that were not renewed, or nothing after a response that is not this route's. */
-  async exchange(node, body, authorization, open) {
+  async exchange(node, body, authorization, open, ttl) {
     var _a;
     const server = this.transport.servers[node];
     const headers = { "Content-Type": "application/json", ...authorization && { Authorization: authorization } };
     let attempt;
+    let isSilent = false;
+    const limit = setTimeout(() => {
+      isSilent = true;
+      attempt?.abort();
+    }, ttl);
     try {
       (_a = this.senders)[node] ?? (_a[node] = senderFor(this.transport.options.fetch, server));
       attempt = this.senders[node]({ method: "POST", path: "/v1/renewals", headers, body });
@@ -1528,8 +1543,9 @@ var Renewer = class {
       const isList = Array.isArray(not_renewed) && not_renewed.every(Number.isInteger);
       return isList ? new Set(not_renewed) : void 0;
     } catch (error) {
-      return attempt?.isUnsent(error) ? "unavailable" : void 0;
+      return isSilent || attempt?.isUnsent(error) ? "unavailable" : void 0;
     } finally {
+      clearTimeout(limit);
       if (attempt) open.delete(attempt);
     }
   }

@@ -42,9 +42,9 @@ export declare class Lease {
     age(): number;
     untilDue(): number;
     /** Notes that a request of this age has renewed the lock. One that has run out meanwhile stays lost. */
-    confirm(age: () => number): void;
+    extend(age: () => number): void;
     /** Follows a confirmation. */
-    private carryOn;
+    carryOn(): void;
     /** Renews the lock with its own requests, from when it is due until one of them succeeds. */
     renewAlone(): void;
     private readonly failed;

@@ -29,8 +29,8 @@ export declare class Renewer {
     /** Splits leases that have one token into requests. */
     private send;
     /**
-     * Sends one request, and repeats it until a response decides, or all of its leases have ended. Earlier attempts stay
-     * open, because a late response still counts.
+     * Sends one request, and repeats it until a response decides, or all of its leases have ended. Each attempt stays
+     * open for a TTL, because a late response still counts. On a slow link, the leases last only through those.
      */
     private renew;
     /** Returns the indexes of the locks that were not renewed, or nothing after a response that is not this route's. */
