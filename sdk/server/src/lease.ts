@@ -65,10 +65,11 @@ export class Lease {
 
   /** Follows a confirmation. */
   carryOn(): void {
-    if (!this.renewer || this.left() <= 0) return this.renewAlone()
     if (this.ended) return
-    this.stopTimers()
-    this.renewer.add(this)
+    if (this.renewer && this.left() > 0) {
+      this.stopTimers()
+      this.renewer.add(this)
+    } else this.renewAlone()
   }
 
   /** Renews the lock with its own requests, from when it is due until one of them succeeds. */

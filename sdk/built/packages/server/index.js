@@ -1285,10 +1285,11 @@ var Lease = class {
   }
   /** Follows a confirmation. */
   carryOn() {
-    if (!this.renewer || this.left() <= 0) return this.renewAlone();
     if (this.ended) return;
-    this.stopTimers();
-    this.renewer.add(this);
+    if (this.renewer && this.left() > 0) {
+      this.stopTimers();
+      this.renewer.add(this);
+    } else this.renewAlone();
   }
   /** Renews the lock with its own requests, from when it is due until one of them succeeds. */
   renewAlone() {
