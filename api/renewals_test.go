@@ -83,7 +83,8 @@ func TestRenewals_Form(t *testing.T) {
 		for size, status := range map[int]int{wire.MaxRenewalsBytes: 200, limit.FreeBytes + 1: 413} {
 			body := one + strings.Repeat(" ", size-len(one))
 			s.do("POST", "/v1/renewals", body).want(status)
-			chunked, _ := http.NewRequest("POST", s.http.URL+"/v1/renewals", io.MultiReader(strings.NewReader(body)))
+			unsized := io.MultiReader(strings.NewReader(body))
+			chunked, _ := http.NewRequestWithContext(t.Context(), "POST", s.http.URL+"/v1/renewals", unsized)
 			chunked.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(body)), nil }
 			s.send(chunked).want(status)
 		}

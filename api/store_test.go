@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sort"
@@ -359,7 +360,7 @@ func (s *testStore) Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, e
 func (s *testStore) RenewAll(ctx context.Context, refs []fsm.LeaseRef) (notRenewed []int, err error) {
 	for i, ref := range refs {
 		_, err := s.Renew(ctx, ref)
-		if _, refused := err.(*fsm.Refusal); refused {
+		if errors.As(err, new(*fsm.Refusal)) {
 			notRenewed = append(notRenewed, i)
 		} else if err != nil {
 			return nil, err

@@ -30,7 +30,8 @@ func TestLock_ends_its_command_when_the_lock_is_lost(t *testing.T) {
 	n.ready()
 	dir := t.TempDir()
 	script := `trap 'touch term' TERM; echo $$ >pid; touch ready; while :; do sleep 0.02; done`
-	cmd := exec.Command(binary, "lock", "demo", "stage", "--server", n.url(), "--ttl", "3s", "--grace", "1s",
+	cmd := exec.CommandContext(t.Context(),
+		binary, "lock", "demo", "stage", "--server", n.url(), "--ttl", "3s", "--grace", "1s",
 		"--open", "5m", "--", "sh", "-c", script)
 	cmd.Dir = dir
 	var out lockedBuffer
