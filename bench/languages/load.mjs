@@ -83,12 +83,18 @@ async function joined() {
 function etcd() {
   const etcd = new Etcd3({ hosts: servers.split(',') })
   let leaderRev
-  function transfer() {
+  /** It reads both keys in one request, and a failed attempt reads them again. */
+  async function transfer() {
     const [from, to] = twoAccounts().map(name => `${name}/balance`)
-    return etcd.stm({ retries: 1000, prefetch: [from, to] }).transact(async tx => {
-      const [mine, theirs] = await Promise.all([tx.get(from).number(), tx.get(to).number()])
-      await Promise.all([tx.put(from).value(mine - 1), tx.put(to).value(theirs + 1)])
-    })
+    const gets = [from, to].map(key => ({ request_range: { key: Buffer.from(key) } }))
+    let { responses, succeeded } = await etcd.kv.txn({ success: gets })
+    do {
+      const [payer, payee] = responses.map(read => read.response_range.kvs[0])
+      const compare = [payer, payee].map(({ key, mod_revision }) => ({ key, target: 'Mod', mod_revision }))
+      const put = ({ key, value }, by) => ({ request_put: { key, value: Buffer.from(`${Number(value) + by}`) } })
+      const success = [put(payer, -1), put(payee, 1)]
+      ;({ responses, succeeded } = await etcd.kv.txn({ compare, success, failure: gets }))
+    } while (!succeeded)
   }
   return {
     open: call => etcd.put(`${account(call)}/balance`).value(0).exec(),
