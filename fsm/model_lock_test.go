@@ -66,6 +66,9 @@ func (m *model) holdsAny(owner string) bool {
 	return false
 }
 
+// refusesLeases reports whether a new lease would postpone the end of a session that waits only for its locks.
+func (m *model) refusesLeases() bool { return m.leasesUntil != 0 && m.now+modelTTL > m.leasesUntil }
+
 // covers tells whether who holds the lock has what w asks for.
 func (l *modelLock) covers(w modelWait) bool {
 	alone := !l.shared && l.permits == 1
@@ -108,6 +111,9 @@ func (m *model) settle(key string, rev uint64) (changed bool) {
 	l := m.locks[key]
 	if l.notBefore <= m.now {
 		l.notBefore = 0
+	}
+	if len(l.queue) > 0 && m.refusesLeases() {
+		l.queue, changed = nil, true
 	}
 	for len(l.queue) > 0 && l.admits(l.queue[0], m.now) {
 		first := l.queue[0]
@@ -188,7 +194,7 @@ func (m *model) acquire(key string, w modelWait, wait int64, rev uint64) (code C
 	switch {
 	case holds && !l.covers(w), !holds && !free && wait == 0:
 		return CodeLocked, false, false
-	case m.leasesUntil != 0 && m.now+modelTTL > m.leasesUntil:
+	case m.refusesLeases():
 		return CodeLimitExceeded, false, false
 	case holds:
 		return "", false, false
