@@ -3,6 +3,7 @@ package client
 import (
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,8 +48,12 @@ func TestHTTP_Lock_outlasts_silent_and_slow_nodes(t *testing.T) {
 
 func TestHTTP_a_lock_that_has_ended_no_longer_sets_the_pace_of_renewals(t *testing.T) {
 	granted := says(`{"fence":7}`)
-	outage := slices.Repeat([]http.HandlerFunc{refuses(wire.Errorf(wire.Unavailable, "no leader"))}, 2000)
-	httpBubble(t, append([]http.HandlerFunc{granted, granted}, outage...), func(t *testing.T, h *HTTP, asked *[]heard) {
+	var asked atomic.Int32
+	outage := slices.Repeat([]http.HandlerFunc{func(w http.ResponseWriter, r *http.Request) {
+		asked.Add(1)
+		refuses(wire.Errorf(wire.Unavailable, "no leader"))(w, r)
+	}}, 2000)
+	httpBubble(t, append([]http.HandlerFunc{granted, granted}, outage...), func(t *testing.T, h *HTTP, _ *[]heard) {
 		long, err := h.Lock(t.Context(), "r", "long", TTL(64*time.Second))
 		if err != nil {
 			t.Fatal(err)
@@ -61,10 +66,10 @@ func TestHTTP_a_lock_that_has_ended_no_longer_sets_the_pace_of_renewals(t *testi
 		<-short.Done()
 		time.Sleep(time.Second / 2)
 		synctest.Wait()
-		before := len(*asked)
+		asked.Store(0)
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if n := len(*asked) - before; n == 0 || n > 40 || long.Err() != nil {
+		if n := asked.Load(); n == 0 || n > 40 || long.Err() != nil {
 			t.Errorf("got %d requests in 10 s and %v, want a round each second for a lock that is held", n, long.Err())
 		}
 	})
