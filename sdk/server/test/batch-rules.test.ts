@@ -54,12 +54,12 @@ test('calls from several callbacks of one turn share a batch, also those of seve
 })
 
 test('a batch has one token and one kind', async () => {
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] })
   const { requests, room } = fakeNode()
   const keys = [...'abc']
-  const locks = await Promise.all(keys.map(key => room().acquire(key)))
+  const locks = await Promise.all(keys.map(key => room().acquire(key, { ttl: 15_000 })))
   requests.length = 0
-  vi.advanceTimersToNextTimer()
+  vi.advanceTimersByTime(15_000 / 4) // each lock has its own backend, so it is renewed alone
   const callsOf = (key: string, i: number) => [
     room().get(key),
     room().set(key, 1),
