@@ -244,14 +244,16 @@ func (b *backend) lock(ctx context.Context, c call, ok fields) error {
 }
 
 func (b *backend) hold(ctx context.Context, c call) error {
+	b.many = make([]*client.Lock, c.Count)
+	errs := make([]error, c.Count)
+	var locks sync.WaitGroup
 	for i := range c.Count {
-		l, err := b.http.Lock(ctx, b.room, fmt.Sprint(c.Key, i), client.TTL(millis(c.TTLMs)))
-		if err != nil {
-			return err
-		}
-		b.many = append(b.many, l)
+		locks.Go(func() {
+			b.many[i], errs[i] = b.http.Lock(ctx, b.room, fmt.Sprint(c.Key, i), client.TTL(millis(c.TTLMs)))
+		})
 	}
-	return nil
+	locks.Wait()
+	return cmp.Or(errs...)
 }
 
 func (b *backend) subscribe(ctx context.Context, c call) error {

@@ -169,8 +169,8 @@ class Client:
         return {"fence": granted.result()}
 
     async def hold(self, c: Fields) -> None:
-        for number in range(c["count"]):
-            self._many.append(await self._room.acquire(f"{c['key']}{number}", ttl=c["ttl_ms"] / 1000))
+        keys = [f"{c['key']}{number}" for number in range(c["count"])]
+        self._many += await asyncio.gather(*(self._room.acquire(key, ttl=c["ttl_ms"] / 1000) for key in keys))
 
     async def let_go(self, _: Fields) -> Fields:
         results = await asyncio.gather(*(held.release() for held in self._many), return_exceptions=True)

@@ -107,7 +107,8 @@ class Client {
         scope.catch(failed)
       }),
     hold: async c => {
-      for (let i = 0; i < c.count; i++) this.many.push(await this.room.acquire(`${c.key}${i}`, { ttl: c.ttl_ms }))
+      const take = (_: unknown, i: number) => this.room.acquire(`${c.key}${i}`, { ttl: c.ttl_ms })
+      this.many.push(...(await Promise.all(Array.from({ length: c.count }, take))))
       return {}
     },
     let_go: async () => {
