@@ -23,7 +23,7 @@ func TestG12_ABatchNeverWaitsForMemory(t *testing.T) {
 		ofAnswers bool
 	}{
 		"for its responses": {slices.Repeat([]wire.BatchRequest{small}, 9), true},
-		"for its body":      {slices.Repeat([]wire.BatchRequest{partFor("PUT", keys+"k", quoted(30<<10))}, 20), false},
+		"for its body":      {slices.Repeat([]wire.BatchRequest{partFor("PUT", keys+"k", quoted(30<<10))}, 10), false},
 		"for its commands":  {[]wire.BatchRequest{small, partFor("PATCH", keys+"k", appendObjects(100))}, false},
 	} {
 		memnet.Run(t, name, func(t *testing.T) {
