@@ -104,7 +104,7 @@ const rows: Record<string, Row> = {
   },
   next: {
     before: host => poker.startRound(host, undefined, 'Login', 600),
-    writes: { ...seat, ...cursor, 'set vote/ME': '21', 'set voted/ME': true, 'send chat': text(500) },
+    writes: { ...seat, ...cursor, 'set vote/ME': '21', 'set voted/ME': text(100), 'send chat': text(500) },
     after: host => poker.reveal(host, 1),
     page: [starter('next/lib/hooks.ts', 'next/components/table.tsx', 'Table'), '21 on average'],
   },
