@@ -1,7 +1,7 @@
 # syntax=docker/dockerfile:1
 # Build from the top of the repository:
 #   docker build -f deploy/docker/Dockerfile -t conclave .
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 # An older base image then fetches the toolchain that go.mod names.
 ENV GOTOOLCHAIN=auto
 WORKDIR /src
