@@ -43,7 +43,7 @@ class Front:
     def sizes(self) -> list[int]:
         return [len(seen.parts) for seen in self.seen]
 
-    async def __aenter__(self) -> "Front":
+    async def __aenter__(self) -> Front:
         self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0))
         self._runner = web.ServerRunner(web.Server(self._serve, handler_cancellation=True), shutdown_timeout=0.1)
         await self._runner.setup()

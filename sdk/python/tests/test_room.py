@@ -2,7 +2,6 @@
 
 import asyncio
 import gc
-import sys
 
 import pytest
 from nodes import token
@@ -116,7 +115,7 @@ async def test_a_lost_lock_cancels_its_block(node, room):
 
     with pytest.raises(LockLost, match="'stage' was lost"):
         await work()
-    assert sys.version_info < (3, 11) or asyncio.current_task().cancelling() == 0
+    assert asyncio.current_task().cancelling() == 0
 
 
 async def test_cancelling_the_holder_releases_the_lock(room, backend):

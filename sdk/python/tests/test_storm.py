@@ -5,7 +5,6 @@ import contextlib
 import multiprocessing
 import os
 import random
-import sys
 import time
 
 import pytest
@@ -15,7 +14,6 @@ import conclave
 from conclave import ConclaveError, LockLost
 
 FIRST = int(os.environ.get("SEED") or 1)
-FEWEST_STEPS = 0 if sys.version_info < (3, 12) else 1  # a newer wait_for does not suspend by itself
 
 
 @pytest.fixture(params=range(FIRST, FIRST + int(os.environ.get("ROUNDS") or 1)))
@@ -59,7 +57,7 @@ async def test_no_block_that_loops_over_wait_for_outlives_its_lock(node, room, d
 
     async def one(key):
         held = asyncio.Event()
-        task = asyncio.create_task(work(key, held, dice.randrange(FEWEST_STEPS, 3)))
+        task = asyncio.create_task(work(key, held, dice.randrange(1, 3)))
         await held.wait()
         await asyncio.to_thread(node.break_lock, room.name, key)
         with pytest.raises(LockLost):

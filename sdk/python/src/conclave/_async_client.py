@@ -7,7 +7,7 @@ import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
 from types import EllipsisType, TracebackType
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ._arguments import present, seconds, server_list
 from ._async_lock import AsyncLock
@@ -28,10 +28,7 @@ from ._transaction import AsyncTransaction
 from ._watch_rooms import RoomsWatch
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-T = TypeVar("T")
-F = TypeVar("F", bound=Callable[..., Any])
+    from typing import Unpack
 
 
 class AsyncStore:
@@ -134,7 +131,7 @@ class AsyncStore:
         """Edit a list or dict in place by compare-and-set, and return the new value. See `Store.mutate`."""
         return await self.change(key, in_place(key, function, options.get("ttl")), default, **options)
 
-    async def transact(
+    async def transact[T](
         self, function: Callable[[AsyncTransaction], Awaitable[T] | T], *, timeout: float | None = None
     ) -> T:
         """Apply the writes of `await function(tx)` together or not at all, and return its result.
@@ -268,7 +265,7 @@ class AsyncFencedBlock:
     ) -> bool | None:
         return await self._block.__aexit__(kind, error, traceback)
 
-    def __call__(self, function: F) -> F:
+    def __call__[F: Callable[..., Any]](self, function: F) -> F:
         return cast(F, async_locked(self._new_block, function))
 
 
@@ -382,7 +379,7 @@ class AsyncClient:
         store: str | None = None,
         topics: Iterable[str] | None = None,
         types: Iterable[str] | None = None,
-    ) -> AsyncGenerator[RoomUpdate, None]:
+    ) -> AsyncGenerator[RoomUpdate]:
         """Yield the state of each live room with a prefix, and then the changes of all such rooms.
 
         Each event comes once, and each room's events come in order. The first connection must succeed within the

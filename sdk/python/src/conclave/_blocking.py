@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
 from types import EllipsisType
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ._arguments import present, seconds, server_list
 from ._blocking_lock import BlockingLock
@@ -23,10 +23,7 @@ from ._transaction import Transaction, run_at_once
 from ._with_statement import Watched, watched
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-T = TypeVar("T")
-F = TypeVar("F", bound=Callable[..., Any])
+    from typing import Unpack
 
 
 class BlockingStore:
@@ -129,7 +126,7 @@ class BlockingStore:
         """Edit a list or dict in place by compare-and-set, and return the new value. See `Store.mutate`."""
         return self.change(key, in_place(key, function, options.get("ttl")), default, **options)
 
-    def transact(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
+    def transact[T](self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
         """Apply the writes of `function(tx)` together or not at all, and return its result.
 
         The function runs again if something that it has read has changed, so it must have no side effects. If that
@@ -282,7 +279,7 @@ class FencedBlock(Watched):
         self._lock._left = True
         self._lock._release_once(error)
 
-    def __call__(self, function: F) -> F:
+    def __call__[F: Callable[..., Any]](self, function: F) -> F:
         return cast(F, locked(lambda: FencedBlock(self._remote, self._new_lock), function))
 
 

@@ -10,7 +10,6 @@ import contextlib
 import threading
 from collections.abc import Callable
 from types import TracebackType
-from typing import TypeVar
 
 from ._errors import ConclaveError
 from ._http import Transport
@@ -19,8 +18,6 @@ from ._http_lock import HttpLock
 from ._model import Place
 from ._paused import is_holder_starved
 from ._with_statement import Statement, Watched, watched
-
-T = TypeVar("T")
 
 
 class BlockingLock(HttpLock, Watched):
@@ -50,7 +47,7 @@ class BlockingLock(HttpLock, Watched):
         self._left = True
         self._release_once(error)
 
-    def _enter(self, statement: Statement | None, handle: Callable[[], T]) -> T:
+    def _enter[T](self, statement: Statement | None, handle: Callable[[], T]) -> T:
         """Acquire the lock, and return what the application gets for it."""
         self._begin()
         self._in_statement = statement

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from ._model import to_time
 from ._time import now
@@ -22,7 +22,7 @@ class Clock:
 
     @property
     def time(self) -> datetime:
-        return datetime.fromtimestamp(now() + self._offset, timezone.utc)
+        return datetime.fromtimestamp(now() + self._offset, UTC)
 
     def sample(self, server_time: str, sent_at: float) -> bool:
         """Take the time from a response, and report whether another sample is worth a ping."""

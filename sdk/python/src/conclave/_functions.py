@@ -7,11 +7,8 @@ import functools
 import inspect
 from collections.abc import Callable
 from types import AsyncGeneratorType, CodeType, GeneratorType
-from typing import TypeVar
 
 from ._errors import bad_request
-
-T = TypeVar("T")
 
 
 def innermost(function: Callable[..., object]) -> Callable[..., object]:
@@ -46,7 +43,7 @@ def wraps_generator(function: Callable[..., object]) -> bool:
     return inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner)
 
 
-def not_generator(call: str, function: Callable[..., object], argument: object, result: T) -> T:
+def not_generator[T](call: str, function: Callable[..., object], argument: object, result: T) -> T:
     """Refuse a generator that has yet to work on the argument: its writes would be lost. Other iterators may pass."""
     body = _generator_of(result)
     frame = body.gi_frame if inspect.isgenerator(body) else body.ag_frame if inspect.isasyncgen(body) else None

@@ -11,7 +11,6 @@ import ssl
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TypeVar
 from urllib.parse import urlsplit
 
 from ._arguments import query_text, token_text
@@ -28,8 +27,6 @@ from ._http_rounds import RoundOver, Rounds
 from ._json import Object, dumps
 from ._signals import is_from_signal
 from ._time import backoff, now
-
-T = TypeVar("T")
 
 CONNECT_TIMEOUT = 3
 _RESPONSE_TIMEOUT = 6  # a node gives up on a request after 4 s
@@ -246,7 +243,7 @@ class Transport(abc.ABC):
         if self._moves == moves:
             self._moves += 1
 
-    def _in_turn(self, addresses: list[T]) -> list[T]:
+    def _in_turn[T](self, addresses: list[T]) -> list[T]:
         """Order a name's addresses so that another one is first each time that the client comes back to a server."""
         first = self._moves // len(self._servers)
         if not first:

@@ -163,7 +163,7 @@ class AsyncTransport(Transport):
                 why = f"cannot look up {url.host}: the name servers are slow or do not respond"
                 raise NotSentError("unavailable", why, "safe") from error
             raise no_connection(server, error, isinstance(error, aiohttp.ClientConnectorCertificateError)) from error
-        except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
+        except (TimeoutError, aiohttp.ClientError, OSError) as error:
             raise no_response(server, error) from error
         self._liveness.heard_from(server)
         return response.status, content, response.headers

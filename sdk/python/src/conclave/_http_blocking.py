@@ -15,7 +15,7 @@ import socket
 import ssl
 import time
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import urlsplit
 
 from ._errors import ConclaveError
@@ -28,12 +28,10 @@ from ._http_rounds import RoundOver, Rounds
 from ._json import Object
 from ._time import now
 
-T = TypeVar("T")
-
 _MAX_IDLE = 256  # a client has at most as many as it has had threads in a call at once
 
 
-def finish(work: Coroutine[Any, Any, T]) -> T:
+def finish[T](work: Coroutine[Any, Any, T]) -> T:
     try:
         work.send(None)
     except StopIteration as end:

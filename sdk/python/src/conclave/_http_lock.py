@@ -11,7 +11,6 @@ import secrets
 import threading
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from ._arguments import millis, present, seconds, segment
 from ._errors import ConclaveError, bad_request, lock_lost, log
@@ -37,7 +36,6 @@ _STARVED = (
     "thread pool is full of callers like this one; use an async generator, or pass wait to wait longer"
 )
 
-L = TypeVar("L", bound="HttpLock")
 
 # The locks in whose blocks the present code runs, or was started. Threads that share a client must not share fences.
 _held: ContextVar[tuple[HttpLock, ...]] = ContextVar("conclave_locks", default=())
@@ -134,17 +132,17 @@ class HttpLock:
         """Whether the lock is in `_held` only because an interruption has kept the present caller from removing it."""
         return self._ended and self._listed_by == _caller()
 
-    def _through(self: L, target: Target, guards: tuple[HttpLock, ...]) -> L:
+    def _through[L: HttpLock](self: L, target: Target, guards: tuple[HttpLock, ...]) -> L:
         """Take the session, and the outer locks, of the store through which this lock is acquired."""
         self._target, self._guards = target, guards
         return self
 
-    def _on_terms(self: L, terms: Object) -> L:
+    def _on_terms[L: HttpLock](self: L, terms: Object) -> L:
         """Set the lock's terms, as `lock_terms` returns them."""
         self._terms = terms
         return self
 
-    def _without_block(self: L) -> L:
+    def _without_block[L: HttpLock](self: L) -> L:
         self._scoped = False
         return self
 

@@ -1,14 +1,13 @@
 """Stops the block of a lock that was lost.
 
-One cancellation is not enough, because code can swallow it: `asyncio.wait_for` does before Python 3.12. But a second
-one would abort a `finally` that awaits. So the task is cancelled again only while it is not handling a cancellation.
+One cancellation is not enough, because code can swallow it. But a second one would abort a `finally` that awaits.
+So the task is cancelled again only while it is not handling a cancellation.
 """
 
 from __future__ import annotations
 
 import asyncio
 import gc
-import inspect
 from collections.abc import Iterator
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Any
@@ -21,7 +20,7 @@ class Interrupter:
 
     def __init__(self) -> None:
         self.task = asyncio.current_task()
-        self._cancelling: int = getattr(self.task, "cancelling", int)()  # the cancellations that it already has
+        self._cancelling = self.task.cancelling() if self.task else 0  # the cancellations that it already has
         self._cancelled = False
         self._older: list[BaseException] = []  # the block may itself be part of a cleanup
         self._next: asyncio.Handle | None = None
@@ -38,8 +37,7 @@ class Interrupter:
         if not self._cancelled:
             self._older, self._cancelled = handled, task.cancel()
         elif all(error in self._older for error in handled):
-            _uncancel(task)
-            _cancel_work_of_wait_for(task)
+            task.uncancel()
             task.cancel()
         self._next = task.get_loop().call_later(_INTERVAL, self._cancel)
 
@@ -49,14 +47,9 @@ class Interrupter:
         if self._next:
             self._next.cancel()
         ours = self._cancelled
-        if ours:
-            ours = _uncancel(task) <= self._cancelling  # otherwise somebody else has cancelled the task, too
+        if ours and task:
+            ours = task.uncancel() <= self._cancelling  # otherwise somebody else has cancelled the task, too
         return ours and isinstance(error, asyncio.CancelledError)
-
-
-def _uncancel(task: Any) -> int:
-    """Return the cancellations that remain. Before Python 3.11, most tasks do not count them."""
-    return int(task.uncancel()) if hasattr(task, "uncancel") else 0
 
 
 def awaited_tasks(future: Any) -> Iterator[asyncio.Task[Any]]:
@@ -89,16 +82,3 @@ def _cancellations(task: asyncio.Task[Any]) -> list[BaseException]:
     """Return the cancellations that a suspended task is handling, in an `except`, a `finally` or an `__aexit__`."""
     # A coroutine refers to the exception that it is handling, but has no attribute for it.
     return [referent for referent in gc.get_referents(*_steps(task)) if isinstance(referent, asyncio.CancelledError)]
-
-
-def _cancel_work_of_wait_for(task: asyncio.Task[Any]) -> None:
-    """Cancel work that `wait_for` is about to start. Work that never suspends makes it swallow every cancellation."""
-    for step in _steps(task):
-        if isinstance(step, CoroutineType) and step.cr_code is getattr(asyncio.wait_for, "__code__", None):
-            work: Any = inspect.getcoroutinelocals(step).get("fut")
-            if hasattr(work, "get_coro") and _is_unstarted(work.get_coro()):
-                work.cancel()
-
-
-def _is_unstarted(work: object) -> bool:
-    return isinstance(work, CoroutineType) and inspect.getcoroutinestate(work) == inspect.CORO_CREATED

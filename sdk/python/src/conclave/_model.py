@@ -153,4 +153,4 @@ def to_peer(p: Object) -> Peer:
 
 
 def to_time(text: str) -> datetime:
-    return datetime.fromisoformat(text.replace("Z", "+00:00"))  # Python 3.10 does not know Z
+    return datetime.fromisoformat(text)

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from types import EllipsisType
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import unquote
 
 from ._arguments import millis, present, seconds, segment
@@ -34,8 +34,6 @@ from ._operations import (
 )
 from ._signals import is_from_signal
 from ._time import OVERTIME, backoff, now
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -230,7 +228,7 @@ class Remote:
 
         return await self._until_no_conflict(attempt, options.get("timeout"), f"the key {key!r}")
 
-    async def transact(self, run: Callable[[Draft, Reads], Awaitable[T]], timeout: float | None) -> T:
+    async def transact[T](self, run: Callable[[Draft, Reads], Awaitable[T]], timeout: float | None) -> T:
         remote = self._in_one_session()
 
         async def attempt(left: Callable[[], float]) -> T:
@@ -257,7 +255,7 @@ class Remote:
 
         return await self._until_no_conflict(attempt, timeout, "what the transaction reads")
 
-    async def _until_no_conflict(
+    async def _until_no_conflict[T](
         self, attempt: Callable[[Callable[[], float]], Awaitable[T]], timeout: float | None, what: str
     ) -> T:
         deadline, conflicts = now() + self._timeout(timeout), itertools.count()

@@ -106,7 +106,7 @@ def verify_webhook(
         raise _refused("expired", f"the delivery's timestamp is more than {tolerance:g} s away from this clock")
     try:
         return dict(loads(body.decode()))
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise bad_request("body: is signed correctly, but is not a JSON object") from None
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from types import EllipsisType, TracebackType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ._arguments import check_prefix, present, segment
 from ._batch import Write
@@ -35,9 +35,8 @@ from ._transaction import Transaction, run_at_once
 from ._watch import matches
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
-T = TypeVar("T")
 
 _OWN_CODES = ("bad_request", "wrong_type", "limit_exceeded")  # that the client itself raises inside a function
 
@@ -233,7 +232,7 @@ class Store:
         """
         return await self.change(key, in_place(key, function, options.get("ttl")), default, **options)
 
-    async def transact(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
+    async def transact[T](self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
         """Apply the writes of `function(tx)` together or not at all, and return its result.
 
         The function reads the local copy, and must not be async. It runs again if something that it has read has

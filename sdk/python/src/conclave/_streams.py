@@ -5,20 +5,17 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Hashable, Iterable
-from typing import Any, Generic, TypeVar
+from typing import Any
 from weakref import WeakSet
 
 from ._errors import ConclaveError
 from ._tasks import Home, Signal
 
-T = TypeVar("T")
-E = TypeVar("E")
-
 _COMPACT_ABOVE = 1_000
 _MAX_BACKLOG = 50_000
 
 
-class Stream(AsyncIterator[T]):
+class Stream[T](AsyncIterator[T]):
     """An async iterator that collects items from the moment it is created.
 
     It ends when the room is left, and raises the room's error if the room ends for another reason. It unsubscribes
@@ -82,7 +79,7 @@ class Stream(AsyncIterator[T]):
         self._changed.notify()
 
 
-class Feed(Generic[E]):
+class Feed[E]:
     """Passes events to the streams that are still in use."""
 
     def __init__(self) -> None:
@@ -92,7 +89,7 @@ class Feed(Generic[E]):
         self._ended = False
         self._error: ConclaveError | None = None
 
-    def subscribe(
+    def subscribe[T](
         self, select: Callable[[E], Iterable[T]], key: Callable[[T], Hashable] | None, first: Iterable[E] = ()
     ) -> Stream[T]:
         """`select` turns an event into items. A later item supersedes an earlier one that has the same `key`."""
@@ -104,7 +101,7 @@ class Feed(Generic[E]):
             stream._end(self._error)
         return stream
 
-    def follow(self, read: Callable[[], T], same: Callable[[T, T], bool], copy: Callable[[T], T]) -> Stream[T]:
+    def follow[T](self, read: Callable[[], T], same: Callable[[T, T], bool], copy: Callable[[T], T]) -> Stream[T]:
         """Return a stream with the present result of `read`, and with each different one after an event."""
         last = read()
 

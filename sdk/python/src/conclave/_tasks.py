@@ -1,14 +1,12 @@
-"""Small asyncio tools. They avoid `asyncio.wait_for`, which can swallow a cancellation before Python 3.12."""
+"""Small asyncio tools."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from ._errors import ConclaveError, bad_request
-
-T = TypeVar("T")
 
 
 def quiet_future() -> asyncio.Future[Any]:
@@ -50,7 +48,7 @@ class Home:
         if not self.is_current:
             raise bad_request(f"{what} works only on the event loop that has joined the room")
 
-    async def run(self, work: Callable[[], Coroutine[Any, Any, T]], timeout: float) -> T:
+    async def run[T](self, work: Callable[[], Coroutine[Any, Any, T]], timeout: float) -> T:
         """Run work that ends within `timeout` on this loop, also for a caller on another one."""
         if self.is_current:
             return await work()

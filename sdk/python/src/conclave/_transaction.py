@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ._arguments import present, segment
 from ._draft import ABSENT, Draft
@@ -15,11 +15,9 @@ from ._model import Place
 from ._operations import at_field, item_list, message, operation
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing import Self
 
     from ._remote import Reads
-
-T = TypeVar("T")
 
 
 class _Writes:
@@ -158,7 +156,7 @@ class AsyncTransaction(_Writes):
         return self._draft.read_all(self._store, prefix)
 
 
-def run_at_once(function: Callable[[Transaction], T], tx: Transaction) -> T:
+def run_at_once[T](function: Callable[[Transaction], T], tx: Transaction) -> T:
     """Run a function. Refuse an async one or a generator, whose writes would be lost in silence."""
     result = not_generator("transact", function, tx, function(tx))
     if inspect.iscoroutine(result):

@@ -40,7 +40,7 @@ class RoomsWatch:
         self._cause = ""
         self._outage: asyncio.TimerHandle | None = None
 
-    async def updates(self) -> AsyncGenerator[RoomUpdate, None]:
+    async def updates(self) -> AsyncGenerator[RoomUpdate]:
         try:
             async with contextlib.aclosing(self._follow_all()) as updates:
                 async for update in updates:
@@ -48,7 +48,7 @@ class RoomsWatch:
         finally:
             self._end_outage()
 
-    async def _follow_all(self) -> AsyncGenerator[RoomUpdate, None]:
+    async def _follow_all(self) -> AsyncGenerator[RoomUpdate]:
         transport, begun, was_refused = self._transport, now(), False
         while True:
             server, moves = transport._server, transport._moves
@@ -95,7 +95,7 @@ class RoomsWatch:
     def _warn(self, text: str) -> None:
         log.warning("the watch of %s %s", self._path, text)
 
-    async def _frames(self, server: str) -> AsyncGenerator[Object, None]:
+    async def _frames(self, server: str) -> AsyncGenerator[Object]:
         """Yield the frames of one connection."""
         transport = self._transport
         headers = {"User-Agent": AGENT, **await transport._authorization(None)}
@@ -120,7 +120,7 @@ class RoomsWatch:
                                 yield frame
         except aiohttp.SocketTimeoutError as error:
             raise _SilenceError("unavailable", f"{server} has sent nothing for {_LONGEST_SILENCE} s", "safe") from error
-        except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
+        except (TimeoutError, aiohttp.ClientError, OSError) as error:
             raise no_response(server, error) from error
 
     def _decode(self, server: str, data: bytes) -> Object:

@@ -10,9 +10,7 @@ from __future__ import annotations
 import weakref
 from collections.abc import Callable
 from types import MethodType
-from typing import Any, TypeVar, cast
-
-F = TypeVar("F", bound=Callable[..., Any])
+from typing import Any, cast
 
 Statement = Callable[[], object]  # returns None once the statement has ended
 
@@ -40,5 +38,5 @@ class _WatchedExit:
         return method
 
 
-def watched(function: F) -> F:
+def watched[F: Callable[..., Any]](function: F) -> F:
     return cast(F, _WatchedExit(function))

@@ -141,7 +141,7 @@ class Writer:
                     del self._queue[write]
                 elif not write.is_barrier and not batch.add(write):
                     break
-        except (KeyboardInterrupt, SystemExit):
+        except KeyboardInterrupt, SystemExit:
             raise
         except BaseException as error:  # nothing was awaited, so even a CancelledError comes from the write's function
             self._settle(write, error)

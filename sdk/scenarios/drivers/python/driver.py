@@ -11,12 +11,11 @@ import sys
 import time
 import traceback
 from collections.abc import AsyncIterator, Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 import conclave
 from conclave._json import dumps, loads  # the standard library's functions would round the numbers of a scenario
 
-T = TypeVar("T")
 Fields = dict[str, Any]
 
 TIMEOUT = 120
@@ -45,7 +44,7 @@ def spawn(work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
     return task
 
 
-def consume(stream: AsyncIterator[T], listener: Callable[[T], None]) -> None:
+def consume[T](stream: AsyncIterator[T], listener: Callable[[T], None]) -> None:
     async def run() -> None:
         with contextlib.suppress(conclave.ConclaveError):
             async for item in stream:
