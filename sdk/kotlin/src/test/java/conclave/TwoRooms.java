@@ -7,6 +7,7 @@ import com.auth0.jwt.JWT;
 import com.auth0.jwt.algorithms.Algorithm;
 import java.io.IOException;
 import java.net.HttpURLConnection;
+import java.net.URI;
 import java.net.URL;
 import java.util.Collections;
 import java.util.Date;
@@ -49,7 +50,8 @@ abstract class TwoRooms {
 
     /** Makes a request of the HTTP API about the test's room. An interrupt does not end it. */
     String request(String method, String path, String body) throws IOException {
-        HttpURLConnection request = (HttpURLConnection) new URL(server + "/v1/rooms/" + name + path).openConnection();
+        URL url = URI.create(server + "/v1/rooms/" + name + path).toURL();
+        HttpURLConnection request = (HttpURLConnection) url.openConnection();
         request.setRequestMethod(method);
         request.setRequestProperty("Authorization", "Bearer " + token());
         if (body != null) {
