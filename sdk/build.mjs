@@ -1,7 +1,6 @@
 // Builds the package in the working directory: a module for each of its exports, the types, and a line with each size.
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 
@@ -21,9 +20,7 @@ const options = {
 
 rmSync('dist', { recursive: true, force: true })
 await build({ ...options, entryPoints: sources, splitting: true, outdir: 'dist', sourcemap: true })
-execFileSync(process.execPath, [createRequire(import.meta.url).resolve('typescript/lib/tsc.js'), '-p', '.'], {
-  stdio: 'inherit',
-})
+execFileSync('tsc', ['-p', '.'], { stdio: 'inherit' })
 
 for (const source of sources) {
   const { outputFiles } = await build({ ...options, entryPoints: [source], minify: true, write: false })

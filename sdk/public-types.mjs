@@ -1,7 +1,6 @@
 // Writes the types of the package in the working directory as one file, which has only what its exports refer to.
 import { execFileSync } from 'node:child_process'
 import { readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import ts from 'typescript'
 
@@ -11,8 +10,7 @@ const isRelative = statement => statement.moduleSpecifier?.text.startsWith('.')
 
 /** Compiles the declarations, and replaces them with `dist/index.d.ts`. */
 export function writePublicTypes() {
-  const tsc = createRequire(import.meta.url).resolve('typescript/lib/tsc.js')
-  execFileSync(process.execPath, [tsc, '-p', '.'], { stdio: 'inherit' })
+  execFileSync('tsc', ['-p', '.'], { stdio: 'inherit' })
   const program = ts.createProgram([entry], { module: ts.ModuleKind.NodeNext, types: [] })
   const checker = program.getTypeChecker()
   const index = program.getSourceFile(entry)

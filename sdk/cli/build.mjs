@@ -41,7 +41,7 @@ make('conclave', 'dist/conclave', {
   type: 'module',
   bin: { conclave: 'conclave.js' },
   files: ['conclave.js'],
-  engines: { node: '>=20' },
+  engines: { node: '>=26' },
   optionalDependencies: Object.fromEntries(platforms.map(({ os, cpu }) => [`@conclave/${os}-${cpu}`, version])),
 })
 for (const file of ['conclave.js', 'README.md']) copyFileSync(file, `dist/conclave/${file}`)

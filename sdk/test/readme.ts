@@ -11,8 +11,8 @@ export async function compileReadme(directory: string): Promise<string> {
   mkdirSync(output, { recursive: true })
   writeFileSync(join(output, 'samples.test.tsx'), samples.map(sample => sample[1]).join('\n'))
   writeFileSync(join(output, 'tsconfig.json'), '{ "extends": "../test/tsconfig.json", "include": ["*.tsx"] }')
-  const tsc = join(import.meta.dirname, '../node_modules/typescript/lib/tsc.js')
-  await promisify(execFile)(process.execPath, [tsc, '-p', output]).catch(error => {
+  const tsc = join(import.meta.dirname, '../node_modules/.bin/tsc')
+  await promisify(execFile)(tsc, ['-p', output]).catch(error => {
     throw new Error(error.stdout)
   })
   return join(output, 'samples.test.tsx')

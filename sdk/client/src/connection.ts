@@ -12,7 +12,7 @@ import type { Frame, Reply, Welcome } from './wire.js'
 /** `reconnecting`: the connection is lost, and the room comes back by itself. `closed`: it does not. */
 export type Status = 'connecting' | 'connected' | 'reconnecting' | 'closed'
 
-/** What the SDK uses of a WebSocket. Node 20 has none: pass that of the package `ws`. */
+/** What the SDK uses of a WebSocket. */
 export interface WebSocketLike {
   onopen: ((e: any) => void) | null
   onmessage: ((e: any) => void) | null

@@ -71,7 +71,7 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
   heartbeatTimeout?: number
   /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
   timeout?: number
-  /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
+  /** Replaces the global WebSocket, for example with the class of the package `ws`. */
   WebSocket?: WebSocketClass
 }
 

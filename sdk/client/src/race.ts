@@ -66,7 +66,7 @@ export function race(
       cancel()
       won(socket, index)
     }
-    // Node 22 reports a failed attempt with `error` alone.
+    // Some runtimes report a failed attempt with `error` alone.
     socket.onerror = socket.onclose = () => {
       if (!opening.delete(socket)) return
       if (opening.size) return tryNext()

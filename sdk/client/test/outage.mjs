@@ -24,6 +24,6 @@ const written = room.set('k', 1, { deadline: 9_500 })
 await sleep(1_000)
 isDown = false
 await written
-console.log(process.versions.node.split('.')[0], 'written')
+console.log('written')
 await room.leave()
 process.exit()

@@ -13,7 +13,7 @@ export interface Options {
    * the vendor, which is in every server.
    */
   profile?: string
-  /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
+  /** Replaces the global WebSocket, for example with the class of the package `ws`. */
   WebSocket?: WebSocketClass
 }
 

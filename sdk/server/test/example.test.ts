@@ -15,8 +15,7 @@ test('the example service elects one leader, lists its instances, limits a rate 
   const { outputFiles } = await build({ entryPoints, bundle: true, format: 'esm', platform: 'node', write: false })
   const start = () => {
     const env = { CONCLAVE_SERVER: servers.join(), CONCLAVE_KEY: key.id, CONCLAVE_SECRET: key.secret }
-    const flags = ['--input-type=module', ...('WebSocket' in globalThis ? [] : ['--experimental-websocket'])]
-    const child = spawn(process.execPath, flags, { env, stdio: ['pipe', 'pipe', 'inherit'] })
+    const child = spawn(process.execPath, ['--input-type=module'], { env, stdio: ['pipe', 'pipe', 'inherit'] })
     child.stdin.end(outputFiles[0]!.text)
     const ended = once(child, 'close')
     onTestFinished(async () => void (child.kill('SIGKILL') && (await ended)))

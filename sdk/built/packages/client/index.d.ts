@@ -153,7 +153,7 @@ export type RoleOf<S> = RoomParts<S>['role'] & string;
 /** `reconnecting`: the connection is lost, and the room comes back by itself. `closed`: it does not. */
 export type Status = 'connecting' | 'connected' | 'reconnecting' | 'closed';
 export type WebSocketClass = new (url: string) => WebSocketLike;
-/** What the SDK uses of a WebSocket. Node 20 has none: pass that of the package `ws`. */
+/** What the SDK uses of a WebSocket. */
 export interface WebSocketLike {
     onopen: ((e: any) => void) | null;
     onmessage: ((e: any) => void) | null;
@@ -314,7 +314,7 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
     heartbeatTimeout?: number;
     /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
     timeout?: number;
-    /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
+    /** Replaces the global WebSocket, for example with the class of the package `ws`. */
     WebSocket?: WebSocketClass;
 }
 /** A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. */

@@ -3065,7 +3065,7 @@ var Watch = class {
   }
 };
 
-var DELETE = Symbol.for("conclave.delete");
+var DELETE = /* @__PURE__ */ Symbol.for("conclave.delete");
 
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {

@@ -4,7 +4,7 @@ import {
 } from "./chunk-NFCJFYFK.js";
 import {
   wakeWithApp
-} from "./chunk-4YN35CYD.js";
+} from "./chunk-LCJL7HAK.js";
 import {
   clone,
   configure,
@@ -15,7 +15,7 @@ import {
   needOptions,
   remember,
   roomOf
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 
 // src/100ms-react-native.ts
 import {

@@ -9,7 +9,7 @@ import {
   findRoom,
   needOptions,
   roomOf
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 
 // src/100ms.ts
 function withSessionStore(hms) {

@@ -1,11 +1,11 @@
 import {
   sessionDataRoutes,
   withSessionData
-} from "./chunk-N4HQI23E.js";
+} from "./chunk-54NMNA3O.js";
 import {
   configure,
   roomOf
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 export {
   configure,
   roomOf,

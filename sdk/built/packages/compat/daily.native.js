@@ -1,14 +1,14 @@
 import {
   sessionDataRoutes,
   withSessionData
-} from "./chunk-N4HQI23E.js";
+} from "./chunk-54NMNA3O.js";
 import {
   wakeWithApp
-} from "./chunk-4YN35CYD.js";
+} from "./chunk-LCJL7HAK.js";
 import {
   configure,
   roomOf
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 
 // src/daily.native.ts
 var withSessionData2 = (call) => {

@@ -1,7 +1,7 @@
 import {
   configure,
   roomOf
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 export {
   configure,
   roomOf

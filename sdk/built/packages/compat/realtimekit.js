@@ -3,11 +3,11 @@ import {
   Store,
   StoreManager,
   withStores
-} from "./chunk-DE3GVNWX.js";
+} from "./chunk-75MP73T5.js";
 import {
   configure,
   roomOf
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 export {
   ClientError,
   Store,

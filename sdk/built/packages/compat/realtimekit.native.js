@@ -1,16 +1,16 @@
 import {
   wakeWithApp
-} from "./chunk-4YN35CYD.js";
+} from "./chunk-LCJL7HAK.js";
 import {
   ClientError,
   Store,
   StoreManager,
   withStores
-} from "./chunk-DE3GVNWX.js";
+} from "./chunk-75MP73T5.js";
 import {
   configure,
   roomOf
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 
 // src/realtimekit.native.ts
 var withStores2 = (meeting) => {

@@ -122,7 +122,7 @@ function authorsOf(room) {
 }
 var Authors = class {
   constructor(room) {
-    this.room = room;
+    __publicField(this, "room", room);
     /** Why the room takes no drafts, if it has no user. */
     __publicField(this, "refusal");
     __publicField(this, "tokenKey");
@@ -188,7 +188,7 @@ var endings = /* @__PURE__ */ new WeakMap();
 var predecessorsDone = (room) => endings.get(room);
 var Predecessors = class {
   constructor(room) {
-    this.room = room;
+    __publicField(this, "room", room);
     __publicField(this, "pending", /* @__PURE__ */ new Set());
   }
   add(old) {
@@ -232,10 +232,10 @@ var retryDelay = 200;
 var asText = (value) => value && typeof value === "object" ? JSON.stringify(value) : String(value ?? "");
 var Editor = class {
   constructor(room, key, store = room, storeName = "default") {
-    this.room = room;
-    this.key = key;
-    this.store = store;
-    this.storeName = storeName;
+    __publicField(this, "room", room);
+    __publicField(this, "key", key);
+    __publicField(this, "store", store);
+    __publicField(this, "storeName", storeName);
     __publicField(this, "state", { phase: "idle" });
     __publicField(this, "listeners", /* @__PURE__ */ new Set());
     /** The person is in the field, so the lock is kept also without a draft. */
@@ -701,7 +701,7 @@ var tokenRetryDelay = 2e3;
 var nobodyLoggedIn = "nobody is logged in: tokenUser is empty";
 var ManagedRoom = class {
   constructor(request) {
-    this.request = request;
+    __publicField(this, "request", request);
     __publicField(this, "room");
     /** The first snapshot has arrived. */
     __publicField(this, "ready", false);
@@ -1119,7 +1119,7 @@ function canTakeOver(managed, request) {
 }
 var RoomSlot = class {
   constructor(forceUpdate) {
-    this.forceUpdate = forceUpdate;
+    __publicField(this, "forceUpdate", forceUpdate);
     __publicField(this, "current");
     /** A room that a render has created, and that has not connected yet. */
     __publicField(this, "prepared");

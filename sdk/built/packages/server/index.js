@@ -13,7 +13,7 @@ import {
   linesOf,
   senderFor,
   timeoutHint
-} from "./chunk-TPI3G4J2.js";
+} from "./chunk-TT3GEQ6E.js";
 
 // src/index.ts
 import { ConclaveError as ConclaveError12, DELETE as DELETE2 } from "../client/index.js";
@@ -77,11 +77,11 @@ function refuseGenerator(work) {
 // src/api.ts
 var RoomApi = class _RoomApi {
   constructor(transport, room, options = {}, held, sawSession) {
-    this.transport = transport;
-    this.room = room;
-    this.options = options;
-    this.held = held;
-    this.sawSession = sawSession;
+    __publicField(this, "transport", transport);
+    __publicField(this, "room", room);
+    __publicField(this, "options", options);
+    __publicField(this, "held", held);
+    __publicField(this, "sawSession", sawSession);
     __publicField(this, "path");
     this.path = `/v1/rooms/${segment("room", room)}`;
   }
@@ -212,7 +212,7 @@ function checkOptions(call, options, known) {
 }
 
 // src/list-rooms.ts
-var ALL_ROOMS = Symbol.for("conclave.allRooms");
+var ALL_ROOMS = /* @__PURE__ */ Symbol.for("conclave.allRooms");
 var parameters = { keys: "key", topics: "topic", types: "type" };
 function selection(prefix, filter) {
   if (prefix !== ALL_ROOMS && (typeof prefix !== "string" || /^$|\*|\p{Surrogate}/u.test(prefix))) {
@@ -363,8 +363,8 @@ var PartReply = class {
 // src/batch-part.ts
 var Part = class {
   constructor(request, json, sendAlone) {
-    this.request = request;
-    this.json = json;
+    __publicField(this, "request", request);
+    __publicField(this, "json", json);
     __publicField(this, "response");
     /** Without a reply, it sends the request alone. Only its first call, or that of `fail`, has an effect. */
     __publicField(this, "settle");
@@ -450,7 +450,7 @@ function batchingSender(fetch2, server) {
 }
 var Batcher = class {
   constructor(sendAlone) {
-    this.sendAlone = sendAlone;
+    __publicField(this, "sendAlone", sendAlone);
     /** By kind and token. Only groups with open requests are here. */
     __publicField(this, "groups", /* @__PURE__ */ new Map());
     /** The last pause of each kind, until one of its batches succeeds. */
@@ -587,8 +587,8 @@ var patience = 400;
 var checkLimit = 5e3;
 var Liveness = class {
   constructor(servers, fetch2) {
-    this.servers = servers;
-    this.fetch = fetch2;
+    __publicField(this, "servers", servers);
+    __publicField(this, "fetch", fetch2);
     /** When each node has last responded. */
     __publicField(this, "heard", /* @__PURE__ */ new Map());
     __publicField(this, "checks", /* @__PURE__ */ new Map());
@@ -721,8 +721,8 @@ var CallQueue = class {
 };
 var Ticket = class {
   constructor(queue, name, isUrgent) {
-    this.queue = queue;
-    this.name = name;
+    __publicField(this, "queue", queue);
+    __publicField(this, "name", name);
     __publicField(this, "room");
     __publicField(this, "hasSlot", false);
     __publicField(this, "hasStarted", false);
@@ -862,7 +862,7 @@ var isSilence = (error) => error instanceof ConclaveError5 && error.details.reas
 var blamesNode = ({ code, details }) => code !== "rate_limited" && details.reason !== "slow_connection" && details.reason !== "no_files";
 var Transport = class {
   constructor(options) {
-    this.options = options;
+    __publicField(this, "options", options);
     __publicField(this, "servers");
     /** The index of the node in use. It moves on when that node fails. */
     __publicField(this, "current");
@@ -1117,11 +1117,11 @@ async function acquire(api, path, owner, timing, terms) {
 }
 var Acquisition = class {
   constructor(api, path, owner, timing, terms) {
-    this.api = api;
-    this.path = path;
-    this.owner = owner;
-    this.timing = timing;
-    this.terms = terms;
+    __publicField(this, "api", api);
+    __publicField(this, "path", path);
+    __publicField(this, "owner", owner);
+    __publicField(this, "timing", timing);
+    __publicField(this, "terms", terms);
     __publicField(this, "until");
     /** Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant. */
     __publicField(this, "instance");
@@ -1213,12 +1213,12 @@ var Acquisition = class {
 };
 var Grant = class {
   constructor(api, path, owner, ttl, fence, age) {
-    this.api = api;
-    this.path = path;
-    this.owner = owner;
-    this.ttl = ttl;
-    this.fence = fence;
-    this.age = age;
+    __publicField(this, "api", api);
+    __publicField(this, "path", path);
+    __publicField(this, "owner", owner);
+    __publicField(this, "ttl", ttl);
+    __publicField(this, "fence", fence);
+    __publicField(this, "age", age);
     __publicField(this, "renew", async () => {
       const { api, path, owner, ttl, fence } = this;
       const age = stopwatch();
@@ -1242,10 +1242,10 @@ import { ConclaveError as ConclaveError7 } from "../client/index.js";
 var sessionOver = "the room's session has ended";
 var Lease = class {
   constructor(name, ttl, grant, renewer) {
-    this.name = name;
-    this.ttl = ttl;
-    this.grant = grant;
-    this.renewer = renewer;
+    __publicField(this, "name", name);
+    __publicField(this, "ttl", ttl);
+    __publicField(this, "grant", grant);
+    __publicField(this, "renewer", renewer);
     __publicField(this, "lost", new AbortController());
     __publicField(this, "signal", this.lost.signal);
     __publicField(this, "room");
@@ -1359,7 +1359,7 @@ function renewerOf(transport) {
 }
 var Renewer = class {
   constructor(transport) {
-    this.transport = transport;
+    __publicField(this, "transport", transport);
     /** The leases by the time of their turn, which counts from `start`. */
     __publicField(this, "turns", /* @__PURE__ */ new Map());
     __publicField(this, "start", performance.now());
@@ -1641,9 +1641,9 @@ function refuseComputed(op) {
 }
 var Attempt = class _Attempt {
   constructor(api, store, run = { attempts: [], operations: [], over: false }) {
-    this.api = api;
-    this.store = store;
-    this.run = run;
+    __publicField(this, "api", api);
+    __publicField(this, "store", store);
+    __publicField(this, "run", run);
     __publicField(this, "keys", /* @__PURE__ */ new Map());
     __publicField(this, "lists", /* @__PURE__ */ new Map());
     __publicField(this, "operations", []);
@@ -1773,7 +1773,7 @@ async function transact(api, store, work) {
 }
 
 // src/store.ts
-var asyncDispose = Object(Symbol).asyncDispose ?? Symbol.for("Symbol.asyncDispose");
+var asyncDispose = Object(Symbol).asyncDispose ?? /* @__PURE__ */ Symbol.for("Symbol.asyncDispose");
 var _api, _name, _ServerStore_instances, hold_fn, compute_fn, handle_fn;
 var _ServerStore = class _ServerStore {
   /** @internal */
@@ -2065,10 +2065,10 @@ function watchRooms(transport, prefix, options) {
 }
 var RoomsWatch = class {
   constructor(transport, pattern, path, signal = new AbortController().signal) {
-    this.transport = transport;
-    this.pattern = pattern;
-    this.path = path;
-    this.signal = signal;
+    __publicField(this, "transport", transport);
+    __publicField(this, "pattern", pattern);
+    __publicField(this, "path", path);
+    __publicField(this, "signal", signal);
     __publicField(this, "copy", new Sessions());
     __publicField(this, "lastId");
     __publicField(this, "failures", 0);

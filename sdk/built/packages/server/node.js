@@ -2,7 +2,7 @@ import {
   __publicField,
   direct,
   isEventStream
-} from "./chunk-TPI3G4J2.js";
+} from "./chunk-TT3GEQ6E.js";
 
 // src/node.ts
 import http from "node:http";
@@ -114,7 +114,7 @@ function senderTo(server) {
 }
 var NodeAttempt = class {
   constructor(request, body, target) {
-    this.request = request;
+    __publicField(this, "request", request);
     __publicField(this, "response");
     __publicField(this, "resolvedAt", 0);
     __publicField(this, "isConnected");

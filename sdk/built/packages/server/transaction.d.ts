@@ -51,10 +51,10 @@ export interface ServerTx<S> {
 export declare function revCondition({ ifRev }?: RevOption): Clause | undefined;
 export declare function putOperation(store: string, key: string, value: unknown, options?: SetOptions): Clause;
 declare const atomics: {
-    readonly add: readonly ["by", "path", "min", "max", "ttl"];
-    readonly append: readonly ["values", "path", "unique", "maxLength"];
-    readonly remove: readonly ["values", "path"];
-    readonly update: readonly ["value"];
+    readonly add: readonly ['by', 'path', 'min', 'max', 'ttl'];
+    readonly append: readonly ['values', 'path', 'unique', 'maxLength'];
+    readonly remove: readonly ['values', 'path'];
+    readonly update: readonly ['value'];
 };
 export declare function atomicOperation(verb: keyof typeof atomics, store: string, key: string, operand: unknown, options?: RevOption, moreOptions?: string[]): Clause;
 /** One run of a transaction's function. The first of its attempts is for the store of the transaction. */

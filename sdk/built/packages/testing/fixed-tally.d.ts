@@ -8,12 +8,12 @@ interface Counted {
 }
 /** Counts entries as a node does. An entry without an author counts for the user that its key names after the prefix. */
 export declare function countTally(entries: Counted[], prefix: string, byItem: boolean, rev: number): {
-    rev: number;
-    users?: number | undefined;
     counts: {
         [k: string]: number;
     };
     other: number;
     total: number;
+    users?: number | undefined;
+    rev: number;
 };
 export {};

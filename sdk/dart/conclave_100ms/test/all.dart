@@ -86,7 +86,7 @@ Future<void> main() => withNode((node) async {
     final store = ConclaveSessionStore(await node.join('shared', profile: '100ms'));
     final meeting = Meeting();
     await store.addKeyChangeListener(keys: ['answer'], hmsKeyChangeListener: meeting);
-    await start('node', ['--experimental-websocket', '${app.path}/peer.mjs', node.url, 'shared']);
+    await start('node', ['${app.path}/peer.mjs', node.url, 'shared']);
     for (final (question, answer) in [
       ('😀', '{"type":"string","question":"😀"}'),
       ({'n': 1.5}, '{"type":"object","question":{"n":1.5}}'),

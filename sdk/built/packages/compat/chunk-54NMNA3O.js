@@ -6,7 +6,7 @@ import {
   findRoom,
   left,
   needOptions
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 
 // src/daily-data.ts
 var maxData = 102400;
@@ -110,9 +110,9 @@ var patience2 = 15e3;
 var maxRecipients = 100;
 var Messages = class {
   constructor(room, inCall, fail) {
-    this.room = room;
-    this.inCall = inCall;
-    this.fail = fail;
+    __publicField(this, "room", room);
+    __publicField(this, "inCall", inCall);
+    __publicField(this, "fail", fail);
     __publicField(this, "waiting", /* @__PURE__ */ new Map());
     /** Participants who did not come in time, like phone callers. Messages to everybody do not wait for them again. */
     __publicField(this, "absent", /* @__PURE__ */ new Set());

@@ -11,7 +11,7 @@ var __privateSet = (obj, member, value, setter) => (__accessCheck(obj, member, "
 var __privateMethod = (obj, member, method) => (__accessCheck(obj, member, "access private method"), method);
 
 // src/attempt.ts
-var direct = Symbol.for("conclave.direct");
+var direct = /* @__PURE__ */ Symbol.for("conclave.direct");
 var fetchOptions = ({ method, headers, body }) => ({
   method,
   headers: new Headers(headers),

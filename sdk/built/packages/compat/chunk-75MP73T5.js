@@ -5,21 +5,21 @@ import {
   exit,
   findRoom,
   needOptions
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 
 // src/realtimekit.ts
 var ClientError = class extends Error {
   constructor(message, code) {
     super(message);
-    this.code = code;
+    __publicField(this, "code", code);
   }
 };
 var isObject = (v) => typeof v === "object" && v !== null && !Array.isArray(v);
 var Store = class {
   /** @internal */
   constructor(name, shared, ready) {
-    this.name = name;
-    this.shared = shared;
+    __publicField(this, "name", name);
+    __publicField(this, "shared", shared);
     __publicField(this, "data", {});
     __publicField(this, "listeners", /* @__PURE__ */ new Map());
     __publicField(this, "calls", /* @__PURE__ */ new Map());
@@ -175,7 +175,7 @@ function updated(old, value) {
 var StoreManager = class {
   /** @internal */
   constructor(room) {
-    this.room = room;
+    __publicField(this, "room", room);
     __publicField(this, "stores", /* @__PURE__ */ new Map());
   }
   /** Returns a store with its content. It may be used by its name at once. */

@@ -1,6 +1,6 @@
 import {
   openRooms
-} from "./chunk-AJDA6DWY.js";
+} from "./chunk-YC2FQ2EH.js";
 
 // src/app-state.ts
 import { AppState } from "react-native";
