@@ -1,9 +1,10 @@
 # Developers and CI run the same targets; `make help` lists them. `go run module@version` fetches the tools.
 
 GOFUMPT     = mvdan.cc/gofumpt@v0.12.0
+GOLANGCI    = github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
-GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
-APIDIFF     = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
+GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.11.0
+APIDIFF     = golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 
 # The race detector needs a C compiler. Without one the suite still runs, and says so.
 RACE := $(if $(shell command -v gcc || command -v clang || command -v cc),-race)
@@ -69,7 +70,7 @@ ci: ## what .ci/run runs once it has installed the tools
 
 test-all: ## everything, before a release; `.ci/run test-all` also installs the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-go test-e2e test-typescript test-go-norace test-only-go \
-	  livekit lint-platforms test-kubernetes test-containers test-console test-generated test-newest $(ALWAYS) \
+	  livekit lint-platforms test-kubernetes test-containers test-console test-generated $(ALWAYS) \
 	  -- test-hostile
 
 # A test says through internal/tier when it runs, and .ci/tier runs the tests of one tier. make lint runs vet.
@@ -218,9 +219,8 @@ lint: ## formatting, vet, staticcheck, known vulnerabilities
 
 # Code from before 0.3.0 is older than this check, and is left as it is. The cache holds absolute paths, so each
 # checkout has its own: findings from another checkout would be dropped or misplaced.
-lint-new: ## golangci-lint on what is new since 0.3.0; .ci/toolchains installs it
-	PATH="$$PATH:$(HOME)/.cache/conclave/golangci-lint/bin" GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint-cache" \
-		golangci-lint run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
+lint-new: ## golangci-lint on what is new since 0.3.0
+	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint-cache" go run $(GOLANGCI) run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
 
 apidiff: ## the public Go packages against those of the newest release
 	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"

@@ -5,7 +5,7 @@ NPM_CI  = sdk/node_modules/.package-lock.json
 SOAK   ?= 120
 
 # LiveKit's server is built once for each version, outside of this repository: its modules are none of ours.
-LIVEKIT_VERSION = v1.13.5
+LIVEKIT_VERSION = v1.14.1
 LIVEKIT         = $(HOME)/.cache/conclave/livekit-$(LIVEKIT_VERSION)
 
 ##@ Clients and the console
@@ -45,17 +45,6 @@ test-typescript-core: bin/conclave $(NPM_CI) $(CONSOLE_CI) ## the types of all T
 	cd console && npm run check
 	cd sdk && npm run check && BROWSERS=firefox CONCLAVE=$(CURDIR)/bin/conclave npm test -- \
 	  --project @conclave/client --project @conclave/react --project @conclave/server
-
-NEWEST = $(HOME)/.cache/conclave/newest/bin
-NEWEST_GO = go1.27.5
-test-newest: export CONCLAVE = $(CURDIR)/bin/conclave
-test-newest: bin/conclave $(NPM_CI) ## the newest Go, Node and Python; needs sdk-build and .ci/toolchains newest
-	env -u CONCLAVE GOTOOLCHAIN=$(NEWEST_GO) $(MAKE) test
-	$(NEWEST)/node --version && $(NEWEST)/python3 --version
-	cd sdk && PATH="$(NEWEST):$$PATH" npm test -- server/test/node- server/test/rooms server/test/with-node-fetch \
-	  client/test/room.test client/test/fenced client/test/reach
-	cd sdk/python && "$$($(NEWEST)/python3 environment check)" -m pytest -q -p no:cacheprovider \
-	  $(patsubst %,tests/test_%.py,acquire blocking http_connections locks names room)
 
 # The console's types are checked while its nodes elect a leader.
 test-console: bin/conclave $(CONSOLE_CI) ## the console as it is built, in a browser

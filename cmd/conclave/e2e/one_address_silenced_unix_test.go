@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -45,16 +44,13 @@ func TestProduction_behind_HAProxy_with_automatic_SNI(t *testing.T) {
 	b.visit()
 }
 
-// The newest Node speaks HTTP/2 if a proxy offers it, and then retries on the connection that has failed.
+// Node speaks HTTP/2 if a proxy offers it, and then retries on the connection that has failed.
 func TestProduction_behind_one_address_open_connections_fall_silent(t *testing.T) {
 	tier.Long(t)
 	tier.Exhaustive(t)
-	home, _ := os.UserHomeDir()
-	node := filepath.Join(home, ".cache/conclave/newest/bin/node")
-	for _, needed := range []string{node, "../../../sdk/server/dist"} {
-		if _, err := os.Stat(needed); err != nil {
-			t.Skipf("this test needs %s: run .ci/toolchains newest, and make sdk-build", needed)
-		}
+	node, err := exec.LookPath("node")
+	if _, unbuilt := os.Stat("../../../sdk/server/dist"); err != nil || unbuilt != nil {
+		t.Skip("this test needs Node, and make sdk-build")
 	}
 	// The proxies get a certificate instead of obtaining one, and the nodes have no admin port.
 	for program, config := range map[string]string{
