@@ -241,8 +241,8 @@ test("the room follows LiveKit's move of the participant", async () => {
   /** Passes a move to LiveKit's client as its signal connection does. */
   const move = (name: string, token: string) => {
     const { client } = (call as any).engine
-    client.onTokenRefresh(token)
-    client.onRoomMoved({ room: { name }, otherParticipants: [] })
+    client.emit('tokenRefresh', token)
+    client.emit('roomMoved', { room: { name }, otherParticipants: [] })
   }
   ;(call as any).engine.setupSignalClientCallbacks()
   const { rerender, container } = render(inCall(call, { token: tokenFor('plenary') }))
