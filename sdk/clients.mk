@@ -5,7 +5,7 @@ NPM_CI  = sdk/node_modules/.package-lock.json
 SOAK   ?= 120
 
 # LiveKit's server is built once for each version, outside of this repository: its modules are none of ours.
-LIVEKIT_VERSION = v1.14.1
+LIVEKIT_VERSION = v1.13.5
 LIVEKIT         = $(HOME)/.cache/conclave/livekit-$(LIVEKIT_VERSION)
 
 ##@ Clients and the console
