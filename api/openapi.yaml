@@ -3307,7 +3307,7 @@ components:
           properties:
             live: {$ref: "#/components/schemas/LiveSessions"}
             more: {type: boolean}
-            missed: {const: true, description: "On the last page: the reader may lack events of sessions that have ended."}
+            missed: {type: boolean, description: "True on the last page if the reader may lack events of sessions that have ended."}
           required: [live, more]
         - description: The reader has all rooms as of this revision. It is sent once for each request.
           type: object
