@@ -235,7 +235,10 @@ func TestHTTP_Close_ends_the_connection_of_a_stream(t *testing.T) {
 		events(firstSnapshot, true)(w, r)
 	}
 	httpBubble(t, []http.HandlerFunc{serve}, func(t *testing.T, h *HTTP, _ *[]heard) {
-		for range h.Watch("room").All(t.Context()) {
+		for _, err := range h.Watch("room").All(t.Context()) {
+			if err != nil {
+				t.Error(err)
+			}
 			break
 		}
 		before := open.Load()

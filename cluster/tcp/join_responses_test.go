@@ -63,7 +63,7 @@ func newRaftPair(t *testing.T, l net.Listener, timeout time.Duration) (a, b *tcp
 
 func TestPipeline_TheResponseToANoticeGoesWithTheNextOne(t *testing.T) {
 	notice := raft.AppendEntriesRequest{RPCHeader: fromA}
-	ordinary := raft.AppendEntriesRequest{RPCHeader: fromA, Leader: fromA.Addr}
+	ordinary := raft.AppendEntriesRequest{RPCHeader: fromA, Leader: fromA.Addr} //nolint:staticcheck // raft fills it
 	for name, test := range map[string]struct {
 		timeout  time.Duration
 		requests []raft.AppendEntriesRequest

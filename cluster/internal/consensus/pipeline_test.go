@@ -95,6 +95,7 @@ func TestPipeline_OnlyItsNoticesMayWaitForTheirResponse(t *testing.T) {
 	}
 	defer p.Close()
 	//lint:ignore SA1019 raft still fills it
+	//nolint:staticcheck // the same
 	empty := &raft.AppendEntriesRequest{RPCHeader: trans.header(), Leader: []byte("a.1"), Term: 1, PrevLogEntry: 7}
 	if _, err := p.AppendEntries(empty, new(raft.AppendEntriesResponse)); err != nil {
 		t.Fatal(err)

@@ -135,7 +135,7 @@ func (l *limited) enter(ctx context.Context, onStatus func(client.Status)) (*cli
 		return nil, errors.Join(err, room.Close())
 	}
 	go func() {
-		for range w.All(l.t.Context()) { //nolint:revive // the events only have to be read
+		for range w.All(l.t.Context()) { //nolint:errcheck // the events only have to be read
 		}
 	}()
 	return room, nil

@@ -78,7 +78,7 @@ func followTour(t *testing.T, page, program string, flags ...string) {
 	d := startDev(t, "--restart", "1s")
 	defer func() {
 		_ = d.cmd.Process.Signal(syscall.SIGTERM)
-		<-d.done
+		<-d.done //nolint:errcheck // only its end matters
 	}()
 	ports := []string{"PID", d.expect(`kill -9 (\d+)`)[1]}
 	for i := range d.http {
