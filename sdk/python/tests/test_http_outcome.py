@@ -56,6 +56,20 @@ def test_a_write_is_not_repeated_five_minutes_after_it_was_first_sent(monkeypatc
     assert (failure.value.retry, len(attempts)) == (retry, len(errors))
 
 
+def test_no_retry_begins_so_late_that_its_response_could_be_cut_off(monkeypatch):
+    transport, attempts = BlockingTransport(["http://127.0.0.1:1"], None, 3, None), []
+
+    async def fail(server, *_):
+        attempts.append(server)
+        raise UNAVAILABLE if len(attempts) == 1 else LOST
+
+    monkeypatch.setattr(transport, "_exchange", fail)
+    monkeypatch.setattr("conclave._http.now", lambda: 2.8 * len(attempts))
+    with pytest.raises(ConclaveError) as failure:
+        finish(transport.request("POST", "/txn"))
+    assert (failure.value.retry, len(attempts)) == ("safe", 1)
+
+
 def test_each_return_to_a_name_connects_to_its_next_address(monkeypatch):
     transport = BlockingTransport(["http://nodes:7400"], None, 1, None)
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: [(0, 0, 0, "", (f"127.0.0.{n}", 0)) for n in "123"])

@@ -99,6 +99,8 @@ const longestRequest = waitRound + 2_000
 const longestTurn = 1_000
 /** A token function that takes longer than this may hang, or may itself be waiting in the queue. */
 const slowToken = 1_000
+/** A retry with less time could be cut off, which would turn a clear refusal into an unknown outcome. */
+const shortestRetry = (timeout: number) => Math.min(timeout / 10, 500)
 
 /** Returns the error of a call that has got no slot. */
 const unsent = (call: Call) => (call.withdraw?.aborted ? withdrawn() : tooManyCalls())
@@ -234,7 +236,7 @@ export class Transport {
       if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure)
       if (blamesNode(result)) this.leave(node)
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++)
-      if (age() + pause >= retryFor) {
+      if (age() + pause + shortestRetry(timeout) >= retryFor) {
         const { code, message, retry, details } = result
         const last = new ConclaveError(code, `no success within ${retryFor} ms: ${message}`, retry, details)
         throw verdict(last, unsure || queued, settledBy)

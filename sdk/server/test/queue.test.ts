@@ -90,6 +90,18 @@ test('retries go first, and then the rooms take turns', async () => {
   await finish()
 })
 
+test('no retry begins so late that its response could be cut off', async () => {
+  const { requests, backend } = crowded(slowDown)
+  const failure = backend({ timeout: 2_100 })
+    .room('r')
+    .set('k', 1)
+    .catch(error => error)
+  await pass()
+  await pass(2_100)
+  expect(await failure).toMatchObject({ code: 'rate_limited', retry: 'safe' })
+  expect(requests).toHaveLength(1)
+})
+
 test('reads and writes under a lock take turns with the other writes of their room', async () => {
   const { requests, held, backend, start, finish } = crowded()
   const room = backend().room('r')

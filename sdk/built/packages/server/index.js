@@ -857,6 +857,7 @@ var waitRound = 13e3;
 var longestRequest = waitRound + 2e3;
 var longestTurn = 1e3;
 var slowToken = 1e3;
+var shortestRetry = (timeout) => Math.min(timeout / 10, 500);
 var unsent = (call) => call.withdraw?.aborted ? withdrawn() : tooManyCalls();
 var isSilence = (error) => error instanceof ConclaveError5 && error.details.reason === "silent";
 var blamesNode = ({ code, details }) => code !== "rate_limited" && details.reason !== "slow_connection" && details.reason !== "no_files";
@@ -973,7 +974,7 @@ var Transport = class {
       if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure);
       if (blamesNode(result)) this.leave(node);
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++);
-      if (age() + pause >= retryFor) {
+      if (age() + pause + shortestRetry(timeout) >= retryFor) {
         const { code, message, retry, details } = result;
         const last = new ConclaveError5(code, `no success within ${retryFor} ms: ${message}`, retry, details);
         throw verdict(last, unsure || queued, settledBy);

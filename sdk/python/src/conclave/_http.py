@@ -224,7 +224,8 @@ class Transport(abc.ABC):
                 self._leave(server, moves)
             pause = retry_after(error) + backoff(failures, 0.01, 1)
             failures += 1
-            if now() + pause >= begun + retry_for:
+            # A retry with too little time could be cut off, which would turn a clear refusal into an unknown outcome.
+            if now() + pause + min(call.timeout / 10, 0.5) >= begun + retry_for:
                 break
             if call.ticket:
                 call.ticket.free_slot()
