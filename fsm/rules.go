@@ -9,19 +9,20 @@ import (
 // program. So the state has a number for its rules, and only a log entry raises it. CONTRIBUTING.md says how to change
 // a rule.
 const (
-	FirstRules    = 1  // of the release 3b41128
-	SecondRules   = 2  // of the release 41fff5e
-	ThirdRules    = 3  // of the release bc2f171
-	FourthRules   = 4  // of the release 08240aa
-	FifthRules    = 5  // of the release ca49010
-	SixthRules    = 6  // of the release e2a427a
-	SeventhRules  = 7  // of the release 6364b94
-	EighthRules   = 8  // of the release 02c15bf
-	NinthRules    = 9  // of the release 4b0f0e2
-	TenthRules    = 10 // of the releases cad6326 and 9989b07
-	EleventhRules = 11 // of the releases from 83b00f0 to 70f9a3f
-	TwelfthRules  = 12 // of the release a306964
-	NewestRules   = 13 // of this program, which knows all earlier ones, too
+	FirstRules      = 1  // of the release 3b41128
+	SecondRules     = 2  // of the release 41fff5e
+	ThirdRules      = 3  // of the release bc2f171
+	FourthRules     = 4  // of the release 08240aa
+	FifthRules      = 5  // of the release ca49010
+	SixthRules      = 6  // of the release e2a427a
+	SeventhRules    = 7  // of the release 6364b94
+	EighthRules     = 8  // of the release 02c15bf
+	NinthRules      = 9  // of the release 4b0f0e2
+	TenthRules      = 10 // of the releases cad6326 and 9989b07
+	EleventhRules   = 11 // of the releases from 83b00f0 to 70f9a3f
+	TwelfthRules    = 12 // of the release a306964
+	ThirteenthRules = 13 // of the release 7d8d8bb
+	NewestRules     = 14 // of this program, which knows all earlier ones, too
 )
 
 // OldestWritableRules are the oldest rules under which a cluster takes writes. Earlier ones only replay old logs.
@@ -151,6 +152,8 @@ const (
 	defaultSilenceEnds    = 13 // see State.clearDefaultSilence
 	endingRoomSaysSo      = 13 // in the refusal of a lease
 	absentUsersAreBanned  = 13 // see CommandBar
+
+	comparedItemsAreCharged = 14 // a remove pays for the stored items as well as for the supplied ones
 )
 
 // has reports whether a rule is in force.
