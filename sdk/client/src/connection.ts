@@ -200,7 +200,7 @@ export class Connection {
     let token: string | undefined
     const failed = (e: ConclaveError) => {
       this.unopened--
-      return e.retry === 'safe' ? this.retry(e) : this.close(e)
+      return e.retry === 'safe' && e.code !== 'forbidden' ? this.retry(e) : this.close(e)
     }
     const noToken = () => this.whyNoToken?.() ?? unavailable("the app's token function has not returned")
     this.after(helloTimeout, () => failed(noToken()))

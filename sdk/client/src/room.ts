@@ -134,6 +134,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     this.core.connection.whyNoToken = reason
   }
 
+  /** @internal Lets `@conclave/react` end the room with the error of a token function that it has called itself. */
+  closeWith(error: ConclaveError): void {
+    this.core.connection.close(error)
+  }
+
   /** @internal While this is on, writes wait as they do offline. `pagehide` turns it off. */
   holdWrites(on: boolean): void {
     this.core.holdsWrites = on

@@ -1,6 +1,9 @@
 import { badRequest, ConclaveError } from './errors.js'
 
-/** A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. */
+/**
+ * A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. If
+ * it throws a `ConclaveError` with the code `forbidden`, the room ends with that error. Other failures are retried.
+ */
 export type Token = string | (() => string | Promise<string>)
 
 /** A `hello` has at most 32 KiB. Anything longer is an error page. */
@@ -36,7 +39,7 @@ export class Tokens {
       try {
         token = await (this.pending = Promise.race(this.pending ? [this.pending, source()] : [source()]))
       } catch (e) {
-        throw failed(e)
+        throw e instanceof ConclaveError && e.code === 'forbidden' ? e : failed(e)
       } finally {
         this.pending = undefined
       }

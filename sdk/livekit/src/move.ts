@@ -2,7 +2,7 @@ import { ConclaveError } from '@conclave/client'
 import type { Room } from 'livekit-client'
 import { useEffect, useRef, useState } from 'react'
 import { names, readToken } from './claims.js'
-import { getToken, type TokenProps } from './source.js'
+import { getToken, isStop, type TokenProps } from './source.js'
 
 /** LiveKit has moved the participant to another room, so the app's token is for the wrong one. */
 export interface Move {
@@ -28,7 +28,10 @@ export function useMove(call: Room | undefined, props: TokenProps, own: string |
       const from = readToken(latest.current.own)
       const next = async () => {
         const { token, tokenOptions } = latest.current.props
-        const fromApp = await getToken({ token, tokenOptions: { ...tokenOptions, roomName: room } }).catch(() => '')
+        const fromApp = await getToken({ token, tokenOptions: { ...tokenOptions, roomName: room } }).catch(error => {
+          if (isStop(error)) throw error
+          return ''
+        })
         // LiveKit documents a token as the event's second argument, but its client only stores it in the engine.
         const stored = (call as unknown as { engine?: { token?: string } }).engine?.token
         const found = [fromApp, stored, given].find(token => token && names(token, { room, identity: from.identity }))

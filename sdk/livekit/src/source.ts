@@ -1,4 +1,4 @@
-import type { Token } from '@conclave/client'
+import { ConclaveError, type Token } from '@conclave/client'
 import type { TokenSourceConfigurable, TokenSourceFetchOptions, TokenSourceFixed } from 'livekit-client'
 import { readToken } from './claims.js'
 
@@ -15,6 +15,9 @@ export interface TokenProps {
 }
 
 const timeout = 10_000
+
+/** Reports whether the app's source has said that there will be no token, so that it must not be asked again. */
+export const isStop = (error: unknown): boolean => error instanceof ConclaveError && error.code === 'forbidden'
 
 /** Asks the app for a token. Rejects if the result is no access token, or if there is none in time. */
 export async function getToken({ token, tokenOptions }: TokenProps): Promise<string> {

@@ -1,7 +1,7 @@
 import type { Participant, Room } from 'livekit-client'
 import { useCallback, useEffect, useRef, useState } from 'react'
 import { grantsOf, names } from './claims.js'
-import { getToken, type TokenProps } from './source.js'
+import { getToken, isStop, type TokenProps } from './source.js'
 
 /** The pauses between attempts to get a token, in milliseconds. */
 const retryDelays = [250, 1_000, 2_000]
@@ -39,7 +39,7 @@ export function useToken(call: Room | undefined, props: TokenProps): [string | u
       try {
         return void (await fetchToken())
       } catch (e) {
-        const delay = retryDelays[attempt]
+        const delay = isStop(e) ? undefined : retryDelays[attempt]
         if (delay !== undefined) await new Promise(resolve => setTimeout(resolve, delay))
         if (turn !== fetches.current) return
         if (delay === undefined) return setError(e)
@@ -57,9 +57,10 @@ export function useToken(call: Room | undefined, props: TokenProps): [string | u
 
   useEffect(() => {
     if (!wanted || !call) return
-    // The room goes on with its present rights if this fails.
+    // After any other failure, the room goes on with its present rights.
+    const failed = (error: unknown) => (isStop(error) ? setError(error) : console.error(error))
     const changed = (_: unknown, participant: Participant) => {
-      if (participant === call.localParticipant) fetchToken().catch(console.error)
+      if (participant === call.localParticipant) fetchToken().catch(failed)
     }
     call.on('participantPermissionsChanged', changed)
     return () => void call.off('participantPermissionsChanged', changed)

@@ -3,6 +3,7 @@ import { createHmac } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { ConclaveError } from '@conclave/client'
 import { RoomContext, useSession } from '@livekit/components-react'
 import { act, cleanup, render, screen } from '@testing-library/react'
 import { ConnectionState, Room, TokenSource } from 'livekit-client'
@@ -263,4 +264,12 @@ test('an error page from the token route is retried', async () => {
   render(show({ token: () => responses.pop() ?? sign('ada', { ...inOffice, room: 'retried' }) }))
   await until(() => text())
   expect(text()).toBe('retried: undefined ada and 0')
+})
+
+test('a function that throws forbidden is not asked again', async () => {
+  const token = vi.fn(() => Promise.reject(new ConclaveError('forbidden', 'The call is over.')))
+  render(show({ token }))
+  const callsOfMount = token.mock.calls.length // StrictMode mounts twice
+  await until(() => text() === 'ConclaveError: The call is over.')
+  expect(token).toHaveBeenCalledTimes(callsOfMount)
 })

@@ -4,6 +4,7 @@ import type { ConclaveError, Room } from '@conclave/client'
 interface Internals {
   addSuccessor(next: Room): void
   checkOptions(call: string, options: unknown, known: string): void
+  closeWith(error: ConclaveError): void
   countDraft(change: number): void
   endWrites(error?: ConclaveError): void
   expectUser(user: string): void

@@ -58,6 +58,8 @@ export class ManagedRoom {
   /** The last error about another user's token that the console has shown. */
   private reportedMismatch?: string
   private syncing = false
+  /** The error with which the token function has ended the room. */
+  private stop?: ConclaveError
   private tokenCalls = 0
   private tokenChecks = 0
   private checkingToken = false
@@ -171,6 +173,7 @@ export class ManagedRoom {
       if (recheck) void this.checkToken()
     } else if (!this.reportMismatch(token)) {
       if (hadMismatch) this.room.wake()
+      if (this.stop && token) return this.leave()
       if (token && this.keyUnconfirmed) authorsOf(this.room).beforeTokenUse(token, request)
       this.tokenChecks++
       this.unverified = this.checkingToken = this.keyUnconfirmed = false
@@ -290,7 +293,7 @@ export class ManagedRoom {
     const { token } = this.request.options
     const checks = this.tokenChecks
     const isFirstCall = !this.tokenCalls++
-    const next = typeof token === 'function' ? await token() : token || undefined
+    const next = typeof token === 'function' ? await this.callTokenFunction(token) : token || undefined
     // The app may have logged out while its function was running.
     if (typeof token === 'function' && typeof this.request.options.token !== 'function') return this.nextToken()
     this.requireOwnUser(next)
@@ -315,6 +318,20 @@ export class ManagedRoom {
       else if (!this.accepts(next)) this.leave()
     }
     return next!
+  }
+
+  /** Ends the room if the function throws `forbidden`, unless the props have replaced that call meanwhile. */
+  private async callTokenFunction(source: () => string | Promise<string>): Promise<string> {
+    const checks = this.tokenChecks
+    try {
+      return await source()
+    } catch (error) {
+      if (!(error instanceof ConclaveError && error.code === 'forbidden')) throw error
+      if (checks !== this.tokenChecks) throw new Error(error.message)
+      this.stop = error
+      internals(this.room).closeWith(error)
+      throw error
+    }
   }
 
   private unblock() {
@@ -344,13 +361,13 @@ export class ManagedRoom {
 
   /** Calls the token function again, and follows its result as if it were a new `token` prop. */
   private async checkToken() {
+    if (this.stop) return this.leave() // the provider joins anew, because another `tokenKey` may get a token
     const check = ++this.tokenChecks
     this.checkingToken = true
     const isCurrent = () => check === this.tokenChecks && !this.left
     let late: string | undefined
     const getToken = async () => {
-      const source = this.request.options.token as () => unknown
-      const token = await source()
+      const token = await this.callTokenFunction(this.request.options.token as () => string)
       const isUnusable = this.knowsUser && (userOf(token) === undefined || (isCurrent() && this.reportMismatch(token)))
       return isUnusable ? undefined : token
     }
@@ -358,6 +375,8 @@ export class ManagedRoom {
     while (isCurrent()) {
       const token = late ?? (await call())
       if (!isCurrent()) return
+      // Children cannot see an unverified room end. The provider joins anew, and reports why that fails.
+      if (this.stop) return this.unverified ? this.leave() : undefined
       // Stop checking, because `nextToken` judges the first token of such a room.
       if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false)
       // Offline, the function fails. That is no reason to give up waiting writes.

@@ -317,7 +317,10 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
     /** Replaces the global WebSocket, for example with the class of the package `ws`. */
     WebSocket?: WebSocketClass;
 }
-/** A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. */
+/**
+ * A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. If
+ * it throws a `ConclaveError` with the code `forbidden`, the room ends with that error. Other failures are retried.
+ */
 export type Token = string | (() => string | Promise<string>);
 /**
  * Limits what a client receives, for rooms with many people or much data. Whatever you leave out is watched in full.

@@ -1045,7 +1045,7 @@ var Tokens = class {
       try {
         token = await (this.Y = Promise.race(this.Y ? [ this.Y, source() ] : [ source() ]));
       } catch (e) {
-        throw failed(e);
+        throw e instanceof ConclaveError && "forbidden" === e.code ? e : failed(e);
       } finally {
         this.Y = void 0;
       }
@@ -1141,7 +1141,7 @@ var Connection = class {
     const tries = ++this.xt;
     if (!found.is && this.An && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.xt--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const failed2 = e => (this.xt--, "safe" === e.retry && "forbidden" !== e.code ? this.retry(e) : this.close(e));
     const noToken = () => this.Ln?.() ?? unavailable("the app's token function has not returned");
     this.after(1e4, () => failed2(noToken()));
     try {
@@ -3453,6 +3453,9 @@ var Room = class extends Store {
   }
   explainMissingToken(reason) {
     this.e.t.Ln = reason;
+  }
+  closeWith(error) {
+    this.e.t.close(error);
   }
   holdWrites(on) {
     this.e.hn = on, this.e.n.fe();

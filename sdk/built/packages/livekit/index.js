@@ -37,11 +37,13 @@ function names(token, { room, identity }) {
 }
 
 // src/move.ts
-import { ConclaveError as ConclaveError2 } from "../client/index.js";
+import { ConclaveError as ConclaveError3 } from "../client/index.js";
 import { useEffect, useRef, useState } from "react";
 
 // src/source.ts
+import { ConclaveError as ConclaveError2 } from "../client/index.js";
 var timeout = 1e4;
+var isStop = (error) => error instanceof ConclaveError2 && error.code === "forbidden";
 async function getToken({ token, tokenOptions }) {
   let timer;
   const late = new Promise((_, reject) => {
@@ -68,11 +70,14 @@ function useMove(call, props, own) {
       const from = readToken(latest.current.own);
       const next = async () => {
         const { token, tokenOptions } = latest.current.props;
-        const fromApp = await getToken({ token, tokenOptions: { ...tokenOptions, roomName: room } }).catch(() => "");
+        const fromApp = await getToken({ token, tokenOptions: { ...tokenOptions, roomName: room } }).catch((error) => {
+          if (isStop(error)) throw error;
+          return "";
+        });
         const stored = call.engine?.token;
         const found = [fromApp, stored, given].find((token2) => token2 && names(token2, { room, identity: from.identity }));
         if (found) return found;
-        throw new ConclaveError2("unauthenticated", `LiveKit has moved the participant to "${room}" without a token`);
+        throw new ConclaveError3("unauthenticated", `LiveKit has moved the participant to "${room}" without a token`);
       };
       const started = { room, from, next };
       const finish = (result) => setMove((move2) => move2 === started ? { ...move2, ...result } : move2);
@@ -119,7 +124,7 @@ function useToken(call, props) {
       try {
         return void await fetchToken();
       } catch (e) {
-        const delay = retryDelays[attempt];
+        const delay = isStop(e) ? void 0 : retryDelays[attempt];
         if (delay !== void 0) await new Promise((resolve) => setTimeout(resolve, delay));
         if (turn !== fetches.current) return;
         if (delay === void 0) return setError(e);
@@ -135,8 +140,9 @@ function useToken(call, props) {
   }, [wanted, refresh]);
   useEffect2(() => {
     if (!wanted || !call) return;
+    const failed = (error2) => isStop(error2) ? setError(error2) : console.error(error2);
     const changed = (_, participant) => {
-      if (participant === call.localParticipant) fetchToken().catch(console.error);
+      if (participant === call.localParticipant) fetchToken().catch(failed);
     };
     call.on("participantPermissionsChanged", changed);
     return () => void call.off("participantPermissionsChanged", changed);

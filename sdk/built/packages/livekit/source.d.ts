@@ -1,4 +1,4 @@
-import type { Token } from '../client/index.js';
+import { type Token } from '../client/index.js';
 import type { TokenSourceConfigurable, TokenSourceFetchOptions, TokenSourceFixed } from 'livekit-client';
 export interface TokenProps {
     /**
@@ -11,5 +11,7 @@ export interface TokenProps {
     /** A function or a `TokenSource` is asked again whenever this value changes, for example after a new login. */
     tokenKey?: string | number | boolean | null;
 }
+/** Reports whether the app's source has said that there will be no token, so that it must not be asked again. */
+export declare const isStop: (error: unknown) => boolean;
 /** Asks the app for a token. Rejects if the result is no access token, or if there is none in time. */
 export declare function getToken({ token, tokenOptions }: TokenProps): Promise<string>;

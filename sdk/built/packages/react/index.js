@@ -743,6 +743,8 @@ var ManagedRoom = class {
     /** The last error about another user's token that the console has shown. */
     __publicField(this, "reportedMismatch");
     __publicField(this, "syncing", false);
+    /** The error with which the token function has ended the room. */
+    __publicField(this, "stop");
     __publicField(this, "tokenCalls", 0);
     __publicField(this, "tokenChecks", 0);
     __publicField(this, "checkingToken", false);
@@ -842,6 +844,7 @@ var ManagedRoom = class {
       if (recheck) void this.checkToken();
     } else if (!this.reportMismatch(token)) {
       if (hadMismatch) this.room.wake();
+      if (this.stop && token) return this.leave();
       if (token && this.keyUnconfirmed) authorsOf(this.room).beforeTokenUse(token, request);
       this.tokenChecks++;
       this.unverified = this.checkingToken = this.keyUnconfirmed = false;
@@ -945,7 +948,7 @@ var ManagedRoom = class {
     const { token } = this.request.options;
     const checks = this.tokenChecks;
     const isFirstCall = !this.tokenCalls++;
-    const next = typeof token === "function" ? await token() : token || void 0;
+    const next = typeof token === "function" ? await this.callTokenFunction(token) : token || void 0;
     if (typeof token === "function" && typeof this.request.options.token !== "function") return this.nextToken();
     this.requireOwnUser(next);
     if (this.knowsUser && userOf(next) === void 0) return next;
@@ -965,6 +968,19 @@ var ManagedRoom = class {
       else if (!this.accepts(next)) this.leave();
     }
     return next;
+  }
+  /** Ends the room if the function throws `forbidden`, unless the props have replaced that call meanwhile. */
+  async callTokenFunction(source) {
+    const checks = this.tokenChecks;
+    try {
+      return await source();
+    } catch (error) {
+      if (!(error instanceof ConclaveError3 && error.code === "forbidden")) throw error;
+      if (checks !== this.tokenChecks) throw new Error(error.message);
+      this.stop = error;
+      internals(this.room).closeWith(error);
+      throw error;
+    }
   }
   unblock() {
     if (this.waitsForToken || !this.resume) return;
@@ -991,13 +1007,13 @@ var ManagedRoom = class {
   }
   /** Calls the token function again, and follows its result as if it were a new `token` prop. */
   async checkToken() {
+    if (this.stop) return this.leave();
     const check = ++this.tokenChecks;
     this.checkingToken = true;
     const isCurrent = () => check === this.tokenChecks && !this.left;
     let late;
     const getToken = async () => {
-      const source = this.request.options.token;
-      const token = await source();
+      const token = await this.callTokenFunction(this.request.options.token);
       const isUnusable = this.knowsUser && (userOf(token) === void 0 || isCurrent() && this.reportMismatch(token));
       return isUnusable ? void 0 : token;
     };
@@ -1005,6 +1021,7 @@ var ManagedRoom = class {
     while (isCurrent()) {
       const token = late ?? await call();
       if (!isCurrent()) return;
+      if (this.stop) return this.unverified ? this.leave() : void 0;
       if (this.mayGetStranger) return void (this.checkingToken = this.keyUnconfirmed = false);
       if (token ? !this.accepts(token) : this.unverified && !this.room.saving) return this.leave();
       if (token) {

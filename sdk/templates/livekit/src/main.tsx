@@ -22,4 +22,4 @@ firstLogin(text => root.render(<p role="status">{text}</p>)).then(({ token, serv
       </ConclaveRoom>
     </Call>,
   )
-})
+}, showError)

@@ -1,5 +1,5 @@
 'use client'
-import type { ConclaveError } from '@conclave/client'
+import { ConclaveError } from '@conclave/client'
 import { type MouseEvent, useCallback, useEffect, useState } from 'react'
 import { explain } from '@/lib/explain'
 import { RoomProvider, useCan, useEntries, useOthers, useRoom, useStatus } from '@/lib/hooks'
@@ -13,6 +13,8 @@ import { Seat } from './seat'
 export function JoinTable({ id, user, servers }: { id: string; user: string; servers: string }) {
   async function token() {
     const response = await fetch(`/api/token?table=${id}`, { method: 'POST' })
+    // `forbidden` closes the room. After any other error, the client asks again.
+    if (response.status === 403) throw new ConclaveError('forbidden', await response.text())
     if (!response.ok) throw new Error(await response.text())
     return response.text()
   }

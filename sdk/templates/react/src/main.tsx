@@ -19,4 +19,4 @@ firstLogin(text => root.render(<p role="status">{text}</p>)).then(({ user, room,
       <App />
     </RoomProvider>,
   )
-})
+}, showError)

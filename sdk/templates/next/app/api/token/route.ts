@@ -7,7 +7,7 @@ export async function POST(request: Request) {
   if (!user) return new Response('Sign in first.', { status: 401 })
   const room = new URL(request.url).searchParams.get('table') ?? ''
   const owner = await ownerOf(room)
-  if (!owner) return new Response('This table has ended.', { status: 404 })
+  if (!owner) return new Response('This table has ended.', { status: 403 })
   const role = user.id === owner ? 'host' : 'guest'
   return new Response(await backend().signToken({ user: user.id, name: user.name, room, role }))
 }
