@@ -41,6 +41,9 @@ type Client struct {
 // with another version of the protocol, is an error here. It tries for up to 5 s after the
 // lookup of the servers' names, or until ctx ends. Close the Client to leave all rooms.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
+	if len(cfg.Fences) > 0 {
+		return nil, wire.Errorf(wire.BadRequest, "Config.Fences is for NewHTTP, not for Dial")
+	}
 	first := cfg
 	first.Patience = dialLimit
 	h, err := NewHTTP(first)

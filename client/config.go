@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"conclave/client/wire"
 )
 
 // TokenSource returns the token that tells the servers who the caller is. It is called for each HTTP
@@ -34,10 +36,14 @@ type Config struct {
 	Servers []string
 	// Token returns the token; nil sends none. See ServerToken and StaticToken.
 	Token TokenSource
-	// LastingRooms names a backend's persistent rooms; a name may end in "*". Writes and locks in them act as with
-	// OpenLasting, and a join as with JoinOptions.Lasting. Until one is opened, it reads as empty instead of failing
-	// with ErrNoSession.
+	// LastingRooms names a backend's persistent rooms; a name may end in "*". Every call that opens, joins, writes or
+	// locks one makes it persistent, unless that call has OpenSession, Linger, IdleTimeout or Passive. Until one is
+	// opened, it reads as empty instead of failing with ErrNoSession.
 	LastingRooms []string
+	// Fences names up to 16 locks that another process holds, such as this one's parent. An HTTP changes a room only
+	// while all of them are held, and otherwise returns ErrStaleFence. Releases and renewals do not depend on them. Dial
+	// refuses this field. For a lock of this process, use HTTP.Fenced.
+	Fences []wire.Fence
 	// TLS configures https servers; nil means the defaults.
 	TLS *tls.Config
 	// DialContext makes network connections. With nil, the client looks up the servers' names itself. While a lookup

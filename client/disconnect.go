@@ -1,9 +1,6 @@
 package client
 
-import (
-	"context"
-	"net/http"
-)
+import "context"
 
 // DisconnectPeer removes a peer from the room like RemovePeer, but does not ban its user, who can join again at once.
 func (r *Room) DisconnectPeer(ctx context.Context, peer string) error {
@@ -16,7 +13,5 @@ func (r *Room) DisconnectPeer(ctx context.Context, peer string) error {
 
 // DisconnectPeer removes a peer from a room without banning its user, as Room.DisconnectPeer does.
 func (h *HTTP) DisconnectPeer(ctx context.Context, room, peer string) error {
-	c := newCall(http.MethodDelete, roomPath(room, "peers", peer), nil)
-	c.query.Set("bar", "false")
-	return h.do(ctx, c.write(""), nil)
+	return h.removePeer(ctx, room, peer, false, requestOptions{})
 }

@@ -116,8 +116,12 @@ func (w *lockWait) acquire(ctx context.Context) (*Grant, error) {
 func (w *lockWait) newCall() {
 	w.call = newCall(http.MethodPost, roomPath(w.room, "locks", storeName(w.o.store), w.key), nil)
 	request := w.o.request
-	request.owner = "" // it is in the body
-	request.set(w.call)
+	request.owner = ""   // it is in the body
+	if w.undoesFor > 0 { // a clean-up depends on no fence
+		request.set(w.call)
+	} else {
+		w.h.asChange(w.call, request)
+	}
 	w.call.settledBy, w.call.acquires, w.call.ofWait = settleLocks, true, w.o.wait > 0
 	w.call.releases, w.call.patience = w.undoesFor > 0, w.undoesFor
 	w.call.giveUp = time.Now().Add(max(w.h.patience, time.Until(w.until)+lastAttempt))
@@ -168,6 +172,7 @@ func (w *lockWait) setWait(d time.Duration) {
 	w.call.setBody(acquireBody{
 		Owner: w.o.request.owner, TTLMs: w.o.ttl.Milliseconds(), WaitMs: d.Milliseconds(), Data: w.o.data,
 		Mode: w.o.mode(), Permits: w.o.permits, DelayMs: w.o.delay.Milliseconds(), Instance: w.o.instance,
+		Passive: w.o.passive,
 	})
 }
 
@@ -226,6 +231,12 @@ func (w *lockWait) confirm(ctx context.Context, g *Grant) error {
 func (w *lockWait) mayRetry(err error) bool {
 	queued := w.pending || w.call.unsure
 	return queued && (!isFinalRefusal(err) || errors.Is(err, ErrLimitExceeded)) || w.call.mayRetry(err)
+}
+
+// mayHold reports whether a call that has failed may still have got the lock. Each request of a wait has its own key, so
+// the refusal of a later one's fences says nothing about an earlier one.
+func (w *lockWait) mayHold(err error) bool {
+	return MayHaveApplied(err) || errors.Is(err, ErrStaleFence) && w.waits && (w.pending || w.call.unsure)
 }
 
 // verdict turns "not applied" into "unknown" while an earlier request may still be granted.

@@ -45,7 +45,7 @@ func (h *HTTP) TryLock(ctx context.Context, room, key string, opts ...LockOption
 
 func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, opts []LockOption) (*Lock, error) {
 	o, err := newHTTPLockOptions(wait, opts)
-	o.request = h.opening(room, o.request)
+	o.request = h.openingLock(room, o)
 	name := heldKey{h, room, lockName{storeName(o.store), key}}
 	if err == nil && !o.shared && o.permits <= 1 { // over HTTP, each call is an owner of its own
 		err = name.refuseNested(ctx, h.log, o)
@@ -70,7 +70,7 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 	if closed || err != nil {
 		h.handles.remove(w.use)
 	}
-	if MayHaveApplied(err) || g != nil && (err != nil || closed) {
+	if w.mayHold(err) || g != nil && (err != nil || closed) {
 		w.undo(ctx)
 	}
 	if closed {
@@ -132,14 +132,14 @@ func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption
 	if err != nil {
 		return nil, err
 	}
-	o.request = h.opening(room, o.request)
+	o.request = h.openingLock(room, o)
 	h.fitToHandles(ctx, heldKey{h, room, lockName{storeName(o.store), key}}, &o)
 	if err := h.handles.awaitUndos(ctx, o.ownedLock(room, key)); err != nil {
 		return nil, err
 	}
 	w := h.newLockWait(room, key, o)
 	g, err := w.run(ctx)
-	if MayHaveApplied(err) && !o.named { // the caller does not know the owner
+	if w.mayHold(err) && !o.named { // the caller does not know the owner
 		w.undo(ctx)
 	}
 	return g, err
@@ -157,6 +157,7 @@ type acquireBody struct {
 	DelayMs int64  `json:"delay_ms,omitempty"`
 
 	Instance string `json:"instance,omitempty"`
+	Passive  bool   `json:"passive,omitempty"`
 }
 
 // Renew renews the lease of a lock and returns how long it lasts from now. If the lock is not held
@@ -214,24 +215,26 @@ type grantID struct {
 // Break takes a lock away from its holders. The next in the queue gets it. If nobody holds it, the
 // error is ErrNotHolder. A late call can end the next holder's lock, so prefer BreakFence.
 func (h *HTTP) Break(ctx context.Context, room, key string, in ...StoreOption) error {
-	return h.breakLock(ctx, room, key, 0, in)
+	return h.breakLock(ctx, room, key, nil, in, requestOptions{})
 }
 
 // BreakFence is like Break, but ends only the grant with this fence, which LockInfo shows. If that grant has already
 // ended, the error is ErrNotHolder. A fence of 0 is refused with ErrBadRequest.
 func (h *HTTP) BreakFence(ctx context.Context, room, key string, fence uint64, in ...StoreOption) error {
-	if fence == 0 {
-		return wire.Errorf(wire.BadRequest, "fence: 0 is not the fencing token of a holder")
-	}
-	return h.breakLock(ctx, room, key, fence, in)
+	return h.breakLock(ctx, room, key, &fence, in, requestOptions{})
 }
 
-// breakLock ends all grants if fence is 0.
-func (h *HTTP) breakLock(ctx context.Context, room, key string, fence uint64, in []StoreOption) error {
+// breakLock ends all grants if fence is nil.
+func (h *HTTP) breakLock(ctx context.Context, room, key string, fence *uint64, in []StoreOption, o requestOptions) error {
 	c := lockCall(http.MethodDelete, room, key, in, nil)
 	c.query.Set("break", "true")
-	setNumber(c.query, "fence", fence)
-	return h.unopenedAs(wire.NotHolder, room, h.do(ctx, c.write(""), nil))
+	if fence != nil {
+		if *fence == 0 {
+			return wire.Errorf(wire.BadRequest, "fence: 0 is not the fencing token of a holder")
+		}
+		setNumber(c.query, "fence", *fence)
+	}
+	return h.unopenedAs(wire.NotHolder, room, h.do(ctx, h.asChange(c, o), nil))
 }
 
 // LockInfo shows who holds a lock and who waits for it. If nobody does, the error is ErrNotFound.

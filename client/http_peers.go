@@ -7,14 +7,30 @@ import (
 
 // RemovePeer removes a peer from a room, as Room.RemovePeer does.
 func (h *HTTP) RemovePeer(ctx context.Context, room, peer string) error {
-	c := newCall(http.MethodDelete, roomPath(room, "peers", peer), nil)
-	return h.do(ctx, c.write(""), nil)
+	return h.removePeer(ctx, room, peer, true, requestOptions{})
 }
 
-// Unbar lets a user whose peer was removed come back into the room.
+func (h *HTTP) removePeer(ctx context.Context, room, peer string, bar bool, o requestOptions) error {
+	c := newCall(http.MethodDelete, roomPath(room, "peers", peer), nil)
+	if !bar {
+		c.query.Set("bar", "false")
+	}
+	return h.do(ctx, h.asChange(c, o), nil)
+}
+
+// Bar bans a user from a room, whether or not the user is there, and removes the user's peers. The ban lasts until the
+// session ends, or for 24 hours in a persistent room. It is for servers and operators.
+func (h *HTTP) Bar(ctx context.Context, room, user string) error {
+	return h.changeBan(ctx, http.MethodPut, room, user, requestOptions{})
+}
+
+// Unbar lets a user who was banned or whose peer was removed come back into the room.
 func (h *HTTP) Unbar(ctx context.Context, room, user string) error {
-	c := newCall(http.MethodDelete, roomPath(room, "barred", user), nil)
-	return h.do(ctx, c.write(""), nil)
+	return h.changeBan(ctx, http.MethodDelete, room, user, requestOptions{})
+}
+
+func (h *HTTP) changeBan(ctx context.Context, method, room, user string, o requestOptions) error {
+	return h.do(ctx, h.asChange(newCall(method, roomPath(room, "barred", user), nil), o), nil)
 }
 
 // Peer returns one peer of a room. If it is not there, the error is ErrNotFound.
@@ -41,6 +57,5 @@ func (h *HTTP) SetRole(ctx context.Context, room, peer, role string, opts ...Req
 
 func (h *HTTP) setPeer(ctx context.Context, room, peer string, body any, opts []RequestOption) error {
 	c := newCall(http.MethodPatch, roomPath(room, "peers", peer), body)
-	newRequestOptions(opts).set(c)
-	return h.do(ctx, c, nil)
+	return h.do(ctx, h.asChange(c, newRequestOptions(opts)), nil)
 }

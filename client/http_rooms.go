@@ -65,7 +65,7 @@ type opening struct {
 	Keep        map[string]int            `json:"keep,omitempty"`
 	Raise       bool                      `json:"raise,omitempty"`
 
-	session string
+	request requestOptions
 	err     error // of an option
 }
 
@@ -87,7 +87,7 @@ func RaiseLimits() OpenOption { return openFunc(func(o *opening) { o.Raise = tru
 
 // OnlySession makes OpenRoom change this live session, and never open one. If it has ended, the error is ErrSessionEnded.
 func OnlySession(id string) OpenOption {
-	return openFunc(func(o *opening) { o.session, o.err = id, cmp.Or(o.err, checkSession(id)) })
+	return openFunc(func(o *opening) { o.request.session, o.err = id, cmp.Or(o.err, checkSession(id)) })
 }
 
 // Grace is how long a peer whose connection is lost may take to come back, at most 10 minutes. With
@@ -129,7 +129,7 @@ func Content(store string, data map[string]any) OpenOption {
 }
 
 // OpenRoom opens a session before a peer joins. If the room has a live session already, that one
-// is returned. Only Lasting, LastingFor, RaiseLimits and Keep change it.
+// is returned. Only Lasting, LastingFor, RaiseLimits and Keep change it. In Config.LastingRooms, Lasting is the default.
 func (h *HTTP) OpenRoom(ctx context.Context, room string, opts ...OpenOption) (*RoomInfo, error) {
 	info, _, err := h.EnsureRoom(ctx, room, opts...)
 	return info, err
@@ -144,10 +144,16 @@ func (h *HTTP) EnsureRoom(ctx context.Context, room string, opts ...OpenOption) 
 	if body.err != nil {
 		return nil, false, body.err
 	}
+	if !body.Lasting && body.Linger == nil && body.IdleTimeout == 0 { // the call has chosen no lifetime
+		declared := h.opening(room, body.request).lifetime
+		body.Lasting = declared.lasting
+		if !declared.lasting {
+			body.IdleTimeout = declared.open.Milliseconds()
+		}
+	}
 	h.shortTimes.check(h.log, time.Duration(body.IdleTimeout)*time.Millisecond)
 	c := newCall(http.MethodPut, roomPath(room), body)
-	requestOptions{session: body.session}.set(c)
-	info, err := answer[RoomInfo](ctx, h, c)
+	info, err := answer[RoomInfo](ctx, h, h.asChange(c, body.request))
 	return info, err == nil && c.status == http.StatusCreated, err
 }
 
@@ -155,8 +161,7 @@ func (h *HTTP) EnsureRoom(ctx context.Context, room string, opts ...OpenOption) 
 // gone. With InSession it ends only that session.
 func (h *HTTP) EndRoom(ctx context.Context, room string, opts ...RequestOption) error {
 	c := newCall(http.MethodDelete, roomPath(room), nil)
-	newRequestOptions(opts).set(c)
-	err := h.do(ctx, c, nil)
+	err := h.do(ctx, h.asChange(c, newRequestOptions(opts)), nil)
 	if ended, underLock := ctx.Value(endedKey{room}).(*atomic.Bool); underLock && err == nil {
 		ended.Store(true)
 	}

@@ -111,8 +111,7 @@ func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*
 	if !c.spansRooms {
 		o = h.opening(room, o)
 	}
-	o.set(c)
-	return answer[TxnResult](ctx, h, c)
+	return answer[TxnResult](ctx, h, h.asChange(c, o))
 }
 
 // write runs a write.
@@ -133,7 +132,7 @@ func (h *HTTP) write(ctx context.Context, room string, op operation, opts []Writ
 	if err != nil {
 		return nil, err
 	}
-	return answer[outcome](ctx, h, c)
+	return answer[outcome](ctx, h, h.asChange(c, change.request))
 }
 
 // hasRoute reports whether the interface has a route that says all of the change. The others are
@@ -188,7 +187,7 @@ const (
 	jsonPatchType  = "application/json-patch+json"  // RFC 6902
 )
 
-// call makes the request of a change that has a route.
+// call makes the request of a change that has a route, without its request options.
 func (c *change) call(room string) (*call, error) {
 	store := roomPath(room, "stores", storeName(c.Store))
 	key := store + "/keys/" + url.PathEscape(c.Key)
@@ -249,7 +248,6 @@ func (c *change) call(room string) (*call, error) {
 		}
 		call.query.Set("bind", peer)
 	}
-	c.request.set(call)
 	return call, nil
 }
 

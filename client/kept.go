@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"net/http"
 	"slices"
 
 	"conclave/client/wire"
@@ -46,9 +45,8 @@ func (r *Room) DeleteMessage(ctx context.Context, topic, id string) (*Deleted, e
 
 // DeleteMessage deletes a kept message, as Room.DeleteMessage does.
 func (h *HTTP) DeleteMessage(ctx context.Context, room, topic, id string, opts ...RequestOption) (*Deleted, error) {
-	c := newCall(http.MethodDelete, roomPath(room, "messages", topic, id), nil)
-	newRequestOptions(opts).set(c)
-	return asDeleted(answer[outcome](ctx, h, c))
+	change := &change{Op: DeleteMessageOp(topic, id), request: newRequestOptions(opts)}
+	return asDeleted(h.writeAsTxn(ctx, room, change)) // its own route cannot open a room
 }
 
 // Messages reads a page of the kept messages of a topic. After and Before take the id of a message.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -16,10 +17,19 @@ func (c *Config) isLasting(room string) bool {
 	})
 }
 
-// opening adds OpenLasting to the options of a write or a lock, if Config.LastingRooms names its room.
+// opening completes the options of a write or a lock. If the call has chosen no lifetime, it gets that of its handle, or
+// else OpenLasting if Config.LastingRooms names its room.
 func (h *HTTP) opening(room string, o requestOptions) requestOptions {
-	o.lasting = o.lasting || h.cfg.isLasting(room)
+	o.lifetime = cmp.Or(o.lifetime, o.declared, lifetime{lasting: h.cfg.isLasting(room)})
 	return o
+}
+
+// openingLock is opening for an acquire. A passive one is no use of the room, so it opens none.
+func (h *HTTP) openingLock(room string, o lockOptions) requestOptions {
+	if o.passive {
+		return o.request
+	}
+	return h.opening(room, o.request)
 }
 
 // isUnopened reports whether err only says that nobody has written to one of Config.LastingRooms yet.

@@ -98,7 +98,7 @@ func (h *HTTP) Send(ctx context.Context, room, topic string, data any, opts ...S
 	if !m.Ephemeral { // such a message cannot open a session
 		m.request = h.opening(room, m.request)
 	}
-	m.request.set(c)
+	h.asChange(c, m.request)
 	if m.Ephemeral { // the servers do not remember it, so it must not be repeated
 		c.repeat, c.ownKey, c.settledBy = false, false, nil
 		c.header.Del("Idempotency-Key")

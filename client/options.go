@@ -30,7 +30,7 @@ type ListOption interface{ list(*query) }
 type WriteOption interface{ write(*change) error }
 
 // LockOption modifies the taking of a lock: InStore, TTL, Wait, LockData, Shared, Permits,
-// LockDelay, LockInstance, ReleaseOnDetach, OnLockStatus, and every RequestOption.
+// LockDelay, LockInstance, Passive, ReleaseOnDetach, OnLockStatus, and every RequestOption.
 type LockOption interface{ lock(*lockOptions) error }
 
 // StoreOption names a store: InStore.

@@ -14,6 +14,7 @@ type lockOptions struct {
 	data     json.RawMessage
 	onDetach bool
 	shared   bool
+	passive  bool
 	permits  int
 	delay    time.Duration
 	onStatus func(LockStatus)
@@ -81,6 +82,13 @@ func LockData(v any) LockOption {
 // refuses this option.
 func ReleaseOnDetach() LockOption {
 	return lockFunc(func(o *lockOptions) error { o.onDetach = true; return nil })
+}
+
+// Passive says that the lock is no use of its room. Taking, holding and releasing it neither restarts nor suspends the
+// room's idle timeout or linger, and the lock is lost when the room ends. The call opens no room, so it cannot have
+// OpenLasting or OpenSession. It is for HTTP.
+func Passive() LockOption {
+	return lockFunc(func(o *lockOptions) error { o.passive = true; return nil })
 }
 
 // Shared takes the lock together with others that ask for it with Shared. A Room is one owner for

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"conclave/client/wire"
@@ -21,10 +22,17 @@ type RequestOption interface {
 // requestOptions are what only HTTP takes.
 type requestOptions struct {
 	session, idempotencyKey, owner string
-	open                           time.Duration
-	lasting                        bool
 	audit                          string
-	err                            error // of an option
+	lifetime                                // that the call itself has chosen
+	declared                       lifetime // that of the call's handle; see HTTP.opening
+	fences                         string   // those of the call's handle, as in wire.HeaderFences
+	err                            error    // of an option
+}
+
+// lifetime says how a change opens its room. The zero value opens none.
+type lifetime struct {
+	open    time.Duration
+	lasting bool
 }
 
 type requestFunc func(*requestOptions)
@@ -59,6 +67,19 @@ func (r requestOptions) refuseInRoom() error {
 				"are for calls of HTTP, not of a Room")
 	}
 	return nil
+}
+
+// asChange makes c a change of a room, which has these options, and depends on Config.Fences.
+func (h *HTTP) asChange(c *call, r requestOptions) *call {
+	r.set(c)
+	fences := r.fences
+	if len(h.cfg.Fences) > 0 {
+		fences = strings.TrimSuffix(wire.FormatFences(h.cfg.Fences)+", "+fences, ", ")
+	}
+	if fences != "" {
+		c.header.Set(wire.HeaderFences, fences)
+	}
+	return c
 }
 
 // set adds the options to a call, which is a write from now on.
@@ -116,7 +137,8 @@ func LockOwner(owner string) RequestOption {
 func OpenLasting() RequestOption { return requestFunc(func(r *requestOptions) { r.lasting = true }) }
 
 // OpenSession opens a session if the room has none. That session ends when it was not used for the
-// time idle. Without it (or with 0), the error in a room without a session is ErrNoSession.
+// time idle. Without it (or with 0), the error in a room without a session is ErrNoSession. It takes precedence over
+// Config.LastingRooms.
 func OpenSession(idle time.Duration) RequestOption {
 	return requestFunc(func(r *requestOptions) { r.open = idle })
 }

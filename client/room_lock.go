@@ -61,8 +61,8 @@ func (r *Room) lock(ctx context.Context, key string, wait time.Duration, opts []
 	if err == nil {
 		err = o.request.refuseInRoom()
 	}
-	if err == nil && o.instance != "" {
-		err = wire.Errorf(wire.BadRequest, "LockInstance is for locks of HTTP, not of a Room")
+	if err == nil && (o.instance != "" || o.passive) {
+		err = wire.Errorf(wire.BadRequest, "LockInstance and Passive are for locks of HTTP, not of a Room")
 	}
 	if err != nil {
 		return nil, err

@@ -265,6 +265,18 @@ type Txn struct {
 
 	// SumsOnly omits the computed values from the results, except those of add. It needs the feature "sums_only".
 	SumsOnly bool `json:"sums_only,omitempty"`
+
+	// Rooms has the options of the other rooms of a transaction over HTTP, by name.
+	Rooms map[string]TxnRoom `json:"rooms,omitempty"`
+}
+
+// TxnRoom says how a transaction treats one of its rooms.
+type TxnRoom struct {
+	// If the transaction writes the room, Lasting makes it persistent, and OpenMS opens it with this idle timeout.
+	Lasting bool  `json:"lasting,omitempty"`
+	OpenMS  int64 `json:"open_ms,omitempty"`
+	// Session must be the room's live session, even if the transaction only reads the room.
+	Session string `json:"session,omitempty"`
 }
 
 // OpResult is the result of one operation of a transaction. Entry and Value are absent, and Version is set, if the
