@@ -27,8 +27,8 @@ func TestCutOff_OnlyTheLinkToTheLeaderFails(t *testing.T) {
 		"dropped both ways":        {func(n *Network, l, f string) { n.Cut(l, f); n.Cut(f, l) }, 2600 * time.Millisecond},
 		"dropped to the leader":    {func(n *Network, l, f string) { n.Cut(f, l) }, 2600 * time.Millisecond},
 		"the follower cannot dial": {func(n *Network, l, f string) { n.Sever(f, l) }, 2600 * time.Millisecond},
-		// Here raft's timeout comes first.
-		"the leader cannot dial": {func(n *Network, l, f string) { n.Sever(l, f) }, 4100 * time.Millisecond},
+		// Here Raft comes first, which takes up to three timeouts.
+		"the leader cannot dial": {func(n *Network, l, f string) { n.Sever(l, f) }, 4600 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, ordinary(190), func(t *testing.T, c *Cluster, h *History) {
