@@ -16,9 +16,7 @@ FACTOR   ?= 3
 FUZZTIME ?= 30s
 VERSION  ?= $(shell cat VERSION)
 BUSY     ?= 1m
-FROM     ?= 0.16.0
-# The oldest release from which a rolling upgrade works.
-OLDEST    = 0.15.0
+FROM     ?= 0.17.0
 MAKEFLAGS += --no-print-directory
 
 # All tests and linters, and all clones, share one compilation. Like the releases, it leaves out gin's MessagePack, which
@@ -151,8 +149,7 @@ faults: ## faults of real processes, disks and networks (some need root): make f
 	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) BUSY=$(BUSY) LOADS=all \
 	  go test -count=1 -timeout 0 -v -run 'mixed_load|[fF]aults_' $(TESTFLAGS) ./cmd/conclave/e2e
 
-upgrade: ## from OLDEST and the last release to this tree and back, under load; from one commit: make upgrade FROM=0.16.0
-	$(if $(filter file,$(origin FROM)),cmd/conclave/e2e/testdata/releases/run.sh upgrade $(OLDEST))
+upgrade: ## from the last release to this tree and back, under load; from another commit: make upgrade FROM=COMMIT
 	cmd/conclave/e2e/testdata/releases/run.sh upgrade $(FROM)
 
 fuzz: ## every fuzz target for FUZZTIME each

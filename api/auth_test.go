@@ -284,17 +284,6 @@ func testG13_ARemovedUserStaysOut(t *testing.T) {
 	sockets.join("r", keys.hello("ada", "guest"))
 }
 
-func TestABanByNameNeedsItsRules(t *testing.T) {
-	memnet.Bubble(t, func(t *testing.T) {
-		s := serveStore(t, unhurried(), newTestStoreAt(t, fsm.TwelfthRules))
-		s.open("r")
-		refused := s.do("PUT", "/v1/rooms/r/barred/ada", "")
-		if refused.refused(wire.BadRequest); !strings.Contains(refused.body, "finish-upgrade") {
-			t.Errorf("got %s", refused.body)
-		}
-	})
-}
-
 // Revoked tokens count for nothing, and the connections that came with them are closed. Newer ones are valid.
 func TestG13_RevokedTokens(t *testing.T) { memnet.Bubble(t, testG13_RevokedTokens) }
 

@@ -8,7 +8,6 @@ import (
 
 	"conclave/access/token"
 	"conclave/client/wire"
-	"conclave/fsm"
 	"conclave/internal/memnet"
 )
 
@@ -60,20 +59,6 @@ func TestOtherRooms_TheErrorNamesTheRoom(t *testing.T) {
 		if own, other := s.svc.Recent.Refusals("game/7"), s.svc.Recent.Refusals("r"); len(own) != 2 || len(other) > 0 {
 			t.Errorf("the refusing room lists %+v, and that of the URL %+v", own, other)
 		}
-	})
-}
-
-func TestOtherRooms_NeedTheirRules(t *testing.T) {
-	memnet.Bubble(t, func(t *testing.T) {
-		s := serveStore(t, unhurried(), newTestStoreAt(t, fsm.TwelfthRules))
-		s.open("r")
-		for _, body := range []string{moveToGame, `{"if":[{"room":"a","key":"k","absent":true}],"then":[{"do":"get","key":"k"}]}`} {
-			refused := s.do("POST", "/v1/rooms/r/txn", body)
-			if refused.refused(wire.BadRequest); !strings.Contains(refused.body, "finish-upgrade") {
-				t.Errorf("%s: %s", body, refused.body)
-			}
-		}
-		s.do("POST", "/v1/rooms/r/txn", `{"then":[{"do":"put","room":"r","key":"k","value":1}]}`).want(200)
 	})
 }
 

@@ -10,7 +10,6 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
-	"conclave/fsm"
 	"conclave/internal/memnet"
 )
 
@@ -55,16 +54,6 @@ func TestG5_Renewals_OneRefusedItemDoesNotAffectTheOthers(t *testing.T) {
 		s.do("POST", "/v1/policy/revoke", `{"user":"app"}`, file.operator()...).want(200)
 		if got := s.notRenewed([]wire.Renewal{a, b}, all...); got != "[0 1]" {
 			t.Errorf("with a revoked token: %s", got)
-		}
-	})
-}
-
-func TestRenewals_NeedTheirRules(t *testing.T) {
-	memnet.Bubble(t, func(t *testing.T) {
-		s := serveStore(t, unhurried(), newTestStoreAt(t, fsm.TwelfthRules))
-		body := string(protocol.Marshal(wire.Renewals{Locks: []wire.Renewal{s.lockFor("a", "k")}}))
-		if d := s.do("POST", "/v1/renewals", body).refused(wire.BadRequest); d["reason"] != "rules" {
-			t.Errorf("details: %v", d)
 		}
 	})
 }

@@ -63,7 +63,7 @@ func (r *Room) tryHello(c *conn, token string, limit time.Duration) (*wire.Welco
 		}
 		if r.Node() == "" && !slices.Contains(w.Features, newestFeature) {
 			return nil, r.helloRefused(wire.Errorf(wire.BadRequest,
-				"the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"))
+				"the servers are too old for this client: upgrade them, and finish the upgrade"))
 		}
 		return w, nil
 	}

@@ -111,7 +111,6 @@ type roomsWatch struct {
 	sessions map[string]string // of the rooms that the program has
 	live     map[string]string // the pages of the list of live sessions so far
 	synced   bool
-	unknown  int // responses in a row from servers without the route
 	ready    []RoomUpdate
 }
 
@@ -128,9 +127,6 @@ func (w *roomsWatch) read(ctx context.Context) error {
 	}
 	var f wire.PrefixFrame
 	id, err := s.readFrame(ctx, &f)
-	if errors.Is(err, ErrNotFound) {
-		return w.lacksRoute()
-	}
 	if err != nil {
 		return err
 	}
@@ -138,19 +134,9 @@ func (w *roomsWatch) read(ctx context.Context) error {
 		s.unreadable.reached(f.Rev)
 		s.rev = f.Rev
 	}
-	w.unknown, s.position = 0, id
+	s.position = id
 	w.receive(&f)
 	return nil
-}
-
-// lacksRoute returns the error for a server of an earlier version. During an upgrade, another one has the route.
-func (w *roomsWatch) lacksRoute() error {
-	const why = "the server cannot watch several rooms: GET /v1/events needs version 0.16.0"
-	w.unknown++
-	if w.stream.opened || w.unknown < 3*len(w.stream.h.bases) {
-		return wire.Errorf(wire.Unavailable, why)
-	}
-	return wire.Errorf(wire.BadRequest, why)
 }
 
 func (w *roomsWatch) receive(f *wire.PrefixFrame) {

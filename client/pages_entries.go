@@ -2,13 +2,10 @@ package client
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"slices"
 	"strings"
 	"time"
-
-	"conclave/client/wire"
 )
 
 // wholeListLimit is how much longer than other responses a whole list may take.
@@ -49,11 +46,7 @@ func listOverHTTP(opts []ListOption, list func(...ListOption) (*Entries, error))
 	if err != nil || first.Next == "" {
 		return first, err
 	}
-	all, err := list(append(slices.Clip(opts), listFunc(func(q *query) { q.all, q.Limit = true, 0 }))...)
-	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.BadRequest && e.Details["field"] == "all" {
-		return nil, wire.Errorf(wire.BadRequest, "a list of several pages needs servers of 0.17.0 or later; upgrade them")
-	}
-	return all, err
+	return list(append(slices.Clip(opts), listFunc(func(q *query) { q.all, q.Limit = true, 0 }))...)
 }
 
 // listAll reads a list at one revision. A socket sends one of several pages as the snapshot of a watch.

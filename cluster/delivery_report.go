@@ -6,7 +6,7 @@ import "context"
 func (n *Node) ServeDeliveries(report func() []byte) { n.reports.deliveries.Store(&report) }
 
 // DeliveriesOfLeader returns the leader's report of ServeDeliveries, nil if it sends none within one timeout. It asks
-// only once, because the report is for display, and a leader of an earlier release never sends it.
+// only once, because the report is for display.
 func (n *Node) DeliveriesOfLeader(ctx context.Context) (report []byte) {
 	leader := n.leader.id()
 	if leader == "" || leader == n.env.self.ServerID() {

@@ -38,7 +38,7 @@ func (hb *heartbeats) run() {
 			hb.channel.Send(ctx, id, methodHeartbeat, beat, func(data []byte, err error) {
 				cancel()
 				var a heartbeatAnswer
-				if err == nil && decode(data, &a) == nil || isNotLeader(err) { // as new leaders of earlier releases do
+				if err == nil && decode(data, &a) == nil {
 					hb.leader.toLeader.Add(time.Since(sent))
 					hb.answered(a)
 				}

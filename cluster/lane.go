@@ -120,11 +120,5 @@ func checkCommand(v *fsm.View, c *fsm.Command, size int) *fsm.Refusal {
 			Details: fsm.Details{Limit: "command_bytes", Max: fsm.MaxCommandBytes, Actual: int64(size)},
 		}
 	}
-	if v.Rules() < fsm.OtherRoomsRules && c.Txn.NamesOtherRooms() {
-		return fsm.OtherRoomsTooNew()
-	}
-	if v.Rules() < fsm.BarRules && c.Kind == fsm.CommandBar {
-		return fsm.BarTooNew()
-	}
 	return c.Check()
 }

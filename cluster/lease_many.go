@@ -6,9 +6,6 @@ import (
 	"conclave/fsm"
 )
 
-// RenewAllRules are the rules from which on every leader knows the request of RenewAll.
-const RenewAllRules = fsm.TwelfthRules + 1
-
 type renewAllRequest struct {
 	Leases []fsm.LeaseRef `cbor:"1,keyasint"`
 }

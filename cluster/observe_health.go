@@ -56,10 +56,10 @@ func (v *vitals) report() health.Report {
 	late, asLeader := v.lateness.Get(time.Now())
 	r := health.Report{
 		Addr: v.cfg.PeerAddr, Applied: v.machine.View().Index(), Stopping: v.stopping.Load(),
-		Disk: v.raft.DiskLatency(), Late: late, LateAsLeader: &asLeader, Overloaded: v.gate.Starved(time.Now()),
+		Disk: v.raft.DiskLatency(), Late: late, LateAsLeader: asLeader, Overloaded: v.gate.Starved(time.Now()),
 	}
 	r.Typical, r.Pending, r.Idle = v.raft.DiskTimes()
-	r.Last, r.SlowFor = v.raft.LastDiskWrite(), new(v.raft.DiskSlowFor())
+	r.Last, r.SlowFor = v.raft.LastDiskWrite(), v.raft.DiskSlowFor()
 	r.Dials = v.members.dials.Report(time.Now(), v.members.isVoter)
 	return v.linkHealth.Complete(v.leader.contact(), r)
 }

@@ -39,7 +39,7 @@ const maxCandidates = 100
 // restoreVoteKey holds the vote of an ordinary node in the stable store, because those who ask it may not see each other.
 var restoreVoteKey = []byte("conclave.restoring")
 
-// restoreProbe is a probe that a node of an earlier release takes for an ordinary one.
+// restoreProbe is a probe that a running node takes for an ordinary one.
 type restoreProbe struct {
 	From      string `cbor:"100,keyasint"`
 	WantsVote bool   `cbor:"101,keyasint,omitempty"`
@@ -209,7 +209,7 @@ func (t *RestoreTurn) askForVotes(ctx context.Context, names []string, addrs map
 		}
 		rivals = append(append(rivals, answer.Vote), answer.Candidates...)
 	}
-	for _, rival := range rivals { // nodes of earlier releases do not vote
+	for _, rival := range rivals {
 		if rival != "" && rival != t.node && !slices.Contains(names, rival) {
 			return fmt.Errorf("%s was chosen to restore the backup. If it is gone for good, stop the other nodes, "+
 				"rename their data directories, and start them again", rival)

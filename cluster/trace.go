@@ -89,8 +89,7 @@ func (t *tracer) traceApplied(sent *sentBatch, p *fsm.Published) {
 	}
 }
 
-// traceRequest goes to the leader just after the batch whose commands have these spans. A leader of an older version
-// refuses it, which does no harm.
+// traceRequest goes to the leader just after the batch whose commands have these spans.
 type traceRequest struct {
 	Incarnation uint64   `cbor:"1,keyasint"`
 	Seq         uint64   `cbor:"2,keyasint"`

@@ -69,7 +69,7 @@ func (l *leadership) sleepInTerm(d time.Duration) bool {
 	}
 }
 
-// surveyConnections returns the responses of the voters that Raft reaches. Releases up to 0.12.0 give none.
+// surveyConnections returns the responses of the voters that Raft reaches.
 func (l *leadership) surveyConnections() map[string]health.Connections {
 	ctx, cancel := context.WithTimeout(l.ctx, 2*l.timeout)
 	defer cancel()

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -86,23 +85,6 @@ func (up *upgrader) upgradedMembers(rules int) (starts map[raft.ServerID]uint64,
 		}
 	}
 	return starts, waiting
-}
-
-// MembersWithout returns the members that last ran a version without these rules.
-func (n *Node) MembersWithout(rules int) (names []string) {
-	view := n.View()
-	if view.Rules() >= rules {
-		return nil
-	}
-	known, _ := n.upgrader.upgradedMembers(0) // those that have registered
-	upgraded, _ := n.upgrader.upgradedMembers(rules)
-	for id := range known {
-		if _, ok := upgraded[id]; !ok && nodeOf(id) != n.ID() {
-			names = append(names, nodeOf(id))
-		}
-	}
-	slices.Sort(names)
-	return names
 }
 
 // pending returns the upgrade that is under way, nil if there is none. It also starts the countdown when all members

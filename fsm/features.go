@@ -8,14 +8,8 @@ var features = []string{
 	"kept_messages", "session_changed", "tally", "large_stores", "presence", "leaked_keys", "app_rules", "message_pages",
 	"key_ended", "lock_instances", "request_floors", "conflict_skips", "bounds", "absent_fields", "raise",
 	"stop_unless_bound", "sums_only", "quota_rules", "policy_grace", "nested_values", "webhook_conditions",
-	"merge_as_put", "socket_floors",
+	"merge_as_put", "socket_floors", "other_rooms",
 }
 
 // Features returns the names of the features that clients may use.
-func (v *View) Features() []string {
-	names := slices.Clone(features)
-	if v.s.has(transactionsSpanRooms) {
-		names = append(names, "other_rooms")
-	}
-	return names
-}
+func (v *View) Features() []string { return slices.Clone(features) }

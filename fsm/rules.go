@@ -26,7 +26,7 @@ const (
 )
 
 // OldestWritableRules are the oldest rules under which a cluster takes writes. Earlier ones only replay old logs.
-const OldestWritableRules = EleventhRules
+const OldestWritableRules = ThirteenthRules
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.
 const (

@@ -106,18 +106,10 @@ func (c *change) peersOf(user string) (peers []*Peer) {
 	return peers
 }
 
-// BarRules are the rules from which on CommandBar exists.
-const BarRules = absentUsersAreBanned
-
-// BarTooNew refuses CommandBar before those rules have begun.
-func BarTooNew() *Refusal {
-	return badRequest("user", "a user who is not in the room can be banned only once the cluster's upgrade is finished")
-}
-
 // barByName bans a user who may have left already.
 func (c *change) barByName(user string) *Refusal {
 	if !c.has(absentUsersAreBanned) {
-		return BarTooNew()
+		return badRequest("user", "a user who is not in the room can be banned only once the cluster's upgrade is finished")
 	}
 	if no := c.rights.mayBarByName(); no != nil {
 		return no

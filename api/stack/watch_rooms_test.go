@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -26,26 +25,16 @@ func orFail[T any](t *testing.T) func(T, error) T {
 	}
 }
 
-func TestWatchRooms_OutlastsTokensAndAnOldNode(t *testing.T) {
+func TestWatchRooms_OutlastsTokens(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		w := &world{}
 		w.start(t, Options{Sim: sim.Options{Nodes: 1}})
-		old := orFail[*memnet.Listener](t)(w.Clients.Listen(proxyAddr))
-		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, `{"code":"not_found","retry":"never","detail":"there is no such route"}`, http.StatusNotFound)
-		})}
-		go func() { _ = server.Serve(old) }() // it ends with Close
-		defer server.Close()
-		dial := func(servers ...string) *client.HTTP {
-			cfg := w.Config()
-			cfg.Servers = servers
-			cfg.Token = func(context.Context) (string, error) { return w.sign("backend", "server"), nil }
-			h := orFail[*client.HTTP](t)(client.NewHTTP(cfg))
-			t.Cleanup(func() { h.Close() })
-			return h
-		}
-		h, mixed := dial("http://"+Addr(0)), dial("http://"+proxyAddr, "http://"+Addr(0))
-		next, stop := iter.Pull2(mixed.WatchRooms(t.Context(), "a/"))
+		cfg := w.Config()
+		cfg.Token = func(context.Context) (string, error) { return w.sign("backend", "server"), nil }
+		h := orFail[*client.HTTP](t)(client.NewHTTP(cfg))
+		defer h.Close()
+		next, stop := iter.Pull2(h.WatchRooms(t.Context(), "a/"))
+		defer stop()
 		expect := func(ok func(client.RoomUpdate) bool) {
 			t.Helper()
 			if u, err, _ := next(); err != nil || !ok(u) {
@@ -56,13 +45,6 @@ func TestWatchRooms_OutlastsTokensAndAnOldNode(t *testing.T) {
 		time.Sleep(90 * time.Minute) // the token lasts for an hour
 		info := orFail[*client.RoomInfo](t)(h.OpenRoom(t.Context(), "a/1"))
 		expect(func(u client.RoomUpdate) bool { return u.Session == info.Session && len(u.Events) == 1 })
-		stop()
-
-		for _, err := range dial("http://" + proxyAddr).WatchAllRooms(t.Context()) {
-			if !errors.Is(err, client.ErrBadRequest) || !strings.Contains(err.Error(), "0.16.0") {
-				t.Errorf("got %v from an old node", err)
-			}
-		}
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"conclave/cluster"
 	"conclave/fsm"
 )
 
@@ -156,7 +155,7 @@ func (k *Client) renew(room, key string, fence uint64, ttl time.Duration) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), ttl)
 	defer cancel()
 	lease := fsm.LeaseRef{Room: room, Store: store, Key: key, Fence: fence, Owner: k.caller.LockOwner()}
-	if sent/time.Millisecond%2 == 0 && p.node.View().Rules() >= cluster.RenewAllRules {
+	if sent/time.Millisecond%2 == 0 {
 		gone := lease
 		gone.Fence += 1 << 40
 		notRenewed, err := p.node.RenewAll(ctx, []fsm.LeaseRef{gone, lease})

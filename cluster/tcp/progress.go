@@ -14,8 +14,6 @@ import (
 //
 //   - A slow request is no stall. The sender pings, and the peer responds to that at once.
 //   - A slow link is no stall. The ping may wait behind a large request, so the peer sends receipts while it reads one.
-//
-// Earlier releases respond to a ping with an error, which serves as well. They ignore receipts, and send none.
 
 const (
 	// noCall is the id of pings, their responses and receipts. The ids of calls begin at 1.

@@ -33,9 +33,6 @@ func (s *Handlers) ListBans(_ *gin.Context, in *web.Input) error {
 
 // Bar answers PUT …/barred/{user}: a backend bans a user, whether or not the user is in the room.
 func (s *Handlers) Bar(c *gin.Context, in *web.Input) error {
-	if err := s.svc.RequireRules(c.Request.Context(), fsm.BarRules, "path"); err != nil {
-		return err
-	}
 	return s.changeBan(c, in, fsm.CommandBar)
 }
 

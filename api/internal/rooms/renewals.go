@@ -14,7 +14,6 @@ import (
 	"conclave/api/internal/service"
 	"conclave/api/internal/web"
 	"conclave/client/wire"
-	"conclave/cluster"
 	"conclave/fsm"
 )
 
@@ -28,9 +27,6 @@ func (s *Handlers) PostRenewals(c *gin.Context, in *web.Input) error {
 	}
 	locks := takeRenewals(in)
 	if err := in.Done(); err != nil {
-		return err
-	}
-	if err := s.svc.RequireRules(ctx, cluster.RenewAllRules, "path"); err != nil {
 		return err
 	}
 	v, by := s.node.View(), who.OutsideRooms(in.Remote.Addr)

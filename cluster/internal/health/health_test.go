@@ -21,7 +21,7 @@ func judge(fault func(w *world)) (all Verdicts) {
 		now = now.Add(time.Second / 2)
 		w := world{last: index, commit: index}
 		for i, id := range []string{"a", "b", "c"} {
-			w.reports[i] = Report{Addr: id, Applied: index, Disk: time.Millisecond, LateAsLeader: new(time.Duration)}
+			w.reports[i] = Report{Addr: id, Applied: index, Disk: time.Millisecond}
 			w.members = append(w.members, Member{ID: id, Voter: true, Match: index, Reachable: true})
 		}
 		fault(&w)
@@ -67,12 +67,12 @@ func TestTracker_Judge(t *testing.T) {
 			"", "",
 		},
 		"a follower's disk has a hiccup": {
-			func(w *world) { w.reports[1].Typical, w.reports[1].SlowFor = slow, new(2*time.Second) },
+			func(w *world) { w.reports[1].Typical, w.reports[1].SlowFor = slow, 2*time.Second },
 			[]Condition{OK, SlowDisk, OK},
 			"", "",
 		},
 		"a follower's disk stays slow": {
-			func(w *world) { w.reports[1].Typical, w.reports[1].SlowFor = slow, new(3*time.Second) },
+			func(w *world) { w.reports[1].Typical, w.reports[1].SlowFor = slow, 3*time.Second },
 			[]Condition{OK, SlowDisk, OK},
 			"b", "",
 		},
@@ -101,7 +101,10 @@ func TestTracker_Judge(t *testing.T) {
 			"", "",
 		},
 		"a follower's disk is slower than the late timers of two nodes explain": {
-			func(w *world) { w.reports[1].Typical, w.reports[1].Late, w.reports[0].Late = slow, late, late },
+			func(w *world) {
+				w.reports[1].Typical, w.reports[1].SlowFor = slow, time.Minute
+				w.reports[1].Late, w.reports[0].Late = late, late
+			},
 			[]Condition{SlowMachine, SlowDisk, OK},
 			"b", "c",
 		},

@@ -37,7 +37,7 @@ func TestTracker_ReplicasStepAsideOnlyForMostMembers(t *testing.T) {
 			id := fmt.Sprint(i)
 			r := Report{Addr: id, Applied: 1}
 			if i >= 7-slow {
-				r.Typical, r.SlowFor = 300*time.Millisecond, new(time.Minute)
+				r.Typical, r.SlowFor = 300*time.Millisecond, time.Minute
 			}
 			o.Members = append(o.Members, Member{ID: id, Voter: i < 3, Reachable: true})
 			tracker.Hear(now, id, r, 1)

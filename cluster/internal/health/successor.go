@@ -88,8 +88,8 @@ func (all Verdicts) couldWrite(leader string, has Condition, timeout time.Durati
 // punctual returns the voter that would be least late as a leader, if that is below a limit.
 func (all Verdicts) punctual(leader string, below time.Duration) (best Verdict, ok bool) {
 	for _, v := range all.Without(leader) {
-		if late := v.Report.LateAsLeader; v.fitToLead() && late != nil && *late < below {
-			best, below, ok = v, *late, true
+		if late := v.Report.LateAsLeader; v.fitToLead() && late < below {
+			best, below, ok = v, late, true
 		}
 	}
 	return best, ok

@@ -258,10 +258,7 @@ func (t *Tracker) troubleLasts(v Verdict) bool {
 	if v.Report.Aside || v.Lagging && m.at.Sub(m.behindSince) > (hiccup-1)*t.timeout+t.timeout/4 {
 		return true
 	}
-	if v.Report.SlowFor == nil {
-		return true
-	}
-	return v.Condition >= SlowDisk && *v.Report.SlowFor > hiccup*t.timeout+t.timeout/10
+	return v.Condition >= SlowDisk && v.Report.SlowFor > hiccup*t.timeout+t.timeout/10
 }
 
 // othersServeBetter reports whether a follower's clients should move. Those that do not share its trouble must include

@@ -55,7 +55,7 @@ const (
 	turnsPerWrite = 8
 )
 
-// Report is what a node measures about itself. Earlier releases leave some fields at zero.
+// Report is what a node measures about itself.
 type Report struct {
 	Addr     string // the peer address that it advertises
 	Applied  uint64
@@ -67,12 +67,12 @@ type Report struct {
 	Pending time.Duration // the age of its oldest write in progress
 	Idle    time.Duration // for how long it has had nothing to write
 
-	// SlowFor is how long its latest series of slow writes has lasted; nil if it does not tell.
-	SlowFor *time.Duration
+	// SlowFor is how long its latest series of slow writes has lasted.
+	SlowFor time.Duration
 
-	Late         time.Duration  // see Lateness
-	LateAsLeader *time.Duration // nil if it does not tell
-	Overloaded   bool           // it has lately lacked CPU time for its writes or connections
+	Late         time.Duration // see Lateness
+	LateAsLeader time.Duration // how late they would be if it led
+	Overloaded   bool          // it has lately lacked CPU time for its writes or connections
 
 	Aside         bool // it takes no clients because of an earlier verdict
 	LosesPackets  bool // its large messages do not reach the leader

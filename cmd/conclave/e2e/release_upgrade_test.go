@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -44,59 +42,13 @@ func TestUpgradeFromRelease(t *testing.T) {
 	u.replace(binary, c.nodes...)
 }
 
-// isBefore16 reports whether the release under test is 0.15.0 or earlier.
-func isBefore16(t *testing.T) bool {
-	sources, _ := builtRelease(t)
-	return regexp.MustCompile(`^0\.(\d|1[0-5])\.`).MatchString(fileText(t, sources, "VERSION"))
-}
-
-// Only an upgrade that would take rights from users stops at its first node, and a policy lets it go on.
-func TestUpgradeFromRelease_without_a_policy_for_all_rooms(t *testing.T) {
-	tier.Long(t)
-	_, old := builtRelease(t)
-	keys := testKeys(t)
-	c := prepareCluster(t, 3)
-	for _, n := range c.nodes {
-		n.program, n.token = old, client.StaticToken(signed(t, keys, "test", "operator", time.Hour))
-	}
-	c.found("--auth", "jwt", "--keys", keys)
-	setPolicy := func(rooms string) {
-		h := c.nodes[1].http1()
-		defer h.Close()
-		_, err := h.SetPolicy(t.Context(), rooms, json.RawMessage(`{"roles":{}}`), nil)
-		noError(t, err)
-	}
-	setPolicy("exam-*")
-	first := c.nodes[0]
-	isReady := func() bool { return strings.Contains(bodyOf(first.url()+"/readyz"), `"ready":true`) }
-	for _, data := range []string{first.data, filepath.Join(t.TempDir(), "empty")} {
-		first.stop()
-		first.program, first.data = binary, data
-		first.start()
-		first.logs("users are refused in rooms that no policy covers")
-		if !isBefore16(t) {
-			eventually(t, "it is ready", isReady)
-			continue
-		}
-		first.logs("still admits on n2, n3")
-		if isReady() {
-			t.Fatal("it is ready beside nodes that admit the users whom it refuses")
-		}
-	}
-	setPolicy("*")
-	eventually(t, "it is ready", isReady)
-}
-
-// 0.15.0 may still be under the rules before its own. An upgraded follower then has the old leader begin the
-// oldest writable rules, and can go back afterwards.
+// The last release may still be under the rules before its own. An upgraded follower then has the old leader begin
+// the oldest writable rules, and can go back afterwards.
 func TestUpgradeFromRelease_with_an_unfinished_upgrade(t *testing.T) {
 	tier.Long(t)
 	_, old := builtRelease(t)
-	if !isBefore16(t) {
-		t.Skip("later releases begin the oldest writable rules by themselves")
-	}
 	c, first := one(t, append(patientNode, "--accept-copy", "--timeout", "1s")...)
-	noError(t, unpack(filepath.Join(releases, "9989b07", "data-snapshot-stopped.tar.gz"), first.data))
+	noError(t, unpack(filepath.Join(releases, "a306964", "data-snapshot-stopped.tar.gz"), first.data))
 	var s story
 	noError(t, json.Unmarshal([]byte(fileText(t, first.data, storyFile)), &s))
 	second := c.add("n2", append(patientNode, "--join", first.dialled())...)

@@ -58,7 +58,7 @@ export interface Handler {
 }
 
 /** Names this client in `hello`. */
-const agent = 'js/0.17.0'
+const agent = 'js/0.18.0'
 /** A timer that is later than this has stood still. */
 const sleepGap = 3_000
 const pingTimeout = 2_000
@@ -307,7 +307,7 @@ export class Connection {
     // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
     if (this.status === 'connecting' && !ok.features?.includes('socket_floors')) {
       return this.close(
-        badRequest('the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade'),
+        badRequest('the servers are too old for this client: upgrade them, and finish the upgrade'),
       )
     }
     this.hello = undefined

@@ -110,12 +110,7 @@ export class RoomApi {
     const read = (query: Call['query']) =>
       this.read<Page>(`/stores/${segment('store', store)}`, 'entries', { prefix: prefix || undefined, ...query })
     let page = await read({ limit: 1000 })
-    if (page?.next) {
-      page = await read({ all: true }).catch(error => {
-        if (!hasCode(error, 'bad_request') || error.details.field !== 'all') throw error
-        throw badRequest('a list of several pages needs servers of 0.17.0 or later; upgrade them')
-      })
-    }
+    if (page?.next) page = await read({ all: true })
     const items = page?.entries ?? []
     for (const entry of items) entry.store = store
     return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 }

@@ -159,9 +159,7 @@ class RoomsWatch {
     try {
       const response = await attempt.response
       if (!isEventStream(response.headers?.get('Content-Type'))) {
-        const error = interpret(server, response, await response.text(), 'no field') as ConclaveError
-        if (error.code !== 'not_found') return error
-        return new ConclaveError('unavailable', `${server} cannot watch several rooms: that needs 0.16.0`, 'safe')
+        return interpret(server, response, await response.text(), 'no field') as ConclaveError
       }
       if (!response.body) return badRequest('fetch: its response has no body to read events from')
       this.copy.forgetPages()

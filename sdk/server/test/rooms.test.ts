@@ -619,12 +619,3 @@ test.each([
   const entries = await lister.room(room.name).entries('k/')
   expect(entries.map(entry => entry.value)).toEqual(Array(8).fill([2, padding]))
 })
-
-test('a list of several pages says that an older server must be upgraded', async () => {
-  const room = await open({ a: 1, b: 2 })
-  const problem = { code: 'bad_request', retry: 'never', details: { field: 'all' } }
-  const older = async (url: string, init: RequestInit) =>
-    url.includes('all=') ? Response.json(problem, { status: 400 }) : fetch(url.replace('limit=1000', 'limit=1'), init)
-  const lister = createBackend({ servers: conclave.servers, key: conclave.key, fetch: older })
-  await expect(lister.room(room.name).entries('')).rejects.toThrow('0.17.0')
-})

@@ -59,7 +59,6 @@ func (c *checker) run(ctx context.Context) {
 			ignored, left := c.ignoredRestore(ctx)
 			w.set(c.log, "members", risk, ignored, c.revokeLeakedKeys(ctx))
 			w.advise(c.log, "members", append(advice, left)...)
-			w.setError(c.log, "upgrade", c.o.whyUpgradeStops(c.node))
 			w.advise(c.log, "policy", c.o.policyAdvice(c.node))
 			w.advise(c.log, "keys", c.revokedKeys()...)
 		}

@@ -130,7 +130,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		Pace:    api.Pace{Ping: o.proxies.pingInterval},
 		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr},
 		TrustedProxies: o.proxies.trusted, NeedsPolicy: o.needsPolicy(),
-		NotReady: func() []string { return o.whyNotReady(node) },
+		NotReady: o.whyNotReady,
 		Admin:    o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,
 		Exposed: node.Exposed, MonitorSecrets: o.monitorSecrets, LogRefusals: o.logRefusals,
 		DebugFiles: func() map[string][]byte {
@@ -290,7 +290,7 @@ func stop(within, forClients time.Duration, front *api.Server, server *http.Serv
 func (o *serveOptions) announce(ctx context.Context, node *cluster.Node, stdout io.Writer) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for len(node.WhyNotReady()) > 0 || len(o.whyNotReady(node)) > 0 {
+	for len(node.WhyNotReady()) > 0 || len(o.whyNotReady()) > 0 {
 		select {
 		case <-ctx.Done():
 			return

@@ -38,7 +38,7 @@ func (o *serveOptions) tellSystemd(ctx context.Context, node *cluster.Node) {
 		status := "STATUS=ready"
 		reasons := node.WhyNotReady()
 		if len(reasons) == 0 {
-			reasons = o.whyNotReady(node)
+			reasons = o.whyNotReady()
 		}
 		if len(reasons) > 0 {
 			status = "STATUS=not ready: " + strings.ReplaceAll(strings.Join(reasons, "; "), "\n", "; ")

@@ -1188,7 +1188,7 @@ var Connection = class {
     const fixed = {
       do: "hello",
       v: 1,
-      agent: "js/0.17.0",
+      agent: "js/0.18.0",
       client,
       floors: !0
     };
@@ -1229,7 +1229,7 @@ var Connection = class {
   ai(frame) {
     if (clearTimeout(this.St), frame.error) return this.ci(fromWire(frame.error));
     const ok = frame.ok;
-    if ("connecting" === this.status && !ok.features?.includes("socket_floors")) return this.close(badRequest("the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"));
+    if ("connecting" === this.status && !ok.features?.includes("socket_floors")) return this.close(badRequest("the servers are too old for this client: upgrade them, and finish the upgrade"));
     if (this.hello = void 0, this.Ue.ri()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
       this.K.li(e), this.w.u(() => !0, mayBeApplied(e));

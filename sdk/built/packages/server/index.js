@@ -141,12 +141,7 @@ var RoomApi = class _RoomApi {
     if (prefix?.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: leave out the *`);
     const read = (query) => this.read(`/stores/${segment("store", store)}`, "entries", { prefix: prefix || void 0, ...query });
     let page = await read({ limit: 1e3 });
-    if (page?.next) {
-      page = await read({ all: true }).catch((error) => {
-        if (!hasCode(error, "bad_request") || error.details.field !== "all") throw error;
-        throw badRequest("a list of several pages needs servers of 0.17.0 or later; upgrade them");
-      });
-    }
+    if (page?.next) page = await read({ all: true });
     const items = page?.entries ?? [];
     for (const entry of items) entry.store = store;
     return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 };
@@ -2130,9 +2125,7 @@ var RoomsWatch = class {
     try {
       const response = await attempt.response;
       if (!isEventStream(response.headers?.get("Content-Type"))) {
-        const error = interpret(server, response, await response.text(), "no field");
-        if (error.code !== "not_found") return error;
-        return new ConclaveError10("unavailable", `${server} cannot watch several rooms: that needs 0.16.0`, "safe");
+        return interpret(server, response, await response.text(), "no field");
       }
       if (!response.body) return badRequest("fetch: its response has no body to read events from");
       this.copy.forgetPages();

@@ -22,7 +22,7 @@ from ._tasks import Signal, finishes
 from ._time import backoff, now
 from ._unreadable import GIVE_UP_AFTER, SNAPSHOT_AFTER, UNREADABLE, UnreadableFrames
 
-VERSION = "0.17.0"
+VERSION = "0.18.0"
 AGENT = f"python/{VERSION}"
 
 _ATTEMPT_TIMEOUT = 10
@@ -32,7 +32,7 @@ _PING_TIMEOUT = 2
 _LEAVE, _GIVE_UP, _DRAINING = 1000, 4000, 4002
 # After the crash of a node, the holders of locks and claims reconnect first (C14).
 _NEWEST_FEATURE = "socket_floors"  # the last one that servers of 0.15.0 have gained
-_TOO_OLD = "the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"
+_TOO_OLD = "the servers are too old for this client: upgrade them, and finish the upgrade"
 _BYSTANDER_DELAY = 0.3
 _HOLDER_BACKOFF = 0.26  # the jitter keeps it below 400 ms
 _FINAL_CODES = {

@@ -132,8 +132,6 @@ class Remote:
         except ConclaveError as error:
             if self._is_absent(error):
                 return [], 0
-            if error.code == "bad_request" and error.details.get("field") == "all":
-                raise bad_request("a list of several pages needs servers of 0.17.0 or later; upgrade them") from error
             raise
         return page["entries"], page["rev"]
 

@@ -141,6 +141,4 @@ def _refusal(server: str, response: aiohttp.ClientResponse, content: bytes) -> C
     try:
         return wrong_shape(server, interpret(server, response.status, content, response.headers))
     except ConclaveError as error:
-        if error.code == "not_found":  # during an upgrade, another node has the route
-            return ConclaveError("unavailable", f"{server} cannot watch several rooms: that needs 0.16.0", "safe")
         return error

@@ -2,7 +2,7 @@ import Foundation
 
 /// One client of a room over all its sockets: it connects, says hello, notices dead sockets, and resumes.
 final class Connection {
-  private static let agent = "swift/0.17.0"
+  private static let agent = "swift/0.18.0"
   private static let attemptTimeout: TimeInterval = 10
   /// Shorter, so that a join has time for a second server.
   private static let firstHelloTimeout: TimeInterval = 5
@@ -240,7 +240,7 @@ final class Connection {
     if core.options.observe { observe(session: welcome["session"]) }
     // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
     if !wasWelcomed && welcome["features"]?.array?.contains("socket_floors") != true {
-      let message = "the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade"
+      let message = "the servers are too old for this client: upgrade them, and finish the upgrade"
       return core.close(ConclaveError(.badRequest, message))
     }
     wasWelcomed = true

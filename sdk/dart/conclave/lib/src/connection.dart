@@ -14,7 +14,7 @@ import 'requests.dart';
 import 'socket.dart';
 import 'unreadable.dart';
 
-const _agent = 'dart/0.17.0';
+const _agent = 'dart/0.18.0';
 const _attemptTimeout = 10000;
 
 /// Shorter, so that a join has time for a second server.
@@ -243,7 +243,7 @@ final class Connection {
     // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
     if (welcome.isEmpty && !(ok['features'] as List<Object?>? ?? const []).contains('socket_floors')) {
       return close(
-        badRequest('the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade'),
+        badRequest('the servers are too old for this client: upgrade them, and finish the upgrade'),
       );
     }
     final newPeer = peer != null && ok['peer_resumed'] != true;

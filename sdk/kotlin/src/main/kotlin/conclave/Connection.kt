@@ -138,7 +138,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         if (!core.joined.isCompleted && !welcome.lists("features", "socket_floors")) {
             socket.leave()
             throw badRequest(
-                "the servers are too old for this client: upgrade them to 0.15.0 or later, and finish the upgrade",
+                "the servers are too old for this client: upgrade them, and finish the upgrade",
             )
         }
         helloId = null
