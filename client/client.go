@@ -147,7 +147,7 @@ func (c *Client) Observe(ctx context.Context, room string, onStatus func(Status)
 }
 
 func (c *Client) open(ctx context.Context, room string, opts JoinOptions, observe bool) (*Room, error) {
-	r, err := newRoom(c, room, opts)
+	r, err := newRoom(ctx, c, room, opts)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,12 @@ import (
 // is tried if it is another. The client keeps no token, so a source that asks another server should
 // keep it as long as it is valid.
 //
+// ctx has the values of the call that needs the token. For a lock's renewals, a Mirror or a Room's reconnects, that is
+// the call that has created it. Only requests with equal tokens are sent together.
+//
+// To say that there will be no more tokens, return an error that matches ErrForbidden. The call, Room, watch or lock
+// then ends with it.
+//
 // The token counts for joining, not for staying: a Room that has lost its connection comes back as
 // the same peer without one.
 type TokenSource func(ctx context.Context) (string, error)

@@ -38,8 +38,8 @@ func (e *InterruptedError) Error() string {
 // Unwrap returns the reason.
 func (e *InterruptedError) Unwrap() error { return e.Err }
 
-// TokenError is an error of the TokenSource. A call over HTTP returns it. A Room that has lost its
-// connection asks the source again later.
+// TokenError is an error of the TokenSource. A call over HTTP returns it. A Room, a watch or a lock asks the source
+// again later, unless the error matches ErrForbidden.
 type TokenError struct{ Err error }
 
 // Error names the error of the TokenSource.
@@ -47,6 +47,12 @@ func (e *TokenError) Error() string { return "get token: " + e.Err.Error() }
 
 // Unwrap returns the error of the TokenSource.
 func (e *TokenError) Unwrap() error { return e.Err }
+
+// isStop reports whether the TokenSource has said that there will be no more tokens.
+func isStop(err error) bool {
+	token, ok := errors.AsType[*TokenError](err)
+	return ok && errors.Is(token.Err, ErrForbidden)
+}
 
 // CloseError says why a server closed the connection of a Room. Code is a WebSocket close code:
 // package wire has those of the protocol as Close… constants. After 4000 to 4099 the Room connects

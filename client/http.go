@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -42,6 +43,9 @@ type HTTP struct {
 
 	health map[string]*serverHealth // by URL
 
+	instance    string       // tells this client's locks from those of other processes with the same LockOwner
+	renewalTook atomic.Int64 // the round trip of the latest renewal that has succeeded, in nanoseconds
+
 	shortTimes shortTimes
 	throttled  throttleWarning
 	sequences  sequences
@@ -81,6 +85,7 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 	h.dialer = cfg.newDialer(bases, connectLimit)
 	h.abandoned = new(sync.Map)
 	h.renewer = newRenewer(h)
+	h.instance = rand.Text()
 	h.health = map[string]*serverHealth{}
 	for _, base := range bases {
 		h.health[base.url] = new(serverHealth)

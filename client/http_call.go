@@ -37,6 +37,8 @@ type call struct {
 	kind         batchKind     // ticketFor sets it
 	err          error         // the body cannot be encoded
 
+	renewal *singleRenewal // nil unless it renews the lock of a handle
+
 	firstSent time.Time // when the first attempt began that had a connection; zero if there is none
 	unsure    bool      // an attempt may have been applied
 	slow      bool      // an attempt has reached responseLimit, so the cluster may just need longer
@@ -149,7 +151,12 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 // attemptInSlot frees the slot even if the token source or a decoder panics, because a web server survives that.
 func (h *HTTP) attemptInSlot(ctx context.Context, c *call, ticket *ticket, server uint32, out any) error {
 	defer ticket.freeSlot()
-	return h.cfg.withToken(ctx, func(token string) error { return h.attemptUnlessSilent(ctx, c, server, token, out) })
+	return h.cfg.withToken(ctx, func(token string) error {
+		if c.renewal != nil {
+			return h.attemptRenewal(ctx, c, server, token)
+		}
+		return h.attemptUnlessSilent(ctx, c, server, token, out)
+	})
 }
 
 // leftQueue returns the error of a call that has got no slot.

@@ -244,7 +244,7 @@ func (w *lockWait) verdict(err error) error {
 	if interrupted, ok := errors.AsType[*InterruptedError](err); ok && w.pending {
 		interrupted.MayHaveApplied = true
 	}
-	if w.pending && !isFinalRefusal(err) {
+	if w.pending && (!isFinalRefusal(err) || isStop(err)) {
 		w.call.unsure = true
 		return w.call.verdict(err)
 	}

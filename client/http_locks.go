@@ -32,8 +32,9 @@ type Grant struct {
 //
 // With OpenLasting, the room needs no session yet.
 //
-// Calls with the same LockOwner share one grant, and an Unlock of one of their handles ends the others too. But a call
-// with the context of WithLock's work only borrows that grant: it keeps the outer TTL, and releases nothing.
+// This client's calls with the same LockOwner share one grant, and an Unlock of one of their handles ends the others
+// too. But a call with the context of WithLock's work only borrows that grant: it keeps the outer TTL, and releases
+// nothing. Other clients with that owner wait for the lock, and so does a restarted process: see LockInstance.
 func (h *HTTP) Lock(ctx context.Context, room, key string, opts ...LockOption) (*Lock, error) {
 	return h.lock(ctx, room, key, noLimit, opts)
 }
@@ -46,6 +47,9 @@ func (h *HTTP) TryLock(ctx context.Context, room, key string, opts ...LockOption
 func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, opts []LockOption) (*Lock, error) {
 	o, err := newHTTPLockOptions(wait, opts)
 	o.request = h.openingLock(room, o)
+	if !o.choosesInstance {
+		o.instance = h.instance
+	}
 	name := heldKey{h, room, lockName{storeName(o.store), key}}
 	if err == nil && !o.shared && o.permits <= 1 { // over HTTP, each call is an owner of its own
 		err = name.refuseNested(ctx, h.log, o)
@@ -84,7 +88,7 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 		lease: o.ttl, onStatus: o.onStatus, overHTTP: true, named: o.named, instance: o.instance,
 		borrowed: lender != nil && lender.fence == g.Fence && lender.Err() == nil,
 	}
-	l.begin(h.ctx, &h.work, httpKeeper{h, room, o.request.session, w.use}, w.leaseFrom)
+	l.begin(withValuesOf(ctx, h.ctx), &h.work, httpKeeper{h, room, o.request.session, w.use}, w.leaseFrom)
 	h.handles.granted(w.use, l)
 	return l, nil
 }
@@ -165,14 +169,7 @@ type acquireBody struct {
 func (h *HTTP) Renew(
 	ctx context.Context, room, key string, fence uint64, owner string, in ...StoreOption,
 ) (time.Duration, error) {
-	body := struct {
-		Fence uint64 `json:"fence"`
-		Owner string `json:"owner"`
-	}{fence, owner}
-	c := lockCall(http.MethodPut, room, key, in, body)
-	c.repeat = true // renewing twice is renewing
-	c.settledBy = settleRenewals
-	g, err := answer[Grant](ctx, h, c)
+	g, err := answer[Grant](ctx, h, renewCall(room, key, fence, owner, in))
 	if err != nil {
 		return 0, err
 	}

@@ -46,8 +46,12 @@ func (c *call) verdict(err error) error {
 	return err
 }
 
-// isFinalRefusal reports whether a node itself has refused a request for good. A token source may call a node too.
+// isFinalRefusal reports whether a node itself has refused a request for good, or the token source has said stop. Its
+// other errors are never final, although it may have got them from a node.
 func isFinalRefusal(err error) bool {
+	if isStop(err) {
+		return true
+	}
 	e, ok := errors.AsType[*wire.Error](err)
 	return ok && e.Retry == wire.RetryNever && !errors.As(err, new(foreignError)) && !errors.As(err, new(*TokenError))
 }

@@ -10,7 +10,7 @@ import (
 	"conclave/client/wire"
 )
 
-// renewalsOutcome is what has become of one attempt of POST /v1/renewals.
+// renewalsOutcome is what has become of one attempt of a renewal.
 type renewalsOutcome struct {
 	number     int
 	sent       time.Time
@@ -20,7 +20,7 @@ type renewalsOutcome struct {
 
 // renew sends one request for these locks, and repeats it until it has a response that decides, or all of them have
 // ended. Earlier attempts stay open, because a late response still counts.
-func (r *renewer) renew(locks []*sharedLock) {
+func (r *renewer) renew(locks []*sharedLock, token string) {
 	h := r.h
 	ctx, cancel := context.WithCancel(h.ctx)
 	defer cancel()
@@ -30,6 +30,8 @@ func (r *renewer) renew(locks []*sharedLock) {
 		server   uint32
 		attempts int
 		repeatAt time.Time
+		silent   bool // the latest attempt has no outcome
+		repeated bool // an attempt has gone unanswered
 	)
 	for {
 		left, shortest := untilFirstExpiry(locks)
@@ -41,24 +43,25 @@ func (r *renewer) renew(locks []*sharedLock) {
 				endanger(locks)
 				h.leave(server)
 			}
-			server, repeatAt = h.current.Load(), time.Now().Add(shortest/5)
+			repeated, silent = repeated || silent, true
+			server, repeatAt = h.current.Load(), time.Now().Add(h.untilRepeat(shortest, repeated))
 			attempts++
 			at, number := server, attempts
-			h.work.Go(func() { h.attemptRenewals(ctx, at, body, number, outcomes) })
+			h.work.Go(func() { h.attemptRenewals(ctx, at, token, body, number, outcomes) })
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(min(left, time.Until(repeatAt), clockCheck)):
 		case o := <-outcomes:
+			silent = silent && o.number != attempts
 			switch {
 			case o.err == nil && isIndexList(o.notRenewed, len(locks)):
+				h.renewalTook.Store(int64(time.Since(o.sent)))
 				r.confirm(locks, o)
 				return
 			case !isNodeUnavailable(o.err):
-				for _, s := range locks {
-					close(s.alone)
-				}
+				handBack(locks...)
 				return
 			case o.number != attempts:
 			case attempts%max(2, len(h.bases)) == 0: // all nodes have had their chance
@@ -96,15 +99,15 @@ func untilFirstExpiry(locks []*sharedLock) (first, shortest time.Duration) {
 	return first, shortest
 }
 
-func (h *HTTP) attemptRenewals(ctx context.Context, server uint32, body []byte, number int, to chan<- renewalsOutcome) {
+func (h *HTTP) attemptRenewals(
+	ctx context.Context, server uint32, token string, body []byte, number int, to chan<- renewalsOutcome,
+) {
 	o := renewalsOutcome{number: number, sent: time.Now()}
 	var result wire.RenewalsResult
-	o.err = h.cfg.withToken(ctx, func(token string) error {
-		c := newCall(http.MethodPost, "/v1/renewals", nil)
-		c.body = body
-		c.header.Set("Content-Type", "application/json")
-		return h.attempt(ctx, c, h.base(server), token, &result)
-	})
+	c := newCall(http.MethodPost, "/v1/renewals", nil)
+	c.body = body
+	c.header.Set("Content-Type", "application/json")
+	o.err = h.attempt(ctx, c, h.base(server), token, &result)
 	o.notRenewed = result.NotRenewed
 	select {
 	case to <- o:
@@ -120,7 +123,7 @@ func isIndexList(list []int, n int) bool {
 // isNodeUnavailable reports whether a node has said so itself, or could not be reached. A proxy may refuse only this
 // route.
 func isNodeUnavailable(err error) bool {
-	return errors.Is(err, ErrUnavailable) && !errors.As(err, new(foreignError)) && !errors.As(err, new(*TokenError))
+	return errors.Is(err, ErrUnavailable) && !errors.As(err, new(foreignError))
 }
 
 // confirm applies a success. A lock whose lease has run out meanwhile stays lost.
@@ -128,7 +131,7 @@ func (r *renewer) confirm(locks []*sharedLock, o renewalsOutcome) {
 	renewed := make([]*sharedLock, 0, len(locks))
 	for i, s := range locks {
 		if _, listed := slices.BinarySearch(o.notRenewed, i); listed {
-			close(s.alone)
+			handBack(s)
 		} else if s.Err() == nil {
 			if s.confirm(o.sent) {
 				s.notify()

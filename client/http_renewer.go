@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"conclave/client/wire"
@@ -15,6 +16,8 @@ import (
 type renewer struct {
 	h     *HTTP
 	start time.Time // the times of turns count from here
+
+	requests atomic.Int32 // in flight, not counting repeats
 
 	mu      sync.Mutex
 	turns   map[time.Duration]map[*sharedLock]struct{} // by their time; none is empty
@@ -146,15 +149,20 @@ func (r *renewer) takeTurn() {
 	switch len(due) {
 	case 0:
 	case 1:
-		close(due[0].alone)
+		handBack(due[0])
 	default:
-		r.h.work.Go(func() { r.send(due) }) // the goroutines of these locks still count in that group
+		r.h.work.Go(func() { r.groupByToken(due) }) // the goroutines of these locks still count in that group
 	}
 }
 
-// send splits the locks of a turn into requests.
-func (r *renewer) send(due []*sharedLock) {
+// send splits locks that have one token into requests.
+func (r *renewer) send(due []*sharedLock, token string) {
 	due = slices.DeleteFunc(due, func(s *sharedLock) bool { return s.Err() != nil }) // the process may have been paused
+	// With a token for each tenant, thousands of small requests would each take a connection. Single renewals queue.
+	if len(due) == 1 || len(due) <= maxInFlight && r.requests.Load() >= maxInFlight {
+		handBack(due...)
+		return
+	}
 	for len(due) > 0 {
 		n := 0
 		for size := len(`{"locks":[]}`); n < len(due); n++ {
@@ -164,8 +172,19 @@ func (r *renewer) send(due []*sharedLock) {
 			}
 		}
 		locks := due[:n:n]
-		r.h.work.Go(func() { r.renew(locks) })
+		r.requests.Add(1)
+		r.h.work.Go(func() {
+			defer r.requests.Add(-1)
+			r.renew(locks, token)
+		})
 		due = due[n:]
+	}
+}
+
+// handBack lets locks renew themselves.
+func handBack(locks ...*sharedLock) {
+	for _, s := range locks {
+		close(s.alone)
 	}
 }
 

@@ -272,12 +272,12 @@ func TestG5_HTTP_locks_keep_themselves(t *testing.T) {
 		lost := time.Since(begun)
 		synctest.Wait() // what the servers noted is ours to read
 		// Confirmed at 0 s, 3 s and, by the next server after a break, some
-		// milliseconds after 6 s; the third counts from its first sending.
+		// milliseconds after 6 s; each counts from when its attempt was sent.
 		if len(at) != 4 || at[1] != 3*time.Second || at[2] != 6*time.Second || at[3] > 7*time.Second {
 			t.Errorf("asked at %v", at)
 		}
-		if lost != 14100*time.Millisecond || !errors.Is(l.Err(), ErrExpired) {
-			t.Errorf("lost after %v with %v, want 8.1 s after sending the renewal at 6 s", lost, l.Err())
+		if lost != at[3]+8100*time.Millisecond || !errors.Is(l.Err(), ErrExpired) {
+			t.Errorf("lost after %v with %v, want 8.1 s after sending the renewal at %v", lost, l.Err(), at[3])
 		}
 		for _, a := range (*heard)[1:] {
 			if a.Method != http.MethodPut || a.URI != "/v1/rooms/room/locks/default/stage" || a.Body != `{"fence":7,"owner":"me"}` {

@@ -19,10 +19,11 @@ import (
 //     with its start as the first event.
 //   - Ended: the session is over, so drop the room. It follows the session's last events, unless those were missed.
 //   - Synced: the program now has the state of every room. It comes once, and has no Room.
+//   - Missed: the program may lack events of sessions that have ended, even of whole ones. It has no Room.
 type RoomUpdate struct {
 	Room, Session string
 	Update
-	Ended, Synced bool
+	Ended, Synced, Missed bool
 }
 
 // RoomEntries is a live room with some of its entries.
@@ -145,7 +146,7 @@ func (w *roomsWatch) receive(f *wire.PrefixFrame) {
 	case f.Live != nil:
 		maps.Copy(w.live, f.Live)
 		if f.Missed {
-			s.h.log.Warn("watch may have missed the last events of sessions that have ended", "query", s.query)
+			w.ready = append(w.ready, RoomUpdate{Missed: true})
 		}
 		if isLast {
 			w.endUnlisted()
@@ -175,6 +176,9 @@ func (w *roomsWatch) endUnlisted() {
 }
 
 func (w *roomsWatch) replace(room string, u Update) {
+	if u.Reset != "" && u.Snapshot.Session == "" { // the room has ended, so no state can report this gap
+		w.ready = append(w.ready, RoomUpdate{Missed: true})
+	}
 	w.setSession(room, u.Snapshot.Session, true)
 	if u.Snapshot.Session != "" {
 		w.ready = append(w.ready, RoomUpdate{Room: room, Session: u.Snapshot.Session, Update: u})

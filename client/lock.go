@@ -212,8 +212,7 @@ func (l *Lock) confirm(sent time.Time) (wasInJeopardy bool) {
 	return wasInJeopardy
 }
 
-// renew confirms the lease once, or ends the lock. After a third of the lease without an answer it
-// starts a new attempt, whose send time counts.
+// renew confirms the lease once, or ends the lock.
 func (l *Lock) renew() {
 	expiry := l.expiry()
 	ctx, cancel := context.WithDeadline(l.held, expiry)
@@ -225,12 +224,8 @@ func (l *Lock) renew() {
 			_ = l.Err() // ends a lock that has expired during sleep
 		}
 	})
-	limit := l.lease / 3 // a shorter first attempt loses more locks on an overloaded node
 	for {
-		sent := time.Now()
-		attempt, done := context.WithTimeout(ctx, limit)
-		err := l.keeper.confirm(attempt, l)
-		done()
+		sent, err := l.askForRenewal(ctx)
 		switch {
 		case err == nil:
 			if l.confirm(sent) {
@@ -241,20 +236,13 @@ func (l *Lock) renew() {
 			l.end(err)
 			return
 		}
-		l.mu.Lock()
-		first := !l.jeopardy && l.held.Err() == nil && ctx.Err() == nil
-		l.jeopardy = true
 		if isFinalRefusal(err) || errors.As(err, new(*TokenError)) {
+			l.mu.Lock()
 			l.refused = err
+			l.mu.Unlock()
 		}
-		l.mu.Unlock()
-		if first {
-			l.callOnStatus()
-		}
-		if l.overHTTP && ctx.Err() == nil && time.Since(sent) >= limit {
-			// A load balancer may send the next attempt to a dead node too, so two more must fit into the lease.
-			limit = l.lease / 6
-			continue
+		if ctx.Err() == nil {
+			l.endanger()
 		}
 		if sleep(ctx, min(l.lease/12, time.Second)) != nil {
 			if l.held.Err() == nil {
@@ -265,8 +253,33 @@ func (l *Lock) renew() {
 	}
 }
 
-// saysLost reports whether err says for certain that a lock is not held any more.
+// askForRenewal returns when the request was sent that has confirmed the lease.
+func (l *Lock) askForRenewal(ctx context.Context) (sent time.Time, err error) {
+	if k, ok := l.keeper.(httpKeeper); ok {
+		return k.renew(ctx, l)
+	}
+	attempt, done := context.WithTimeout(ctx, l.lease/3) // a shorter attempt loses more locks on an overloaded node
+	defer done()
+	sent = time.Now()
+	return sent, l.keeper.confirm(attempt, l)
+}
+
+// endanger notes that a renewal is overdue. Only the goroutine that renews the lock may call it.
+func (l *Lock) endanger() {
+	l.mu.Lock()
+	isNews := !l.jeopardy && l.held.Err() == nil
+	l.jeopardy = true
+	l.mu.Unlock()
+	if isNews {
+		l.callOnStatus()
+	}
+}
+
+// saysLost reports whether err says for certain that a lock is not held any more, or that it cannot be renewed again.
 func saysLost(err error) bool {
+	if isStop(err) {
+		return true
+	}
 	var e *wire.Error
 	if !errors.As(err, &e) {
 		return errors.Is(err, ErrClosed)

@@ -65,7 +65,7 @@ func TestHTTP_asks_again_if_an_unseen_grant_cannot_be_renewed(t *testing.T) {
 		if l, err := h.Lock(t.Context(), "room", "stage", Wait(12*time.Second)); err != nil || l.Fence() != 9 {
 			t.Fatal(l, err)
 		}
-		if again := (*asked)[3]; !strings.HasSuffix(again.Body, `"wait_ms":4000}`) {
+		if again := (*asked)[3]; !strings.Contains(again.Body, `"wait_ms":4000,`) {
 			t.Errorf("asked %+v, want the rest of the wait", again)
 		}
 	})

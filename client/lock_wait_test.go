@@ -45,7 +45,7 @@ func TestHTTP_a_wait_without_a_limit_outlasts_its_patience(t *testing.T) {
 		if l, err := h.Lock(t.Context(), "room", "stage"); err != nil || l.Fence() != 9 {
 			t.Error(err)
 		}
-		if last := (*asked)[rounds]; last.Key == (*asked)[rounds-1].Key || !strings.HasSuffix(last.Body, `"wait_ms":15000}`) {
+		if last := (*asked)[rounds]; last.Key == (*asked)[rounds-1].Key || !strings.Contains(last.Body, `"wait_ms":15000,`) {
 			t.Errorf("the last request is %+v", last)
 		}
 		time.Sleep(waitOverlap) // the last round but one ends

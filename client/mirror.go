@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -108,7 +109,7 @@ func newMirror(
 		m.apply(&u)
 		complete = u.Snapshot != nil
 	}
-	follow, cancel := context.WithCancelCause(owner)
+	follow, cancel := context.WithCancelCause(withValuesOf(ctx, owner))
 	m.cancel, m.early.until = cancel, time.Now().Add(earlyFor)
 	running := run(func() {
 		defer close(m.ended)
@@ -200,13 +201,13 @@ func (m *Mirror) Get(key string, in ...StoreOption) (entry Entry, ok bool) {
 	return entry, ok
 }
 
-// Entries returns the entries whose keys start with prefix, sorted by key. Unlike a filter, a prefix has no *.
+// Entries returns the entries whose keys start with prefix, sorted by key. As in Keys, the prefix may end in *.
 func (m *Mirror) Entries(prefix string, in ...StoreOption) []Entry {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	store, _ := storeOf(in) // an empty name has no entries
 	if s := m.stores[store]; s != nil {
-		return s.under(prefix)
+		return s.under(strings.TrimSuffix(prefix, "*"))
 	}
 	return nil
 }

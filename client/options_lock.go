@@ -22,7 +22,8 @@ type lockOptions struct {
 	instance string
 	named    bool // the caller has chosen the owner
 
-	inherited uint64 // the fence of an enclosing holder's grant
+	inherited       uint64 // the fence of an enclosing holder's grant
+	choosesInstance bool   // the call has LockInstance or LockInherited, so the client's own instance is not sent
 }
 
 const (
@@ -54,17 +55,18 @@ func Wait(d time.Duration) LockOption {
 	return lockFunc(func(o *lockOptions) error { o.wait = min(d, noLimit); return tooShort("Wait", d) })
 }
 
-// LockInstance tells apart the processes that use the same LockOwner. Without it, they all get the owner's grant. With
-// a random id in each process, of at most 64 bytes, they wait for each other, and one that gives up frees nothing. It
-// is for HTTP, and needs the feature "lock_instances".
+// LockInstance replaces the random id with which each HTTP tells its locks from those of other processes that use the
+// same LockOwner. Instances wait for each other, and one that gives up frees nothing. The id has at most 64 bytes. A
+// call with the empty id shares its owner's grant with every instance, as Acquire does by default.
 func LockInstance(id string) LockOption {
-	return lockFunc(func(o *lockOptions) error { o.instance = id; return nil })
+	return lockFunc(func(o *lockOptions) error { o.instance, o.choosesInstance = id, true; return nil })
 }
 
 // LockInherited names the fence with which a parent process holds this lock under the same LockOwner. A call over HTTP
 // that fails or is interrupted releases what it may have acquired, but never that grant. Unlock does release it.
+// The call sends no instance, unless it has LockInstance.
 func LockInherited(fence uint64) LockOption {
-	return lockFunc(func(o *lockOptions) error { o.inherited = fence; return nil })
+	return lockFunc(func(o *lockOptions) error { o.inherited, o.choosesInstance = fence, true; return nil })
 }
 
 // LockData is a value that everybody sees with the lock.

@@ -104,7 +104,7 @@ type Room struct {
 const maxStatuses = 100
 
 // newRoom makes a room that is not connected yet.
-func newRoom(c *Client, name string, opts JoinOptions) (*Room, error) {
+func newRoom(ctx context.Context, c *Client, name string, opts JoinOptions) (*Room, error) {
 	r := &Room{
 		c: c, name: name, client: rand.Text(), opts: opts, log: c.cfg.logger().With("room", name),
 		window: newWindow(1),
@@ -122,7 +122,7 @@ func newRoom(c *Client, name string, opts JoinOptions) (*Room, error) {
 		}
 		r.data = data
 	}
-	r.ctx, r.cancel = context.WithCancelCause(context.Background())
+	r.ctx, r.cancel = context.WithCancelCause(context.WithoutCancel(ctx)) // the TokenSource gets its values
 	return r, nil
 }
 

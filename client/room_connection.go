@@ -56,7 +56,7 @@ func isFinal(err error) bool {
 	}
 	var token *TokenError
 	if errors.As(err, &token) {
-		return false // the source may work again later
+		return isStop(err) // otherwise the source may work again later
 	}
 	var e *wire.Error
 	return errors.As(err, &e) && e.Retry == wire.RetryNever

@@ -162,7 +162,7 @@ func (r *tenantReader) apply(u client.RoomUpdate) {
 	r.copying.Lock()
 	defer r.copying.Unlock()
 	r.updates = append(r.updates, u)
-	if u.Ended || u.Synced {
+	if u.Ended || u.Synced || u.Missed {
 		delete(r.rooms, u.Room)
 		return
 	}

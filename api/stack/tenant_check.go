@@ -79,7 +79,7 @@ func (r *tenantReader) check(log *sim.Log, seen *TenantCounts) (wrong []error) {
 	for _, u := range r.updates {
 		before, known := has[u.Room]
 		switch {
-		case u.Synced:
+		case u.Synced, u.Missed:
 			continue
 		case !strings.HasPrefix(u.Room, tenantPrefix):
 			complain(u, "that is another tenant's room")

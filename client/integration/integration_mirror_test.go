@@ -188,7 +188,7 @@ func testG8_Mirror_shows_only_whole_revisions(t *testing.T) {
 		if u.Reset != "" {
 			resets++
 		}
-		if a, z := value("a"), value("z"); a != z || len(m.Entries("m/")) != len(filler) || m.Rev() != u.Rev {
+		if a, z := value("a"), value("z"); a != z || len(m.Entries("m/*")) != len(filler) || m.Rev() != u.Rev {
 			t.Errorf("at %d (%d) a is %.20s, z is %.20s, with %d others", u.Rev, m.Rev(), a, z, len(m.Entries("m/")))
 		}
 		if updates > 1 {

@@ -117,3 +117,15 @@ func TestHTTP_a_Lock_that_races_with_a_release_has_no_live_handle_of_that_grant(
 		}
 	})
 }
+
+func TestHTTP_two_clients_with_the_same_owner_exclude_each_other(t *testing.T) {
+	asBackend(t, func(ctx context.Context, t *testing.T, s *servers, h *client.HTTP) {
+		first, err := h.Lock(ctx, "jobs", "a", me, client.OpenLasting())
+		wantError(t, "the first client", err, nil)
+		other := s.http()
+		_, err = other.TryLock(ctx, "jobs", "a", me)
+		wantError(t, "the second client", err, client.ErrLocked)
+		_, err = other.TryLock(ctx, "jobs", "a", me, client.LockInherited(first.Fence()))
+		wantError(t, "an heir", err, nil)
+	})
+}

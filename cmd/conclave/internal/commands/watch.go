@@ -43,7 +43,8 @@ node responds for three seconds, it warns on stderr and keeps trying.
 
 With --prefix or --all-rooms, it watches many rooms, also those that start later, and
 each line begins with its room. "synced" follows their states, and "gone" the end of a
-session. This needs the token of a server or an operator.`,
+session. "missed" reports a gap in the events of sessions that have ended. This needs
+the token of a server or an operator.`,
 		Example: `  conclave watch demo
   conclave watch demo spotlight 'poll/*' --server http://127.0.0.1:7401,http://127.0.0.1:7402
   conclave watch --prefix acme/ --key price`,

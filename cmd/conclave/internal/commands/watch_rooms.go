@@ -83,9 +83,12 @@ func printRoomUpdate(w io.Writer, u *client.RoomUpdate, asJSON bool) error {
 			Ended   bool   `json:"ended,omitempty"`
 		}{wire.PrefixFrame{
 			Room: u.Room, Reset: u.Reset, Snapshot: u.Snapshot, Events: u.Events, Synced: u.Synced, Rev: u.Rev,
+			Missed: u.Missed,
 		}, u.Session, u.Ended})
 	case u.Synced:
 		cli.PrintLine(w, "%-16s %-8d synced", "-", u.Rev)
+	case u.Missed:
+		cli.PrintLine(w, "%-16s %-8s missed   events of sessions that have ended", "-", "-")
 	case u.Ended:
 		cli.PrintLine(w, "%-16s %-8s gone     session %s", u.Room, "-", u.Session)
 	default:
