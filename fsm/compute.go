@@ -151,6 +151,7 @@ func (c *change) appendItems(op *Operation, old []byte) ([]byte, *Refusal) {
 
 // itemsOf returns the index of the array that a key has. It returns nil if the text is no array.
 func (c *change) itemsOf(op *Operation, array []byte) *jsontext.ItemIndex {
+	c.touched += storedItemsCost(array)
 	at := place(op.Store, op.Key)
 	x := c.indices[at]
 	if x == nil {

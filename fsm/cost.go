@@ -23,6 +23,8 @@ const (
 	countCost = 512
 	// itemCost is the cost of each item or field in the operand of a computed write.
 	itemCost = 32
+	// ordinaryItems are so many items of a stored value that comparing them takes about as long as any command.
+	ordinaryItems = 256
 )
 
 // storeCost is the cost of storing a value as it was given, without parsing it.
@@ -31,10 +33,32 @@ func storeCost(value []byte) int { return len(value) / 8 }
 // compareCost is the cost of comparing a stored value with a given one. One is parsed, and the
 // other is read up to the first difference. Equal values have about the same size, so the given one
 // is charged for it.
-func compareCost(stored, given []byte) int { return len(stored) + 4*len(given) }
+func compareCost(stored, given []byte) int {
+	return len(stored) + storedItemsCost(stored) + 4*len(given)
+}
 
 // itemsCost is what splitting an operand costs besides its bytes. It parses nothing, so it counts every comma.
 func itemsCost(operand []byte) int { return itemCost * bytes.Count(operand, []byte(",")) }
+
+// storedItemsCost is what comparing the items of a stored value costs besides its bytes, which already pay for long
+// items. It parses nothing, so it counts whatever could begin an item or a field.
+func storedItemsCost(value []byte) int {
+	items := bytes.Count(value, []byte(",")) + bytes.Count(value, []byte("[")) + bytes.Count(value, []byte("{"))
+	return max(0, itemCost*(items-ordinaryItems)-len(value))
+}
+
+// comparedItemsCost estimates storedItemsCost for an operation that computes. e is nil if the entry is absent.
+func (op *Operation) comparedItemsCost(e *Entry) int {
+	switch {
+	case op.Kind != OpRemove && !op.Unique:
+		return 0
+	case e != nil:
+		return storedItemsCost(e.Value)
+	case op.Options.hasInitial():
+		return storedItemsCost(op.Options.Initial)
+	}
+	return 0
+}
 
 // cost returns what the command has cost so far.
 func (c *change) cost() int { return commandCost + c.touched + int(c.most-c.work) }
@@ -144,7 +168,7 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 			size = len(op.Value)
 		case op.Kind.Computes():
 			n += (verbs[op.Kind].passes + op.Options.passes()) * (size + len(op.Value) + op.Options.size())
-			n += itemsCost(op.Value)
+			n += itemsCost(op.Value) + op.comparedItemsCost(e)
 			if op.Steps && e != nil {
 				searches += searchCost(op.Value, e)
 			}

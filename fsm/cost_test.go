@@ -84,7 +84,7 @@ func TestCost_IsWhatIsTouched_NoRace(t *testing.T) {
 			r := w.must(Command{Kind: CommandTxn, Room: "r", Caller: ada, Txn: test.txn})
 			touched := commandCost
 			for i := range test.txn.If {
-				touched += len(test.stored) + len(test.txn.If[i].If.Value)
+				touched += len(test.stored) + storedItemsCost([]byte(test.stored)) + len(test.txn.If[i].If.Value)
 				if !r.Applied {
 					break // at the first that does not hold
 				}
@@ -94,6 +94,9 @@ func TestCost_IsWhatIsTouched_NoRace(t *testing.T) {
 				touched += entryCost + len(op.Value)/8
 				if op.Kind != OpPut && op.Key == "k" {
 					touched += len(test.stored) + len(op.Value)
+				}
+				if op.Kind == OpRemove || op.Unique {
+					touched += storedItemsCost([]byte(test.stored))
 				}
 				touched += len(op.Set) * entryCost
 			}
@@ -202,6 +205,45 @@ func TestRegression_SuppliedItemsCost(t *testing.T) {
 	}
 }
 
+// Eight connections removed from lists of 12,500 numbers. That took ten times as long as the bytes were charged for,
+// and held up the writes of all rooms.
+func TestRegression_ComparedItemsCost(t *testing.T) {
+	list := func(n int, item string) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
+	for stored, test := range map[string]struct{ least, most int }{
+		list(12_500, "1234"): {12_000 * itemCost, 13_000 * itemCost},
+		list(100, strings.Repeat(`{"a":`, 100)+"1"+strings.Repeat("}", 100)): {9_000 * itemCost, 11_000 * itemCost},
+		// Ordinary lists cost only their bytes.
+		list(200, "1234"): {1_000, 3_000},
+		list(1_000, `"`+strings.Repeat("x", 36)+`"`): {39_000, 41_000},
+	} {
+		op := func(kind OpKind, key string, x *ComputeOptions) *Txn {
+			return &Txn{Then: []Operation{{
+				Kind: kind, Store: DefaultStore, Key: key, Value: []byte("[0]"), Unique: kind == OpAppend, Options: x,
+			}}}
+		}
+		for name, txn := range map[string]*Txn{
+			"remove":    op(OpRemove, "k", nil),
+			"unique":    op(OpAppend, "k", nil),
+			"initial":   op(OpRemove, "absent", &ComputeOptions{Initial: []byte(stored)}),
+			"condition": {If: []Condition{{Store: DefaultStore, Key: "k", If: If{Value: []byte("[0]")}}}},
+		} {
+			w := newWorld(t)
+			ada := w.joined("r")
+			w.must(single("r", ada, putOp("k", stored)))
+			estimate := w.s.Publish().Session("r").Cost(txn, func(string, string) int { return 0 })
+			cost := w.must(Command{Kind: CommandTxn, Room: "r", Caller: ada, Txn: txn}).Cost
+			most := test.most
+			if name == "initial" { // it is supplied, and stored too
+				most += 3 * len(stored)
+			}
+			if min(cost, estimate) < test.least || max(cost, estimate) > most {
+				t.Errorf("%s on %.20s costs %d, and is estimated at %d; want %d to %d",
+					name, stored, cost, estimate, test.least, most)
+			}
+		}
+	}
+}
+
 // costlyTest is a transaction on a stored value.
 type costlyTest struct {
 	name, stored string
@@ -295,7 +337,7 @@ func TestRegression_EqualItemsCostNoMore(t *testing.T) {
 		if got := string(r.Ops[0].Value); got != same {
 			t.Errorf("the array has changed to %.100s", got)
 		}
-		if r.Cost > 3*len(same)+itemsCost([]byte(same)) {
+		if r.Cost > 3*len(same)+itemsCost([]byte(same))+storedItemsCost([]byte(same)) {
 			t.Errorf("given %.40s: a cost of %d for %d bytes", given, r.Cost, len(same))
 		}
 	}

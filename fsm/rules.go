@@ -152,8 +152,6 @@ const (
 	defaultSilenceEnds    = 13 // see State.clearDefaultSilence
 	endingRoomSaysSo      = 13 // in the refusal of a lease
 	absentUsersAreBanned  = 13 // see CommandBar
-
-	comparedItemsAreCharged = 14 // a remove pays for the stored items as well as for the supplied ones
 )
 
 // has reports whether a rule is in force.
