@@ -65,6 +65,9 @@ func TestRenewals_Form(t *testing.T) {
 		for _, body := range []string{
 			``, `{}`, `{"locks":[]}`, `{"locks":[{"room":"a","key":"k","owner":"o"}]}`, one + one,
 			strings.Replace(one, `"key"`, `"ttl_ms":1,"key"`, 1),
+			strings.Replace(one, `"key"`, `"key":"other","key"`, 1), strings.Replace(one, `"key"`, `"Key"`, 1),
+			strings.Replace(one, `"locks"`, `"locks":[],"locks"`, 1), strings.Replace(one, `"locks"`, `"LOCKS"`, 1),
+			one + "}",
 		} {
 			s.do("POST", "/v1/renewals", body).refused(wire.BadRequest)
 		}

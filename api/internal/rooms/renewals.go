@@ -1,9 +1,8 @@
 package rooms
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"slices"
@@ -64,9 +63,7 @@ func takeRenewals(in *web.Input) []wire.Renewal {
 		}
 	}
 	var body wire.Renewals
-	decoder := json.NewDecoder(bytes.NewReader(in.SmallBytes()))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&body); err != nil || decoder.More() || len(body.Locks) == 0 {
+	if json.Unmarshal(in.SmallBytes(), &body, json.RejectUnknownMembers(true)) != nil || len(body.Locks) == 0 {
 		in.Refuse("body", `must be {"locks":[{"room":…,"key":…,"fence":…,"owner":…},…]}, with optional store and session`)
 		return nil
 	}
