@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -75,4 +76,50 @@ func testSettings_ANodeWithoutTokens(t *testing.T) {
 		}
 		eventually(t, "it knows why", func() bool { return n.Exposed() != "" })
 	})
+}
+
+// A rolling restart with a wrong --auth none went on after its first node had refused to serve. Two such nodes are a
+// majority, and served the data without a token.
+func TestRegression_NoReadyNodeCanStopBesideAnUnreadyOne(t *testing.T) {
+	memnet.Bubble(t, testNoReadyNodeCanStopBesideAnUnreadyOne)
+}
+
+func testNoReadyNodeCanStopBesideAnUnreadyOne(t *testing.T) {
+	for name, spoil := range map[string]func(*Config){
+		"it checks no tokens":      func(cfg *Config) { cfg.Settings = func() Settings { return Settings{} } },
+		"its process is not ready": func(cfg *Config) { cfg.NotReady = func() []string { return []string{"starting"} } },
+	} {
+		memnet.Step(t, name, func(t *testing.T) {
+			g := startGroup(t, 0)
+			for _, id := range []string{"n1", "n2", "n3"} {
+				g.addrs = append(g.addrs, g.newcomer(id, "127.0.0.1:0").addr)
+			}
+			for id, node := range g.nodes {
+				node.cfg.Join, node.cfg.Settings = g.addrs, func() Settings { return Settings{Tokens: true} }
+				g.open(id)
+			}
+			canStop := func() (ids string) {
+				for _, m := range g.leader().OwnStatus().Members {
+					if m.SafeToStop != nil && *m.SafeToStop {
+						ids += m.ID
+					}
+				}
+				return ids
+			}
+			allCanStop := func() bool { return len(canStop()) == len("n1n2n3") }
+			eventually(t, "each node can stop", allCanStop)
+			right := g.nodes["n1"].cfg
+			g.stop("n1")
+			spoil(&g.nodes["n1"].cfg)
+			g.open("n1")
+			time.Sleep(time.Minute)
+			if got := canStop(); got != "n1" {
+				t.Errorf("%q can stop, want only n1", got)
+			}
+			g.stop("n1")
+			g.nodes["n1"].cfg = right
+			g.open("n1")
+			eventually(t, "each node can stop again", allCanStop)
+		})
+	}
 }

@@ -34,6 +34,10 @@ type Config struct {
 	// tells none, and compares none.
 	Settings func() Settings
 
+	// NotReady returns the reasons, besides Node.WhyNotReady, for which the process takes no clients. Meanwhile, the
+	// other members do not rely on it when they stop. It must not block. nil means none.
+	NotReady func() []string
+
 	// Stores of the node. Stable also holds its incarnation and identity, and must store each of raft's votes as a
 	// whole (see disk.WholeVotes). The node stops if an error of a store has a method Damaged.
 	Log       raft.LogStore

@@ -32,10 +32,12 @@ func (hb *heartbeats) run() {
 	defer ticker.Stop()
 	for {
 		changed := hb.leader.changes()
+		toldUnready := false
 		if id := hb.leader.id(); id != "" && id != hb.self.ServerID() {
 			ctx, cancel := context.WithTimeout(hb.ctx, hb.timeout)
-			beat, sent := encode(hb.vitals.heartbeat()), time.Now()
-			hb.channel.Send(ctx, id, methodHeartbeat, beat, func(data []byte, err error) {
+			beat, sent := hb.vitals.heartbeat(), time.Now()
+			toldUnready = beat.Unready
+			hb.channel.Send(ctx, id, methodHeartbeat, encode(beat), func(data []byte, err error) {
 				cancel()
 				var a heartbeatAnswer
 				if err == nil && decode(data, &a) == nil {
@@ -44,13 +46,32 @@ func (hb *heartbeats) run() {
 				}
 			})
 		}
-		select {
-		case <-ticker.C:
-		case <-changed:
-		case <-hb.beatNow:
-		case <-hb.done:
+		if !hb.awaitNext(ticker.C, changed, toldUnready) {
 			return
 		}
+	}
+}
+
+// awaitNext waits until the next heartbeat is due, and returns false if the node closes. One is also due when the node
+// has become ready, because whoever sees that may ask next whether another node can stop.
+func (hb *heartbeats) awaitNext(tick <-chan time.Time, leaderChanged <-chan struct{}, toldUnready bool) bool {
+	for {
+		var check <-chan time.Time
+		if toldUnready {
+			check = time.After(hb.timeout / 50)
+		}
+		select {
+		case <-check:
+			if !hb.vitals.isReady() {
+				continue
+			}
+		case <-tick:
+		case <-leaderChanged:
+		case <-hb.beatNow:
+		case <-hb.done:
+			return false
+		}
+		return true
 	}
 }
 
@@ -80,7 +101,7 @@ func (v *vitals) heartbeat() heartbeat {
 		Late: r.Late, LateAsLeader: r.LateAsLeader, Stopping: r.Stopping,
 		Typical: r.Typical, Last: r.Last, Pending: r.Pending, Idle: r.Idle,
 		Aside: r.Aside, LosesPackets: r.LosesPackets, Yields: r.Yields,
-		ReachesOthers: r.ReachesOthers, SlowFor: r.SlowFor, Overloaded: r.Overloaded,
+		ReachesOthers: r.ReachesOthers, SlowFor: r.SlowFor, Overloaded: r.Overloaded, Unready: !v.isReady(),
 	}
 	b.Dials = make(map[string]failedDials, len(r.Dials))
 	for to, failed := range r.Dials {
@@ -100,6 +121,7 @@ func (b heartbeat) report() health.Report {
 		Typical: b.Typical, Last: b.Last, Pending: b.Pending, Idle: b.Idle,
 		Aside: b.Aside, LosesPackets: b.LosesPackets, Yields: b.Yields,
 		ReachesOthers: b.ReachesOthers, SlowFor: b.SlowFor, Overloaded: b.Overloaded, Dials: dials,
+		Unready: b.Unready,
 	}
 }
 

@@ -29,6 +29,7 @@ func (n *Node) makeHealthJobs(opened time.Time) {
 	link := health.NewLink(n.env.timeout)
 	n.vitals = &vitals{
 		env: n.env, machine: n.machine, raft: n.raft, members: n.members, leader: n.leader, linkHealth: link,
+		isReady: n.isReady,
 	}
 	n.link = &leaderLink{
 		env: n.env, channel: n.channel, members: n.members, progress: n.progress, leader: n.leader, vitals: n.vitals,

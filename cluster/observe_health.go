@@ -26,6 +26,7 @@ type vitals struct {
 	raft    *consensus.Raft
 	members *memberList
 	leader  *leaderWatch
+	isReady func() bool // Node.isReady, which calls report
 
 	linkHealth *health.Link // shared with leaderLink, which announces a change at its next check
 
@@ -91,6 +92,7 @@ func (v *vitals) healthOfTerm() (termHealth, bool) {
 func (h termHealth) all() health.Verdicts {
 	r := h.vitals.raft
 	o := health.Observation{Own: h.vitals.report(), Last: r.LastIndex(), Commit: r.CommitIndex()}
+	o.Own.Unready = !h.vitals.isReady()
 	for _, s := range h.vitals.members.configuration().Servers {
 		m := health.Member{ID: string(s.ID), Voter: s.Suffrage == raft.Voter}
 		if s.ID == h.vitals.self.ServerID() {

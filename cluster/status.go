@@ -50,7 +50,8 @@ type Member struct {
 	// Reach says how the node that answers reaches this one: one of the constants. ReachError has the details.
 	Reach      string `cbor:"12,keyasint,omitempty"`
 	ReachError string `cbor:"13,keyasint,omitempty"`
-	// SafeToStop says that the others go on if this member alone is stopped now; nil without a leader.
+	// SafeToStop says that the others go on if this member alone is stopped now; nil without a leader. See
+	// health.Verdicts.CanStop.
 	SafeToStop *bool `cbor:"14,keyasint,omitempty"`
 	// Newcomer is the peer address of a node of the same name that waits to replace this member.
 	Newcomer string `cbor:"20,keyasint,omitempty"`
@@ -213,6 +214,11 @@ func (n *Node) WhyNotReady() []string {
 		reasons = append(reasons, reason)
 	}
 	return reasons
+}
+
+// isReady reports whether the node takes clients, as far as its process knows.
+func (n *Node) isReady() bool {
+	return len(n.WhyNotReady()) == 0 && (n.cfg.NotReady == nil || len(n.cfg.NotReady()) == 0)
 }
 
 // awaitsPromotion reports whether the node is to become a voter. It could serve clients already, but whoever waits for

@@ -47,9 +47,14 @@ func (all Verdicts) Tolerance() int {
 // CanServe reports whether a majority of the voters is current, and can connect.
 func (all Verdicts) CanServe() bool { return all.canServe(all.where(Verdict.Current)) }
 
-// CanStop reports whether the others keep their quorum while a member is down.
+// CanStop reports whether the others keep their quorum while a member is down. If the member is ready, that quorum must
+// be ready too, so that a rolling restart ends at the first node that it has broken. That node may still stop.
 func (all Verdicts) CanStop(id string) bool {
-	return all.canServe(all.Without(id).where(Verdict.Current))
+	others := all.Without(id).where(Verdict.Current)
+	if !all.Of(id).Report.Unready {
+		others = others.where(func(v Verdict) bool { return !v.Report.Unready })
+	}
+	return all.canServe(others)
 }
 
 // Needs reports whether the other voters that respond are no majority without a member.

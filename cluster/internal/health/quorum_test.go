@@ -11,17 +11,24 @@ func TestVerdicts_CanStop(t *testing.T) {
 		return Verdict{Member: Member{ID: id, Voter: true}, Condition: has, Lagging: lagging}
 	}
 	a, b, replica := voter("a", OK, false), voter("b", OK, false), Verdict{Member: Member{ID: "r"}}
+	unready := func(id string) Verdict {
+		return Verdict{Member: Member{ID: id, Voter: true}, Report: Report{Unready: true}}
+	}
 	for name, test := range map[string]struct {
 		all  Verdicts
 		want bool
 	}{
-		"one voter":                {Verdicts{a}, false},
-		"two voters":               {Verdicts{a, b}, false},
-		"two voters and a replica": {Verdicts{a, b, replica}, false},
-		"three voters":             {Verdicts{a, b, voter("c", OK, false)}, true},
-		"the third is silent":      {Verdicts{a, b, voter("c", Silent, false)}, false},
-		"the third is slow":        {Verdicts{a, b, voter("c", SlowDisk, false)}, true},
-		"it is slow and behind":    {Verdicts{a, b, voter("c", SlowDisk, true)}, false},
+		"one voter":                   {Verdicts{a}, false},
+		"two voters":                  {Verdicts{a, b}, false},
+		"two voters and a replica":    {Verdicts{a, b, replica}, false},
+		"three voters":                {Verdicts{a, b, voter("c", OK, false)}, true},
+		"the third is silent":         {Verdicts{a, b, voter("c", Silent, false)}, false},
+		"the third is slow":           {Verdicts{a, b, voter("c", SlowDisk, false)}, true},
+		"it is slow and behind":       {Verdicts{a, b, voter("c", SlowDisk, true)}, false},
+		"the third is not ready":      {Verdicts{a, b, unready("c")}, false},
+		"it is not ready itself":      {Verdicts{unready("a"), b, voter("c", OK, false)}, true},
+		"none is ready":               {Verdicts{unready("a"), unready("b"), unready("c")}, true},
+		"the majority needs its vote": {Verdicts{unready("a"), b, voter("c", Silent, false)}, false},
 	} {
 		if got := test.all.CanStop("a"); got != test.want {
 			t.Errorf("%s: got %v", name, got)

@@ -60,6 +60,7 @@ type Report struct {
 	Addr     string // the peer address that it advertises
 	Applied  uint64
 	Stopping bool
+	Unready  bool // it takes no clients, for whatever reason
 
 	Disk    time.Duration // the moving average of its writes, or Pending if that is longer
 	Typical time.Duration // what a write usually waits for; a single slow one does not count

@@ -20,10 +20,11 @@ func newCanStop(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "can-stop",
 		Short: "Wait until the others go on without a node",
-		Long: `Wait until the node in --server can stop without the cluster losing its majority. This is
-for scripts that restart one node after the other. It reserves nothing, so two nodes that
-ask at the same time can both succeed. If nodes can be stopped concurrently, as in
-Kubernetes, run them with serve --stop-wait instead.
+		Long: `Wait until the node in --server can stop without the cluster losing its majority. If the
+node is ready, a majority must also be ready without it. This is for scripts that restart
+one node after the other. It reserves nothing, so two nodes that ask at the same time can
+both succeed. If nodes can be stopped concurrently, as in Kubernetes, run them with
+serve --stop-wait instead.
 
 The exit code is 124 if the node is still needed after --wait. It is 3 if there is no
 response or no leader for --patience, and 1 if the cluster has too few voters ever to

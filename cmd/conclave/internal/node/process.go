@@ -115,6 +115,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		SnapshotThreshold: o.snapshotThreshold, SnapshotInterval: o.snapshotInterval(), TrailingLogs: o.trailingLog,
 		Lookup: lookupBriefly, LookupFailure: lookupFailure,
 		Settings:  o.sharedSettings(verifier),
+		NotReady:  o.whyNotReady,
 		Traced:    traced,
 		DiskWrote: func(kind string, took time.Duration) { writes.WithLabelValues(kind).Observe(took.Seconds()) },
 		Fatal:     o.exitNow, Logger: logger,
