@@ -1,11 +1,11 @@
 package client
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+
+	"conclave/internal/plainjson"
 )
 
 // Reader is what GetAs reads from: a Room, a Tx, or the result of HTTP.Reader.
@@ -34,19 +34,12 @@ func GetAs[T any](ctx context.Context, from Reader, key string, opts ...ReadOpti
 	return value, entry.Rev, nil
 }
 
-// marshal encodes as encoding/json does, but leaves <, > and & as they are: the store keeps the
-// bytes that it is sent.
+// marshal encodes a value or a request. The store keeps the bytes that it is sent.
 func marshal(v any) ([]byte, error) {
 	if s, ok := v.(string); ok {
 		if b := appendPlain(make([]byte, 0, len(s)+2), s); b != nil {
 			return b, nil
 		}
 	}
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(buf.Bytes(), []byte("\n")), nil
+	return plainjson.Marshal(v)
 }

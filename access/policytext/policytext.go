@@ -4,7 +4,6 @@
 package policytext
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 
 	"conclave/access"
+	"conclave/internal/plainjson"
 	"conclave/internal/usertext"
 )
 
@@ -48,13 +48,9 @@ func Read(text []byte) (*Document, error) {
 		}
 		d.noteLines("", root)
 	}
-	var policy bytes.Buffer
-	enc := json.NewEncoder(&policy)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(value); err != nil {
+	if d.JSON, err = plainjson.Marshal(value); err != nil {
 		return nil, err
 	}
-	d.JSON = policy.Bytes()
 	if valid, err := access.Parse(d.JSON); err == nil {
 		for _, w := range valid.Warnings() {
 			d.Warnings = append(d.Warnings, Remark{Line: d.LineOf(w.Line), Text: w.Error()})

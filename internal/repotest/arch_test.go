@@ -36,16 +36,17 @@ var allowed = map[string][]string{
 	"conclave/lock":   {},
 	"conclave/access": {"conclave/internal/jsontext"},
 	// Tokens need a clock, files and other people's keys, which replicated state must not.
-	"conclave/access/token":      {"conclave/access", "conclave/internal/usertext"},
-	"conclave/internal/usertext": {},
-	"conclave/access/policytext": {"conclave/access", "conclave/internal/usertext"},
-	"conclave/internal/jsontext": {},
-	"conclave/internal/defect":   {},
-	"conclave/internal/ledger":   {},
-	"conclave/internal/errno":    {},
-	"conclave/internal/dialer":   {},
-	"conclave/internal/rename":   {},
-	"conclave/fsm":               {"conclave/internal/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
+	"conclave/access/token":       {"conclave/access", "conclave/internal/usertext"},
+	"conclave/internal/usertext":  {},
+	"conclave/access/policytext":  {"conclave/access", "conclave/internal/usertext", "conclave/internal/plainjson"},
+	"conclave/internal/jsontext":  {},
+	"conclave/internal/plainjson": {},
+	"conclave/internal/defect":    {},
+	"conclave/internal/ledger":    {},
+	"conclave/internal/errno":     {},
+	"conclave/internal/dialer":    {},
+	"conclave/internal/rename":    {},
+	"conclave/fsm":                {"conclave/internal/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
 	// It decides by what it is told, without a clock.
 	"conclave/internal/admission": {},
 	// It judges what it is told, without raft or I/O.
@@ -62,7 +63,7 @@ var allowed = map[string][]string{
 	"conclave/cluster/cert":               {"conclave/internal/usertext"},
 	"conclave/cluster/tcp":                {"conclave/cluster", "conclave/cluster/cert", "conclave/cluster/internal/consensus", "conclave/internal/errno", "conclave/internal/dialer"},
 	"conclave/client/wire":                {},
-	"conclave/client":                     {"conclave/client/wire", "conclave/internal/jsontext", "conclave/internal/errno", "conclave/internal/dialer"},
+	"conclave/client":                     {"conclave/client/wire", "conclave/internal/jsontext", "conclave/internal/plainjson", "conclave/internal/errno", "conclave/internal/dialer"},
 	"conclave/api/internal/webhook":       {"conclave/fsm"},
 	// The parts of api. Only service may verify a token, so that no handler can trust one that was refused.
 	"conclave/api":                   partsOfAPI("rooms", "admin", "socket", "web", "watch", "handover", "service", "limit", "metrics", "protocol"),
@@ -81,7 +82,7 @@ var allowed = map[string][]string{
 	"conclave/api/internal/recent":   append(partsOfAPI("protocol"), "conclave/internal/ledger"),
 	"conclave/api/internal/limit":    partsOfAPI("metrics", "protocol"),
 	"conclave/api/internal/metrics":  partsOfAPI("protocol"),
-	"conclave/api/internal/protocol": append(partsOfAPI(), "conclave/access/token"), // only for the type of its errors
+	"conclave/api/internal/protocol": append(partsOfAPI(), "conclave/internal/plainjson", "conclave/access/token"), // the last for the type of its errors
 	"conclave/api/internal/admin": append(partsOfAPI("web", "watch", "service", "limit", "metrics", "protocol"),
 		"conclave/console", "conclave/access/policytext"),
 	"conclave/cmd/conclave": {
@@ -94,7 +95,7 @@ var allowed = map[string][]string{
 		"conclave/cmd/conclave/internal/cli", "conclave/cmd/conclave/internal/dev", "conclave/cmd/conclave/load",
 		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
-		"conclave/cmd/conclave/internal/roomfile",
+		"conclave/cmd/conclave/internal/roomfile", "conclave/internal/plainjson",
 		"conclave/cmd/conclave/internal/job", "conclave/cmd/conclave/internal/setup", "conclave", "conclave/docs/site",
 	},
 	// Only this package runs a node.
@@ -116,7 +117,7 @@ var allowed = map[string][]string{
 	},
 	"conclave/cmd/conclave/internal/roomfile": {
 		"conclave/internal/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/internal/cli", "conclave/fsm",
-		"conclave/internal/jsontext",
+		"conclave/internal/jsontext", "conclave/internal/plainjson",
 	},
 	"conclave/cmd/conclave/internal/balancer": {},
 	"conclave/cmd/conclave/internal/logqueue": {},
@@ -135,6 +136,7 @@ var allowed = map[string][]string{
 	"conclave/cmd/conclave/internal/cli": {
 		"conclave", "conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/internal/usertext",
 		"conclave/access/policytext", "conclave/access/token", "conclave/internal/errno", "conclave/internal/dialer",
+		"conclave/internal/plainjson",
 	},
 	// These two reach nodes only as clients do.
 	"conclave/cmd/conclave/internal/dev": {

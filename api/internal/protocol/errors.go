@@ -1,7 +1,6 @@
 package protocol
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/plainjson"
 )
 
 // RetryAfter is the Retry-After of errors that are safe to repeat and do not set their own, in
@@ -117,14 +117,11 @@ func Outcome(r *fsm.Result, err error) error {
 	return nil
 }
 
-// Marshal encodes a value that this package has made. Unlike json.Marshal it does not escape "<", ">" and
-// "&" in values.
+// Marshal encodes a value that this package has made.
 func Marshal(v any) []byte {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
+	text, err := plainjson.Marshal(v)
+	if err != nil {
 		panic("api: encode a response: " + err.Error())
 	}
-	return bytes.TrimRight(b.Bytes(), "\n")
+	return text
 }

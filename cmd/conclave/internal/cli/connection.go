@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +19,7 @@ import (
 
 	"conclave"
 	"conclave/client"
+	"conclave/internal/plainjson"
 	"conclave/internal/usertext"
 )
 
@@ -248,9 +248,7 @@ func (c *Connection) Call(
 // Print writes an answer: as JSON, or for people with the function of that name.
 func (c *Connection) Print(w io.Writer, answer any, people func(w io.Writer)) error {
 	if c.AsJSON {
-		enc := json.NewEncoder(ForJSON(w))
-		enc.SetEscapeHTML(false) // values keep their bytes
-		return enc.Encode(answer)
+		return plainjson.WriteLine(ForJSON(w), answer)
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	people(table)

@@ -15,6 +15,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/plainjson"
 	"conclave/internal/usertext"
 )
 
@@ -221,21 +222,12 @@ func Argument(arg string, text bool, stdin io.Reader) (json.RawMessage, error) {
 		return nil, cli.Usagef("the value is not UTF-8: set the terminal or the script to UTF-8")
 	}
 	if text {
-		return marshalPlain(string(value))
+		return plainjson.Marshal(string(value))
 	}
 	if wrong, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(value, new(json.RawMessage))); ok {
 		return nil, cli.Usagef("the value is not JSON; %s", whyNotJSON(value, wrong, runtime.GOOS))
 	}
 	return value, nil
-}
-
-// marshalPlain is json.Marshal without its escapes for HTML, so that <, > and & stay as they are.
-func marshalPlain(v any) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	err := enc.Encode(v)
-	return bytes.TrimSpace(b.Bytes()), err
 }
 
 // whyNotJSON says what to change. Shells often remove quotes, and only an error from here can say so.

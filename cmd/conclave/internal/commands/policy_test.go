@@ -16,7 +16,7 @@ func TestReadPolicy_takes_what_get_prints(t *testing.T) {
 		if err := printPolicies(&cli.Connection{}, &shown, nil, wire.Policy{Policy: []byte(policy)}); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := cli.ReadPolicy("-", &shown, io.Discard); string(got) != policy+"\n" {
+		if got, err := cli.ReadPolicy("-", &shown, io.Discard); string(got) != policy {
 			t.Errorf("%s: got %s, %v", name, got, err)
 		}
 	}

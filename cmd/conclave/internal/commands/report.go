@@ -11,6 +11,7 @@ import (
 	"conclave/cluster/disk"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/internal/plainjson"
 	"conclave/internal/usertext"
 )
 
@@ -59,7 +60,7 @@ func report(w io.Writer, err error, asJSON bool) {
 		refused = &shown
 	}
 	if asJSON {
-		line, _ := marshalPlain(refused) // of strings and decoded JSON: cannot fail
+		line, _ := plainjson.Marshal(refused) // of strings and decoded JSON: cannot fail
 		fmt.Fprintf(cli.ForJSON(w), "%s\n", line)
 		return
 	}
@@ -71,7 +72,7 @@ func report(w io.Writer, err error, asJSON bool) {
 	if refused.Code == wire.Conflict && refused.Details["exists"] == true {
 		cli.PrintLine(w, "  it is at version %v, rev %v", refused.Details["version"], refused.Details["rev"])
 		if value, ok := refused.Details["value"]; ok {
-			text, _ := marshalPlain(value) // it was decoded from JSON
+			text, _ := plainjson.Marshal(value) // it was decoded from JSON
 			cli.PrintLine(w, "  its value is %.200s", text)
 		}
 	}

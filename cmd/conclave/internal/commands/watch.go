@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"conclave/client/wire"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/internal/plainjson"
 )
 
 // newWatch makes `conclave watch`. client.Stream resumes after a lost connection.
@@ -124,9 +124,7 @@ func follow(ctx context.Context, stream *client.Stream, conn *cli.Connection, w 
 // printUpdate prints an update as one line of JSON, or for people as a line for each event.
 func printUpdate(w io.Writer, u *client.Update, asJSON bool) error {
 	if asJSON {
-		enc := json.NewEncoder(w)
-		enc.SetEscapeHTML(false) // values keep their bytes
-		return enc.Encode(struct {
+		return plainjson.WriteLine(w, struct {
 			Reset     string           `json:"reset,omitempty"`
 			Snapshot  *wire.Snapshot   `json:"snapshot,omitempty"`
 			Events    []wire.Event     `json:"events,omitempty"`

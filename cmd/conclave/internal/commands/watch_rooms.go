@@ -3,7 +3,6 @@ package commands
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"io"
 	"iter"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/internal/cli"
+	"conclave/internal/plainjson"
 )
 
 // watchedRooms are the flags with which `watch` follows many rooms.
@@ -75,9 +75,7 @@ func followRooms(updates iter.Seq2[client.RoomUpdate, error], conn *cli.Connecti
 func printRoomUpdate(w io.Writer, u *client.RoomUpdate, asJSON bool) error {
 	switch {
 	case asJSON:
-		enc := json.NewEncoder(w)
-		enc.SetEscapeHTML(false) // values keep their bytes
-		return enc.Encode(struct {
+		return plainjson.WriteLine(w, struct {
 			wire.PrefixFrame
 			Session string `json:"session,omitempty"`
 			Ended   bool   `json:"ended,omitempty"`

@@ -17,6 +17,7 @@ import (
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/jsontext"
+	"conclave/internal/plainjson"
 	"conclave/internal/usertext"
 )
 
@@ -94,12 +95,10 @@ func (f *File) Write(w io.Writer) error {
 		depth, _ := jsontext.Depth(value)
 		size += int64(4*len(key) + len(value) + lines*(2*depth+18))
 	}
-	out := json.NewEncoder(w)
-	out.SetEscapeHTML(false)
 	if size <= maxIndented {
-		out.SetIndent("", "  ")
+		return plainjson.WriteIndented(w, f)
 	}
-	return out.Encode(f)
+	return plainjson.WriteLine(w, f)
 }
 
 // Read decodes the file at path, or stdin if path is "-".
