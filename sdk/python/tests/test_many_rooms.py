@@ -5,6 +5,7 @@ import pytest
 from nodes import PATIENCE, Proxy, token, until
 
 import conclave
+from conclave._room_updates import Sessions
 
 
 def summary(update: conclave.RoomUpdate, prefix: str) -> str:
@@ -163,3 +164,13 @@ async def test_a_watch_logs_a_silent_node_even_if_it_then_resumes_at_once(node, 
         await client.room(f"{name}/later").open()
         assert (await waiting).room == f"{name}/later"
     assert "has sent nothing for 1 s" in caplog.records[0].getMessage()
+
+
+def test_each_gap_is_an_update():
+    frames = [
+        {"live": {}, "more": False, "missed": True},
+        {"room": "a/1", "reset": "compacted"},
+        {"room": "a/1", "snapshot": {"session": None}, "rev": 5, "more": False},
+    ]
+    sessions = Sessions()
+    assert [update.type for frame in frames for update in sessions.receive(frame)] == ["missed", "missed"]

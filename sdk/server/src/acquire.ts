@@ -152,12 +152,16 @@ class Grant {
     public age: () => number,
   ) {}
 
-  readonly renew = async () => {
+  /** It gives up after a TTL, or when `isOver` says that the lock has ended. */
+  readonly renew = async (isOver = () => false) => {
     const { api, path, owner, ttl, fence } = this
     const age = stopwatch()
     const call: Call = { method: 'PUT', path, body: { fence, owner }, returns: 'expires_in_ms', repeatable: true }
-    await api.call({ ...call, kind: 'renewals', timeout: ttl, moveOnAfter: ttl / 5 })
-    if (age() < this.age()) this.age = age // a later renewal may have overtaken this one
+    const confirmed = (sent: () => number) => {
+      if (sent() < this.age()) this.age = sent // a later renewal may have overtaken this one
+    }
+    const renewal = { ttl, confirmed, isOver: () => isOver() || age() >= ttl }
+    await api.call({ ...call, kind: 'renewals', timeout: ttl, renewal })
   }
 
   /** Returns the error of a release that fails. The lock then expires by itself. */

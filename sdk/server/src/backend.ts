@@ -14,7 +14,12 @@ export interface BackendOptions {
   servers: string | string[]
   /** The key that signs your users' tokens and the backend's own. For the latter, it must allow the role `server`. */
   key?: SigningKey
-  /** The backend's token, or a function that returns one for a room. Use it if you sign tokens in another way. */
+  /**
+   * The backend's token, or a function that returns one for a room. Use it if you sign tokens in another way. The
+   * function runs for each request, in the `AsyncLocalStorage` context of its call, and for each renewal of a lock in
+   * the context that has taken the lock. If it throws a `ConclaveError` with the code `forbidden`, the call, watch or
+   * lock ends.
+   */
   token?: string | ((room: string) => string | Promise<string>)
   /** How long a call may queue and retry, in milliseconds. Default: 15,000. */
   timeout?: number

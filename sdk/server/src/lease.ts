@@ -2,6 +2,7 @@ import { ConclaveError } from '@conclave/client'
 import { hasCode } from './input.js'
 import { isFinalRefusal } from './outcome.js'
 import type { Renewer } from './renewer.js'
+import { captureContext, type InContext } from './runtime.js'
 
 export const sessionOver = "the room's session has ended"
 
@@ -9,7 +10,7 @@ export const sessionOver = "the room's session has ended"
 interface Renewable {
   /** How long ago the last request was sent that has shown the lock to be held. */
   age: () => number
-  renew: () => Promise<void>
+  renew: (isOver: () => boolean) => Promise<void>
 }
 
 /** Names a lock, in the format of `POST /v1/renewals`. */
@@ -23,6 +24,8 @@ export class Lease {
   private readonly lost = new AbortController()
   readonly signal = this.lost.signal
   readonly room: string
+  /** The context of the call that has taken the lock, from which a token function may take its tenant. */
+  readonly inContext: InContext
   ended = false
   /** Tells the renewer, while that has the lease. */
   onEnd?: () => void
@@ -38,6 +41,7 @@ export class Lease {
     private readonly renewer?: Renewer,
   ) {
     this.room = name.room
+    this.inContext = renewer ? captureContext() : run => run() // otherwise only its own timers renew it
     this.carryOn()
   }
 
@@ -75,16 +79,25 @@ export class Lease {
   /** Renews the lock with its own requests, from when it is due until one of them succeeds. */
   renewAlone(): void {
     this.check()
-    const renewIn = (ms: number) => {
-      this.renewal = setTimeout(() => {
-        renewIn(this.ttl / 4)
-        this.grant.renew().then(() => this.renewer && this.renewal && this.carryOn(), this.failed)
-      }, ms)
-    }
-    if (!this.ended && !this.renewal) renewIn(Math.max(0, this.untilDue()))
+    this.renewIn(this.untilDue())
   }
 
-  private readonly failed = (error: unknown) => {
+  private renewIn(ms: number) {
+    if (!this.ended) this.renewal = setTimeout(() => void this.renew(), Math.max(0, ms))
+  }
+
+  private async renew() {
+    const began = performance.now()
+    try {
+      await this.inContext(() => this.grant.renew(() => this.ended))
+    } catch (error) {
+      this.failed(error)
+      return this.renewIn(began + this.ttl / 4 - performance.now())
+    }
+    this.carryOn()
+  }
+
+  private failed(error: unknown) {
     if (this.ended) return // the release may have overtaken it
     if (hasCode(error, 'not_holder', 'forbidden')) this.lose(error.message)
     if (hasCode(error, 'no_session', 'session_ended')) this.lose(sessionOver)

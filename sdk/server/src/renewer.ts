@@ -17,7 +17,7 @@ const clockCheck = 1_000
 /** Returns the time between the turns that a lease can have. Powers of two let different TTLs share turns too. */
 function turnStep(ttl: number): number {
   let step = shortestStep
-  while (2 * step <= ttl / 16) step *= 2
+  while (2 * step <= ttl / 12) step *= 2
   return step
 }
 
@@ -31,6 +31,12 @@ function watchOld(leases: Lease[]) {
 
 function addTo<K, V>(lists: Map<K, V[]>, key: K, item: V) {
   if (!lists.get(key)?.push(item)) lists.set(key, [item])
+}
+
+/** Returns nothing unless a list has ascending indexes of so many locks. */
+function indexSet(list: unknown[] | undefined, locks: number): Set<unknown> | undefined {
+  const isIndex = (n: unknown, i: number) => Number.isInteger(n) && Number(n) >= Number(list?.[i - 1] ?? 0) && Number(n) < locks
+  return list?.every(isIndex) ? new Set(list) : undefined
 }
 
 const renewers = new WeakMap<Transport, Renewer>()
@@ -108,32 +114,29 @@ export class Renewer {
     else if (due.length) this.groupByToken(due)
   }
 
-  /** Sends the leases as their tokens arrive, so that a slow token holds up only its own room. */
+  /** Sends the leases as their tokens arrive, so that a slow token holds up only its own lease. */
   private groupByToken(due: Lease[]) {
-    const waiting = new Map<string, Lease[]>()
-    for (const lease of due) addTo(waiting, lease.room, lease)
-    const take = (room: string) => {
-      const leases = waiting.get(room) ?? []
-      waiting.delete(room)
+    const waiting = new Set(due)
+    const take = (lease: Lease) => {
+      const wasWaiting = waiting.delete(lease)
       if (!waiting.size) clearTimeout(late)
-      return leases
+      return wasWaiting
     }
-    const giveUp = (room: string) => {
-      for (const lease of take(room)) lease.renewAlone()
-    }
-    const late = setTimeout(() => [...waiting.keys()].forEach(giveUp), Math.min(shortestTtl(due) / 5, clockCheck))
+    const giveUp = (lease: Lease) => take(lease) && lease.renewAlone()
+    const late = setTimeout(() => waiting.forEach(giveUp), Math.min(shortestTtl(due) / 5, clockCheck))
     const ready = new Map<string, Lease[]>()
     const flush = () => {
       for (const [authorization, leases] of ready) this.send(leases, authorization)
       ready.clear()
     }
-    const authorize = async (room: string) => {
-      const token = await this.transport.options.token(room)
+    const authorize = async (lease: Lease) => {
+      const token = await lease.inContext(() => this.transport.options.token(lease.room))
       const authorization = token ? bearer(token) : ''
+      if (!take(lease)) return
       if (!ready.size) setTimeout(flush)
-      for (const lease of take(room)) addTo(ready, authorization, lease)
+      addTo(ready, authorization, lease)
     }
-    for (const room of [...waiting.keys()]) authorize(room).catch(() => giveUp(room))
+    for (const lease of due) authorize(lease).catch(() => giveUp(lease))
   }
 
   /** Splits leases that have one token into requests. */
@@ -164,6 +167,7 @@ export class Renewer {
     this.requests++
     const open = new Set<Attempt>()
     let [attempts, running] = [0, leases.length]
+    let wasRepeated = false
     let timer: ReturnType<typeof setTimeout>
     const watch = () => {
       for (const lease of leases) lease.check()
@@ -189,16 +193,21 @@ export class Renewer {
     const attempt = async () => {
       const [number, node, age] = [++attempts, transport.current, stopwatch()]
       const ttl = shortestTtl(leases)
-      const repeatIn = (ms: number) => {
+      const repeatIn = (ms: number, isUnanswered = false) => {
         clearTimeout(timer)
         timer = setTimeout(() => {
+          wasRepeated ||= isUnanswered
           transport.leave(node)
           void attempt()
         }, ms)
       }
-      repeatIn(ttl / 5)
-      const outcome = await this.exchange(node, body, authorization, open, ttl)
-      if (outcome instanceof Set) for (const [i, lease] of leases.entries()) if (!outcome.has(i)) lease.extend(age)
+      repeatIn(transport.repeats.pause(ttl, wasRepeated), true)
+      const listed = await this.exchange(node, body, authorization, open, ttl)
+      const outcome = listed === 'unavailable' ? listed : indexSet(listed, leases.length)
+      if (outcome instanceof Set) {
+        transport.repeats.roundTrip = age()
+        for (const [i, lease] of leases.entries()) if (!outcome.has(i)) lease.extend(age)
+      }
       if (!running) return
       if (outcome === 'unavailable') {
         const allHaveFailed = number % Math.max(2, transport.servers.length) === 0
@@ -215,7 +224,7 @@ export class Renewer {
     void attempt()
   }
 
-  /** Returns the indexes of the locks that were not renewed, or nothing after a response that is not this route's. */
+  /** Returns the list of the locks that were not renewed, or nothing after a response that is not this route's. */
   private async exchange(node: number, body: string, authorization: string, open: Set<Attempt>, ttl: number) {
     const server = this.transport.servers[node]!
     const headers = { 'Content-Type': 'application/json', ...(authorization && { Authorization: authorization }) }
@@ -236,8 +245,7 @@ export class Renewer {
         return response.status === 503 && result.retry === 'safe' ? 'unavailable' : undefined
       }
       const { not_renewed } = result as { not_renewed: unknown }
-      const isList = Array.isArray(not_renewed) && not_renewed.every(Number.isInteger)
-      return isList ? new Set<number>(not_renewed) : undefined
+      return Array.isArray(not_renewed) ? (not_renewed as unknown[]) : undefined
     } catch (error) {
       return isSilent || attempt?.isUnsent(error) ? 'unavailable' : undefined
     } finally {

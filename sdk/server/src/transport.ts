@@ -12,11 +12,12 @@ import {
 } from './attempt.js'
 import { batchingSender, batchKinds } from './batch.js'
 import type { Fetch } from './fetch.js'
-import { badRequest, toJSON } from './input.js'
+import { badRequest, hasCode, toJSON } from './input.js'
 import { withDigits } from './numbers.js'
 import { Liveness } from './liveness.js'
 import { interpret, isFinalRefusal, unknownOutcome, verdict, withdrawn } from './outcome.js'
 import { type Kind, type Queues, queuesFor, type Ticket, tooManyCalls } from './queue.js'
+import { type Renewal, Repeats } from './repeats.js'
 import { type Sequence, withSequence } from './sequences.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
 
@@ -45,8 +46,8 @@ export interface Call {
   isLarge?: boolean
   /** Replaces the backend's timeout. */
   timeout?: number
-  /** If this many milliseconds pass without a response, later requests go to the next node. This one keeps waiting. */
-  moveOnAfter?: number
+  /** The call renews a lock, so an attempt that goes unanswered is repeated at the next node. */
+  renewal?: Renewal
   /** Ends the call with its reason, whatever has become of the request. */
   signal?: AbortSignal
   /** Ends the call before its next request. One that is on its way still gets its response. */
@@ -119,6 +120,7 @@ export class Transport {
   current: number
   private readonly liveness: Liveness
   readonly queues?: Queues
+  readonly repeats = new Repeats()
   private readonly senders: Send[] = []
   /** When each node has last served a request. */
   private readonly servedAt: number[] = []
@@ -150,7 +152,8 @@ export class Transport {
       const result = this.start<T>(room, roomPath, call, open)
       return await (call.signal ? unlessAborted(call.signal, result) : result)
     } finally {
-      for (const attempt of open) attempt.abort() // the request of a wait's previous round
+      // These are the request of a wait's previous round, or the other attempts of a renewal.
+      if (!call.renewal?.hasLaterAttempts) for (const attempt of open) attempt.abort()
     }
   }
 
@@ -198,6 +201,7 @@ export class Transport {
         if (token) headers.Authorization = bearer(token)
       } catch (error) {
         if (!unsure && !queued) throw error
+        if (hasCode(error, 'forbidden')) throw verdict(error, true) // the token function has said stop
         result = new ConclaveError('unauthenticated', `no token for a retry: ${error}`, 'safe')
       }
       await regainSlot()
@@ -215,8 +219,9 @@ export class Transport {
         const most = Math.max(1, timeout + wait - age()) + (call.isLarge ? wholeListTime : 0)
         const patience = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most }
         const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw }
-        const attempt = this.exchange(node, request, patience, call, open)
-        result = await this.follow(attempt, node, call, left > asked).catch(error => {
+        const send = (to: number) => this.exchange(to, request, patience, call, open)
+        const attempt = call.renewal ? this.renew(call.renewal, node, send) : send(node)
+        result = await this.follow(attempt, left > asked).catch(error => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error
         })
       }
@@ -229,6 +234,7 @@ export class Transport {
       }
       if (!(result instanceof ConclaveError)) return result as T
       if (wait && isSilence(result)) throw result // the lock asks again
+      if (call.renewal?.isOver()) throw verdict(result, false)
       // A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === 'limit_exceeded')
       if (result.retry === 'never' && !waitsOn) throw verdict(result, unsure, settledBy)
@@ -256,16 +262,27 @@ export class Transport {
     return Promise.resolve(token).finally(() => clearTimeout(timer))
   }
 
+  /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
+  private renew(renewal: Renewal, first: number, send: (node: number) => Promise<object>): Promise<object> {
+    let node = first
+    return this.repeats.untilAnswered(renewal, isRepeat => {
+      if (isRepeat) {
+        this.leave(node)
+        node = this.current
+      }
+      return send(node)
+    })
+  }
+
   /**
    * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
    * stays open, and if it still gets the lock, so does the next one.
    */
-  private follow(attempt: Promise<object>, node: number, call: Call, oneRound: boolean) {
-    if (!oneRound && !call.moveOnAfter) return attempt
+  private follow(attempt: Promise<object>, oneRound: boolean) {
+    if (!oneRound) return attempt
     let timer: ReturnType<typeof setTimeout> | undefined
     const roundOver = new Promise<undefined>(done => {
-      if (oneRound) timer = setTimeout(() => done(undefined), waitRound)
-      else if (call.moveOnAfter) timer = setTimeout(() => this.leave(node), call.moveOnAfter)
+      timer = setTimeout(() => done(undefined), waitRound)
     })
     return Promise.race([attempt, roundOver]).finally(() => clearTimeout(timer))
   }

@@ -1,7 +1,7 @@
 import { ConclaveError, type Entry, type Lock, type Peer, parseJSON, type RoomEvent } from '@conclave/client'
 import { senderFor } from './attempt.js'
 import { isEventStream, linesOf } from './event-stream.js'
-import { badRequest } from './input.js'
+import { badRequest, hasCode } from './input.js'
 import { type RoomPrefix, selection } from './list-rooms.js'
 import { checkOptions } from './options.js'
 import { interpret, isFinalRefusal } from './outcome.js'
@@ -28,6 +28,7 @@ export interface WatchRoomsOptions {
  * - `events` are those of one revision. A session that starts during the watch has no `state`: it begins empty.
  * - `ended` follows the session's last events, unless those were missed.
  * - `synced` comes once, when you have the state of every room.
+ * - `missed` says that you may lack events of sessions that have ended, even of whole ones. It has no room.
  */
 export type RoomUpdate =
   | {
@@ -43,6 +44,7 @@ export type RoomUpdate =
   | { type: 'events'; room: string; session: string; rev: number; events: RoomEvent[] }
   | { type: 'ended'; room: string; session: string }
   | { type: 'synced'; rev: number }
+  | { type: 'missed' }
 
 interface Page {
   session: string | null
@@ -173,7 +175,6 @@ class RoomsWatch {
           this.lastId = id
           this.failures = 0
           if (this.outage) this.endOutage()
-          if (frame.missed) this.warn('may have missed the last events of sessions that have ended')
           if (frame.events) this.unreadable = 0
           for (const update of this.copy.receive(frame)) {
             this.signal.throwIfAborted()
@@ -198,14 +199,14 @@ class RoomsWatch {
     }
   }
 
-  /** Once the watch runs, a failure of the token function is an outage like any other. */
+  /** Once the watch runs, a failure of the token function is an outage like any other, unless it says stop. */
   private async headers(): Promise<Record<string, string> | ConclaveError> {
     const headers: Record<string, string> = this.lastId ? { 'Last-Event-ID': this.lastId } : {}
     try {
       const token = await unlessAborted(this.signal, Promise.resolve(this.transport.options.token(this.pattern)))
       return token ? { ...headers, Authorization: bearer(token) } : headers
     } catch (error) {
-      if (!this.lastId) throw error
+      if (!this.lastId || hasCode(error, 'forbidden')) throw error
       return new ConclaveError('unavailable', `no token: ${error}`, 'safe')
     }
   }
@@ -225,9 +226,10 @@ class Sessions {
     this.reset = undefined
   }
 
-  *receive({ room, rev, more, live, reset, snapshot, events, synced }: Frame): Generator<RoomUpdate> {
+  *receive({ room, rev, more, live, missed, reset, snapshot, events, synced }: Frame): Generator<RoomUpdate> {
     if (live) {
       for (const [name, session] of Object.entries(live)) this.live.set(name, session)
+      if (missed) yield { type: 'missed' }
       if (more) return
       for (const name of [...this.sessions.keys()]) yield* this.endUnless(name, this.live.get(name))
       this.forgetPages()
@@ -247,6 +249,7 @@ class Sessions {
   private *replace(room: string, session: string | null, rev: number): Generator<RoomUpdate> {
     const { pages, reset } = this
     this.forgetPages()
+    if (reset && !session) yield { type: 'missed' } // the room has ended, so no state can report this gap
     yield* this.endUnless(room, session)
     if (!session) return
     this.sessions.set(room, session)

@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(() => conclave.stop())
 
 function summary(update: RoomUpdate, prefix: string): string {
-  if (update.type === 'synced') return 'synced'
+  if (update.type === 'synced' || update.type === 'missed') return update.type
   const room = update.room.slice(prefix.length)
   if (update.type === 'ended') return `${room} ended`
   if (update.type === 'events') return `${room} ${update.events.map(e => ('state' in e ? e.state : e.type))}`
@@ -157,4 +157,20 @@ test('a watch logs an outage once, with its cause, and a prompt resume not at al
   expect(warn).toHaveBeenLastCalledWith(expect.stringContaining('the vault is sealed'))
   stop.abort()
   expect(await waiting).toBe('aborted')
+})
+
+test('a watch yields each gap', async () => {
+  const frames = [
+    '{"live":{},"more":false,"missed":true}',
+    '{"room":"a/1","reset":"compacted"}',
+    '{"room":"a/1","snapshot":{"session":null},"rev":5,"more":false}',
+    '{"synced":true,"rev":5}',
+  ]
+  const body = frames.map(frame => `id: 1\ndata: ${frame}\n\n`).join('')
+  const fetch = async () => new Response(body, { headers: { 'Content-Type': 'text/event-stream' } })
+  const types: string[] = []
+  for await (const { type } of createBackend({ servers: 'http://node.test', fetch }).watchRooms('a/')) {
+    if (types.push(type) === 3) break
+  }
+  expect(types).toEqual(['missed', 'missed', 'synced'])
 })

@@ -21,7 +21,8 @@ declare class Grant {
     constructor(api: RoomApi, path: string, owner: string, ttl: number, fence: number, 
     /** How long ago the last request was sent that has shown the lock to be held. */
     age: () => number);
-    readonly renew: () => Promise<void>;
+    /** It gives up after a TTL, or when `isOver` says that the lock has ended. */
+    readonly renew: (isOver?: () => boolean) => Promise<void>;
     /** Returns the error of a release that fails. The lock then expires by itself. */
     release(): Promise<unknown>;
 }

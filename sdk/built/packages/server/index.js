@@ -16,7 +16,7 @@ import {
 } from "./chunk-TT3GEQ6E.js";
 
 // src/index.ts
-import { ConclaveError as ConclaveError12, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError13, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -254,7 +254,7 @@ import {
 } from "../client/index.js";
 
 // src/acquire.ts
-import { ConclaveError as ConclaveError6 } from "../client/index.js";
+import { ConclaveError as ConclaveError7 } from "../client/index.js";
 
 // src/outcome.ts
 import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
@@ -309,7 +309,7 @@ function stopwatch() {
 }
 
 // src/transport.ts
-import { ConclaveError as ConclaveError5 } from "../client/index.js";
+import { ConclaveError as ConclaveError6 } from "../client/index.js";
 
 // src/batch-format.ts
 import { parseJSON as parseJSON2 } from "../client/index.js";
@@ -419,6 +419,10 @@ var aborted = () => new Error("the request was aborted");
 function canShare() {
   const { process, navigator } = Object(globalThis);
   return !!process?.versions?.node && navigator?.userAgent !== "Cloudflare-Workers";
+}
+function captureContext() {
+  const hooks = Object(globalThis).process?.getBuiltinModule?.("node:async_hooks");
+  return hooks?.AsyncLocalStorage.snapshot() ?? ((run) => run());
 }
 
 // src/batch.ts
@@ -807,6 +811,51 @@ function queuesFor(servers) {
   return queues.get(name);
 }
 
+// src/repeats.ts
+import { ConclaveError as ConclaveError5 } from "../client/index.js";
+var longestSilence = 5e3;
+var Repeats = class {
+  constructor() {
+    /** How long the latest renewal that has succeeded took, in milliseconds. */
+    __publicField(this, "roundTrip", 0);
+  }
+  /**
+   * Returns how long the latest attempt may go unanswered before the next one is sent. A frozen node leaves the others
+   * fast, whereas an overload slows all responses. So repeats are no faster than the last response.
+   */
+  pause(ttl, wasRepeated) {
+    const first = Math.min(ttl / 5, longestSilence);
+    return wasRepeated ? Math.min(first, Math.max(ttl / 20, this.roundTrip)) : first;
+  }
+  /**
+   * Sends an attempt of a single renewal, and its repeats. Returns the first success or final refusal, or else the error
+   * of the last attempt that was open.
+   */
+  untilAnswered(renewal, send) {
+    let timer;
+    return new Promise((resolve, reject) => {
+      let [sent, open] = [0, 0];
+      const attempt = (isRepeat) => {
+        const [number, age] = [++sent, stopwatch()];
+        open++;
+        timer = setTimeout(() => renewal.isOver() || attempt(true), this.pause(renewal.ttl, isRepeat));
+        send(isRepeat).then((result) => {
+          open--;
+          if (result instanceof ConclaveError5) {
+            if (open && result.code !== "rate_limited" && !isFinalRefusal(result)) return;
+          } else {
+            this.roundTrip = age();
+            renewal.confirmed(age);
+            renewal.hasLaterAttempts = number < sent;
+          }
+          resolve(result);
+        }, reject);
+      };
+      attempt(false);
+    }).finally(() => clearTimeout(timer));
+  }
+};
+
 // src/sequences.ts
 var longestPause2 = 6e4;
 var Sequence = class {
@@ -854,7 +903,7 @@ var longestTurn = 1e3;
 var slowToken = 1e3;
 var shortestRetry = (timeout) => Math.min(timeout / 10, 500);
 var unsent = (call) => call.withdraw?.aborted ? withdrawn() : tooManyCalls();
-var isSilence = (error) => error instanceof ConclaveError5 && error.details.reason === "silent";
+var isSilence = (error) => error instanceof ConclaveError6 && error.details.reason === "silent";
 var blamesNode = ({ code, details }) => code !== "rate_limited" && details.reason !== "slow_connection" && details.reason !== "no_files";
 var Transport = class {
   constructor(options) {
@@ -864,6 +913,7 @@ var Transport = class {
     __publicField(this, "current");
     __publicField(this, "liveness");
     __publicField(this, "queues");
+    __publicField(this, "repeats", new Repeats());
     __publicField(this, "senders", []);
     /** When each node has last served a request. */
     __publicField(this, "servedAt", []);
@@ -889,7 +939,7 @@ var Transport = class {
       const result = this.start(room, roomPath, call, open);
       return await (call.signal ? unlessAborted(call.signal, result) : result);
     } finally {
-      for (const attempt of open) attempt.abort();
+      if (!call.renewal?.hasLaterAttempts) for (const attempt of open) attempt.abort();
     }
   }
   /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
@@ -933,7 +983,8 @@ var Transport = class {
         if (token) headers.Authorization = bearer(token);
       } catch (error) {
         if (!unsure && !queued) throw error;
-        result = new ConclaveError5("unauthenticated", `no token for a retry: ${error}`, "safe");
+        if (hasCode(error, "forbidden")) throw verdict(error, true);
+        result = new ConclaveError6("unauthenticated", `no token for a retry: ${error}`, "safe");
       }
       await regainSlot();
       call.signal?.throwIfAborted();
@@ -949,8 +1000,9 @@ var Transport = class {
         const most = Math.max(1, timeout + wait - age()) + (call.isLarge ? wholeListTime : 0);
         const patience2 = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most };
         const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw };
-        const attempt = this.exchange(node, request, patience2, call, open);
-        result = await this.follow(attempt, node, call, left > asked).catch((error) => {
+        const send = (to) => this.exchange(to, request, patience2, call, open);
+        const attempt = call.renewal ? this.renew(call.renewal, node, send) : send(node);
+        result = await this.follow(attempt, left > asked).catch((error) => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
         });
       }
@@ -961,8 +1013,9 @@ var Transport = class {
         failures = 0;
         continue;
       }
-      if (!(result instanceof ConclaveError5)) return result;
+      if (!(result instanceof ConclaveError6)) return result;
       if (wait && isSilence(result)) throw result;
+      if (call.renewal?.isOver()) throw verdict(result, false);
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === "limit_exceeded");
       if (result.retry === "never" && !waitsOn) throw verdict(result, unsure, settledBy);
       unsure || (unsure = !!keys && result.retry === "unknown");
@@ -971,7 +1024,7 @@ var Transport = class {
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++);
       if (age() + pause + shortestRetry(timeout) >= retryFor) {
         const { code, message, retry, details } = result;
-        const last = new ConclaveError5(code, `no success within ${retryFor} ms: ${message}`, retry, details);
+        const last = new ConclaveError6(code, `no success within ${retryFor} ms: ${message}`, retry, details);
         throw verdict(last, unsure || queued, settledBy);
       }
       previous = result;
@@ -987,16 +1040,26 @@ var Transport = class {
     const timer = setTimeout(() => ticket.end(), slowToken);
     return Promise.resolve(token).finally(() => clearTimeout(timer));
   }
+  /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
+  renew(renewal, first, send) {
+    let node = first;
+    return this.repeats.untilAnswered(renewal, (isRepeat) => {
+      if (isRepeat) {
+        this.leave(node);
+        node = this.current;
+      }
+      return send(node);
+    });
+  }
   /**
    * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
    * stays open, and if it still gets the lock, so does the next one.
    */
-  follow(attempt, node, call, oneRound) {
-    if (!oneRound && !call.moveOnAfter) return attempt;
+  follow(attempt, oneRound) {
+    if (!oneRound) return attempt;
     let timer;
     const roundOver = new Promise((done) => {
-      if (oneRound) timer = setTimeout(() => done(void 0), waitRound);
-      else if (call.moveOnAfter) timer = setTimeout(() => this.leave(node), call.moveOnAfter);
+      timer = setTimeout(() => done(void 0), waitRound);
     });
     return Promise.race([attempt, roundOver]).finally(() => clearTimeout(timer));
   }
@@ -1052,7 +1115,7 @@ var Transport = class {
     } catch (error) {
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? "safe" : "unknown";
       if (gaveUp === "silent") {
-        return new ConclaveError5("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
+        return new ConclaveError6("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
       }
       if (isForFramework(error) || !canBuild(server, request)) throw error;
       const step = attempt?.resolvedAt === Infinity ? "the lookup of its name" : "it";
@@ -1060,7 +1123,7 @@ var Transport = class {
       const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : Object(error).cause ?? error;
       const slow = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: "slow_connection" } : void 0;
       const details = lacksFiles(error) ? { reason: "no_files" } : slow;
-      return new ConclaveError5("unavailable", `no response from ${server}: ${reason}`, retry, details);
+      return new ConclaveError6("unavailable", `no response from ${server}: ${reason}`, retry, details);
     } finally {
       clearTimeout(timer);
       if (attempt) open.delete(attempt);
@@ -1152,7 +1215,7 @@ var Acquisition = class {
       try {
         return await this.askNow();
       } catch (error) {
-        if (!(error instanceof ConclaveError6) || this.timing.signal?.aborted) throw error;
+        if (!(error instanceof ConclaveError7) || this.timing.signal?.aborted) throw error;
         const goesOn = error.retry !== "never" && this.timeLeft() > this.api.transport.options.timeout;
         if (!goesOn) throw unsure ? verdict(error, true, settleLocks) : error;
         unsure || (unsure = error.retry === "unknown");
@@ -1215,12 +1278,16 @@ var Grant = class {
     __publicField(this, "ttl", ttl);
     __publicField(this, "fence", fence);
     __publicField(this, "age", age);
-    __publicField(this, "renew", async () => {
+    /** It gives up after a TTL, or when `isOver` says that the lock has ended. */
+    __publicField(this, "renew", async (isOver = () => false) => {
       const { api, path, owner, ttl, fence } = this;
       const age = stopwatch();
       const call = { method: "PUT", path, body: { fence, owner }, returns: "expires_in_ms", repeatable: true };
-      await api.call({ ...call, kind: "renewals", timeout: ttl, moveOnAfter: ttl / 5 });
-      if (age() < this.age()) this.age = age;
+      const confirmed = (sent) => {
+        if (sent() < this.age()) this.age = sent;
+      };
+      const renewal = { ttl, confirmed, isOver: () => isOver() || age() >= ttl };
+      await api.call({ ...call, kind: "renewals", timeout: ttl, renewal });
     });
   }
   /** Returns the error of a release that fails. The lock then expires by itself. */
@@ -1234,7 +1301,7 @@ var Grant = class {
 };
 
 // src/lease.ts
-import { ConclaveError as ConclaveError7 } from "../client/index.js";
+import { ConclaveError as ConclaveError8 } from "../client/index.js";
 var sessionOver = "the room's session has ended";
 var Lease = class {
   constructor(name, ttl, grant, renewer) {
@@ -1245,6 +1312,8 @@ var Lease = class {
     __publicField(this, "lost", new AbortController());
     __publicField(this, "signal", this.lost.signal);
     __publicField(this, "room");
+    /** The context of the call that has taken the lock, from which a token function may take its tenant. */
+    __publicField(this, "inContext");
     __publicField(this, "ended", false);
     /** Tells the renewer, while that has the lease. */
     __publicField(this, "onEnd");
@@ -1252,13 +1321,8 @@ var Lease = class {
     __publicField(this, "expiry");
     __publicField(this, "whyUnrenewed", "it could not be renewed in time");
     __publicField(this, "encoded");
-    __publicField(this, "failed", (error) => {
-      if (this.ended) return;
-      if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
-      if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
-      if (isFinalRefusal(error) || !(error instanceof ConclaveError7)) this.whyUnrenewed = `${Object(error).message}`;
-    });
     this.room = name.room;
+    this.inContext = renewer ? captureContext() : (run) => run();
     this.carryOn();
   }
   /** The lock's item in a request for many. */
@@ -1290,13 +1354,26 @@ var Lease = class {
   /** Renews the lock with its own requests, from when it is due until one of them succeeds. */
   renewAlone() {
     this.check();
-    const renewIn = (ms) => {
-      this.renewal = setTimeout(() => {
-        renewIn(this.ttl / 4);
-        this.grant.renew().then(() => this.renewer && this.renewal && this.carryOn(), this.failed);
-      }, ms);
-    };
-    if (!this.ended && !this.renewal) renewIn(Math.max(0, this.untilDue()));
+    this.renewIn(this.untilDue());
+  }
+  renewIn(ms) {
+    if (!this.ended) this.renewal = setTimeout(() => void this.renew(), Math.max(0, ms));
+  }
+  async renew() {
+    const began = performance.now();
+    try {
+      await this.inContext(() => this.grant.renew(() => this.ended));
+    } catch (error) {
+      this.failed(error);
+      return this.renewIn(began + this.ttl / 4 - performance.now());
+    }
+    this.carryOn();
+  }
+  failed(error) {
+    if (this.ended) return;
+    if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
+    if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
+    if (isFinalRefusal(error) || !(error instanceof ConclaveError8)) this.whyUnrenewed = `${Object(error).message}`;
   }
   /** A tenth of the TTL is a margin for late timers. */
   left() {
@@ -1314,7 +1391,7 @@ var Lease = class {
     this.end();
     const { key } = this.name;
     this.lost.abort(
-      new ConclaveError7("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+      new ConclaveError8("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
     );
   }
   end() {
@@ -1331,14 +1408,14 @@ var Lease = class {
 };
 
 // src/renewer.ts
-import { ConclaveError as ConclaveError8 } from "../client/index.js";
+import { ConclaveError as ConclaveError9 } from "../client/index.js";
 var maxBytes = 32 * 1024;
 var envelope = '{"locks":[]}';
 var shortestStep = 62.5;
 var clockCheck = 1e3;
 function turnStep(ttl) {
   let step = shortestStep;
-  while (2 * step <= ttl / 16) step *= 2;
+  while (2 * step <= ttl / 12) step *= 2;
   return step;
 }
 var shortestTtl = (leases) => leases.reduce((least, { ttl, ended }) => ended ? least : Math.min(least, ttl), Infinity);
@@ -1347,6 +1424,10 @@ function watchOld(leases) {
 }
 function addTo(lists, key, item) {
   if (!lists.get(key)?.push(item)) lists.set(key, [item]);
+}
+function indexSet(list, locks) {
+  const isIndex = (n, i) => Number.isInteger(n) && Number(n) >= Number(list?.[i - 1] ?? 0) && Number(n) < locks;
+  return list?.every(isIndex) ? new Set(list) : void 0;
 }
 var renewers = /* @__PURE__ */ new WeakMap();
 function renewerOf(transport) {
@@ -1412,32 +1493,29 @@ var Renewer = class {
     if (due.length === 1) due[0].renewAlone();
     else if (due.length) this.groupByToken(due);
   }
-  /** Sends the leases as their tokens arrive, so that a slow token holds up only its own room. */
+  /** Sends the leases as their tokens arrive, so that a slow token holds up only its own lease. */
   groupByToken(due) {
-    const waiting = /* @__PURE__ */ new Map();
-    for (const lease of due) addTo(waiting, lease.room, lease);
-    const take = (room) => {
-      const leases = waiting.get(room) ?? [];
-      waiting.delete(room);
+    const waiting = new Set(due);
+    const take = (lease) => {
+      const wasWaiting = waiting.delete(lease);
       if (!waiting.size) clearTimeout(late);
-      return leases;
+      return wasWaiting;
     };
-    const giveUp = (room) => {
-      for (const lease of take(room)) lease.renewAlone();
-    };
-    const late = setTimeout(() => [...waiting.keys()].forEach(giveUp), Math.min(shortestTtl(due) / 5, clockCheck));
+    const giveUp = (lease) => take(lease) && lease.renewAlone();
+    const late = setTimeout(() => waiting.forEach(giveUp), Math.min(shortestTtl(due) / 5, clockCheck));
     const ready = /* @__PURE__ */ new Map();
     const flush = () => {
       for (const [authorization, leases] of ready) this.send(leases, authorization);
       ready.clear();
     };
-    const authorize = async (room) => {
-      const token = await this.transport.options.token(room);
+    const authorize = async (lease) => {
+      const token = await lease.inContext(() => this.transport.options.token(lease.room));
       const authorization = token ? bearer(token) : "";
+      if (!take(lease)) return;
       if (!ready.size) setTimeout(flush);
-      for (const lease of take(room)) addTo(ready, authorization, lease);
+      addTo(ready, authorization, lease);
     };
-    for (const room of [...waiting.keys()]) authorize(room).catch(() => giveUp(room));
+    for (const lease of due) authorize(lease).catch(() => giveUp(lease));
   }
   /** Splits leases that have one token into requests. */
   send(all, authorization) {
@@ -1465,6 +1543,7 @@ var Renewer = class {
     this.requests++;
     const open = /* @__PURE__ */ new Set();
     let [attempts, running] = [0, leases.length];
+    let wasRepeated = false;
     let timer;
     const watch = () => {
       for (const lease of leases) lease.check();
@@ -1489,16 +1568,19 @@ var Renewer = class {
     const attempt = async () => {
       const [number, node, age] = [++attempts, transport.current, stopwatch()];
       const ttl = shortestTtl(leases);
-      const repeatIn = (ms) => {
+      const repeatIn = (ms, isUnanswered = false) => {
         clearTimeout(timer);
         timer = setTimeout(() => {
+          wasRepeated || (wasRepeated = isUnanswered);
           transport.leave(node);
           void attempt();
         }, ms);
       };
-      repeatIn(ttl / 5);
-      const outcome = await this.exchange(node, body, authorization, open, ttl);
+      repeatIn(transport.repeats.pause(ttl, wasRepeated), true);
+      const listed = await this.exchange(node, body, authorization, open, ttl);
+      const outcome = listed === "unavailable" ? listed : indexSet(listed, leases.length);
       if (outcome instanceof Set) {
+        transport.repeats.roundTrip = age();
         for (const [i, lease] of leases.entries()) if (!outcome.has(i)) lease.extend(age);
       }
       if (!running) return;
@@ -1516,7 +1598,7 @@ var Renewer = class {
     };
     void attempt();
   }
-  /** Returns the indexes of the locks that were not renewed, or nothing after a response that is not this route's. */
+  /** Returns the list of the locks that were not renewed, or nothing after a response that is not this route's. */
   async exchange(node, body, authorization, open, ttl) {
     var _a;
     const server = this.transport.servers[node];
@@ -1533,12 +1615,11 @@ var Renewer = class {
       open.add(attempt);
       const response = await attempt.response;
       const result = interpret(server, response, await response.text(), "not_renewed");
-      if (result instanceof ConclaveError8) {
+      if (result instanceof ConclaveError9) {
         return response.status === 503 && result.retry === "safe" ? "unavailable" : void 0;
       }
       const { not_renewed } = result;
-      const isList = Array.isArray(not_renewed) && not_renewed.every(Number.isInteger);
-      return isList ? new Set(not_renewed) : void 0;
+      return Array.isArray(not_renewed) ? not_renewed : void 0;
     } catch (error) {
       return isSilent || attempt?.isUnsent(error) ? "unavailable" : void 0;
     } finally {
@@ -1598,7 +1679,7 @@ async function hold(api, { store, key, guardsAll }, options) {
 
 // src/transaction.ts
 import {
-  ConclaveError as ConclaveError9
+  ConclaveError as ConclaveError10
 } from "../client/index.js";
 function storeOf(options) {
   const store = "store" in options ? options.store : "default";
@@ -1759,7 +1840,7 @@ async function transact(api, store, work) {
     }
     if (outcome && await attempt.commit(true)) return outcome.result;
     if (Date.now() >= deadline) {
-      throw new ConclaveError9(
+      throw new ConclaveError10(
         "conflict",
         `others changed what the transaction read, ${conflicts + 1} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
@@ -2045,12 +2126,12 @@ function backendTokens(key) {
 }
 
 // src/watch-rooms.ts
-import { ConclaveError as ConclaveError10, parseJSON as parseJSON3 } from "../client/index.js";
+import { ConclaveError as ConclaveError11, parseJSON as parseJSON3 } from "../client/index.js";
 var responseTimeout2 = 6e3;
-var longestSilence = 45e3;
+var longestSilence2 = 45e3;
 var mostUnreadable = 5;
 var promptResume = 2e3;
-var Silence = class extends ConclaveError10 {
+var Silence = class extends ConclaveError11 {
 };
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
@@ -2111,7 +2192,7 @@ var RoomsWatch = class {
   /** Yields the updates of one connection, and returns why it has ended. */
   async *follow(server) {
     const headers = await this.headers();
-    if (headers instanceof ConclaveError10) return headers;
+    if (headers instanceof ConclaveError11) return headers;
     const send = senderFor(this.transport.options.fetch, server);
     const attempt = send({ method: "GET", path: this.path, headers, mayWait: true });
     const hangUp = () => attempt.abort();
@@ -2139,39 +2220,38 @@ var RoomsWatch = class {
           this.lastId = id;
           this.failures = 0;
           if (this.outage) this.endOutage();
-          if (frame.missed) this.warn("may have missed the last events of sessions that have ended");
           if (frame.events) this.unreadable = 0;
           for (const update of this.copy.receive(frame)) {
             this.signal.throwIfAborted();
             yield update;
           }
         }
-        timer = setTimeout(giveUp, longestSilence);
+        timer = setTimeout(giveUp, longestSilence2);
       }
-      return new ConclaveError10("unavailable", `${server} has ended the stream`, "safe");
+      return new ConclaveError11("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
       if (isSilent) {
-        return new Silence("unavailable", `${server} has sent nothing for ${longestSilence / 1e3} s`, "safe");
+        return new Silence("unavailable", `${server} has sent nothing for ${longestSilence2 / 1e3} s`, "safe");
       }
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
-        return new ConclaveError10("internal", `the stream from ${server} is garbled: ${error}`, "never");
+        return new ConclaveError11("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
-      return new ConclaveError10("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
+      return new ConclaveError11("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
     } finally {
       clearTimeout(timer);
       this.signal.removeEventListener("abort", hangUp);
       hangUp();
     }
   }
-  /** Once the watch runs, a failure of the token function is an outage like any other. */
+  /** Once the watch runs, a failure of the token function is an outage like any other, unless it says stop. */
   async headers() {
     const headers = this.lastId ? { "Last-Event-ID": this.lastId } : {};
     try {
       const token = await unlessAborted(this.signal, Promise.resolve(this.transport.options.token(this.pattern)));
       return token ? { ...headers, Authorization: bearer(token) } : headers;
     } catch (error) {
-      if (!this.lastId) throw error;
-      return new ConclaveError10("unavailable", `no token: ${error}`, "safe");
+      if (!this.lastId || hasCode(error, "forbidden")) throw error;
+      return new ConclaveError11("unavailable", `no token: ${error}`, "safe");
     }
   }
 };
@@ -2188,9 +2268,10 @@ var Sessions = class {
     this.pages = [];
     this.reset = void 0;
   }
-  *receive({ room, rev, more, live, reset, snapshot, events, synced }) {
+  *receive({ room, rev, more, live, missed, reset, snapshot, events, synced }) {
     if (live) {
       for (const [name, session] of Object.entries(live)) this.live.set(name, session);
+      if (missed) yield { type: "missed" };
       if (more) return;
       for (const name of [...this.sessions.keys()]) yield* this.endUnless(name, this.live.get(name));
       this.forgetPages();
@@ -2209,6 +2290,7 @@ var Sessions = class {
   *replace(room, session, rev) {
     const { pages, reset } = this;
     this.forgetPages();
+    if (reset && !session) yield { type: "missed" };
     yield* this.endUnless(room, session);
     if (!session) return;
     this.sessions.set(room, session);
@@ -2238,7 +2320,7 @@ var Sessions = class {
 };
 
 // src/webhook.ts
-import { ConclaveError as ConclaveError11, parseJSON as parseJSON4 } from "../client/index.js";
+import { ConclaveError as ConclaveError12, parseJSON as parseJSON4 } from "../client/index.js";
 async function verifyWebhook(delivery, options) {
   checkOptions("verifyWebhook", options, ["secret", "tolerance"]);
   const { secret, tolerance = 3e5 } = options;
@@ -2260,7 +2342,7 @@ async function verifyWebhook(delivery, options) {
   }
   return { ...parseJSON4(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError11("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError12("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -2330,7 +2412,7 @@ function createBackend(options) {
 }
 export {
   ALL_ROOMS,
-  ConclaveError12 as ConclaveError,
+  ConclaveError13 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

@@ -1,10 +1,11 @@
 import type { Renewer } from './renewer.js';
+import { type InContext } from './runtime.js';
 export declare const sessionOver = "the room's session has ended";
 /** What a lease needs of its grant. */
 interface Renewable {
     /** How long ago the last request was sent that has shown the lock to be held. */
     age: () => number;
-    renew: () => Promise<void>;
+    renew: (isOver: () => boolean) => Promise<void>;
 }
 /** Names a lock, in the format of `POST /v1/renewals`. */
 type Name = {
@@ -26,6 +27,8 @@ export declare class Lease {
     private readonly lost;
     readonly signal: AbortSignal;
     readonly room: string;
+    /** The context of the call that has taken the lock, from which a token function may take its tenant. */
+    readonly inContext: InContext;
     ended: boolean;
     /** Tells the renewer, while that has the lease. */
     onEnd?: () => void;
@@ -47,7 +50,9 @@ export declare class Lease {
     carryOn(): void;
     /** Renews the lock with its own requests, from when it is due until one of them succeeds. */
     renewAlone(): void;
-    private readonly failed;
+    private renewIn;
+    private renew;
+    private failed;
     /** A tenth of the TTL is a margin for late timers. */
     private left;
     /** Aborts the signal if the last confirmation is too old, and otherwise watches for that until the next one. */

@@ -24,7 +24,7 @@ export declare class Renewer {
     private arm;
     /** Renews the leases whose turn has come. After the machine has slept, that is all of them. */
     private takeTurn;
-    /** Sends the leases as their tokens arrive, so that a slow token holds up only its own room. */
+    /** Sends the leases as their tokens arrive, so that a slow token holds up only its own lease. */
     private groupByToken;
     /** Splits leases that have one token into requests. */
     private send;
@@ -33,6 +33,6 @@ export declare class Renewer {
      * open for a TTL, because a late response still counts. On a slow link, the leases last only through those.
      */
     private renew;
-    /** Returns the indexes of the locks that were not renewed, or nothing after a response that is not this route's. */
+    /** Returns the list of the locks that were not renewed, or nothing after a response that is not this route's. */
     private exchange;
 }

@@ -1,5 +1,6 @@
 import type { Fetch } from './fetch.js';
 import { type Kind, type Queues } from './queue.js';
+import { type Renewal, Repeats } from './repeats.js';
 /** One request to the HTTP API. */
 export interface Call {
     method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
@@ -25,8 +26,8 @@ export interface Call {
     isLarge?: boolean;
     /** Replaces the backend's timeout. */
     timeout?: number;
-    /** If this many milliseconds pass without a response, later requests go to the next node. This one keeps waiting. */
-    moveOnAfter?: number;
+    /** The call renews a lock, so an attempt that goes unanswered is repeated at the next node. */
+    renewal?: Renewal;
     /** Ends the call with its reason, whatever has become of the request. */
     signal?: AbortSignal;
     /** Ends the call before its next request. One that is on its way still gets its response. */
@@ -54,6 +55,7 @@ export declare class Transport {
     current: number;
     private readonly liveness;
     readonly queues?: Queues;
+    readonly repeats: Repeats;
     private readonly senders;
     /** When each node has last served a request. */
     private readonly servedAt;
@@ -73,6 +75,8 @@ export declare class Transport {
     private repeat;
     /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
     private token;
+    /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
+    private renew;
     /**
      * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
      * stays open, and if it still gets the lock, so does the next one.

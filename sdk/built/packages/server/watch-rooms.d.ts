@@ -20,6 +20,7 @@ export interface WatchRoomsOptions {
  * - `events` are those of one revision. A session that starts during the watch has no `state`: it begins empty.
  * - `ended` follows the session's last events, unless those were missed.
  * - `synced` comes once, when you have the state of every room.
+ * - `missed` says that you may lack events of sessions that have ended, even of whole ones. It has no room.
  */
 export type RoomUpdate = {
     type: 'state';
@@ -43,6 +44,8 @@ export type RoomUpdate = {
 } | {
     type: 'synced';
     rev: number;
+} | {
+    type: 'missed';
 };
 /** Checks the arguments at once, and connects when the loop begins. */
 export declare function watchRooms(transport: Transport, prefix: RoomPrefix, options?: WatchRoomsOptions): AsyncGenerator<RoomUpdate, void, undefined>;

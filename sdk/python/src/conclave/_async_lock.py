@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import functools
 import math
 import weakref
@@ -32,11 +33,14 @@ class AsyncLock(HttpLock):
         self._clean_up, self._start_withdrawal = transport.clean_up, transport.withdraw
         self._renewer = transport.renewer
         self._renew_at = self._turn = math.inf  # `_turn` is when the renewer last meant to renew it
+        self._context = contextvars.Context()  # in which the token function runs for renewals
+        self._token: str | None = None  # of its latest renewal with others; only equal ones share a request
         self._keeper: asyncio.Task[None] | None = None
         self._next_check: asyncio.TimerHandle | None = None
 
     async def enter(self) -> None:
         self._begin()
+        self._context = contextvars.copy_context()
         self._refuse_deadlock()
         try:
             await self._acquire()
@@ -127,12 +131,14 @@ class AsyncLock(HttpLock):
             self._block.start()
 
     def _start_renewals(self) -> None:
-        self._keeper = asyncio.create_task(self._keep(), name="conclave lock")
+        self._keeper = asyncio.create_task(self._keep(), name="conclave lock", context=self._context.copy())
         self._keeper.add_done_callback(self._renewals_ended)
 
     async def _keep(self) -> None:
         while not (self.lost or self._ended):
-            await self._renewer().keep(self)
+            with contextlib.suppress(ConclaveError):  # without a token, its own renewal finds out what that means
+                self._token = await self._transport._token_for_caller(None)
+                await self._renewer().keep(self)
             await self._renew_alone()
         self._check_lease()
 

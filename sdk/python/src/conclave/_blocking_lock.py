@@ -7,6 +7,7 @@ A time limit or Ctrl-C can raise an exception at any line of the caller's thread
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import threading
 from collections.abc import Callable
 from types import TracebackType
@@ -35,7 +36,10 @@ class BlockingLock(HttpLock, Watched):
         self._wake = threading.Lock()  # released to wake the renewer; an interrupted `Event.set` could keep its mutex
         self._wake.acquire()
         self._releasing = threading.Lock()  # taken for good by the first call of `_release_once`
-        self._renewer = threading.Thread(target=self._keep, name="conclave lock", daemon=True)
+        self._context = contextvars.Context()  # in which the token function runs for renewals
+        self._renewer = threading.Thread(
+            target=lambda: self._context.run(self._keep), name="conclave lock", daemon=True
+        )
 
     def __enter__(self) -> BlockingLock:
         return self._enter(self._statement(), lambda: self)
@@ -50,7 +54,7 @@ class BlockingLock(HttpLock, Watched):
     def _enter[T](self, statement: Statement | None, handle: Callable[[], T]) -> T:
         """Acquire the lock, and return what the application gets for it."""
         self._begin()
-        self._in_statement = statement
+        self._in_statement, self._context = statement, contextvars.copy_context()
         try:
             finish(self._acquire())
             self._renewer.start()

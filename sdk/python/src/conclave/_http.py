@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 from ._arguments import query_text, token_text
 from ._connection import AGENT
-from ._credentials import Token, token_failure
+from ._credentials import FetchedToken, Token, bearer, token_failure
 from ._errors import ConclaveError, retry_after
 from ._http_keys import Keys, borrowed_keys
 from ._http_kinds import Kind, kind_of
@@ -23,6 +23,7 @@ from ._http_liveness import Liveness, patience
 from ._http_names import Names
 from ._http_outcome import SESSION, NotSentError, blames_node, is_final_refusal, is_silence, verdict, wrong_shape
 from ._http_queue import Ticket, too_many_calls
+from ._http_repeats import Attempts, Renewal, Repeats
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object, dumps
 from ._signals import is_from_signal
@@ -64,6 +65,7 @@ class _Call:
     ticket: Ticket | None  # None if the call does not queue
     begun: float
     is_large: bool
+    renewal: Renewal | None
 
     async def take_slot(self, unsure: bool) -> None:
         if self.ticket and not await self.ticket.take_slot(self.begun + self.timeout - now()):
@@ -88,6 +90,8 @@ class Transport(abc.ABC):
         self._server = random.choice(servers)  # used until it fails
         self._source = token if callable(token) else None
         self._token = None if token is None or callable(token) else token_text(token)
+        self._fetched: FetchedToken | None = None  # the latest result of `_source`, until the servers refuse it
+        self._repeats = Repeats()
         self._tls = tls
         self._liveness = Liveness(self._servers)
         self._names = Names(urlsplit(server).hostname or "" for server in servers)
@@ -110,6 +114,9 @@ class Transport(abc.ABC):
         rounds: Rounds | None,
         kind: Kind | None,
     ) -> Object: ...
+
+    @abc.abstractmethod
+    def _new_attempts(self) -> Attempts: ...
 
     async def _resolve(self, token: object, ticket: Ticket | None) -> object:
         """Return the token that the application's function has returned or promised."""
@@ -134,11 +141,13 @@ class Transport(abc.ABC):
         rounds: Rounds | None = None,
         kind: Kind | None = None,
         is_large: bool = False,
+        renewal: Renewal | None = None,
     ) -> Object:
         """Repeat a request until it has a final response, by the rules H1 to H5 of writing-a-client.md.
 
         `returns` is a field that every success of this request has. `wait` and `rounds` are those of an acquire.
         `kind` replaces the one that the request has by its route. With `is_large`, the response is a whole list.
+        With `renewal`, an attempt that goes unanswered is repeated at the next node.
         The response has `repeated` if an earlier copy of the request may have been applied.
         """
         timeout = self.timeout if timeout is None else timeout
@@ -162,6 +171,7 @@ class Transport(abc.ABC):
             ticket,
             now(),
             is_large,
+            renewal,
         )
         try:
             await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
@@ -197,7 +207,12 @@ class Transport(abc.ABC):
                 limit = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
                 if call.is_large:
                     limit = max(0, deadline - now()) + _WHOLE_LIST_TIME
-                ok = await self._exchange(server, call.method, call.path, data, signed, limit, call.rounds, call.kind)
+                if call.renewal:
+                    ok = await self._renew(call, call.renewal, data, signed)
+                else:
+                    ok = await self._exchange(
+                        server, call.method, call.path, data, signed, limit, call.rounds, call.kind
+                    )
                 if call.returns not in ok:
                     raise wrong_shape(server, ok)
                 target.saw(ok.pop(SESSION, None))
@@ -208,12 +223,12 @@ class Transport(abc.ABC):
                 first_sent = first_sent or sent
             target.saw(error.details.get(SESSION))
             if error.code == "unauthenticated" and self._source and not refreshed and error.retry == "never":
-                self._token, refreshed = None, True
+                self._fetched, refreshed = None, True
                 continue
             if error.retry == "never" and (is_final_refusal(error) or not (wait and unsure)):
                 raise verdict(error, unsure)
-            if wait and is_silence(error):
-                raise error  # the lock asks again
+            if (wait and is_silence(error)) or (call.renewal and call.renewal.is_over()):
+                raise error  # the lock asks again, if it still has to
             if error.retry == "unknown" and keys:
                 unsure = True
             if error.details.get("reason") == "certificate" and not unsure:
@@ -236,6 +251,21 @@ class Transport(abc.ABC):
                 data, headers = dumps(body | {"wait_ms": round(wait * 1000)}).encode(), headers | keys.next()
         message = f"no success within {retry_for:g} s: {error.message}"
         raise verdict(ConclaveError(error.code, message, error.retry, error.details), unsure) from error.__cause__
+
+    async def _renew(self, call: _Call, renewal: Renewal, data: bytes | None, headers: dict[str, str]) -> Object:
+        """Send an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot."""
+        server, moves = self._server, self._moves
+
+        async def send(is_repeat: bool) -> Object:
+            nonlocal server, moves
+            if is_repeat:
+                self._leave(server, moves)
+                server, moves = self._server, self._moves
+            return await self._exchange(
+                server, call.method, call.path, data, headers, _RESPONSE_TIMEOUT, None, call.kind
+            )
+
+        return await self._repeats.until_answered(renewal, self._new_attempts(), send)
 
     def _leave(self, server: str, moves: int) -> None:
         """Move on after a failure, unless another call has done so since this attempt began."""
@@ -277,13 +307,19 @@ class Transport(abc.ABC):
         return http.client.HTTPSConnection(url.netloc, timeout=timeout, context=self._tls)
 
     async def _authorization(self, ticket: Ticket | None) -> dict[str, str]:
-        token = self._token
-        if self._source and not token:
-            try:
-                fresh = await self._resolve(self._source(), ticket)
-            except Exception as error:
-                if is_from_signal(error):
-                    raise
-                raise token_failure(error) from error
-            token = self._token = token_text(fresh)
-        return {"Authorization": f"Bearer {token}"} if token else {}
+        return bearer(await self._token_for_caller(ticket))
+
+    async def _token_for_caller(self, ticket: Ticket | None) -> str | None:
+        if not self._source:
+            return self._token
+        fetched = self._fetched
+        if fetched and fetched.text and fetched.fits_caller():
+            return fetched.text
+        try:
+            fresh = await self._resolve(self._source(), ticket)
+        except Exception as error:
+            if is_from_signal(error):
+                raise
+            raise token_failure(error) from error
+        self._fetched = FetchedToken(token_text(fresh))
+        return token_text(fresh)

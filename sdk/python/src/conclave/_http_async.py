@@ -23,6 +23,7 @@ from ._http_names import Names
 from ._http_outcome import NotSentError, no_connection, no_response
 from ._http_queue import CallQueue, Ticket
 from ._http_renewer import Renewer
+from ._http_repeats import Attempts, TaskAttempts
 from ._http_request import Request, Response
 from ._http_rounds import Rounds
 from ._json import Object
@@ -99,6 +100,9 @@ class AsyncTransport(Transport):
 
     async def sleep(self, duration: float) -> None:
         await asyncio.sleep(duration)
+
+    def _new_attempts(self) -> Attempts:
+        return TaskAttempts()
 
     async def _resolve(self, token: object, ticket: Ticket | None) -> object:
         if not inspect.isawaitable(token):

@@ -24,6 +24,7 @@ from ._http_kinds import Kind
 from ._http_liveness import PATIENCE
 from ._http_names import SLOW
 from ._http_outcome import interpret, no_connection, no_response
+from ._http_repeats import Attempts, ThreadAttempts
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object
 from ._time import now
@@ -107,6 +108,9 @@ class BlockingTransport(Transport):
 
     async def sleep(self, duration: float) -> None:
         time.sleep(duration)
+
+    def _new_attempts(self) -> Attempts:
+        return ThreadAttempts(finish)
 
     async def _exchange(
         self,

@@ -17,6 +17,7 @@ from ._errors import ConclaveError, bad_request, lock_lost, log
 from ._http import Target, Transport
 from ._http_kinds import Kind
 from ._http_outcome import is_final_refusal, is_silence
+from ._http_repeats import Renewal
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object, clone
 from ._model import Place
@@ -286,19 +287,21 @@ class HttpLock:
         if self._for_forks and not self._is_forked:
             self._for_forks[0] = 0 if self._ended or self._loss else self._trusted_until
 
-    async def _renew(self, timeout: float) -> None:
-        sent_at, body = now(), {"fence": self.fence, "owner": self._named.name}
+    async def _renew(self, timeout: float) -> float:
+        """Return when the attempt was sent that has succeeded."""
+        body = {"fence": self.fence, "owner": self._named.name}
+        renewal = Renewal(self._ttl, lambda: self._ended or self.lost)
         await self._transport.request(
-            "PUT", self._path, body, timeout=timeout, idempotent=True, returns="expires_in_ms"
+            "PUT", self._path, body, timeout=timeout, idempotent=True, returns="expires_in_ms", renewal=renewal
         )
         if not self._ended:
-            self._trust(sent_at)
+            self._trust(renewal.sent_at)
+        return renewal.sent_at
 
     async def _keep_once(self) -> float:
         """Renew the lease, and return the pause before the next renewal."""
-        began = now()
         try:
-            await self._renew(min(self._ttl / 5, 2))  # short, so that a silent node leaves time to try another
+            sent_at = await self._renew(min(self._ttl / 5, 2))  # it limits only the retries after errors
         except ConclaveError as error:
             if error.code in ("not_holder", "no_session", "session_ended", "forbidden"):
                 self._lose(error)
@@ -306,7 +309,7 @@ class HttpLock:
                 self._why_unrenewed = error.message
                 return self._ttl / 10
             return 0.05
-        return max(0, began + self._ttl / 3 - now())
+        return max(0, sent_at + self._ttl / 3 - now())
 
     def _end(self) -> None:
         self._left = True

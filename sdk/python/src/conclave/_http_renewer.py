@@ -11,9 +11,10 @@ import functools
 import itertools
 import math
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ._connection import AGENT
+from ._credentials import bearer
 from ._errors import ConclaveError
 from ._http_batch import Message
 from ._http_outcome import NotSentError, interpret
@@ -24,10 +25,22 @@ if TYPE_CHECKING:
     from ._http_async import AsyncTransport
 
 _MAX_BYTES = 32 * 1024
+_MAX_REQUESTS = 256
 _CLOCK_CHECK = 1  # the event loop's clock stops while the machine is suspended
 
-# When a request was sent, and the indexes of the locks that it has not renewed. None: the route has not served it.
-_Outcome = tuple[float, set[int]] | None
+
+class _Success(NamedTuple):
+    sent_at: float
+    token: str | None
+    not_renewed: list[int]
+
+    def is_about(self, locks: int) -> bool:
+        """Report whether the list has ascending indexes of so many locks."""
+        listed = self.not_renewed
+        return all(type(index) is int and 0 <= index < locks for index in listed) and listed == sorted(listed)
+
+
+_Outcome = _Success | None  # None: the route has not served the request
 
 
 class _NodeUnavailableError(Exception):
@@ -111,23 +124,31 @@ class Renewer:
 
     def _take_turn(self) -> None:
         moment = now()
-        due = []
+        due: dict[str | None, list[AsyncLock]] = {}  # by token
         for turn in [turn for turn in self._turns if turn <= moment]:
             for lock in self._turns.pop(turn):
                 if lock.lost or lock._ended:
                     self._hand_back(lock)
                 else:
-                    due.append(lock)
+                    due.setdefault(lock._token, []).append(lock)
         self._stop()
         if self._turns:
             self._arm(min(self._turns))
-        if len(due) == 1:
-            self._hand_back(due[0])
-        elif due:
-            for locks in _by_bytes(due):
-                request = asyncio.create_task(self._renew(locks), name="conclave renewals")
-                self._requests.add(request)
-                request.add_done_callback(self._requests.discard)
+        for locks in due.values():
+            self._send(locks)
+
+    def _send(self, due: list[AsyncLock]) -> None:
+        """Split locks that have had one token into requests. Each gets its token in the context of its first lock."""
+        # With a token for each tenant, thousands of small requests would each take a connection. Single renewals queue.
+        if len(due) <= (1 if len(self._requests) < _MAX_REQUESTS else _MAX_REQUESTS):
+            for lock in due:
+                self._hand_back(lock)
+            return
+        for locks in _by_bytes(due):
+            context = locks[0]._context.copy()
+            request = asyncio.create_task(self._renew(locks), name="conclave renewals", context=context)
+            self._requests.add(request)
+            request.add_done_callback(self._requests.discard)
 
     async def _renew(self, locks: list[AsyncLock]) -> None:
         # Each lock watches its own expiry only if the response takes long.
@@ -138,9 +159,12 @@ class Renewer:
             outcome = await self._repeat(locks)
         finally:
             slow.cancel()
+            outcome = outcome if outcome and outcome.is_about(len(locks)) else None
+            refused = set(outcome.not_renewed if outcome else ())
             for index, lock in enumerate(locks):
-                if outcome and index not in outcome[1] and lock in self._waiting and not (lock.lost or lock._ended):
-                    lock._trust(outcome[0])
+                if outcome and index not in refused and lock in self._waiting and not (lock.lost or lock._ended):
+                    lock._trust(outcome.sent_at)
+                    lock._token = outcome.token
                     self._list(lock)
                 else:
                     self._hand_back(lock)
@@ -155,10 +179,12 @@ class Renewer:
         transport, ttl = self._transport, min(lock._ttl for lock in locks)
         body = b'{"locks":[%b]}' % b",".join(lock._renewal for lock in locks)
         attempts: set[asyncio.Task[_Outcome]] = set()
+        was_repeated = False
         try:
             for number in itertools.count(1):
                 server, moves = transport._server, transport._moves
-                latest, repeat_at = asyncio.create_task(self._attempt(server, body, ttl)), now() + ttl / 5
+                latest = asyncio.create_task(self._attempt(server, body, ttl))
+                repeat_at = now() + transport._repeats.pause(ttl, was_repeated)
                 attempts.add(latest)
                 while attempts and now() < repeat_at:
                     done, attempts = await asyncio.wait(
@@ -170,6 +196,7 @@ class Renewer:
                     if latest in done:
                         all_have_failed = number % max(2, len(transport._servers)) == 0
                         repeat_at = now() + (min(ttl / 30, 1) if all_have_failed else 0)
+                was_repeated = was_repeated or not latest.done()
                 await asyncio.sleep(repeat_at - now())
                 ttl = min((lock._ttl for lock in locks if lock in self._waiting), default=0)
                 if not ttl:
@@ -184,8 +211,9 @@ class Renewer:
     async def _attempt(self, server: str, body: bytes, timeout: float, *, refreshed: bool = False) -> _Outcome:
         transport, status = self._transport, 0
         try:
-            headers = {"User-Agent": AGENT, "Content-Type": "application/json", **await transport._authorization(None)}
-            sent_at, token = now(), transport._token
+            token = await transport._token_for_caller(None)
+            headers = {"User-Agent": AGENT, "Content-Type": "application/json", **bearer(token)}
+            sent_at, fetched = now(), transport._fetched
             status, content, got = await transport._send(
                 server, Message("POST", "/v1/renewals", body, headers), timeout
             )
@@ -195,9 +223,10 @@ class Renewer:
             if isinstance(error, NotSentError) or (status, error.retry) == (503, "safe"):
                 raise _NodeUnavailableError from error
             if status and error.code == "unauthenticated" and transport._source and not refreshed:
-                transport._token = None if transport._token is token else transport._token
+                transport._fetched = None if transport._fetched is fetched else transport._fetched
                 return await self._attempt(server, body, timeout, refreshed=True)
             return None
-        if not isinstance(listed, list) or not all(isinstance(index, int) for index in listed):
+        if not isinstance(listed, list):
             return None
-        return sent_at, set(listed)
+        transport._repeats.round_trip = now() - sent_at
+        return _Success(sent_at, token, listed)

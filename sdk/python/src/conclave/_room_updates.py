@@ -48,7 +48,8 @@ class RoomUpdate:
     Attributes:
         type: `state` replaces whatever you have of the room. `events` has those of one revision; a session that starts
             during the watch has no `state`, but begins empty. `ended` follows the session's last events, unless those
-            were missed. `synced` comes once, when you have the state of every room, and has no `room`.
+            were missed. `synced` comes once, when you have the state of every room, and has no `room`. `missed`
+            has none either: you may lack events of sessions that have ended, even of whole ones.
         stores: With `state`, the entries by store and key.
         peers: With `state`.
         locks: With `state`, the holders of each lock by store and key.
@@ -56,7 +57,7 @@ class RoomUpdate:
         events: With `events`.
     """
 
-    type: Literal["state", "events", "ended", "synced"]
+    type: Literal["state", "events", "ended", "synced", "missed"]
     room: str = ""
     session: str = ""
     rev: int = 0
@@ -91,6 +92,8 @@ class Sessions:
             self._reset = frame["reset"]
         elif "live" in frame:
             self._live |= frame["live"]
+            if frame.get("missed"):
+                yield RoomUpdate("missed")
             if not frame["more"]:
                 for room in list(self._sessions):
                     yield from self._end_unless(room, self._live.get(room))
@@ -102,6 +105,8 @@ class Sessions:
     def _replace(self, room: str, session: str | None, rev: int) -> Iterator[RoomUpdate]:
         pages, reset = self._pages, self._reset
         self.forget_pages()
+        if reset and not session:  # the room has ended, so no state can report this gap
+            yield RoomUpdate("missed")
         yield from self._end_unless(room, session)
         if not session:
             return

@@ -57,15 +57,12 @@ class RoomsWatch:
                     async for frame in frames:
                         was_refused = False
                         self._end_outage()
-                        if frame.get("missed"):
-                            self._warn("may have missed the last events of sessions that have ended")
                         for update in self._sessions.receive(frame):
                             yield update
                 error = ConclaveError("unavailable", f"{server} has ended the stream", "safe")
             except ConclaveError as failure:
                 error = failure
-            if transport._source:
-                transport._token = None  # its expiry may be what has ended the stream
+            transport._fetched = None  # its expiry may be what has ended the stream
             if error.code == "unauthenticated" and transport._source and not was_refused:
                 was_refused = True
             elif is_final_refusal(error):
