@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -31,10 +32,9 @@ const maxWrite = 64 << 10
 //
 // The queue is bounded by the number of requests in flight, which the window of the room bounds.
 type conn struct {
-	ws      *websocket.Conn
-	part    io.LimitedReader // see readFrame; it is a field to save an allocation
-	frame   bytes.Buffer     // the last frame; belongs to the reader
-	written wire.Frame       // the last answer that decodeWritten took; likewise
+	ws    *websocket.Conn
+	part  io.LimitedReader // see readFrame; it is a field to save an allocation
+	frame bytes.Buffer     // the last frame; belongs to the reader
 
 	wake        chan struct{}
 	stop        chan struct{}
@@ -238,11 +238,9 @@ func (c *conn) read() (*wire.Frame, error) {
 	if kind != websocket.TextMessage {
 		return nil, fmt.Errorf("connection: %w: it is binary", errUnreadable)
 	}
-	f := &c.written
-	if !decodeWritten(c.frame.Bytes(), f) {
-		if f, err = decodeFrame(c.frame.Bytes()); err != nil {
-			return nil, fmt.Errorf("connection: %w: %w", errUnreadable, err)
-		}
+	f := new(wire.Frame)
+	if err := json.Unmarshal(c.frame.Bytes(), f); err != nil {
+		return nil, fmt.Errorf("connection: %w: %w", errUnreadable, err)
 	}
 	c.heard(f.ID)
 	if c.frame.Cap() > maxWrite {

@@ -7,25 +7,16 @@ import (
 	"conclave/internal/jsontext"
 )
 
-// decodeRead decodes the response to a Get or List over HTTP in one pass, which also validates it. It returns false, and
-// leaves out unchanged, unless the fields are as a node writes them. encoding/json takes several times as long.
-func decodeRead(body []byte, out any) bool {
-	s := scan{in: body}
-	switch out := out.(type) {
-	case *Entry:
-		var e Entry
-		if s.entry(&e) && s.at == len(body) {
-			*out = e
-			return true
-		}
-	case *Entries:
-		var page Entries
-		if s.page(&page) && s.at == len(body) {
-			*out = page
-			return true
-		}
+// decodePage decodes the response to a List over HTTP in one pass, which also validates it. It returns false, and leaves
+// out unchanged, unless the fields are as a node writes them. encoding/json takes 1.2 ms more for 1,000 entries, where
+// the benchmark's list of 900 takes 1.8 ms of CPU time in all.
+func decodePage(body []byte, out *Entries) bool {
+	var page Entries
+	if s := (scan{in: body}); !s.page(&page) || s.at != len(body) {
+		return false
 	}
-	return false
+	*out = page
+	return true
 }
 
 func (s *scan) page(p *Entries) bool {

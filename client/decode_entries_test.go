@@ -14,12 +14,12 @@ const (
 	wholePage = `{"store":"default","rev":9,"entries":[` + fullEntry + `,` + bareEntry + `],"next":"b"}`
 )
 
-// readsLikeTheLibrary reports whether decodeRead has accepted the text.
-func readsLikeTheLibrary[T any](t *testing.T, text string) bool {
+// readsLikeTheLibrary reports whether decodePage has accepted the text.
+func readsLikeTheLibrary(t *testing.T, text string) bool {
 	t.Helper()
-	var got, want T
+	var got, want Entries
 	body := []byte(text)
-	accepted := decodeRead(body, &got)
+	accepted := decodePage(body, &got)
 	clear(body) // the buffer is used again
 	if accepted {
 		if err := json.Unmarshal([]byte(text), &want); err != nil {
@@ -32,25 +32,22 @@ func readsLikeTheLibrary[T any](t *testing.T, text string) bool {
 	return accepted
 }
 
-func TestDecodeRead_AgreesWithTheLibrary(t *testing.T) {
-	if !readsLikeTheLibrary[Entry](t, fullEntry) || !readsLikeTheLibrary[Entries](t, wholePage) ||
-		!readsLikeTheLibrary[Entries](t, `{"store":"s","rev":1,"entries":[]}`) {
+func TestDecodePage_AgreesWithTheLibrary(t *testing.T) {
+	if !readsLikeTheLibrary(t, wholePage) || !readsLikeTheLibrary(t, `{"store":"s","rev":1,"entries":[]}`) {
 		t.Error("a node's response takes the slow path")
 	}
 	for i := range len(wholePage) {
-		readsLikeTheLibrary[Entries](t, wholePage[:i])
+		readsLikeTheLibrary(t, wholePage[:i])
 		for _, other := range []string{"", " ", ",", `"`, `\`, "}", "0", "\x01", "\xff"} {
-			readsLikeTheLibrary[Entries](t, wholePage[:i]+other+wholePage[i+1:])
-			readsLikeTheLibrary[Entries](t, wholePage[:i]+other+wholePage[i:])
+			readsLikeTheLibrary(t, wholePage[:i]+other+wholePage[i+1:])
+			readsLikeTheLibrary(t, wholePage[:i]+other+wholePage[i:])
 		}
 	}
 }
 
-func FuzzDecodeRead(f *testing.F) {
-	f.Add(fullEntry)
+func FuzzDecodePage(f *testing.F) {
 	f.Add(wholePage)
 	f.Fuzz(func(t *testing.T, text string) {
-		readsLikeTheLibrary[Entry](t, text)
-		readsLikeTheLibrary[Entries](t, text)
+		readsLikeTheLibrary(t, text)
 	})
 }

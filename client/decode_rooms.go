@@ -7,8 +7,8 @@ import (
 )
 
 // decodeStreamed decodes a frame of a stream of events. The first copy of many rooms is thousands of small snapshots,
-// so the usual frames of GET /v1/events are decoded without reflection. That is about six times as fast: see
-// BenchmarkDecodeStreamed.
+// which are decoded without reflection. encoding/json takes 3.7 µs more for each (BenchmarkDecodeStreamed), which would
+// add over a third to the benchmark's first copy of 10,000 rooms.
 func decodeStreamed(data []byte, frame any) error {
 	if f, ok := frame.(*wire.PrefixFrame); ok {
 		if s := (scan{in: data}); s.roomFrame(f) && s.at == len(data) {
@@ -19,18 +19,10 @@ func decodeStreamed(data []byte, frame any) error {
 	return json.Unmarshal(data, frame)
 }
 
-// roomFrame reads a frame of events, or the last page of a snapshot that has only entries.
+// roomFrame reads the last page of a snapshot that has only entries.
 func (s *scan) roomFrame(f *wire.PrefixFrame) bool {
 	if !s.textField(`{"room":`, &f.Room) {
 		return false
-	}
-	if s.nextText(`,"events":`) {
-		var inner wire.Frame
-		if !json.Valid(s.in) || !s.events(&inner) {
-			return false
-		}
-		f.Events = inner.Events
-		return s.numberField(`,"rev":`, &f.Rev) && s.next('}')
 	}
 	f.Snapshot, f.More = &Snapshot{Stores: map[string][]Entry{}, Peers: []Peer{}, Locks: []LockInfo{}}, new(false)
 	return s.textField(`,"snapshot":{"session":`, &f.Snapshot.Session) && s.nextText(`,"stores":`) &&

@@ -156,17 +156,7 @@ func problemError(body []byte) error {
 
 // decodeSuccess decodes a response into out, which may be nil. It refuses one that lacks the shape of this call's.
 func (c *call) decodeSuccess(resp *http.Response, body []byte, out any) error {
-	if o, isWrite := out.(*outcome); isWrite || out == nil {
-		var written outcome
-		s := scan{in: body}
-		if s.written(&written) && s.at == len(body) && written.Rev != 0 {
-			if isWrite {
-				*o = written
-			}
-			return nil
-		}
-	}
-	if decodeRead(body, out) {
+	if page, isList := out.(*Entries); isList && decodePage(body, page) {
 		return nil
 	}
 	if out == nil {

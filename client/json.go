@@ -35,11 +35,4 @@ func GetAs[T any](ctx context.Context, from Reader, key string, opts ...ReadOpti
 }
 
 // marshal encodes a value or a request. The store keeps the bytes that it is sent.
-func marshal(v any) ([]byte, error) {
-	if s, ok := v.(string); ok {
-		if b := appendPlain(make([]byte, 0, len(s)+2), s); b != nil {
-			return b, nil
-		}
-	}
-	return plainjson.Marshal(v)
-}
+func marshal(v any) ([]byte, error) { return plainjson.Marshal(v) }

@@ -42,11 +42,6 @@ func asComputed(o *outcome, err error) (*Computed, error) {
 
 // write runs a write.
 func (r *Room) write(ctx context.Context, op operation, opts []WriteOption) (*outcome, error) {
-	if op.Do == "put" && op.err == nil && len(opts) == 0 { // the usual case
-		if body := marshalPut("", op.Key, op.Value); body != nil {
-			return r.askWrite(ctx, op.Do, body)
-		}
-	}
 	c, err := newChange(op, opts)
 	if err != nil {
 		return nil, err
@@ -60,17 +55,12 @@ func (r *Room) apply(ctx context.Context, c *change) (*outcome, error) {
 		return nil, err
 	}
 	r.c.shortTimes.check(r.log, 0, c.Op)
-	body, err := marshalOp(&c.Op)
+	body, err := marshalRequest(&c.Op)
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", c.Do, err)
 	}
-	return r.askWrite(ctx, c.Do, body)
-}
-
-// askWrite sends an encoded write, and waits for its outcome.
-func (r *Room) askWrite(ctx context.Context, do string, body []byte) (*outcome, error) {
 	o := new(outcome)
-	if err := r.ask(ctx, &request{do: do, body: body}, o); err != nil {
+	if err := r.ask(ctx, &request{do: c.Do, body: body}, o); err != nil {
 		return nil, err
 	}
 	r.saw(o.Rev)
