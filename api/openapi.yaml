@@ -68,9 +68,9 @@ x-answers:
     "504": {$ref: "#/components/responses/UnknownOutcome"}
   write: &write # in a room
     <<: [*change, *read]
+    "412": {$ref: "#/components/responses/Failed"}
   keyed: &keyed # of keys, which may be locked or other than expected
     <<: *write
-    "412": {$ref: "#/components/responses/Failed"}
     "423": {$ref: "#/components/responses/Locked"}
   computed: &computed # from what is there, which may be of the wrong type
     <<: *keyed
@@ -386,12 +386,12 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/Open"}}}
       responses:
         <<: *write
-        "412": {$ref: "#/components/responses/Failed"}
         "200":
           description: The session was already open.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
@@ -413,6 +413,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
@@ -553,7 +554,7 @@ paths:
           description: >-
             Returns the whole list at one revision, instead of a page. It cannot be combined with `limit`, and gets
             `batch_bytes` in a batch. The node may break off the response if it is read so slowly that the room's
-            content is replaced meanwhile. Nodes before 0.17.0 refuse the parameter.
+            content is replaced meanwhile.
           schema: {type: boolean}
         - {$ref: "#/components/parameters/prefix"}
         - {$ref: "#/components/parameters/limit"}
@@ -576,6 +577,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/open_ms"}
@@ -597,6 +599,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/open_ms"}
@@ -663,6 +666,7 @@ paths:
       parameters: &keyWrite
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/If-Match"}
         - {$ref: "#/components/parameters/If-None-Match"}
@@ -752,6 +756,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/If-Match"}
         - {$ref: "#/components/parameters/If-None-Match"}
@@ -775,11 +780,12 @@ paths:
       summary: Run a transaction
       description: >-
         If all conditions hold, `then` runs, and otherwise `else`. The branch's operations are applied atomically, at
-        one revision for each changed room. If either branch writes another room than that of the URL, each written room
-        needs a session, and `lasting`, `open_ms`, `acquire` and `release` are refused.
+        one revision for each changed room. Each written room needs a session, unless `lasting` or `open_ms` opens one
+        for it. If either branch writes another room than that of the URL, `acquire` and `release` are refused.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/open_ms"}
@@ -854,10 +860,11 @@ paths:
         lease immediately. A holder that acquires the lock again gets the same fencing token, and renews its lease.
 
         A retry with the same Idempotency-Key has the same owner, and takes over the place in the queue or renews the
-        grant. If the place was lost, it queues again. If the grant has ended, it fails with `not_holder`.
+        grant. If the place was lost, it queues again. If the grant or its session has ended, it fails with `not_holder`.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/open_ms"}
         - {$ref: "#/components/parameters/lasting"}
@@ -900,6 +907,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/fenceParameter"}
         - {$ref: "#/components/parameters/ownerParameter"}
@@ -940,6 +948,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/open_ms"}
         - {$ref: "#/components/parameters/lasting"}
@@ -991,6 +1000,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       requestBody:
         required: true
@@ -1022,6 +1032,7 @@ paths:
           schema: {$ref: "#/components/schemas/Flag"}
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
@@ -1084,6 +1095,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
@@ -1095,6 +1107,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
@@ -1109,6 +1122,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/open_ms"}
         - {$ref: "#/components/parameters/lasting"}
@@ -1163,6 +1177,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
+        - {$ref: "#/components/parameters/Conclave-Fences"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
@@ -1309,8 +1324,8 @@ paths:
       tags: [locks]
       summary: Renew many locks at once
       description: >-
-        Extends the lease of each lock by its own TTL, in any rooms. It is for `server` and `operator` tokens, and needs
-        rules 13. The body has at most 32 KiB. No item waits for another, and the response lists those that were not
+        Extends the lease of each lock by its own TTL, in any rooms. It is for `server` and `operator` tokens.
+        The body has at most 32 KiB. No item waits for another, and the response lists those that were not
         renewed, for whatever reason. Renew them singly, which tells whether they are still held.
       requestBody:
         required: true
@@ -1992,8 +2007,8 @@ components:
       description: >-
         Opens a persistent session if the room has none, and makes a live one persistent. Either step needs the `open`
         permission. It excludes `open_ms`. A session that a server makes persistent before any peer has joined has no
-        inactivity timeout, unless its profile names one. A transaction whose conditions fail, and whose `else` only
-        reads, neither opens a session nor makes one persistent.
+        inactivity timeout, unless its profile names one. A transaction does either only if its chosen branch writes the
+        room.
       allowEmptyValue: true
       schema: {$ref: "#/components/schemas/Flag"}
 
@@ -2010,21 +2025,32 @@ components:
       description: Acts as this peer, with its Conclave-Peer-Key.
       schema: {$ref: "#/components/schemas/ID"}
     Conclave-Peer-Key: {name: Conclave-Peer-Key, in: header, description: The peer's `resume_key`., schema: {type: string}}
+    Conclave-Fences:
+      name: Conclave-Fences
+      in: header
+      description: >-
+        Applies the request only while all of these locks are held, and otherwise fails with `stale_fence`, which names
+        the lock. It lists up to 16 grants, as in `cron/default/report=12, a%2Fb/default/owner=40`: the room, store and
+        key, each percent-encoded, and the fence. It needs rules 14 and the permission to validate each grant. Other
+        rooms are for `server` and `operator` tokens that cover them. A waiting acquire is checked when it is queued. A
+        release takes this header only with `break`.
+      schema: {type: string}
     Idempotency-Key:
       name: Idempotency-Key
       in: header
       description: >-
-        A random key. If the same subject retries the request in the same session within ten minutes, it gets the
-        original response, and the request is not applied again. A different request with the same key fails with
-        `bad_request`.
+        A random key. If the same subject retries the request within ten minutes, it gets the original response, and the
+        request is not applied again. A different request with the same key fails with `bad_request`. Once the request's
+        session has ended, a key that is not numbered (see Idempotency-Floor) fails with `unknown_outcome` and the reason
+        `forgotten`, unless the request names that session, comes from a peer, ends the room or writes several rooms.
       schema: {type: string, minLength: 1, maxLength: 128}
     Idempotency-Floor:
       name: Idempotency-Floor
       in: header
       description: >-
         For long-lived clients, whose Idempotency-Key is a random name of at least 16 characters, a dot, and a sequence
-        number of 16 digits: the lowest number that the client may still retry. The session forgets the responses below
-        it, and refuses late copies of those requests with `unknown_outcome`.
+        number of 16 digits: the lowest number that the client may still retry. The servers forget the responses below
+        it, and refuse late copies of those requests with `unknown_outcome`.
       schema: {type: string, pattern: "^[0-9]+$"}
     If-Match:
       name: If-Match
@@ -2112,7 +2138,8 @@ components:
     Failed:
       description: >-
         `conflict`: a condition failed, and the details give the entry's current state or the cluster's configuration
-        index. `stale_fence`: the fencing token does not belong to a current grant of the caller.
+        index. `stale_fence`: the fencing token does not belong to a current grant of the caller, or a lock of
+        Conclave-Fences is no longer held.
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [conflict, stale_fence]}}}}}
     LimitExceeded:
       description: "`limit_exceeded`: nothing was changed. The details have the `limit`, its `max`, and the `actual` figure."
@@ -2309,7 +2336,6 @@ components:
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
             (LiveKit's `DeleteRoom` and shutdown), `webhook_conditions`. Backends: `raise`, `lock_instances`, `request_floors`,
             `other_rooms` (in transactions).
-            The features `batch` and `prefix_events` belong to this node, so during an upgrade other nodes may lack them.
         cluster: {type: string, description: "The id of the node's cluster, once it is in one."}
         former: {type: array, items: {type: string}, description: The ids of the clusters from which it was restored or recovered.}
       required: [v, version, node, features]
@@ -2708,8 +2734,8 @@ components:
     OtherRoom:
       description: >-
         The room of a condition or an operation. Default: the room of the URL. Other rooms are for `server` and `operator`
-        tokens that cover them, over HTTP, and need rules 13. A transaction names at most 16 rooms, including that of the
-        URL. A room without a session has no keys and no lock holders, and cannot be written. If the transaction
+        tokens that cover them, over HTTP. A transaction names at most 64 rooms (16 under rules 13), including that of
+        the URL. A room without a session has no keys and no lock holders. If the transaction
         names another room and writes nothing, that also applies to the room of the URL.
       type: string
       minLength: 1
@@ -2746,12 +2772,32 @@ components:
           additionalProperties: false
     Txn:
       type: object
-      properties: &txn
-        if: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Condition"}}
-        then: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
-        else: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
-        sums_only: {$ref: "#/components/schemas/SumsOnly"}
+      properties:
+        <<: &txn
+          if: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Condition"}}
+          then: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
+          else: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
+          sums_only: {$ref: "#/components/schemas/SumsOnly"}
+        rooms:
+          description: The lifetimes and sessions of rooms other than that of the URL, by name. It needs rules 14.
+          type: object
+          maxProperties: 63
+          additionalProperties: {$ref: "#/components/schemas/TxnRoom"}
       required: [then]
+      additionalProperties: false
+    TxnRoom:
+      type: object
+      properties:
+        lasting: {type: boolean, description: "As `?lasting=` for a single write, if the chosen branch writes this room."}
+        open_ms:
+          type: integer
+          format: int64
+          minimum: 1
+          maximum: 86400000
+          description: As `?open_ms=` for a single write, if the chosen branch writes this room. It excludes `lasting`.
+        session:
+          $ref: "#/components/schemas/ID"
+          description: The transaction fails with `session_ended` unless this session is live, even if it only reads the room.
       additionalProperties: false
     AsPut:
       description: >-
@@ -2999,6 +3045,12 @@ components:
         mode: {$ref: "#/components/schemas/Mode"}
         permits: {$ref: "#/components/schemas/Permits"}
         delay_ms: {$ref: "#/components/schemas/Delay"}
+        passive:
+          type: boolean
+          description: >-
+            The lock is no use of the room: it neither restarts nor suspends the idle timeout, the linger does not wait
+            for it, and it ends with the session. It becomes an ordinary lock if its owner acquires it again without this
+            field. It needs rules 14, is not for peers, and excludes `lasting`, `open_ms` and `delay_ms`.
         release_on_detach: {type: boolean, description: For peers only. The lock is released when the peer's connection is lost.}
         data: {$ref: "#/components/schemas/Value", description: "Data that everybody can see, at most 1 KiB."}
       additionalProperties: false

@@ -46,7 +46,7 @@ func TestOtherRooms_TheErrorNamesTheRoom(t *testing.T) {
 		s := newTestServer(t, unhurried())
 		s.open("r")
 		refused := s.do("POST", "/v1/rooms/r/txn", moveToGame)
-		if d := refused.refused(wire.NoSession); d["room"] != "game/7" || strings.Contains(refused.body, "lasting") {
+		if d := refused.refused(wire.NoSession); d["room"] != "game/7" || !strings.Contains(refused.body, "for this room") {
 			t.Errorf("without a session: %s", refused.body)
 		}
 		s.open("game%2F7")
@@ -62,6 +62,26 @@ func TestOtherRooms_TheErrorNamesTheRoom(t *testing.T) {
 	})
 }
 
+func TestG17_ATransactionOpensEachRoomAsASingleWriteWould(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s, file := newGuarded(t)
+		s.setPolicy(file, `{"roles":{}}`)
+		s.do("PUT", "/v1/policy?rooms=game/*", `{"roles":{},"profile":"large"}`, file.operator()...).want(200)
+		as := file.serverOf("*")
+		body := strings.TrimSuffix(moveToGame, "}") + `,"rooms":{"game/7":{"lasting":true}}}`
+		s.do("POST", "/v1/rooms/r/txn?open_ms=1000", body, as...).want(200)
+		own, game := s.store.View().Session("r"), s.store.View().Session("game/7")
+		if own.Lasting || own.Idle != 1000 || own.Profile == "large" || !game.Lasting || game.Profile != "large" {
+			t.Errorf("the sessions are %+v and %+v", own, game)
+		}
+		s.do("DELETE", "/v1/rooms/game%2F7", "", as...).want(200)
+		body = fmt.Sprintf(`{"then":[{"do":"get","room":"game/7","key":"white"}],"rooms":{"game/7":{"session":%q}}}`, game.ID)
+		if d := s.do("POST", "/v1/rooms/r/txn", body, as...).refused(wire.SessionEnded); d["room"] != "game/7" {
+			t.Errorf("after the end: %v", d)
+		}
+	})
+}
+
 func TestOtherRooms_Form(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newTestServer(t, unhurried())
@@ -72,11 +92,15 @@ func TestOtherRooms_Form(t *testing.T) {
 			}
 			return `{"then":[` + strings.Join(ops, ",") + `]}`
 		}
-		s.do("POST", "/v1/rooms/r/txn?lasting=true", reads(15)).want(200)
+		s.do("POST", "/v1/rooms/r/txn?lasting=true", reads(63)).want(200)
 		for _, c := range []struct{ query, body, field string }{
-			{"", reads(16), "room"},
-			{"?lasting=true", moveToGame, "lasting"},
-			{"?open_ms=1000", moveToGame, "open_ms"},
+			{"", reads(64), "room"},
+			{"", `{"then":[],"rooms":{"r":{"lasting":true}}}`, "rooms.r"},
+			{"", `{"then":[],"rooms":{"a*":{}}}`, "rooms.a*"},
+			{"", `{"then":[],"rooms":{"a":true}}`, "rooms.a"},
+			{"", `{"then":[],"rooms":{"a":{"lasting":true,"open_ms":1000}}}`, "rooms.a.open_ms"},
+			{"", `{"then":[],"rooms":{"a":{"session":""}}}`, "rooms.a.session"},
+			{"", `{"then":[],"rooms":{"a":{"linger_ms":1}}}`, "rooms.a.linger_ms"},
 			{"", `{"then":[{"do":"get","room":"","key":"k"}]}`, "then[0].room"},
 			{"", `{"if":[{"room":"a*","key":"k","exists":true}],"then":[]}`, "if[0].room"},
 			{"?owner=o", `{"then":[{"do":"acquire","room":"a","key":"k","ttl_ms":1000}]}`, "do"},
@@ -102,6 +126,7 @@ func TestG13_OtherRoomsAreForBackendsThatCoverThem(t *testing.T) {
 			moveToGame,
 			`{"then":[],"else":[{"do":"get","room":"game/7","key":"white"}]}`,
 			`{"if":[{"room":"game/7","key":"white","absent":true}],"then":[]}`,
+			`{"then":[],"rooms":{"game/7":{}}}`,
 		} {
 			for _, as := range [][]string{host, peer, file.serverOf("r", "game/8"), file.serverOf("game/*")} {
 				s.do("POST", "/v1/rooms/r/txn", body, as...).refused(wire.Forbidden)

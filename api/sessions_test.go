@@ -137,7 +137,7 @@ func testG10_TheSecondSessionShowsNothingOfTheFirst(t *testing.T) {
 	// Late writes.
 	named := []string{"Conclave-Session", peer.hello.Session}
 	h.do("PUT", rooms+"/stores/default/keys/x", `"FIRST"`, named...).refused("session_ended")
-	h.do("PUT", rooms+"/stores/default/keys/b", `"FIRST"`, append(named, "Idempotency-Key", "once")...).refused("session_ended")
+	h.do("PUT", rooms+"/stores/default/keys/b", `"FIRST"`, append(named, "Idempotency-Key", "once")...).want(200) // a retry
 	h.do("POST", rooms+"/messages", `{"topic":"t","data":"FIRST"}`, named...).refused("session_ended")
 	h.do("POST", rooms+"/txn", fmt.Sprintf(`{"if":[{"session":%q}],"then":[{"do":"put","key":"x","value":"FIRST"}]}`, peer.hello.Session)).want(200)
 	h.do("PUT", fmt.Sprintf("%s/stores/default/keys/k?fence=%d&owner=FIRST", rooms, lock.Fence), `"FIRST"`).refused("stale_fence")

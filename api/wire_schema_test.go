@@ -113,6 +113,7 @@ func TestOpenAPI_matchesPackageWire(t *testing.T) {
 	w.walk(reflect.TypeFor[wire.Frame](), w.named("SocketFrame"))
 	w.walk(reflect.TypeFor[wire.PrefixFrame](), w.named("PrefixFrame"))
 	w.walk(reflect.TypeFor[wire.Batch](), w.named("Batch"))
+	w.walk(reflect.TypeFor[wire.Txn](), w.named("Txn"))
 	w.walk(reflect.TypeFor[wire.Renewals](), w.named("Renewals"))
 	w.walk(reflect.TypeFor[wire.RenewalsResult](), w.named("RenewalsResult"))
 	w.walk(reflect.TypeFor[wire.Problem](), w.named("Problem"))

@@ -120,5 +120,8 @@ func checkCommand(v *fsm.View, c *fsm.Command, size int) *fsm.Refusal {
 			Details: fsm.Details{Limit: "command_bytes", Max: fsm.MaxCommandBytes, Actual: int64(size)},
 		}
 	}
-	return c.Check()
+	if no := c.Check(); no != nil {
+		return no
+	}
+	return c.CheckRules(v.Rules())
 }

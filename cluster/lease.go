@@ -89,7 +89,7 @@ func (l *leadership) extend(ref fsm.LeaseRef) (left time.Duration, unsettled <-c
 	if d.TTL == 0 { // it lasts as long as its peer or the peer's socket: nothing to extend
 		return 0, nil, nil
 	}
-	if no := view.RefuseLease(view.Session(ref.Room), l.clusterTime(), d.TTL); no != nil {
+	if no := view.RefuseLease(&d, l.clusterTime()); no != nil {
 		return 0, nil, no
 	}
 	left, unsettled, held := l.timers.renew(d)

@@ -35,7 +35,8 @@ type change struct {
 	work     work                           // the part of most that is left
 	touched  int                            // the bytes that it has read or written besides; see cost
 	indices  map[string]*jsontext.ItemIndex // of the arrays that this transaction has computed with, by place
-	request  string                         // the memoryKey of the command
+	memory   string                         // the name under which the command is remembered: see memoryRoom
+	request  string                         // its key there
 	client   clientFloor
 
 	answers    access.Answers // of the conditions of the policy, for this caller
@@ -108,11 +109,11 @@ func (c *change) write() *Session {
 		clone := *c.ses
 		clone.gen = c.s.gen
 		c.ses = &clone
-		if c.room == sharedMemoryRoom {
-			c.s.sharedMemory = c.ses
-		} else {
-			writable(&c.s.rooms, c.s.gen).Set(c.room, c.ses)
+		holders := &c.s.rooms
+		if c.ses.isMemory() {
+			holders = &c.s.memories
 		}
+		writable(holders, c.s.gen).Set(c.room, c.ses)
 	}
 	return c.ses
 }
@@ -162,6 +163,7 @@ type mark struct {
 	held              Totals
 	callers, lasting  tree[Totals]
 	surplus           surplusPools
+	backends          backendResponses
 	events            int
 	grants, deadlines int
 }
@@ -169,7 +171,8 @@ type mark struct {
 func (c *change) mark() mark {
 	c.s.gen++
 	return mark{
-		c.ses, c.s.held, c.s.callers, c.s.lasting, c.s.surplus, len(c.events), len(c.out.WaitEnds), len(c.out.Deadlines),
+		c.ses, c.s.held, c.s.callers, c.s.lasting, c.s.surplus, c.s.backends,
+		len(c.events), len(c.out.WaitEnds), len(c.out.Deadlines),
 	}
 }
 
@@ -184,6 +187,7 @@ func (c *change) rollback(m mark) {
 	}
 	c.ses, c.changed = m.ses, false
 	c.s.held, c.s.callers, c.s.lasting, c.s.surplus = m.held, m.callers, m.lasting, m.surplus
+	c.s.backends = m.backends
 	c.forgetFences()
 	c.events = c.events[:m.events]
 	c.out.WaitEnds, c.out.Deadlines = c.out.WaitEnds[:m.grants], c.out.Deadlines[:m.deadlines]

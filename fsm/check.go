@@ -52,6 +52,7 @@ func (cmd *Command) Check() *Refusal {
 	f.token(cmd.Caller.Token)
 	f.open(cmd)
 	f.floors(cmd)
+	f.conditions(cmd)
 	switch cmd.Kind {
 	case CommandOpen:
 		f.check("open", cmd.Open != nil)
@@ -77,6 +78,7 @@ func (cmd *Command) Check() *Refusal {
 		if a := cmd.Acquire; f.check("acquire", a != nil) {
 			f.place(a.Store, a.Key)
 			f.lock(&a.Lock)
+			f.check("passive", !a.Lock.Passive || cmd.Open == nil && a.Lock.Delay == 0 && cmd.Caller.Kind != CallerPeer)
 			f.duration("wait_ms", a.Wait)
 			f.text("node", a.Node)
 			f.text("name", a.Name)
@@ -296,6 +298,7 @@ func (f *form) operation(op *Operation) {
 	case OpAcquire:
 		if f.check("lock", op.Lock != nil) {
 			f.lock(op.Lock)
+			f.check("passive", !op.Lock.Passive)
 		}
 	case OpGet, OpDelete, OpRelease:
 	default:

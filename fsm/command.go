@@ -173,6 +173,8 @@ type Command struct {
 	// the floors of a socket's Client, see socket_floor.go.
 	Floor     uint64 `cbor:"25,keyasint,omitempty"`
 	WaitFloor uint64 `cbor:"26,keyasint,omitempty"` // 0 if no acquire below Floor lacks its outcome
+
+	Fences []Fence `cbor:"27,keyasint,omitempty"` // the command is applied only if all of these grants are held
 }
 
 // CallerKind is the kind of a Caller.
@@ -310,6 +312,15 @@ type Txn struct {
 
 	PassesBounds bool `cbor:"6,keyasint,omitempty"` // a conflict with the reason "bound" skips nothing
 	SumsOnly     bool `cbor:"7,keyasint,omitempty"` // of the computed values, only sums are returned
+
+	Rooms []TxnRoom `cbor:"8,keyasint,omitempty"`
+}
+
+// TxnRoom says for another room of a transaction what Command.Session and Command.Open say for that of the command.
+type TxnRoom struct {
+	Room    string `cbor:"1,keyasint"`
+	Session string `cbor:"2,keyasint,omitempty"` // also if the room is only read
+	Open    *Open  `cbor:"3,keyasint,omitempty"` // only if the chosen branch writes the room
 }
 
 // Condition is a condition on a key (If, Fence, Tests) or, if Session is set, on the session. With Prefix it is one on
@@ -430,6 +441,7 @@ type LockRequest struct {
 	Permits  int    `cbor:"4,keyasint,omitempty"` // how many may hold the lock; 0 counts as 1; not for shared locks
 	Delay    int64  `cbor:"5,keyasint,omitempty"` // ms in which nobody gets the lock after this lease has expired
 	Data     []byte `cbor:"6,keyasint,omitempty"`
+	Passive  bool   `cbor:"7,keyasint,omitempty"` // see passive_locks.go; only for CommandAcquire
 }
 
 // Acquire asks for a lock and may wait for it.

@@ -12,9 +12,7 @@ func (v *View) Deadlines(f func(Deadline)) {
 		})
 		return true
 	}
-	if s := v.s.sharedMemory; s != nil {
-		visit(s)
-	}
+	v.s.memories.scan("", "", func(_ string, memory *Session) bool { return visit(memory) })
 	v.Rooms("", "", visit)
 }
 
@@ -142,10 +140,7 @@ func (v *View) Lease(r LeaseRef) (d Deadline, ok bool) {
 // and everything else by its place, also if it has changed since the timer was made. ok is false if the thing no longer
 // exists, or does not end by itself.
 func (v *View) Pending(timer Control) (d Deadline, ok bool) {
-	s := v.Session(timer.Room)
-	if timer.Room == sharedMemoryRoom {
-		s = v.s.sharedMemory
-	}
+	s := v.s.holderOfResponses(timer.Room)
 	if s == nil || timer.Session != "" && timer.Session != s.ID {
 		return Deadline{}, false
 	}

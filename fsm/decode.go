@@ -192,6 +192,8 @@ func (d *decoder) command(c *Command) {
 			c.Floor = d.uint()
 		case 26:
 			c.WaitFloor = d.uint()
+		case 27:
+			d.rest(&c.Fences)
 		default:
 			d.bad = true
 		}
@@ -241,6 +243,8 @@ func (d *decoder) txn() *Txn {
 			t.PassesBounds = d.bool()
 		case 7:
 			t.SumsOnly = d.bool()
+		case 8:
+			d.rest(&t.Rooms)
 		default:
 			d.bad = true
 		}

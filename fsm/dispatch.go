@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"conclave/access"
@@ -14,6 +15,9 @@ func (c *change) command(cmd *Command) Result {
 		return Result{Rev: c.s.rev}
 	}
 	if no := cmd.Check(); no != nil {
+		return c.refused(no)
+	}
+	if no := cmd.CheckRules(c.s.rules); no != nil {
 		return c.refused(no)
 	}
 	switch {
@@ -32,63 +36,81 @@ func (c *change) command(cmd *Command) Result {
 	if no != nil && !cmd.cleansUp() {
 		return c.refused(no)
 	}
-	if cmd.Txn.NamesOtherRooms() {
-		if !c.has(transactionsSpanRooms) {
-			return c.refused(OtherRoomsTooNew())
-		}
-		if cmd.Txn.WritesOtherRooms() {
-			return c.multiRoomCommand(cmd)
-		}
-		if c.ses == nil && cmd.Open == nil && cmd.Session == "" && cmd.Txn.onlyReads() {
-			return c.readRooms(cmd.Txn)
-		}
+	if !cmd.Txn.NamesOtherRooms() {
+		return c.applyOnce(cmd)
 	}
+	return c.commandWithOtherRooms(cmd)
+}
+
+// applyOnce applies a command whose form and caller have been checked, or repeats its response.
+func (c *change) applyOnce(cmd *Command) Result {
 	old, no := c.recall(cmd)
 	if no != nil {
 		return c.refused(no)
 	}
 	if old != nil && !c.runsAgain(cmd, old) {
-		granted := cmd.Kind == CommandAcquire && old.Fence != 0
-		if granted && c.has(repeatedAcquireChecked) && !c.stillHolds(cmd.Acquire, old.Fence) {
-			return c.refused(grantOver(cmd.Acquire))
-		}
-		if cmd.Kind == CommandJoin && old.Refusal == nil {
-			c.replaceKey(old.Peer, cmd.Join.Key)
-		}
-		if old.Repeated = true; c.ses != nil && c.has(memoryInShares) {
-			c.withValues(cmd, old)
-		}
-		return *old
+		return c.replay(cmd, old)
 	}
-	if no := c.checkSession(cmd); no != nil {
+	multiRoom := cmd.Txn.WritesOtherRooms()
+	if !multiRoom {
+		no = c.checkSession(cmd)
+	}
+	// A lock ends with its room, and its holder must learn that it has lost it. A peer learns first that it has left.
+	if no == nil || no.Code != CodeForbidden && cmd.Caller.Kind != CallerPeer {
+		if !c.isUnderWay(cmd, old) {
+			no = cmp.Or(c.checkFences(cmd.Fences), no)
+		}
+	}
+	if no != nil {
 		return c.refused(no)
 	}
-	// Check first that the answer can be remembered: otherwise the command could be applied twice.
-	remembers := cmd.remembers()
-	if c.ses != nil && remembers {
-		if no := c.admit(cmd); no != nil {
-			if !cmd.givesBack() || !c.has(memoryInShares) {
-				return c.refused(no)
-			}
-			remembers = false
-		}
+	remembers, no := c.willRemember(cmd)
+	if no != nil {
+		return c.refused(no)
 	}
+	if multiRoom {
+		r := c.multiRoomWrite(cmd)
+		if remembers && r.code() != CodeUnavailable {
+			c.remember(cmd, r) // also a refusal, whose late copy could otherwise be applied
+		}
+		return r
+	}
+	return c.applyInRoom(cmd, old != nil, remembers)
+}
+
+// willRemember reports whether the response to a command will be remembered. It refuses a command that could be applied
+// twice because there is no room for its response.
+func (c *change) willRemember(cmd *Command) (remembers bool, no *Refusal) {
+	if !cmd.remembers() || c.ses == nil && !c.outlivesSession(cmd) {
+		return cmd.remembers(), nil
+	}
+	c.withResponses(c.memory, func() { no = c.admit(cmd) })
+	if no != nil && cmd.givesBack() && c.has(memoryInShares) {
+		return false, nil
+	}
+	return no == nil, no
+}
+
+// applyInRoom applies a command that changes only its own room, and has passed all checks beforehand.
+func (c *change) applyInRoom(cmd *Command, again, remembers bool) Result {
+	passive := c.isPassive(cmd)
 	r := c.perform(cmd)
-	r.Repeated = old != nil
-	if c.changed || r.Refusal == nil && c.has(unchangedWriteIsUse) {
+	r.Repeated = again
+	if !passive && (c.changed || r.Refusal == nil && c.has(unchangedWriteIsUse)) {
 		c.used()
 	}
 	c.commit()
-	switch {
-	case c.ended != nil && cmd.remembers():
+	if c.ended != nil && cmd.remembers() {
 		c.s.rememberEnding(cmd, r)
-	// A caller that gets the right may repeat the request.
-	case c.ses != nil && remembers && r.code() != CodeForbidden:
+	}
+	switch {
+	case r.code() == CodeForbidden: // a caller that gets the right may repeat the request
+		return r
+	case !remembers:
+	case c.ses != nil, c.outlivesSession(cmd) && r.code() != CodeUnavailable:
 		c.remember(cmd, r)
 	}
-	if r.code() != CodeForbidden {
-		c.tidyLater()
-	}
+	c.tidyLater()
 	return r
 }
 
@@ -151,8 +173,11 @@ func (c *change) perform(cmd *Command) Result {
 			c.rollback(before)
 		}
 		r, no = Result{}, c.s.nameCondition(no, &c.rights, c.before)
-	} else if setsUp && cmd.Kind == CommandTxn && cmd.Txn.onlyRead(r.Applied) && c.has(failedTxnOpensNothing) {
+	} else if setsUp && cmd.Kind == CommandTxn && c.onlyRead(cmd.Txn, r.Applied) {
 		c.rollback(before)
+	}
+	if opens && no == nil && c.ses != nil {
+		c.inherit()
 	}
 	r.Rev, r.Refusal, r.Changed = c.s.rev, no, c.changed
 	if c.changed {
@@ -168,10 +193,11 @@ func (c *change) perform(cmd *Command) Result {
 	return r
 }
 
-// onlyRead reports whether the transaction's conditions have failed, and its other branch has written nothing. Such a
-// transaction neither opens a session nor makes one persistent: its sender may hold a lock that has ended with the room.
-func (t *Txn) onlyRead(applied bool) bool {
-	return !applied && !slices.ContainsFunc(t.Else, func(op Operation) bool { return op.Kind != OpGet })
+// onlyRead reports whether the branch that a transaction has taken writes nothing. Such a transaction neither opens a
+// session nor makes one persistent. Under rules 13, this holds only if its conditions have failed.
+func (c *change) onlyRead(t *Txn, applied bool) bool {
+	return !slices.ContainsFunc(t.branch(applied), isWrite) &&
+		(c.has(transactionsOpenRooms) || !applied && c.has(failedTxnOpensNothing))
 }
 
 // dispatch runs the command in the session. Only CommandCancel may change something and return a refusal: that
@@ -233,50 +259,6 @@ func (c *change) refused(no *Refusal) Result {
 	return r
 }
 
-// recall returns the remembered answer of a repeated command: from the live session, or from the requests that
-// ended a session. An attach is never remembered: each one is for a new connection.
-func (c *change) recall(cmd *Command) (*Result, *Refusal) {
-	if !cmd.remembers() {
-		return nil, nil
-	}
-	c.request = cmd.memoryKey()
-	if skipRecall {
-		return nil, nil
-	}
-	if c.ses != nil && (cmd.Session == "" || cmd.Session == c.ses.ID) {
-		if r, no := c.recallInSession(cmd); r != nil || no != nil {
-			return r, no
-		}
-	}
-	// A command that names the live session did not end an earlier one.
-	live := c.ses != nil && cmd.Session == c.ses.ID && c.has(endingIsForItsSession)
-	if !live && (cmd.Kind == CommandEnd || cmd.Kind == CommandLeave || cmd.Kind == CommandCall) {
-		return c.s.endings.recall(cmd, c.s.now)
-	}
-	return nil, nil
-}
-
-// runsAgain reports whether a command that was answered runs again. A join over a socket does: the new
-// connection gets the same peer. An acquire does in these cases:
-//   - It still waits: the answer is the present place in line.
-//   - Its wait ended because its client had gone. Now the client is back.
-//   - It came over HTTP, and the owner still has the grant. From now on the first request cannot take it back.
-func (c *change) runsAgain(cmd *Command, old *Result) bool {
-	switch {
-	case cmd.Kind == CommandAcquire && !c.has(repeatedAcquireChecked):
-		return old.Waiting > 0
-	case cmd.Kind == CommandAcquire && old.Refusal != nil:
-		return old.Refusal.Code == CodeLockTimeout && old.Refusal.Details.Reason == reasonGone
-	case cmd.Kind == CommandAcquire:
-		a := cmd.Acquire
-		return old.Waiting > 0 || a.Name != "" && c.stillHolds(a, old.Fence)
-	case old.Refusal == nil && cmd.Kind == CommandJoin && cmd.Join.Node != "":
-		c.rejoins = old.Peer
-		return true
-	}
-	return false
-}
-
 // checkSession checks that the room has the session that the command needs, or that the command may open one,
 // and that the caller is in it.
 func (c *change) checkSession(cmd *Command) *Refusal {
@@ -284,7 +266,10 @@ func (c *change) checkSession(cmd *Command) *Refusal {
 	case cmd.Session != "" && (c.ses == nil || cmd.Session != c.ses.ID && !skipSessionCheck):
 		return sessionEnded()
 	case c.ses == nil && !cmd.opens():
-		return NoSession()
+		return cmp.Or(c.checkOtherSessions(cmd.Txn), NoSession())
+	}
+	if no := c.checkOtherSessions(cmd.Txn); no != nil {
+		return no
 	}
 	if cmd.Kind == CommandOpen || c.ses == nil && cmd.Kind != CommandJoin { // who may join may be the first to do so
 		if no := c.allow(access.Open, "", ""); no != nil {

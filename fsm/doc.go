@@ -17,9 +17,10 @@
 //     tally.go.
 //   - Writes: txn.go, edit.go (several keys), field_condition.go, prefix_condition.go. Computed values: compute*.go,
 //     add.go, patch*.go. Several rooms: other_rooms.go, multi_room.go.
-//   - Responses kept for retries: remembered*.go, departed_clients.go, answer*.go, *_floor.go, ending.go. Their
+//   - Responses kept for retries: recall.go, remembered*.go, departed_clients.go, answer*.go, *_floor.go, ending.go. Their
 //     memory: client_reservation.go, surplus.go.
-//   - Locks, with the rules of package lock: locking.go, lock_*.go, short_grace.go.
+//   - Locks, with the rules of package lock: locking.go, lock_*.go, short_grace.go, passive_locks.go. Any command
+//     can depend on them: fences.go.
 //   - Sessions and peers: lifecycle.go, lasting*.go, linger.go, peer.go, user.go, call.go (a call server's events).
 //   - Time: expiry.go ends what is due, and deadlines.go tells the leader when to ask.
 //   - Messages: message.go, kept*.go, slow_mode.go.

@@ -38,6 +38,9 @@ func (e *writeEncoder) command(cmd *Command) {
 	e.uint(18, cmd.Hello)
 	e.uint(25, cmd.Floor)
 	e.uint(26, cmd.WaitFloor)
+	if len(cmd.Fences) > 0 {
+		e.rest(27, &cmd.Fences)
+	}
 }
 
 func (e *writeEncoder) caller(c *Caller) {
@@ -64,6 +67,9 @@ func (e *writeEncoder) txn(t *Txn) {
 	e.uint(5, t.Skips)
 	e.bool(6, t.PassesBounds)
 	e.bool(7, t.SumsOnly)
+	if len(t.Rooms) > 0 {
+		e.rest(8, &t.Rooms)
+	}
 }
 
 func (e *writeEncoder) operations(key byte, ops []Operation) {

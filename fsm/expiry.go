@@ -37,8 +37,11 @@ func (c *change) control(ctl *Control) {
 		c.out.Hashes = append(c.out.Hashes, HashRequest{ctl.Rev, ctl.Part, ctl.Parts, c.s.Publish()})
 		return
 	}
-	if ctl.Room == sharedMemoryRoom {
-		c.enterSharedMemory()
+	if c.ses == nil && ctl.Kind == ControlTidy && ctl.Session == "" {
+		c.withResponses(ctl.Room, c.tidy)
+		c.commit()
+		c.s.trimSurplus()
+		return
 	}
 	if c.ses == nil || ctl.Session != "" && ctl.Session != c.ses.ID {
 		return
@@ -106,7 +109,9 @@ func (c *change) leaseEnd(ctl *Control) {
 		c.leaseDeadline(ctl.Store, ctl.Key, h)
 	default:
 		c.endHolds(ctl.Store, ctl.Key, []*lock.Holder{h}, "expired", true)
-		c.used()
+		if !h.Passive {
+			c.used()
+		}
 	}
 }
 
@@ -152,14 +157,14 @@ func (c *change) peerEnd(ctl *Control) {
 }
 
 // idleEnd ends a session that nobody has joined, and nobody has used for its idle timeout. While a lock is held, waited
-// for or in its delay, the session counts as used.
+// for or in its delay, the session counts as used, unless that lock is passive.
 func (c *change) idleEnd(ctl *Control) {
 	s := c.ses
 	if s.joined || s.Idle == 0 {
 		return
 	}
 	switch {
-	case s.locks.len() > 0:
+	case s.activeLocks > 0:
 		d := idleDeadline(s)
 		d.At = c.s.now + s.Idle
 		c.deadline(d)

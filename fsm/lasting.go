@@ -39,7 +39,7 @@ func (v *View) LastingLimits() Totals {
 // SilentSince returns since when a lasting session has had no peer, no lock and no write, in Unix ms, for display. It
 // is 0 for all other sessions.
 func (s *Session) SilentSince() int64 {
-	if s.joined || s.locks.len() > 0 {
+	if s.joined || s.activeLocks > 0 {
 		return 0
 	}
 	return s.usedAt
@@ -226,8 +226,8 @@ func (c *change) scheduleTidy() {
 	}
 }
 
-// tidy drops what other sessions lose when they end: the answers to old requests, and the bars and given roles whose
-// time is over. Nobody's role changes while that user is in the room. A temporary session drops only the answers.
+// tidy drops the answers to old requests, and the bars and given roles whose time is over. Nobody's role changes while
+// that user is in the room. A temporary session drops only the answers, because the rest ends with it.
 func (c *change) tidy() {
 	switch s := c.ses; {
 	case s.tidyAt == 0:
@@ -240,7 +240,7 @@ func (c *change) tidy() {
 	c.dropUnusedClients()
 	if !c.ses.Lasting {
 		c.write().tidyAt = 0
-		if c.ses.hasUnusedClient() || c.room == sharedMemoryRoom && c.ses.remembered.idems.len() > 0 {
+		if c.ses.hasUnusedClient() {
 			c.scheduleTidy()
 		}
 		return

@@ -77,7 +77,7 @@ func (c *change) used() {
 	}
 }
 
-// end ends the session, deletes everything in it, and answers those that wait for its locks.
+// end ends the session, deletes everything in it but the responses, and answers those that wait for its locks.
 func (c *change) end(reason string) {
 	ses := c.ses
 	ses.Locks(func(store, key string, l *lock.Lock) bool {
@@ -92,6 +92,7 @@ func (c *change) end(reason string) {
 	writable(&c.s.rooms, c.s.gen).Delete(c.room)
 	c.ses, c.ended = nil, ses
 	c.chargeEnd(ses)
+	c.bequeath(ses)
 	c.emit(&Event{Type: EventSession, State: "ended", Session: ses.ID, Reason: reason})
 }
 

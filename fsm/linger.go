@@ -14,7 +14,7 @@ import (
 func (c *change) lingerEnd() {
 	c.breakBarredLeases()
 	switch s := c.ses; {
-	case s.locks.len() == 0 || !c.has(leasesOutlastLinger):
+	case s.activeLocks == 0 || !c.has(leasesOutlastLinger):
 		c.end("empty")
 	case s.leasesUntil == 0: // renewals are not logged, so each lease may just have been renewed
 		c.write().leasesUntil = c.s.now + s.longestLease()
@@ -35,11 +35,11 @@ func (c *change) breakBarredLeases() {
 	}
 }
 
-// longestLease returns the longest TTL of the grants that do not end with a peer, 0 if there are none.
+// longestLease returns the longest TTL of the grants that are not passive and do not end with a peer, 0 if there are none.
 func (s *Session) longestLease() (ttl int64) {
 	s.Locks(func(_, _ string, l *lock.Lock) bool {
 		for h := range l.Holders() {
-			if h.Owner.Peer == "" {
+			if h.Owner.Peer == "" && !h.Passive {
 				ttl = max(ttl, h.TTL)
 			}
 		}
@@ -50,7 +50,7 @@ func (s *Session) longestLease() (ttl int64) {
 
 // lingers reports whether the session needs the timer of its linger. While it waits for its locks, it does not.
 func (s *Session) lingers() bool {
-	return s.emptySince != 0 && (s.leasesUntil == 0 || s.locks.len() == 0)
+	return s.emptySince != 0 && (s.leasesUntil == 0 || s.activeLocks == 0)
 }
 
 // needsLinger reports whether a lease keeps the session from ending at once with its call or its last peer.
@@ -59,14 +59,18 @@ func (c *change) needsLinger() bool {
 		(c.ses.leasesUntil != 0 || c.ses.longestLease() > 0)
 }
 
-// RefuseLease refuses a lease that begins, or is renewed, at a cluster time, if it would postpone the end of a session
-// whose linger is over.
-func (v *View) RefuseLease(ses *Session, now, ttl int64) *Refusal {
-	return v.s.refuseLease(ses, now, ttl)
+// RefuseLease refuses to renew a lease at a cluster time, if that would postpone the end of a session whose linger is over.
+func (v *View) RefuseLease(lease *Deadline, now int64) *Refusal {
+	ses := v.Session(lease.Timer.Room)
+	if ses.leasesUntil == 0 {
+		return nil
+	}
+	h := ses.Lock(lease.Timer.Store, lease.Timer.Key).HolderWith(lease.Timer.Fence)
+	return v.s.refuseLease(ses, now, lease.TTL, h != nil && h.Passive)
 }
 
-func (s *State) refuseLease(ses *Session, now, ttl int64) *Refusal {
-	if ses.leasesUntil == 0 || now+ttl <= ses.leasesUntil {
+func (s *State) refuseLease(ses *Session, now, ttl int64, passive bool) *Refusal {
+	if ses.leasesUntil == 0 || now+ttl <= ses.leasesUntil || passive {
 		return nil
 	}
 	no := overLimit("linger", int(max(ses.leasesUntil-now, 0)), int(ttl))
@@ -83,7 +87,7 @@ func (s *State) refuseLease(ses *Session, now, ttl int64) *Refusal {
 // the session, or if it never expires.
 func (v *View) EndsAt(s *Session) int64 {
 	switch offset := v.Wall() - v.Now(); {
-	case s.locks.len() > 0:
+	case s.activeLocks > 0:
 	case s.emptySince != 0:
 		return s.emptyUntil + offset
 	case !s.joined && s.Idle > 0:

@@ -38,7 +38,7 @@ func (c *change) keepPlace(store, key string, w *lock.Waiter) {
 	payer := place(w.Address, w.Owner.Peer)
 	if c.dropExpiredIdems(); c.roomForIdem(payer) == nil {
 		c.setIdem(placeKey(store, key, w), &idem{
-			answer: answer{rev: w.QueuedAt()}, expires: c.s.now + keepPlaceFor, payer: payer,
+			answer: answer{rev: w.QueuedAt()}, expires: c.s.now + keepPlaceFor, payer: payer, session: c.ses.ID,
 		})
 	}
 }
@@ -52,7 +52,7 @@ func (c *change) earlierPlace(store, key string, w *lock.Waiter) uint64 {
 	if first := c.ses.Lock(store, key).FirstPlace(w); first != nil {
 		return first.QueuedAt()
 	}
-	if kept, ok := c.ses.remembered.idems.get(placeKey(store, key, w)); ok && kept.expires > c.s.now {
+	if kept := c.ses.response(placeKey(store, key, w), c.s.now); kept != nil && !c.isOfEndedSession(kept) {
 		return kept.rev
 	}
 	return 0

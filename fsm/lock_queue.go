@@ -117,7 +117,7 @@ func (c *change) deny(store, key string, w *lock.Waiter) *Refusal {
 		no = c.s.nameCondition(r.allow(access.Lock, store, key, c.s.asOf(c.ses)), &r, c.ses)
 	}
 	if no == nil {
-		no = c.s.refuseLease(c.ses, c.s.now, w.TTL)
+		no = c.s.refuseLease(c.ses, c.s.now, w.TTL, w.Passive)
 	}
 	if no != nil || w.Node == "" {
 		return no

@@ -16,6 +16,13 @@ func grantOver(a *Acquire) *Refusal {
 	}
 }
 
+// grantEndedWithSession is the answer to a repeated acquire of a session that has ended.
+func grantEndedWithSession(a *Acquire) *Refusal {
+	no := grantOver(a)
+	no.Message = "the session of this request has ended, and its locks with it; acquire the lock with a new request"
+	return no
+}
+
 // reasonGone is the reason of a wait that ended because nobody was there to be told: the connection had ended, or the
 // node that served it had. The client may repeat the request, which then asks again: see runsAgain.
 const reasonGone = "gone"

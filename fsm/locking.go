@@ -72,7 +72,7 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 		w.Token = packToken(t)
 	}
 	w.TTL, w.OnDetach, w.Data = req.TTL, req.OnDetach, req.Data
-	w.Shared, w.Permits, w.Delay = req.Shared, req.Permits, req.Delay
+	w.Shared, w.Permits, w.Delay, w.Passive = req.Shared, req.Permits, req.Delay, req.Passive
 	w.Until, w.Place = c.s.now+wait, c.earlierPlace(store, key, &w)
 	old := c.ses.Lock(store, key)
 	if w.Place != 0 && c.has(waitsKeepTheirStart) {
@@ -82,7 +82,7 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	}
 	// Locks are immutable: the session's lock changes only with setLock.
 	l, a := old.Acquire(w, wait > 0, c.moment(store, key))
-	if no := c.s.refuseLease(c.ses, c.s.now, w.TTL); no != nil && a.Outcome != lock.Refused {
+	if no := c.s.refuseLease(c.ses, c.s.now, w.TTL, w.Passive); no != nil && a.Outcome != lock.Refused {
 		return a, no
 	}
 	switch a.Outcome {
@@ -234,6 +234,7 @@ func (c *change) setLock(store, key string, l *lock.Lock) {
 		old, _ = locks.Set(place(store, key), l)
 	}
 	s.lockPlaces += l.Holding() + l.Waiting() - old.Holding() - old.Waiting()
+	s.activeLocks += usesRoom(l) - usesRoom(old)
 	s.lockBytes += LockBytes(l) - LockBytes(old)
 	if s.leasesUntil != 0 && s.lingers() {
 		c.deadline(lingerDeadline(s))
@@ -300,5 +301,5 @@ func (c *change) undoAcquire(x *Cancel, owner lock.Owner) *Refusal {
 
 // stillHolds reports whether the caller still has the grant that an earlier copy of its request got.
 func (c *change) stillHolds(a *Acquire, fence uint64) bool {
-	return c.ses.Lock(a.Store, a.Key).Guards(c.caller.LockOwner(), fence)
+	return c.sessionOf("").Lock(a.Store, a.Key).Guards(c.caller.LockOwner(), fence)
 }

@@ -50,11 +50,17 @@ func (m *naiveRooms) bytes() (n int) {
 // apply runs a transaction on a copy, which replaces the model unless an operation is refused.
 func (m *naiveRooms) apply(cmd *Command) naiveOutcome {
 	multiRoom := cmd.Txn.WritesOtherRooms()
+	named := func(room string) string { // in a refusal
+		if !cmd.Txn.NamesOtherRooms() {
+			return ""
+		}
+		return room
+	}
 	onlyReads := !slices.ContainsFunc(slices.Concat(cmd.Txn.Then, cmd.Txn.Else), func(op Operation) bool {
 		return op.Kind != OpGet
 	})
-	if m.rooms[cmd.Room] == nil && !multiRoom && (!onlyReads || !cmd.Txn.NamesOtherRooms()) {
-		return naiveOutcome{Code: CodeNoSession}
+	if m.rooms[cmd.Room] == nil && cmd.Open == nil && !multiRoom && (!onlyReads || !cmd.Txn.NamesOtherRooms()) {
+		return naiveOutcome{Code: CodeNoSession, Room: named(cmd.Room)}
 	}
 	out := naiveOutcome{Applied: !slices.ContainsFunc(cmd.Txn.If, func(c Condition) bool {
 		return m.rooms[cmp.Or(c.Room, cmd.Room)][c.Key].rev != *c.If.Rev
@@ -75,14 +81,15 @@ func (m *naiveRooms) apply(cmd *Command) naiveOutcome {
 			if cmp.Or(op.Room, cmd.Room) != room {
 				continue
 			}
+			if next.rooms[room] == nil && op.Kind != OpGet && cmd.OpenOf(room) != nil {
+				next.rooms[room], changed = map[string]naiveNumber{}, true
+			}
 			wrote, no := next.operation(room, &op)
 			switch {
 			case no == CodeNoSession:
 				return naiveOutcome{Code: no, Room: room}
-			case no != "" && multiRoom:
-				return naiveOutcome{Code: no, Room: room, Index: i}
 			case no != "":
-				return naiveOutcome{Code: no, Index: i}
+				return naiveOutcome{Code: no, Room: named(room), Index: i}
 			}
 			changed, out.Revs[i] = changed || wrote, next.rooms[room][op.Key].rev
 		}
@@ -179,6 +186,15 @@ func (m *naiveRooms) drawTxn(t *rapid.T) Command {
 		return ops
 	}
 	cmd.Txn.Then, cmd.Txn.Else = branch(5), branch(2)
+	for _, room := range naiveRoomNames {
+		switch {
+		case rapid.IntRange(0, 3).Draw(t, "opens") < 3:
+		case room == cmd.Room:
+			cmd.Open = openFrom("", room).Open
+		default:
+			cmd.Txn.Rooms = append(cmd.Txn.Rooms, TxnRoom{Room: room, Open: openFrom("", room).Open})
+		}
+	}
 	return cmd
 }
 

@@ -4,8 +4,8 @@ import "cmp"
 
 // A multi-room write is a transaction that may write another room than that of its command. Its conditions are checked
 // first. Then each room's operations run as one ordinary change, with a revision and a frame of its own. A refusal
-// returns the whole state to what it was. The command's own room is like any other: it needs a session only if it is
-// written.
+// returns the whole state to what it was. The command's own room is like any other: it needs a session, or opens one,
+// only if it is written.
 
 // usage is what the earlier rooms of a multi-room write have used of the bounds that count for the whole transaction.
 type usage struct {
@@ -13,37 +13,14 @@ type usage struct {
 	returned int // bytes, of maxResultBytes
 }
 
-// multiRoomCommand applies a multi-room write whose form and caller have been checked, or repeats its response.
-func (c *change) multiRoomCommand(cmd *Command) Result {
-	if !cmd.remembers() {
-		return c.multiRoomWrite(cmd)
-	}
-	c.enterSharedMemory()
-	c.request = cmd.sharedKey()
-	old, no := c.recallInSession(cmd)
-	if old != nil && !skipRecall {
-		old.Repeated = true
-		c.withValues(cmd, old)
-		return *old
-	}
-	if no == nil || skipRecall {
-		no = c.admit(cmd)
-	}
-	if no != nil {
-		return c.refused(no)
-	}
-	r := c.multiRoomWrite(cmd)
-	c.enterSharedMemory()
-	c.remember(cmd, r) // also a refusal, whose late copy could otherwise be applied
-	c.scheduleTidy()
-	return r
-}
-
 // multiRoomWrite checks the conditions, and runs the branch that they choose in all of its rooms, or in none.
 func (c *change) multiRoomWrite(cmd *Command) Result {
-	c.begin(cmd.Room, cmd.Caller)
+	c.rights = Rights{} // only backends get here, and no policy restricts what they read
 	if cmd.Session != "" && (c.ses == nil || cmd.Session != c.ses.ID) {
 		return c.refusedIn(cmd.Room, sessionEnded())
+	}
+	if no := c.checkOtherSessions(cmd.Txn); no != nil {
+		return Result{Rev: c.s.rev, Refusal: no}
 	}
 	var r Result
 	if no := c.read(&Txn{If: cmd.Txn.If}, &r); no != nil {
@@ -63,6 +40,7 @@ func (c *change) multiRoomWrite(cmd *Command) Result {
 		if !skipRollback {
 			c.revert(before)
 		}
+		c.ses, _ = c.s.rooms.get(c.room)
 		c.policy = nil // or the caller would count this room once more
 		return c.refusedIn(cmp.Or(room, cmd.Room), no)
 	}
@@ -88,7 +66,7 @@ func (c *change) runIn(room string, cmd *Command, whole *Result) *Refusal {
 		}
 	}
 	part := Command{
-		Kind: CommandTxn, Room: cmp.Or(room, cmd.Room), Caller: cmd.Caller,
+		Kind: CommandTxn, Room: cmp.Or(room, cmd.Room), Caller: cmd.Caller, Open: cmd.OpenOf(room),
 		Txn: &Txn{Then: operationsIn(room, branch), SumsOnly: cmd.Txn.SumsOnly},
 	}
 	c.nextRoom(part.Room, whole)
@@ -136,7 +114,7 @@ func (c *change) read(t *Txn, r *Result) *Refusal {
 
 // writeRoom applies one room's part of the transaction whole, as command applies a transaction of that room.
 func (c *change) writeRoom(part *Command, whole *Txn) Result {
-	if c.ses == nil {
+	if c.ses == nil && part.Open == nil {
 		return Result{Refusal: refuse(CodeNoSession, "the room has no live session")}
 	}
 	rights, no := c.s.rights(c.room, c.ses, &c.caller)

@@ -11,46 +11,96 @@ import (
 //   - If other rooms are only read, it is an ordinary transaction of its own room.
 //   - If either branch writes another room, it is a multi-room write: see multi_room.go.
 
-// MaxRooms is how many rooms a transaction may name, including that of its command.
-const MaxRooms = 16
-
-// OtherRoomsRules are the rules from which on a transaction may name other rooms.
-const OtherRoomsRules = transactionsSpanRooms
-
-// OtherRoomsTooNew refuses a transaction that names other rooms before those rules have begun.
-func OtherRoomsTooNew() *Refusal {
-	return badRequest("room", "room is not known to the rules of this cluster")
-}
+// MaxRooms is how many rooms a transaction may name, including that of its command. Under rules 13, the limit is
+// maxRoomsAtFirst.
+const (
+	MaxRooms        = 64
+	maxRoomsAtFirst = 16
+)
 
 // emptyRoom stands for a room without a session. Nothing may write to it.
 var emptyRoom = &Session{Limits: StandardLimits()}
 
 // sessionOf returns the session that a condition or a get reads. It is emptyRoom if the room has none.
 func (c *change) sessionOf(room string) *Session {
-	if room == "" || room == c.room {
-		return c.ses
+	s := c.ses
+	if room != "" && room != c.room {
+		s, _ = c.s.rooms.get(room)
 	}
-	s, _ := c.s.rooms.get(room)
 	return cmp.Or(s, emptyRoom)
+}
+
+// commandWithOtherRooms applies a transaction that names other rooms, and whose form and caller have been checked.
+func (c *change) commandWithOtherRooms(cmd *Command) (r Result) {
+	switch {
+	case !c.has(transactionsSpanRooms):
+		return c.refused(badRequest("room", "room is not known to the rules of this cluster"))
+	case cmd.Txn.WritesOtherRooms():
+		r = c.applyOnce(cmd)
+		r.Session = "" // it belongs to no room
+		return r
+	case c.ses == nil && cmd.Open == nil && cmd.Session == "" && cmd.Txn.onlyReads():
+		r = c.readRooms(cmd)
+	default:
+		r = c.applyOnce(cmd)
+	}
+	if no := r.Refusal; no != nil && no.Details.Room == "" && c.has(transactionsOpenRooms) {
+		r.Refusal = new(*no) // the memory may have the original
+		r.Refusal.Details.Room = cmd.Room
+	}
+	return r
 }
 
 // readRooms runs a transaction that names other rooms and writes nothing, while its own room has no session. Otherwise
 // nobody could read several rooms at one moment without knowing one that is live. Its response is not remembered.
-func (c *change) readRooms(t *Txn) Result {
+func (c *change) readRooms(cmd *Command) Result {
 	r := Result{Rev: c.s.rev}
-	if no := c.read(t, &r); no != nil {
+	no := cmp.Or(c.checkFences(cmd.Fences), c.checkOtherSessions(cmd.Txn))
+	if no == nil {
+		no = c.read(cmd.Txn, &r)
+	}
+	if no != nil {
 		return c.refused(no)
 	}
 	return r
 }
 
-// onlyReads reports whether neither branch has another operation than get.
-func (t *Txn) onlyReads() bool {
-	writes := func(op Operation) bool { return op.Kind != OpGet }
-	return !slices.ContainsFunc(t.Then, writes) && !slices.ContainsFunc(t.Else, writes)
+// checkOtherSessions refuses a transaction that names a session of another room which is not live. t may be nil.
+func (c *change) checkOtherSessions(t *Txn) *Refusal {
+	if t == nil {
+		return nil
+	}
+	for i := range t.Rooms {
+		if r := &t.Rooms[i]; r.Session != "" && r.Session != c.sessionOf(r.Room).ID && !skipSessionCheck {
+			no := sessionEnded()
+			no.Details.Room = r.Room
+			return no
+		}
+	}
+	return nil
 }
 
-// NamesOtherRooms reports whether a condition or an operation names another room. t may be nil.
+// OpenOf returns the settings of the session that the command may open in a room, nil if it may open none.
+func (cmd *Command) OpenOf(room string) *Open {
+	if room == "" || room == cmd.Room {
+		return cmd.Open
+	}
+	for i := range cmd.Txn.Rooms {
+		if r := &cmd.Txn.Rooms[i]; r.Room == room {
+			return r.Open
+		}
+	}
+	return nil
+}
+
+func isWrite(op Operation) bool { return op.Kind != OpGet }
+
+// onlyReads reports whether neither branch has another operation than get.
+func (t *Txn) onlyReads() bool {
+	return !slices.ContainsFunc(t.Then, isWrite) && !slices.ContainsFunc(t.Else, isWrite)
+}
+
+// NamesOtherRooms reports whether the transaction names another room. t may be nil.
 func (t *Txn) NamesOtherRooms() bool {
 	found := false
 	t.eachOtherRoom(func(string, bool) { found = true })
@@ -95,6 +145,9 @@ func (t *Txn) eachOtherRoom(f func(room string, writes bool)) {
 				f(room, ops[i].Kind != OpGet)
 			}
 		}
+	}
+	for i := range t.Rooms {
+		f(t.Rooms[i].Room, false)
 	}
 }
 
@@ -156,8 +209,12 @@ func (f *form) otherRooms(cmd *Command) {
 	for _, room := range rooms {
 		f.name("room", room, MaxKeyBytes)
 	}
+	f.check("rooms", len(cmd.Txn.Rooms) < MaxRooms)
+	for _, r := range cmd.Txn.Rooms {
+		f.text("session", r.Session)
+		f.open(&Command{Kind: CommandTxn, Open: r.Open})
+	}
 	if cmd.Txn.WritesOtherRooms() {
-		f.check("open", cmd.Open == nil)
 		f.check("do", !cmd.Txn.ChangesLocks())
 	}
 }

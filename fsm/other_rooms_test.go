@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -184,7 +185,6 @@ func TestOtherRooms_Refusals(t *testing.T) {
 		"a user":         func(_ *world, c *Command) { c.Caller = withToken("u", "host") },
 		"a peer":         func(w *world, c *Command) { c.Caller = w.joined("a") },
 		"a socket":       func(_ *world, c *Command) { c.Client, c.Request = "c", 1 },
-		"open":           func(_ *world, c *Command) { c.Open = openFrom("", "a").Open },
 		"a release":      func(_ *world, c *Command) { c.Txn.Else = []Operation{release} },
 		"too many rooms": func(_ *world, c *Command) { c.Txn.Else = many[1:] },
 		"its own name":   func(_ *world, c *Command) { c.Txn.Else = []Operation{addOne("a")} },
@@ -244,7 +244,7 @@ func TestG9_MultiRoomWritesHaveTheirOwnFloor(t *testing.T) {
 	if r := w.one(numberedTransfer("a", 1)); code(r) != CodeUnknownOutcome || w.valueIn("b", "n") != "2" {
 		t.Errorf("a late copy below the floor: %+v", r)
 	}
-	if n := w.s.sharedMemory.remembered.idems.len(); n != 2 {
+	if n := w.s.holderOfResponses(sharedMemoryRoom).remembered.idems.len(); n != 2 {
 		t.Errorf("%d keys are remembered, want the floor and the last response", n)
 	}
 }
@@ -256,7 +256,7 @@ func TestSharedMemory_IsCountedAndExpires(t *testing.T) {
 	}
 	transfer, rooms := numberedTransfer("a", 1), w.s.held.Bytes
 	w.must(transfer)
-	if kept := w.s.sharedMemory.remembered.idemBytes; kept == 0 || w.s.held.Bytes != rooms+kept {
+	if kept := w.s.holderOfResponses(sharedMemoryRoom).remembered.idemBytes; kept == 0 || w.s.held.Bytes != rooms+kept {
 		t.Errorf("the cluster counts %d bytes: %d in rooms, and %d of responses", w.s.held.Bytes, rooms, kept)
 	}
 	var backup bytes.Buffer
@@ -305,5 +305,65 @@ func TestSharedMemory_TenantsDoNotAffectEachOther(t *testing.T) {
 	}
 	if r := write("zeta", "0"); r.Refusal != nil || r.Repeated {
 		t.Errorf("another tenant with the same key got %+v", r)
+	}
+}
+
+func TestG17_EachWrittenRoomGetsItsLifetime(t *testing.T) {
+	w := worldWithRooms(t, "url", "live", "read")
+	get := Operation{Kind: OpGet, Room: "read", Store: DefaultStore, Key: "n"}
+	cmd := txnOf("url", Txn{
+		Then: []Operation{addOne("live"), addOne("new"), addOne("brief"), get}, Else: []Operation{addOne("else"), addOne("")},
+		Rooms: []TxnRoom{{Room: "brief", Open: &Open{Limits: standardLimits, Idle: 1000}}},
+	})
+	cmd.Open = lastingOpen()
+	for _, room := range []string{"live", "new", "read", "else"} {
+		cmd.Txn.Rooms = append(cmd.Txn.Rooms, TxnRoom{Room: room, Open: lastingOpen()})
+	}
+	refused, before := cmd, readableHash(w.s)
+	refused.Txn = new(*cmd.Txn)
+	refused.Txn.Then = append(slices.Clone(cmd.Txn.Then), addOne("nowhere"))
+	no := w.one(refused).Refusal
+	w.s.index--
+	if no == nil || no.Code != CodeNoSession || no.Details.Room != "nowhere" || readableHash(w.s) != before {
+		t.Fatalf("the refusal %+v has changed a room", no)
+	}
+	w.must(cmd)
+	got := map[string]bool{}
+	w.s.Publish().Rooms("", "", func(s *Session) bool {
+		got[s.Room] = s.Lasting
+		return true
+	})
+	if want := map[string]bool{"url": false, "live": true, "new": true, "brief": false, "read": false}; !maps.Equal(got, want) {
+		t.Errorf("the rooms are persistent as in %v, want %v", got, want)
+	}
+}
+
+func TestG10_TheSessionOfAnyRoomIsACondition(t *testing.T) {
+	get := Operation{Kind: OpGet, Room: "group", Store: DefaultStore, Key: "n"}
+	for name, cmd := range map[string]Command{
+		"only reads":      txnOf("nowhere", Txn{Then: []Operation{get}}),
+		"writes its room": txnOf("a", Txn{Then: []Operation{get, addOne("")}}),
+		"writes another":  txnOf("a", Txn{Then: []Operation{addOne("b")}}),
+		"writes that one": txnOf("a", Txn{Then: []Operation{addOne("group")}}),
+	} {
+		w := worldWithRooms(t, "a", "b", "group")
+		cmd.Txn.Rooms = []TxnRoom{{Room: "group", Session: w.s.Publish().Session("group").ID, Open: lastingOpen()}}
+		w.must(cmd)
+		for _, next := range []Command{endRoom("group"), openFrom("", "group")} {
+			rev := w.must(next).Rev
+			if no := w.one(cmd).Refusal; no == nil || no.Code != CodeSessionEnded || no.Details.Room != "group" || w.s.rev != rev {
+				t.Errorf("%s: got %+v", name, no)
+			}
+		}
+	}
+}
+
+func TestTxn_ThatOnlyReadsOpensNothing(t *testing.T) {
+	for rules, opens := range map[int]bool{ThirteenthRules: true, transactionsOpenRooms: false} {
+		w, cmd := newWorldAt(t, rules), txnOf("a", Txn{Then: []Operation{{Kind: OpGet, Store: DefaultStore, Key: "n"}}})
+		cmd.Open = lastingOpen()
+		if r := w.must(cmd); !r.Applied || w.s.rooms.has("a") != opens {
+			t.Errorf("under rules %d: got %+v", rules, r)
+		}
 	}
 }

@@ -27,7 +27,14 @@ func (s *State) raise(to int) {
 	if from < defaultSilenceEnds && to >= defaultSilenceEnds {
 		s.clearDefaultSilence()
 	}
+	recount := from < responsesOutliveSessions && to >= responsesOutliveSessions
+	if recount {
+		s.countResponses(-1)
+	}
 	s.rules = to
+	if recount {
+		s.countResponses(1)
+	}
 	s.updateTotals()
 	if from < responsesGiveWay && to >= responsesGiveWay {
 		defer s.beginReservations() // once the responses have one form
@@ -123,7 +130,7 @@ func (c *change) unifyMemory(from int) {
 	mem := &c.write().remembered
 	mem.sweepAt = 0
 	for key, m := range itemsOf(&mem.idems) {
-		c.setIdem(key, &idem{m.unified(), m.hash, m.expires, earlierPayer})
+		c.setIdem(key, &idem{m.unified(), m.hash, m.expires, earlierPayer, m.session})
 	}
 	for key := range itemsOf(&mem.clients) {
 		m := c.writeClient(key, 0, "")

@@ -32,7 +32,7 @@ type remembered struct {
 	clients   tree[*client]  // by subject and client
 	idems     tree[*idem]    // by subject and idempotency key
 	expiring  tree[struct{}] // the keys of idems that expire before indexedUntil, in that order: see expiryKey
-	shares    tree[int]      // bytes of idems by address, and by caller: see Caller.payer
+	shares    tree[int]      // bytes of idems by group, and by payer: see remembered_shares.go
 	bytes     int            // of the answers of all clients
 	idemBytes int
 	sweepAt   int64 // number of clients at which dropUnusedClients runs again
@@ -73,9 +73,9 @@ func (c *change) recallInSession(cmd *Command) (*Result, *Refusal) {
 		}
 		return nil, nil
 	}
-	m, _ := s.remembered.idems.get(key)
-	if m == nil || m.expires <= now {
-		if c.recallFloor(cmd) {
+	m := s.response(key, now)
+	if m == nil {
+		if c.recallFloor(s, cmd) {
 			return nil, forgotten()
 		}
 		return nil, nil
@@ -189,10 +189,15 @@ func (c *change) remember(cmd *Command, r Result) {
 	if c.has(memoryInShares) {
 		r = c.withoutValues(cmd, r)
 	}
+	c.withResponses(c.memory, func() { c.keepResponse(cmd, r) })
+}
+
+// keepResponse adds a result without values to the session of the change.
+func (c *change) keepResponse(cmd *Command, r Result) {
 	a := newAnswer(cmd.Request, &r)
 	if cmd.Client == "" {
 		c.raiseFloor(cmd, true)
-		c.setIdem(c.request, &idem{a, cmd.Hash, c.s.now + rememberFor, c.payer(cmd)})
+		c.setIdem(c.request, &idem{a, cmd.Hash, c.s.now + rememberFor, c.payer(cmd), r.Session})
 		return
 	}
 	m, _ := c.ses.remembered.clients.get(c.request)
@@ -244,6 +249,6 @@ func (c *change) rememberWaitEnd(w *lock.Waiter, r Result) {
 	}
 	key := place(w.User, w.Idem)
 	if m, _ := c.ses.remembered.idems.get(key); w.Idem != "" && m != nil {
-		c.setIdem(key, &idem{newAnswer(0, &r), m.hash, m.expires, m.payer})
+		c.setIdem(key, &idem{newAnswer(0, &r), m.hash, m.expires, m.payer, r.Session})
 	}
 }

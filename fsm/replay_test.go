@@ -95,10 +95,12 @@ func replicasAgree(t *rapid.T, oneClient bool) {
 			}
 			return true
 		})
-		if m := w.s.sharedMemory; m != nil {
-			for _, x := range charges(m)[1:] { // it is no room
-				held = held.plus(1, x.Totals)
-				callers[x.address] = callers[x.address].plus(1, x.Totals)
+		for _, holders := range []*tree[*Session]{&w.s.rooms, &w.s.memories} {
+			for _, s := range itemsOf(holders) {
+				for _, x := range responseCharges(s) {
+					held = held.plus(1, x.Totals)
+					callers[x.address] = callers[x.address].plus(1, x.Totals)
+				}
 			}
 		}
 		delete(callers, "")
@@ -183,6 +185,15 @@ func charges(s *Session) []charge {
 		list = append(list, m.charge())
 		return true
 	})
+	return list
+}
+
+// responseCharges is what the idempotency keys of a session or a memory count, and the memory itself.
+func responseCharges(s *Session) (list []charge) {
+	if s.isMemory() && s.Room != sharedMemoryRoom {
+		address, _ := splitPlace(s.Opener)
+		list = append(list, charge{address, Totals{Bytes: memoryHead + len(s.Room)}})
+	}
 	s.remembered.idems.scan("", "", func(key string, m *idem) bool {
 		address, _ := splitPlace(m.payer)
 		list = append(list, charge{address, Totals{Bytes: m.size(key)}})
@@ -278,6 +289,9 @@ func (g *generator) command() Command {
 	case identity == 1:
 		cmd.Idem, cmd.Hash = pick(g, "idem", []string{"k1", "k2", "k3"}), []byte{byte(g.n("hash", 1))}
 	}
+	if cmd.Client == "" && g.n("fenced", 7) == 0 {
+		cmd.Fences = []Fence{{Store: DefaultStore, Key: pick(g, "key", []string{"a", "b"}), Fence: g.fence()}}
+	}
 	if g.n("opens", 2) == 0 {
 		limits := standardLimits
 		limits.Peers, limits.Locks, limits.LockWaiters, limits.KeysPerStore, limits.SessionBytes = 4, 2, 2, 3, 70
@@ -336,6 +350,7 @@ func (g *generator) command() Command {
 			Store: DefaultStore, Key: pick(g, "key", []string{"a", "b", "c"}), Lock: g.lock(), Wait: int64(pick(g, "wait", []int{0, 2000, 60_000})),
 		}
 		if cmd.Caller.Kind != CallerPeer {
+			cmd.Acquire.Lock.Passive = cmd.Open == nil && g.n("passive", 1) == 0
 			cmd.Acquire.Node, cmd.Acquire.Incarnation, cmd.Acquire.Name = "n1", uint64(g.n("incarnation", 1)+1), fmt.Sprint(g.n("waiter", 5))
 		}
 	case CommandPolicy:
@@ -379,7 +394,10 @@ func (g *generator) command() Command {
 // spread makes a transaction one of a backend, and moves some of its conditions and operations to other rooms.
 func (g *generator) spread(cmd *Command) {
 	rooms := []string{"", map[string]string{"a": "b", "b": "a"}[cmd.Room]}
-	cmd.Client, cmd.Request, cmd.Open = "", 0, nil
+	cmd.Client, cmd.Request = "", 0
+	if g.n("lifetime", 1) == 0 {
+		cmd.Txn.Rooms = []TxnRoom{{Room: rooms[1], Open: cmd.Open}}
+	}
 	cmd.Caller = Caller{User: "u", Owner: "o1", Address: pick(g, "address", []string{"", "1.1.1.1"})}
 	for i := range cmd.Txn.If {
 		cmd.Txn.If[i].Room = pick(g, "in", rooms)
@@ -604,9 +622,8 @@ func consistent(t *rapid.T, s *Session) {
 	})
 	keys, indexed, shares := 0, 0, map[string]int{}
 	s.remembered.idems.scan("", "", func(key string, m *idem) bool {
-		address, _ := splitPlace(m.payer)
 		keys += m.size(key)
-		shares[address] += m.size(key)
+		shares[sharesOf(m.payer)[0]] += m.size(key)
 		shares[m.payer] += m.size(key)
 		if s.remembered.expiring.has(expiryKey(m, key)) {
 			indexed++

@@ -45,13 +45,13 @@ type clientFloor struct {
 
 // recallFloor looks up the floor of a command's client, and reports whether the command is below it. Command.Floor does
 // not matter: a node that has not yet seen the rules begin leaves it out.
-func (c *change) recallFloor(cmd *Command) (below bool) {
+func (c *change) recallFloor(holder *Session, cmd *Command) (below bool) {
 	name, number, ok := splitNumbered(cmd.Idem)
 	if !ok {
 		return false
 	}
 	c.client = clientFloor{key: floorKey(cmd.Caller.User, name)}
-	if m, ok := c.ses.remembered.idems.get(c.client.key); ok && m.expires > c.s.now {
+	if m := holder.response(c.client.key, c.s.now); m != nil {
 		c.client.known = m.rev
 	}
 	return number < c.client.known
@@ -64,7 +64,7 @@ func (c *change) raiseFloor(cmd *Command, admitted bool) {
 		return
 	}
 	if c.client.key == "" { // the command has opened the session, or runs again
-		c.recallFloor(cmd)
+		c.recallFloor(c.ses, cmd)
 	}
 	if cmd.Floor <= c.client.known || c.client.known == 0 && !admitted {
 		return
@@ -85,6 +85,6 @@ func (c *change) raiseFloor(cmd *Command, admitted bool) {
 	}
 	c.client.known = cmd.Floor
 	c.setIdem(c.client.key, &idem{
-		answer: answer{rev: cmd.Floor}, expires: c.s.now + rememberFor, payer: c.payer(cmd),
+		answer: answer{rev: cmd.Floor}, expires: c.s.now + rememberFor, payer: c.payer(cmd), session: c.ses.ID,
 	})
 }

@@ -44,8 +44,8 @@ func (r *recordReader) record(kind byte, data []byte) error {
 		return r.endedKey(data)
 	case recordSession:
 		return r.session(data)
-	case recordSharedMemory:
-		return r.sharedMemory(data)
+	case recordMemory:
+		return r.memory(data)
 	}
 	if r.in.ses == nil || !r.inRoom() && kind != recordIdem {
 		return errOrder
@@ -171,7 +171,7 @@ func (r *recordReader) session(data []byte) error {
 	if r.backup != nil {
 		r.backup.session(s, r.state.rev)
 	}
-	if _, double := writable(&r.state.rooms, r.state.gen).Set(s.Room, s); double {
+	if _, double := writable(&r.state.rooms, r.state.gen).Set(s.Room, s); double || r.state.memories.has(s.Room) {
 		return errOrder
 	}
 	r.in, r.waits = change{s: r.state, room: s.Room, ses: s}, make(map[requestID]string)
@@ -310,6 +310,6 @@ func (r *recordReader) idem(data []byte) error {
 		return errOrder
 	}
 	x.Result.Key = ""
-	r.in.setIdem(x.Key, &idem{newAnswer(0, &x.Result), x.Hash, r.backup.later(x.Expires), x.Payer})
+	r.in.setIdem(x.Key, &idem{newAnswer(0, &x.Result), x.Hash, r.backup.later(x.Expires), x.Payer, x.Result.Session})
 	return nil
 }

@@ -152,6 +152,11 @@ const (
 	defaultSilenceEnds    = 13 // see State.clearDefaultSilence
 	endingRoomSaysSo      = 13 // in the refusal of a lease
 	absentUsersAreBanned  = 13 // see CommandBar
+
+	responsesOutliveSessions = 14 // see remembered_rooms.go and remembered_shares.go
+	transactionsOpenRooms    = 14 // each room that the chosen branch writes, and no other: see TxnRoom
+	commandsHaveFences       = 14 // see fences.go
+	locksCanBePassive        = 14 // see passive_locks.go
 )
 
 // has reports whether a rule is in force.

@@ -46,6 +46,7 @@ type contents struct {
 	keys, bytes int // of all stores; names of keys count as bytes
 	peerBytes   int // of all peers; see Peer.bytes
 	lockPlaces  int // holders and waiters of all locks
+	activeLocks int // that are not passive: see passive_locks.go
 	lockBytes   int // of all locks; see LockBytes
 
 	held    Totals       // what the session counts in the totals of the cluster

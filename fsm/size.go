@@ -36,6 +36,8 @@ var (
 	joinHeads      = heads[Join]()
 	attachHeads    = heads[Attach]()
 	setPeerHeads   = heads[SetPeer]()
+	fenceHeads     = heads[Fence]()
+	txnRoomHeads   = heads[TxnRoom]()
 	cancelHeads    = heads[Cancel]()
 )
 
@@ -81,11 +83,10 @@ func (cmd *Command) Size() int {
 	if r := cmd.Revoke; r != nil {
 		n += revokeHeads + len(r.User) + len(r.Key)
 	}
-	if o := cmd.Open; o != nil {
-		n += openHeads + len(o.Profile) + len(o.Salt)
-		for _, rule := range o.Keep {
-			n += heads[Keep]() + len(rule.Topics)
-		}
+	n += cmd.Open.size()
+	for i := range cmd.Fences {
+		f := &cmd.Fences[i]
+		n += fenceHeads + len(f.Room) + len(f.Store) + len(f.Key)
 	}
 	if t := cmd.Txn; t != nil {
 		n += t.size()
@@ -120,6 +121,18 @@ func (cmd *Command) Size() int {
 	return n
 }
 
+// size is 0 for the nil Open.
+func (o *Open) size() int {
+	if o == nil {
+		return 0
+	}
+	n := openHeads + len(o.Profile) + len(o.Salt)
+	for _, rule := range o.Keep {
+		n += heads[Keep]() + len(rule.Topics)
+	}
+	return n
+}
+
 func (t *Token) size() int {
 	n := tokenHeads + len(t.Role) + len(t.Peer) + len(t.Name) + len(t.Ref) + len(t.Key)
 	for name, value := range t.Vars {
@@ -130,6 +143,10 @@ func (t *Token) size() int {
 
 func (t *Txn) size() int {
 	n := txnHeads
+	for i := range t.Rooms {
+		r := &t.Rooms[i]
+		n += txnRoomHeads + len(r.Room) + len(r.Session) + r.Open.size()
+	}
 	for i := range t.If {
 		c := &t.If[i]
 		n += conditionHeads + len(c.Store) + len(c.Key) + len(c.If.Value) + len(c.Session) + len(c.Tests) + len(c.Room)

@@ -43,7 +43,7 @@ const (
 	recordEndedKey    = 20 // of the last notice
 	recordNoticeGone  = 21 // likewise
 
-	recordSharedMemory = 22 // before the sessions; records of the kind recordIdem follow
+	recordMemory = 22 // before the sessions; records of the kind recordIdem follow
 
 	recordEnd = 255
 )
@@ -336,7 +336,7 @@ func (w *recordWriter) state(v *View, wanted func(room string) bool) {
 		}
 		return w.err == nil
 	})
-	w.sharedMemory(s.sharedMemory)
+	w.memories(s)
 	s.rooms.scan("", "", func(room string, ses *Session) bool {
 		if wanted(room) {
 			w.session(ses)
@@ -411,7 +411,7 @@ func (w *recordWriter) session(s *Session) {
 // idems writes the idempotency keys of a session.
 func (w *recordWriter) idems(s *Session) {
 	for _, m := range s.remembered.idemsByExpiry() {
-		w.record(recordIdem, &idemRecord{m.key, m.hash, *m.result(s.ID), m.expires, m.payer})
+		w.record(recordIdem, &idemRecord{m.key, m.hash, *m.result(m.session), m.expires, m.payer})
 		if w.err != nil {
 			return
 		}

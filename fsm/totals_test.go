@@ -190,6 +190,8 @@ func TestRegression_VisitorsUseUpTheShareOfAnOpener(t *testing.T) {
 	for i := range 20 {
 		w.must(Command{Kind: CommandEnd, Room: fmt.Sprint("r", i)})
 	}
+	w.now += rememberFor
+	w.due()
 	if w.s.held != (Totals{}) || w.s.callers.len() != 0 {
 		t.Errorf("without rooms, %+v are held, by %d addresses", w.s.held, w.s.callers.len())
 	}

@@ -122,7 +122,7 @@ func (l *Lock) grant(w *Waiter, t Moment) *Holder {
 	}
 	h := &Holder{
 		Owner: w.Owner, Fence: t.Rev, Since: t.Wall, OnDetach: w.OnDetach, Data: w.Data, Delay: w.Delay, Name: w.Name,
-		Address: w.Address, Instance: w.Instance,
+		Address: w.Address, Instance: w.Instance, Passive: w.Passive,
 	}
 	h.lease(w.TTL, t)
 	l.addHolder(h)
@@ -130,13 +130,14 @@ func (l *Lock) grant(w *Waiter, t Moment) *Holder {
 }
 
 // extend starts the lease of a holder again. A grant without an instance goes to the first one that asks.
+// It stays passive only if this request is passive too.
 func (l *Lock) extend(h *Holder, w *Waiter, t Moment) *Lock {
 	extended := *h
 	extended.Name = ""
 	extended.lease(w.TTL, t)
 	next := l.change()
-	if h.Instance == "" && w.Instance != "" {
-		extended.Instance = w.Instance
+	extended.Instance, extended.Passive = cmp.Or(h.Instance, w.Instance), h.Passive && w.Passive
+	if extended.Instance != h.Instance || extended.Passive != h.Passive {
 		next.dropHolder(h)
 		next.addHolder(&extended)
 		return next

@@ -70,17 +70,20 @@ func (l *Lock) change() *Lock {
 // addHolder, dropHolder, addWaiter and dropWaiter change a lock that change returned.
 func (l *Lock) addHolder(h *Holder) {
 	l.data += len(h.Data)
+	l.countActive(h.Passive, 1)
 	l.holders = l.holders.with(number(h.Fence), h, l.draft)
 	l.index = l.index.with(h.indexKey(), number(h.Fence), l.draft)
 }
 
 func (l *Lock) dropHolder(h *Holder) {
 	l.data -= len(h.Data)
+	l.countActive(h.Passive, -1)
 	l.holders = l.holders.without(number(h.Fence), l.draft)
 	l.index = l.index.without(h.indexKey(), l.draft)
 }
 
 func (l *Lock) addWaiter(w *Waiter) {
+	l.countActive(w.Passive, 1)
 	l.queue = l.queue.with(w.turn(), w, l.draft)
 	if w.Place != 0 {
 		l.ahead = l.ahead.with(number(w.ID), w.Place, l.draft)
@@ -91,12 +94,19 @@ func (l *Lock) addWaiter(w *Waiter) {
 }
 
 func (l *Lock) dropWaiter(w *Waiter) {
+	l.countActive(w.Passive, -1)
 	l.queue = l.queue.without(w.turn(), l.draft)
 	if w.Place != 0 {
 		l.ahead = l.ahead.without(number(w.ID), l.draft)
 	}
 	for m := range w.indexKeys {
 		l.index = l.index.without(m, l.draft)
+	}
+}
+
+func (l *Lock) countActive(passive bool, n int) {
+	if !passive {
+		l.active += n
 	}
 }
 

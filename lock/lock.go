@@ -27,6 +27,7 @@ type Lock struct {
 	ahead   *tree[number, uint64]    // the Place of each waiter that has one, by ID
 	index   *tree[*indexKey, number] // fences and IDs by owner and by request
 	draft   *draft                   // the change that made this lock
+	active  int                      // holders and waiters that are not passive
 	data    int                      // bytes of the data of all holders
 }
 
@@ -61,6 +62,7 @@ type Holder struct {
 	Address string `cbor:"10,keyasint,omitempty"` // for which the place counts; package fsm uses it
 
 	Instance string `cbor:"11,keyasint,omitempty"` // see Waiter.Instance
+	Passive  bool   `cbor:"12,keyasint,omitempty"` // see Waiter.Passive
 }
 
 // Waiter is a place in the queue.
@@ -101,6 +103,8 @@ type Waiter struct {
 
 	// Instance tells apart the processes that use one owner name. They compete for the lock as different owners do.
 	Instance string `cbor:"21,keyasint,omitempty"`
+
+	Passive bool `cbor:"22,keyasint,omitempty"` // it does not make the lock Active
 }
 
 // QueuedAt returns the revision from which the waiter's place in line dates.
@@ -166,6 +170,9 @@ func (r *Record) Lock() *Lock {
 
 // Held reports whether anybody holds the lock.
 func (l *Lock) Held() bool { return l.Holding() > 0 }
+
+// Active reports whether the lock has a delay, or a holder or waiter that is not passive.
+func (l *Lock) Active() bool { return l != nil && (l.active > 0 || l.NotBefore != 0) }
 
 // Holding returns the number of holders.
 func (l *Lock) Holding() int {

@@ -93,6 +93,10 @@ func (l *Lock) HandOver(live func(*Waiter) bool, t Moment, most int) (next *Lock
 			h.Name = ""
 		}
 		for _, w := range places {
+			if h.Passive && !w.Passive {
+				h.Passive = false
+				moved.active++
+			}
 			moved.dropWaiter(w)
 			grants = append(grants, Grant{Waiter: w, Fence: t.Rev})
 		}

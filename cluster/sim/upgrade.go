@@ -57,11 +57,11 @@ func (p *programs) upgraded() bool {
 }
 
 // Upgrades keeps making a request that the last release's rules and the newest ones apply differently: under the newest,
-// a failed transaction opens no room. Once the last nodes are being upgraded, it also tries to finish the upgrade.
+// a transaction that only reads opens no room. Once the last nodes are being upgraded, it also tries to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	for i := 0; !stopped(stop); i++ {
 		if i%4 == 0 {
-			k.failToOpen(fmt.Sprint("annex", i))
+			k.readWithOpen(fmt.Sprint("annex", i))
 		}
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -72,11 +72,10 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 	}
 }
 
-// failToOpen sends a transaction that may open a room, and whose condition fails. Then it ends whatever was opened.
-func (k *Client) failToOpen(room string) {
+// readWithOpen sends a transaction that may open a room, and only reads. Then it ends whatever was opened.
+func (k *Client) readWithOpen(room string) {
 	cmd := single(room, fsm.Operation{Kind: fsm.OpGet, Key: "k"})
 	cmd.Txn.Single = false
-	cmd.Txn.If = []fsm.Condition{{Store: fsm.DefaultStore, Key: "k", If: fsm.If{Version: new(uint64(1))}}}
 	k.perform(cmd)
 	k.perform(&fsm.Command{Kind: fsm.CommandEnd, Room: room})
 }

@@ -8,6 +8,8 @@ import (
 	"conclave/fsm"
 )
 
+const whatIsRemembered = "each Idempotency-Key, or each new client that numbers its keys, is remembered for ten minutes"
+
 // messageOf returns the message of a refusal, with its explanation or remedy.
 func messageOf(r *fsm.Refusal) string {
 	code, message := wire.Code(r.Code), r.Message
@@ -15,7 +17,7 @@ func messageOf(r *fsm.Refusal) string {
 	case message == "":
 		message = string(code)
 	case code == wire.NoSession && r.Details.Room != "":
-		message += "; a transaction that writes other rooms opens none, so open it first with PUT /v1/rooms/{room}"
+		message = "the room has no live session; to open it with this transaction, ask for lasting or open_ms for this room"
 	case code == wire.NoSession:
 		message = "the room has no live session; add ?lasting=true to a write to open a persistent one, " +
 			"or ?open_ms= for a temporary one, or use PUT /v1/rooms/{room}"
@@ -28,10 +30,12 @@ func messageOf(r *fsm.Refusal) string {
 	case r.Details.Limit == "request_memory" && r.Details.Max == 0:
 		message += ": the cluster's limit bytes, or the caller's share of it, is used up; " +
 			"end rooms that are not needed, or raise it with conclave cluster limits"
+	case r.Details.Limit == "request_memory" && r.Details.Reason == "cluster":
+		message += ": " + whatIsRemembered + "; reuse clients, and let them choose the keys, " +
+			"or raise the cluster's bytes with conclave cluster limits"
 	case r.Details.Limit == "request_memory":
-		message += ": each Idempotency-Key is kept for ten minutes; let a current client choose the keys, " +
-			"or number them and send Idempotency-Floor. " +
-			"A nearly full cluster also keeps fewer: see conclave cluster limits"
+		message += ": " + whatIsRemembered + "; reuse clients, and let them choose the keys, or number them and send " +
+			"Idempotency-Floor. A nearly full cluster also keeps fewer: see conclave cluster limits"
 	case r.Details.Limit == "command_keys":
 		message += fmt.Sprintf(": one request changes at most %d keys of a store; delete by longer prefixes, "+
 			"or write and delete the keys in steps, as conclave room import --prune does", r.Details.Max)

@@ -172,11 +172,11 @@ func (o *Object) LockRequest(by fsm.Caller) *fsm.LockRequest {
 }
 
 // Transaction takes the members of a transaction over a socket.
-func (o *Object) Transaction(by fsm.Caller) *fsm.Txn { return o.TransactionIn("", by) }
+func (o *Object) Transaction(by fsm.Caller) *fsm.Txn { return o.TransactionIn("", by, nil) }
 
 // TransactionIn takes the members of a transaction over HTTP, which may name other rooms than that of its URL.
-func (o *Object) TransactionIn(room string, by fsm.Caller) *fsm.Txn {
-	t := &fsm.Txn{SumsOnly: o.Flag("sums_only")}
+func (o *Object) TransactionIn(room string, by fsm.Caller, rooms []fsm.TxnRoom) *fsm.Txn {
+	t := &fsm.Txn{SumsOnly: o.Flag("sums_only"), Rooms: rooms}
 	for _, c := range o.objects("if", MaxOperations) {
 		cond := c.txnCondition()
 		cond.Room = c.otherRoom(room)

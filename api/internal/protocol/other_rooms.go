@@ -25,13 +25,18 @@ func (o *Object) otherRoom(own string) string {
 // checkOtherRooms checks what a transaction that names other rooms may have as a whole.
 func (o *Object) checkOtherRooms(t *fsm.Txn) {
 	if n := len(t.OtherRooms()) + 1; n > fsm.MaxRooms {
-		o.Refuse("room", "a transaction names at most %d rooms, including that of the URL, and this one names %d",
-			fsm.MaxRooms, n)
+		o.RefuseRooms(n)
 	}
 	if t.WritesOtherRooms() && t.ChangesLocks() {
 		o.Refuse("do", "acquire and release are not possible in a transaction that writes other rooms; "+
 			"take the lock first, and make its fence a condition")
 	}
+}
+
+// RefuseRooms refuses a transaction that names too many rooms.
+func (o *Object) RefuseRooms(named int) {
+	o.Refuse("room", "a transaction names at most %d rooms, including that of the URL, and this one names %d",
+		fsm.MaxRooms, named)
 }
 
 // appendEntryRev adds the revision that a condition on the key needs next to the result that ends b. The rooms of a

@@ -46,6 +46,7 @@ func (s *Handlers) AcquireLock(c *gin.Context, in *web.Input) error {
 		o.Refuse("wait_ms", "must be 0 in a batch; send a request that waits alone")
 	}
 	a.Lock = *o.LockRequest(by)
+	a.Lock.Passive = isPassive(o, cmd, &a.Lock, by)
 	o.Done()
 	cmd.Acquire = a
 
@@ -100,6 +101,21 @@ func (s *Handlers) AcquireLock(c *gin.Context, in *web.Input) error {
 	}
 	// A fence is the revision of its grant. If the caller held the lock already, that is before r.Rev.
 	return web.Answer(c, http.StatusOK, max(r.Rev, held.Fence), encodeHeld(sess, held, a.Lock.TTL, left))
+}
+
+// isPassive takes the flag with which a lock is no use of its room.
+func isPassive(o *protocol.Object, cmd *fsm.Command, l *fsm.LockRequest, by fsm.Caller) bool {
+	passive := o.Flag("passive")
+	switch {
+	case !passive:
+	case by.Kind == fsm.CallerPeer:
+		o.Refuse("passive", "is for named owners; a peer keeps its room alive anyway")
+	case cmd.Open != nil:
+		o.Refuse("passive", "is not possible with lasting or open_ms, because a passive lock opens no room")
+	case l.Delay > 0:
+		o.Refuse("passive", "is not possible with delay_ms, because a delay keeps the room alive")
+	}
+	return passive
 }
 
 // instanceOf takes the instance of an acquire, "" if it has none.
@@ -276,6 +292,9 @@ func (s *Handlers) ReleaseLock(c *gin.Context, in *web.Input) error {
 	}
 	if op.Fence == 0 && !op.Break {
 		in.Refuse("fence", "is missing")
+	}
+	if !op.Break {
+		in.RefuseFences()
 	}
 	cmd.Txn = protocol.SingleOp(op)
 	r, err := s.front.Do(in, cmd, owner)

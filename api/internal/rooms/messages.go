@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -26,13 +27,17 @@ func (s *Handlers) postEphemeral(c *gin.Context, in *web.Input, cmd *fsm.Command
 	if err := s.front.MayAudit(in); err != nil {
 		return err
 	}
+	cmd.Caller = by
+	if err := service.MayNameRooms(s.front.SenderOf(in.Request()), cmd); err != nil {
+		return err
+	}
 	if bad := s.svc.ChargeEphemeral(cmd.Room, cmd.Session, &by, m); bad != nil {
 		return bad
 	}
 	if err := s.svc.Allowed(in.Request().Context(), cmd.Room, &by, service.MaySend(&by, m)); err != nil {
 		return err
 	}
-	v, err := s.node.Stale()
+	v, err := s.viewForEphemeral(in.Request().Context(), cmd)
 	if err != nil {
 		return err
 	}
@@ -58,6 +63,21 @@ func (s *Handlers) postEphemeral(c *gin.Context, in *web.Input, cmd *fsm.Command
 		s.front.AuditHTTP(in, "send_message", &by, v.Rev(), "room", cmd.Room, "topic", m.Topic)
 	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.RevBody(v.Rev())(nil))
+}
+
+// viewForEphemeral returns this node's state. If the message has fences, they are checked by a linearizable read.
+func (s *Handlers) viewForEphemeral(ctx context.Context, cmd *fsm.Command) (*fsm.View, error) {
+	if len(cmd.Fences) == 0 {
+		return s.node.Stale()
+	}
+	v, err := s.node.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if no := v.CheckFences(cmd); no != nil {
+		return nil, no
+	}
+	return v, nil
 }
 
 // PostMessage answers POST …/messages, which peers and servers may send.

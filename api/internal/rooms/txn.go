@@ -18,15 +18,8 @@ func (s *Handlers) PostTxn(c *gin.Context, in *web.Input) error {
 	cmd, owner := s.front.WithOpen(in, web.NewCommand(in, fsm.CommandTxn)), in.Owner()
 	o := in.Object()
 	by := in.ClaimedCaller(owner)
-	cmd.Txn = o.TransactionIn(cmd.Room, by)
+	cmd.Txn = o.TransactionIn(cmd.Room, by, s.front.TxnRooms(in, o, cmd.Room))
 	o.Done()
-	if cmd.Open != nil && cmd.Txn.WritesOtherRooms() {
-		field := "open_ms"
-		if cmd.Open.AlsoLive {
-			field = "lasting"
-		}
-		in.Refuse(field, "is not possible in a transaction that writes other rooms; open the rooms first")
-	}
 	// The owner must be named: unlike POST …/locks, the answer has no place for a generated name.
 	for _, branch := range [][]fsm.Operation{cmd.Txn.Then, cmd.Txn.Else} {
 		for _, op := range branch {

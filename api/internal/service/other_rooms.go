@@ -3,19 +3,15 @@ package service
 import (
 	"context"
 
-	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
 
-// MayNameRooms refuses a transaction that names other rooms, unless its sender is a backend whose token covers all of
-// them. So no policy has to judge such a transaction. The caller of the command must be set.
-func (s *Service) MayNameRooms(ctx context.Context, who *Principal, c *fsm.Command) error {
-	rooms := c.Txn.OtherRooms()
-	if rooms == nil {
-		return nil
-	}
-	if !c.Caller.IsBackend() {
+// MayNameRooms refuses a command that names other rooms, in its transaction or its fences, unless its sender is a backend
+// whose token covers all of them. So no policy has to judge such a command. The caller of the command must be set.
+func MayNameRooms(who *Principal, c *fsm.Command) error {
+	rooms := append(c.Txn.OtherRooms(), c.FencedRooms()...)
+	if len(rooms) > 0 && !c.Caller.IsBackend() {
 		return wire.Errorf(wire.Forbidden, "only servers and operators that act as no peer may name other rooms").
 			With("action", "other_rooms")
 	}
@@ -25,19 +21,21 @@ func (s *Service) MayNameRooms(ctx context.Context, who *Principal, c *fsm.Comma
 				With("action", "room").With("room", room)
 		}
 	}
-	return s.RequireRules(ctx, fsm.OtherRoomsRules, "room")
+	return nil
 }
 
-// RequireRules refuses a request that needs rules which the cluster has not begun, because an older member could not
-// take part in it. field names what needs them. This node may be behind, so it refuses only after a linearizable read.
-func (s *Service) RequireRules(ctx context.Context, rules int, field string) error {
-	if s.node.View().Rules() >= rules {
+// RequireRules refuses a command that needs rules which the cluster has not begun. This node may be behind, so it refuses
+// only after a linearizable read.
+func (s *Service) RequireRules(ctx context.Context, c *fsm.Command) error {
+	if c.CheckRules(s.node.View().Rules()) == nil {
 		return nil
 	}
 	v, err := s.node.Read(ctx)
-	if err != nil || v.Rules() >= rules {
+	if err != nil {
 		return err
 	}
-	return protocol.BadRequest(field, "needs rules %d, and the cluster has rules %d: "+
-		"upgrade all nodes, then run conclave cluster finish-upgrade", rules, v.Rules()).With("reason", "rules")
+	if no := c.CheckRules(v.Rules()); no != nil {
+		return no
+	}
+	return nil
 }

@@ -14,14 +14,14 @@ func (s *Service) checkValues(c *fsm.Command, size int) *fsm.Refusal {
 	}
 	for _, part := range c.AppendByRoom(nil) {
 		most := s.largestValue
-		if c.Open != nil {
-			most = c.Open.Limits.ValueBytes
+		if open := c.OpenOf(part.Room); open != nil {
+			most = open.Limits.ValueBytes
 		}
 		if session := s.node.View().Session(part.Room); session != nil {
 			most = session.Limits.ValueBytes
 		}
 		if no := part.Txn.ValueOver(max(most, s.largestValue), most); no != nil {
-			if c.Txn.WritesOtherRooms() {
+			if c.Txn.NamesOtherRooms() {
 				no.Details.Room = part.Room
 			}
 			return no

@@ -9,10 +9,13 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
+	"conclave/client/wire"
 	"conclave/fsm"
 )
 
-var ourHeaders = []string{protocol.HeaderSession, protocol.HeaderPeer, protocol.HeaderPeerKey, HeaderAudit}
+var ourHeaders = []string{
+	protocol.HeaderSession, protocol.HeaderPeer, protocol.HeaderPeerKey, wire.HeaderFences, HeaderAudit,
+}
 
 // principalKey is the key of a request's sender in its context.
 type principalKey struct{}

@@ -37,7 +37,8 @@ const (
 var partHeaders = map[string]headerSource{
 	"Content-Type": ofPart, "If-Match": ofPart, "If-None-Match": ofPart, "Idempotency-Key": ofPart, headerFloor: ofPart,
 	protocol.HeaderSession: ofPart, protocol.HeaderPeer: ofPart, protocol.HeaderPeerKey: ofPart, HeaderAudit: ofPart,
-	"X-Request-Id": ofPart | ofBatch, "Traceparent": ofPart | ofBatch, "Tracestate": ofPart | ofBatch,
+	wire.HeaderFences: ofPart,
+	"X-Request-Id":    ofPart | ofBatch, "Traceparent": ofPart | ofBatch, "Tracestate": ofPart | ofBatch,
 	"X-Forwarded-For": ofBatch, "Forwarded": ofBatch,
 }
 

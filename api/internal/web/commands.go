@@ -24,36 +24,9 @@ func (s *Front) arrivalOf(in *Input, c *fsm.Command) service.Arrival {
 // passes it to do.
 func NewCommand(in *Input, kind fsm.CommandKind) *fsm.Command {
 	cmd := &fsm.Command{Kind: kind, Room: in.Room(), Session: in.Session()}
+	cmd.Fences = in.grants(cmd.Room)
 	in.identify(cmd)
 	return cmd
-}
-
-// WithOpen takes ?open_ms=, with which a write opens a session if the room has none, and ?lasting=, with which that
-// session, or the live one, becomes persistent.
-func (s *Front) WithOpen(in *Input, cmd *fsm.Command) *fsm.Command {
-	ms, opens := in.Number("open_ms", 1, protocol.MaxSessionTime)
-	life := protocol.Lifetime{Lasting: in.Flag("lasting")}
-	if opens && life.Lasting {
-		in.Refuse("open_ms", "is not possible with lasting")
-	}
-	if opens || life.Lasting {
-		cmd.Open = s.OpenFor(in, "", ms)
-		in.Fault.Err = cmp.Or(in.Fault.Err, s.svc.SetLifetime(cmd.Open, life, s.SenderOf(in.Request())))
-	}
-	return cmd
-}
-
-// OpenFor returns the settings of the session that a request may open. asked is the profile that it names, if any.
-func (s *Front) OpenFor(in *Input, asked string, idle int64) *fsm.Open {
-	profile, err := s.svc.ProfileFor(s.SenderOf(in.Request()), in.Room(), asked)
-	if err != nil && in.Fault.Err == nil {
-		in.Fault.Err = err
-	}
-	open, ok := s.svc.NewSession(profile, idle)
-	if !ok {
-		in.Refuse("profile", "there is no profile %q", profile)
-	}
-	return open
 }
 
 // Do checks the request, determines its caller and applies its command. The checks are in the protocol's
@@ -68,7 +41,10 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 		return nil, err
 	}
 	cmd.Caller = by
-	if err := s.svc.MayNameRooms(in.Request().Context(), s.SenderOf(in.Request()), cmd); err != nil {
+	if err := service.MayNameRooms(s.SenderOf(in.Request()), cmd); err != nil {
+		return nil, err
+	}
+	if err := s.svc.RequireRules(in.Request().Context(), cmd); err != nil {
 		return nil, err
 	}
 	if by.Address != "" && by.Kind != fsm.CallerPeer {

@@ -17,7 +17,7 @@ const (
 	corsMethods = "GET, HEAD, PUT, POST, PATCH, DELETE"
 	corsHeaders = "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, " +
 		protocol.HeaderSession + ", " + protocol.HeaderPeer + ", " + protocol.HeaderPeerKey + ", " + HeaderAudit +
-		", " + headerFloor
+		", " + headerFloor + ", " + wire.HeaderFences
 	corsExposed = "ETag, Conclave-Rev, Retry-After, " + protocol.HeaderSession
 	corsMaxAge  = "7200" // seconds; browsers keep it no longer
 )

@@ -15,6 +15,7 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
+	"conclave/client/wire"
 	"conclave/fsm"
 )
 
@@ -62,12 +63,15 @@ func (in *Input) Done() error {
 		switch {
 		case !strings.HasPrefix(name, "Conclave-"):
 		case !slices.Contains(ourHeaders, name):
-			in.Refuse(name, "unknown header; there are %s. Send a fence as ?fence=", strings.Join(ourHeaders, ", "))
+			in.Refuse(name, "unknown header; there are %s. To write a locked key, send its fence as ?fence=", strings.Join(ourHeaders, ", "))
 		case values[0] == "": // without its peer, the request would be that of a server
 			in.Refuse(name, "must not be empty; leave it out")
 		case name == HeaderAudit && protocol.BadKey(values[0]) != "":
 			in.Refuse(name, "%s", protocol.BadKey(values[0]))
 		}
+	}
+	if !slices.Contains(in.headers, wire.HeaderFences) {
+		in.RefuseFences()
 	}
 	if in.writes() && !in.reads && len(in.peekBody()) > 0 {
 		in.Refuse("body", "this request takes none; its parameters are in the query and in headers")
@@ -403,6 +407,9 @@ func (in *Input) identify(cmd *fsm.Command) {
 	}
 	if r.Method == http.MethodPatch {
 		parts = append(parts, in.MediaType()) // the meaning of the body depends on its type
+	}
+	if len(cmd.Fences) > 0 { // only then, so that other requests keep their hash across an upgrade
+		parts = append(parts, r.Header.Get(wire.HeaderFences))
 	}
 	h := sha256.New()
 	for _, part := range parts {

@@ -421,7 +421,7 @@ export interface components {
             count: number;
             max_rev: components["schemas"]["Rev"];
         };
-        /** @description The room of a condition or an operation. Default: the room of the URL. Other rooms are for `server` and `operator` tokens that cover them, over HTTP, and need rules 13. A transaction names at most 16 rooms, including that of the URL. A room without a session has no keys and no lock holders, and cannot be written. If the transaction names another room and writes nothing, that also applies to the room of the URL. */
+        /** @description The room of a condition or an operation. Default: the room of the URL. Other rooms are for `server` and `operator` tokens that cover them, over HTTP. A transaction names at most 64 rooms (16 under rules 13), including that of the URL. A room without a session has no keys and no lock holders. If the transaction names another room and writes nothing, that also applies to the room of the URL. */
         OtherRoom: string;
         /** @description An operation, identified by its verb. Unknown fields are refused. */
         Operation: {
