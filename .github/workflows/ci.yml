@@ -29,9 +29,6 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 26
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.15"
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
@@ -42,6 +39,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - name: Install Python, of which setup-python has no build for Debian
+        run: |
+          micromamba create -q -y -p /opt/python -c conda-forge python=3.15
+          ln -s /opt/python/bin/python3 /usr/local/bin/python3
       - run: .ci/run
   smoke:
     strategy:
