@@ -1,5 +1,6 @@
 # A short list, each for a kind of bug that has cost somebody data or time. Style
 # is gofumpt's business, not a linter's. `make lint-new` runs these on new code.
+# `make lint` runs vet and staticcheck on all code.
 version: "2"
 
 linters:
@@ -8,12 +9,9 @@ linters:
     - bodyclose     # a leaked response body is a leaked connection
     - errcheck
     - errorlint     # wrapped errors are compared with errors.Is and errors.As
-    - govet
     - ineffassign
     - noctx         # every request can be cancelled
-    - staticcheck
     - unconvert
-    - unused
   settings:
     errcheck:
       exclude-functions:

@@ -59,16 +59,18 @@ quick: test
 
 # .ci/parts runs targets as parts, the longest first. They wait much of the time, so three run side by side; with more,
 # tests starve on two cores. It leaves out what this machine has no toolchain for, and ends with a table.
-ALWAYS = lint $(CLIENTS) upgrade lint-new scenarios apidiff bench-build
+ALWAYS = lint $(CLIENTS) upgrade lint-new scenarios apidiff
 
 ci: export CHECKS_kotlin = test
+# The part `test` has run the scenarios of Go's own drivers.
+ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$
 ci: ## what .ci/run runs once it has installed the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test -- \
 	  test-race test-typescript-core test-processes test-long $(ALWAYS) -- test-hostile-sample
 
 test-all: ## everything, before a release; `.ci/run test-all` also installs the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-go test-e2e test-typescript test-go-norace test-only-go \
-	  livekit lint-platforms test-kubernetes test-containers test-console test-generated $(ALWAYS) \
+	  livekit lint-platforms test-kubernetes test-containers test-console test-generated bench-build $(ALWAYS) \
 	  -- test-hostile
 
 # A test says through internal/tier when it runs, and .ci/tier runs the tests of one tier. make lint runs vet.

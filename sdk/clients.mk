@@ -54,7 +54,7 @@ test-console: bin/conclave $(CONSOLE_CI) ## the console as it is built, in a bro
 DRIVERS_NEED = $(if $(findstring typescript,$(subst all,typescript,$(or $(DRIVERS),all))),$(NPM_CI))
 scenarios: bin/conclave $(DRIVERS_NEED) ## every client against real nodes: make scenarios DRIVERS=go RUN=go/W3
 	DRIVERS='$(or $(DRIVERS),all)' CONCLAVE=$(CURDIR)/bin/conclave \
-	  $(GO_TEST) -count=1 $(if $(RUN),-run 'Scenarios/$(RUN)') ./sdk/scenarios
+	  $(GO_TEST) -count=1 $(if $(RUN),-run 'Scenarios/$(RUN)') -skip "$$SCENARIOS_SKIP" ./sdk/scenarios
 
 scenarios-distant: ## the same at a round trip of 150 ms: make scenarios-distant DRIVERS=go
 	DISTANT=all $(MAKE) scenarios RUN='$(or $(RUN),.*/@150ms)'
