@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/cluster/sim"
 )
@@ -116,10 +117,10 @@ type backend struct {
 	name string
 }
 
-func (w *world) newBackend(name string, patience time.Duration) *backend {
+func (w *world) newBackend(name string, patience time.Duration, fences ...wire.Fence) *backend {
 	h, err := client.NewHTTP(client.Config{
 		Servers: []string{"http://" + proxyAddr}, DialContext: w.Clients.DialContext, Patience: patience,
-		Token: client.StaticToken(w.sign("backend", "server")),
+		Token: client.StaticToken(w.sign("backend", "server")), Fences: fences,
 	})
 	if err != nil {
 		w.t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/cluster/sim"
 	"conclave/fsm"
@@ -41,6 +42,16 @@ type ledger struct {
 func TransferTrial(t *testing.T, seed uint64) (seen map[string]int, wrong []error) {
 	t.Helper()
 	s, opts := Storm(seed)
+	return ledgerTrial(t, s, opts, (*world).startTransfers)
+}
+
+// workload starts the tellers of a storm.
+type workload func(w *world, newTeller func(name string, patience time.Duration) *teller)
+
+// ledgerTrial runs a storm with tellers, and holds their calls against the log.
+func ledgerTrial(t *testing.T, s sim.Storm, opts Options, start workload) (seen map[string]int, wrong []error) {
+	t.Helper()
+	seed := s.Seed
 	configure := opts.Sim.Configure
 	opts.Sim.Configure = func(cfg *cluster.Config) {
 		configure(cfg)
@@ -58,7 +69,7 @@ func TransferTrial(t *testing.T, seed uint64) (seen map[string]int, wrong []erro
 		w.start(t, opts)
 		p = w.startProxy(w.rng("proxy"))
 		p.delays = true
-		w.runTransfers(s, p, &books)
+		w.runTellers(s, p, &books, start)
 	})
 	if p == nil {
 		return nil, wrong
@@ -68,16 +79,29 @@ func TransferTrial(t *testing.T, seed uint64) (seen map[string]int, wrong []erro
 	return seen, append(append(wrong, broken...), unbalanced...)
 }
 
-func (w *world) runTransfers(s sim.Storm, p *proxy, books *ledger) {
+func (w *world) runTellers(s sim.Storm, p *proxy, books *ledger, start workload) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.ctx, w.calm = ctx, make(chan struct{})
 	defer func() { cancel(); w.working.Wait(); w.watching.Wait() }()
-	newTeller := func(name string, patience time.Duration) *teller {
+	start(w, func(name string, patience time.Duration) *teller {
 		return &teller{w.newBackend(name, patience), w.rng(name), books}
-	}
+	})
+	p.set(true, "")
+	s.Inject(w.Cluster)
+	w.AwaitReady()
+	w.Net.SetConditions(sim.LAN)
+	time.Sleep(3 * time.Second)
+	p.set(false, "")
+	close(w.calm)
+	w.working.Wait()
+	time.Sleep(longestDelay)
+	w.Settle()
+}
+
+func (w *world) startTransfers(newTeller func(name string, patience time.Duration) *teller) {
 	closer := newTeller("closer", callLimit)
 	for _, room := range append([]string{office}, accounts...) {
-		if _, err := closer.OpenRoom(ctx, room, client.Lasting()); err != nil {
+		if _, err := closer.OpenRoom(w.ctx, room, client.Lasting()); err != nil {
 			w.t.Fatal(err)
 		}
 	}
@@ -89,17 +113,7 @@ func (w *world) runTransfers(s sim.Storm, p *proxy, books *ledger) {
 		w.working.Go(newTeller(fmt.Sprint("leader", i), 0).keepLeading)
 	}
 	w.working.Go(newTeller("auditor", 0).keepAuditing)
-	w.working.Go(func() { w.auditViews(books) })
-	p.set(true, "")
-	s.Inject(w.Cluster)
-	w.AwaitReady()
-	w.Net.SetConditions(sim.LAN)
-	time.Sleep(3 * time.Second)
-	p.set(false, "")
-	close(w.calm)
-	w.working.Wait()
-	time.Sleep(longestDelay)
-	w.Settle()
+	w.working.Go(func() { w.auditViews(closer.books) })
 }
 
 // teller is a backend that works on the accounts.
@@ -158,14 +172,20 @@ func (b *teller) keepLeading() {
 			continue
 		}
 		held := client.Cond{Room: office, Key: lockedKey, Fence: &g.Fence}
+		grant := wire.Fence{Room: office, Store: fsm.DefaultStore, Key: lockedKey, Fence: g.Fence}
+		fenced := &teller{b.w.newBackend(b.name, 0, grant), b.rand, b.books}
 		for n := 0; n < 8 && b.w.rest(upTo(b.rand, 500*time.Millisecond)); n++ {
 			call := transfer{id: fmt.Sprint(b.name, "#", b.w.rec.now()), rooms: 2, fence: g.Fence}
 			t := b.move(call.id)
 			if n%2 == 0 {
 				call.rooms, t = 1, client.Txn{Then: []client.Op{client.PutOp("last", call.id)}}
 			}
-			t.If = append(t.If, held)
-			b.send(accounts[0], call, t, owner)
+			if n%4 < 2 {
+				t.If = append(t.If, held)
+				b.send(accounts[0], call, t, owner)
+			} else {
+				fenced.send(accounts[0], call, t)
+			}
 		}
 	}
 }

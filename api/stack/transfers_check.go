@@ -46,8 +46,12 @@ func (call transfer) outcome() string {
 		return "applied"
 	case errors.Is(call.err, client.ErrNoSession):
 		return "no session"
+	case errors.Is(call.err, client.ErrStaleFence):
+		return "stale fence"
 	case call.err == nil && call.fence != 0:
 		return "fenced off"
+	case call.err == nil:
+		return "failed condition"
 	}
 	return "other"
 }
@@ -68,7 +72,7 @@ func (call transfer) judge(written []uint64, repeated map[string]bool) string {
 		return "deposed"
 	case call.applied, client.MayHaveApplied(call.err):
 		return ""
-	case call.err == nil, errors.Is(call.err, client.ErrNoSession): // the servers remember these
+	case call.err == nil, errors.Is(call.err, client.ErrNoSession), errors.Is(call.err, client.ErrStaleFence): // these are final
 		return "not applied"
 	}
 	for body := range repeated { // no client can know of the proxy's own repeat

@@ -22,7 +22,7 @@ type Options struct {
 	Sync    time.Duration // about how long a write to a disk takes
 	Hiccups float64       // probability of a write that takes fifty times as long
 	Folders bool          // nodes have real data folders, with the disks' delays and faults
-	Old     bool          // nodes begin with the rules of the last release; see withUpgrade
+	Old     bool          // nodes begin with the rules of the last release; see WithUpgrade
 	History *History      // records what the nodes publish, if set
 	// RoundTrip is the mean distance between nodes, in addition to Net. Each link has its own, in each direction.
 	RoundTrip time.Duration

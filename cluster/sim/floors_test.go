@@ -10,7 +10,7 @@ import (
 func fullStorm(seed uint64) (Storm, Options) {
 	s, opts := CompactStorm(seed)
 	if !s.Upgrades && seed%2 == 0 {
-		s, opts = withUpgrade(s, opts)
+		s, opts = WithUpgrade(s, opts)
 	}
 	s.fills, s.Roles = true, []string{"teller"}
 	return s, opts

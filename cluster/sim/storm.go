@@ -20,7 +20,7 @@ type Storm struct {
 	Wipes    bool          // the faults include wiped disks, one at a time
 	Moves    bool          // the faults include nodes that replace others, one at a time
 	Replica  bool          // Run adds a node that never votes
-	Upgrades bool          // see withUpgrade
+	Upgrades bool          // see WithUpgrade
 	Compact  bool          // short faults, and only a part of the workload: for runs with many seeds
 	Think    time.Duration // about the time between two requests of a client; 0: the default
 	Schedule Schedule      // if not nil, used instead of the one drawn from the seed

@@ -159,7 +159,7 @@ func CompactStorm(seed uint64) (Storm, Options) {
 		}
 	}
 	if seed%5 == 2 {
-		return withUpgrade(s, opts)
+		return WithUpgrade(s, opts)
 	}
 	s.Replica = seed%5 == 1 && !s.Wipes && !s.Moves // those wait for their victim to vote
 	return s, opts

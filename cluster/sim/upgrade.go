@@ -12,10 +12,10 @@ import (
 	"conclave/fsm"
 )
 
-// withUpgrade makes a storm begin with nodes that know only the rules of the last release. A node that a fault restarts
+// WithUpgrade makes a storm begin with nodes that know only the rules of the last release. A node that a fault restarts
 // gets the new program, or goes back to the old one. In the middle of the storm all get the new one, and its rules
 // begin among the remaining faults.
-func withUpgrade(s Storm, opts Options) (Storm, Options) {
+func WithUpgrade(s Storm, opts Options) (Storm, Options) {
 	s.Upgrades = true
 	s.Schedule = s.schedule()
 	s.Schedule = slices.Insert(s.Schedule, len(s.Schedule)/2, Fault{Kind: "all upgraded in turn"})
@@ -49,6 +49,9 @@ func (t *activeFault) upgradeInTurn() {
 	t.programs.mu.Unlock()
 	t.stopInTurn()
 }
+
+// AllUpgraded reports whether nodes start only with the new program from now on.
+func (c *Cluster) AllUpgraded() bool { return c.programs.upgraded() }
 
 func (p *programs) upgraded() bool {
 	p.mu.Lock()
