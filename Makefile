@@ -144,7 +144,7 @@ bin/conclave:
 
 sim: ## the simulated cluster, and then the whole server, with many seeds: make sim SEEDS=10000
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Distant_NoRace|_Limping_NoRace|_Firewalls_NoRace|_Folders_Both|_Operators)?$$' $(TESTFLAGS) ./cluster/sim
-	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^Test(G17_)?Storm(_Backends)?_Both$$' $(TESTFLAGS) ./api/stack
+	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^Test(G9_|G17_)?Storm(_Backends)?_Both$$' $(TESTFLAGS) ./api/stack
 	SEEDS=$$(($(SEEDS) / 10 + 1)) go test -count=1 -timeout 0 -run BesideAnApp $(TESTFLAGS) ./cmd/conclave/internal/roomfile
 
 faults: ## faults of real processes, disks and networks (some need root): make faults ROUNDS=100 SEED=7
