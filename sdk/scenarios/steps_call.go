@@ -141,14 +141,22 @@ func (r *run) send(s *step, c *client) func(context.Context) (outcome, error) {
 	}
 }
 
-// tokens turns a list of "valid", "expired" and "failure" into the results of the client's token function.
+// tokens turns a list of kinds, such as "valid" and "failure", into the results of the client's token function.
 func (r *run) tokens(user, role string, list json.RawMessage) json.RawMessage {
 	kinds := []string{"valid"}
 	_ = json.Unmarshal(list, &kinds) // most joins have no list
+	role = cmp.Or(role, r.scenario.role())
 	tokens := make([]string, len(kinds))
 	for i, kind := range kinds {
-		if lifetime := map[string]time.Duration{"valid": time.Hour, "expired": -time.Hour}[kind]; lifetime != 0 {
-			tokens[i] = r.cluster.token(user, cmp.Or(role, r.scenario.role()), lifetime)
+		switch kind {
+		case "valid":
+			tokens[i] = r.cluster.token(user, role, time.Hour)
+		case "expired":
+			tokens[i] = r.cluster.token(user, role, -time.Hour)
+		case "stranger":
+			tokens[i] = r.cluster.token("not-"+user, role, time.Hour)
+		case "stop":
+			tokens[i] = kind
 		}
 	}
 	return encode(tokens)

@@ -114,11 +114,11 @@ test.each(['a', 'ab'])('the locks %s outlast responses that take half of their T
 })
 
 /** A backend whose requests pass through `onRenewal` if they renew locks. It may return the body of the response. */
-function backendWith(onRenewal: (url: string, init: RequestInit) => Promise<string | void>, token?: () => string) {
+function backendWith(onRenewal: (url: string, init: RequestInit) => Promise<unknown>, token?: () => string) {
   const { options } = fakeNode()
   const fetch = async (url: string, init: RequestInit) => {
     const body = init.method === 'PUT' || url.endsWith('/v1/renewals') ? await onRenewal(url, init) : undefined
-    return body ? new Response(body) : options.fetch(url, init)
+    return typeof body === 'string' ? new Response(body) : options.fetch(url, init)
   }
   return createBackend({ ...options, fetch, token })
 }

@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ._draft import Draft, Operation, UndecidedError, fence_conditions
-from ._errors import ConclaveError, from_wire, session_ended
+from ._errors import ConclaveError, bad_request, from_wire, session_ended
 from ._json import Object, check_size, dumps
 from ._model import Place
 from ._tasks import quiet_future
@@ -130,9 +130,21 @@ class Batch:
 
 def _body(write: Write, writes: list[Operation], reads: list[Object]) -> str | None:
     conditions = [*fence_conditions({lock.place: lock.fence for lock in write.guards}), *reads]
+    _check_counts(len(reads), len(conditions) - len(reads), len(writes))
     if write.session and writes and len(conditions) < _MAX_CONDITIONS:
         conditions.append({"session": write.session})
     operations = ",".join(op.text for op in writes)
     if not conditions and len(writes) < 2:
         return operations or None
     return check_size(f'{{"do":"txn","if":[{",".join(map(dumps, conditions))}],"then":[{operations}]}}')
+
+
+def _check_counts(reads: int, fences: int, writes: int) -> None:
+    """Say what a transaction's function has done too often. Each fence takes the place of a read."""
+    if writes > _MAX_CONDITIONS:
+        raise bad_request(f"transact: the function has made {writes} writes, but may make at most {_MAX_CONDITIONS}")
+    if reads + fences > _MAX_CONDITIONS:
+        raise bad_request(
+            f"transact: the function has read {reads} keys or lists, but may read at most {_MAX_CONDITIONS - fences}; "
+            "to_dict reads all keys with a prefix as one list"
+        )

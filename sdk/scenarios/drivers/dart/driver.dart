@@ -152,6 +152,15 @@ class Client {
             ..set(key, tx.toMap(prefix).length)
             ..deletePrefix(prefix),
         );
+      case 'survey':
+        await store.transact((tx) {
+          for (var i = 0; i < (call['count'] as int); i++) {
+            tx.containsKey('$key$i');
+          }
+          for (var i = 0; i < (call['writes'] as int); i++) {
+            tx.set('$key$i', 1);
+          }
+        });
       case 'listen':
         listen(topic);
       case 'send':
@@ -193,6 +202,7 @@ class Client {
     String token() {
       notify('token');
       final next = (tokens.length > 1 ? tokens.removeAt(0) : tokens.first) as String;
+      if (next == 'stop') throw const ConclaveException('forbidden', 'the call is over');
       return next.isEmpty ? throw StateError('the backend is down') : next;
     }
 

@@ -87,6 +87,8 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		return room.ticket(ctx, c)
 	case "set_self":
 		return room.SetSelf(ctx, client.Self{Data: json.RawMessage(c.Value)})
+	case "survey":
+		return room.survey(ctx, c)
 	case "count":
 		return room.countAndClear(ctx, c)
 	case "lock":
@@ -135,10 +137,14 @@ func (h *handle) join(ctx context.Context, c call) error {
 			return "", nil
 		}
 		h.notify("token", fields{})
-		if token := c.Tokens[min(int(calls.Add(1)), len(c.Tokens))-1]; token != "" {
+		switch token := c.Tokens[min(int(calls.Add(1)), len(c.Tokens))-1]; token {
+		case "":
+			return "", errors.New("the token function fails on purpose")
+		case "stop":
+			return "", client.ErrForbidden
+		default:
 			return token, nil
 		}
-		return "", errors.New("the token function fails on purpose")
 	}
 	conn, err := client.Dial(ctx, client.Config{Servers: c.Servers, Token: token})
 	if err != nil {

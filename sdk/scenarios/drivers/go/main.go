@@ -30,7 +30,7 @@ type call struct {
 	Field, Other, Listener, Prefix string
 	Under                          string
 	Factor                         float64
-	Plus, Count                    int
+	Plus, Count, Writes            int
 	Ephemeral                      bool
 	NextSession                    bool `json:"next_session"`
 	DeadlineMs                     int  `json:"deadline_ms"`
@@ -98,6 +98,9 @@ func describe(err error) fields {
 		if errors.Is(err, client.ErrSlowMode) {
 			e["retry_after_ms"] = refusal.Details["retry_after_ms"]
 		}
+	}
+	if errors.As(err, new(*client.TokenError)) && client.MayHaveApplied(err) {
+		e["retry"] = "unknown" // the error of a TokenSource knows nothing about the write
 	}
 	return e
 }

@@ -138,6 +138,23 @@ func (m *membership) countAndClear(ctx context.Context, c call) error {
 	return err
 }
 
+func (m *membership) survey(ctx context.Context, c call) error {
+	_, err := client.Transact(ctx, m.Room, func(tx *client.Tx) error {
+		for i := range c.Count {
+			if _, _, err := client.GetAs[int](ctx, tx, c.Key+strconv.Itoa(i)); err != nil {
+				return err
+			}
+		}
+		for i := range c.Writes {
+			if err := tx.Put(c.Key+strconv.Itoa(i), 1); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return err
+}
+
 // buy counts an attempt, and then takes one item of a stock.
 func (m *membership) buy(ctx context.Context, c call) error {
 	_, err := m.Add(ctx, c.Key, 1, client.Path("tries"), client.Max(4), client.Initial(fields{"stock": 2}))

@@ -32,6 +32,7 @@ type call struct {
 	PatienceMs      int  `json:"patience_ms"`
 	TTLMs           int  `json:"ttl_ms"`
 	WaitMs          *int `json:"wait_ms"`
+	Tenant          *int
 }
 
 type fields = map[string]any
@@ -41,7 +42,7 @@ type backend struct {
 	http    *client.HTTP
 	room    string
 	held    *client.Lock
-	many    []*client.Lock
+	many    []func() error // each releases a lock
 	unlock  func() error
 	unwatch func()
 	cancel  atomic.Pointer[context.CancelFunc] // of the newest lock
@@ -84,7 +85,7 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 	case "join":
 		b.room = c.Room
 		cfg := client.Config{
-			Servers: c.Servers, Token: client.StaticToken(c.Tokens[0]), Patience: millis(cmp.Or(c.PatienceMs, 120_000)),
+			Servers: c.Servers, Token: tokenSource(c.Tokens), Patience: millis(cmp.Or(c.PatienceMs, 120_000)),
 			Logger: slog.New(slog.NewTextHandler(logTo(c.Client), nil)),
 		}
 		if c.Lasting {
@@ -149,7 +150,7 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 	case "hold":
 		return b.hold(ctx, c)
 	case "let_go":
-		lost := slices.DeleteFunc(b.many, func(l *client.Lock) bool { return l.Unlock(ctx) == nil })
+		lost := slices.DeleteFunc(b.many, func(release func() error) bool { return release() == nil })
 		ok["lost"] = len(lost)
 		return nil
 	case "subscribe":
@@ -244,15 +245,18 @@ func (b *backend) lock(ctx context.Context, c call, ok fields) error {
 }
 
 func (b *backend) hold(ctx context.Context, c call) error {
-	b.many = make([]*client.Lock, c.Count)
+	ctx = context.WithValue(ctx, tenantKey{}, c.Tenant)
+	releases := make([]func() error, c.Count)
 	errs := make([]error, c.Count)
 	var locks sync.WaitGroup
 	for i := range c.Count {
 		locks.Go(func() {
-			b.many[i], errs[i] = b.http.Lock(ctx, b.room, fmt.Sprint(c.Key, i), client.TTL(millis(c.TTLMs)))
+			l, err := b.http.Lock(ctx, b.room, fmt.Sprint(c.Key, i), client.TTL(millis(c.TTLMs)))
+			releases[i], errs[i] = func() error { return l.Unlock(ctx) }, err
 		})
 	}
 	locks.Wait()
+	b.many = append(b.many, releases...)
 	return cmp.Or(errs...)
 }
 
@@ -289,6 +293,8 @@ func (b *backend) watchRooms(ctx context.Context, c call) {
 			notify("error", "")
 		case u.Synced:
 			notify("synced", "")
+		case u.Missed:
+			notify("missed", "")
 		case u.Ended:
 			notify("ended", "")
 		}
@@ -302,10 +308,8 @@ func (b *backend) watchRooms(ctx context.Context, c call) {
 type logTo string
 
 func (name logTo) Write(line []byte) (int, error) {
-	for text, about := range map[string]string{"watch interrupted": "outage", "may have missed": "missed"} {
-		if strings.Contains(string(line), text) {
-			write(fields{"client": name, "event": "log", "about": about})
-		}
+	if strings.Contains(string(line), "watch interrupted") {
+		write(fields{"client": name, "event": "log"})
 	}
 	return len(line), nil
 }

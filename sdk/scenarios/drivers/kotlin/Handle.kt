@@ -1,5 +1,6 @@
 package driver
 
+import conclave.ConclaveException
 import conclave.ConclaveRoom
 import conclave.Edit
 import conclave.HeldLock
@@ -119,6 +120,11 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
             "count" -> room.transact { tx ->
                 tx.set(key, tx.entries<JsonElement>(call.text("prefix")).size)
                 tx.deletePrefix(call.text("prefix"))
+            }
+
+            "survey" -> room.transact { tx ->
+                repeat(requireNotNull(call.long("count")).toInt()) { tx.get<JsonElement>("$key$it") }
+                repeat(requireNotNull(call.long("writes")).toInt()) { tx.set("$key$it", 1) }
             }
 
             "subscribe" -> subscribe(key, call.string("other"), call.string("listener"))
@@ -257,7 +263,9 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
             writeTimeout = 120.seconds
             token {
                 tell("token")
-                tokens.getOrElse(asked.getAndIncrement()) { tokens.last() }.ifEmpty { error("the backend is down") }
+                val next = tokens.getOrElse(asked.getAndIncrement()) { tokens.last() }
+                if (next == "stop") throw ConclaveException("forbidden", "the call is over")
+                next.ifEmpty { error("the backend is down") }
             }
         }
         background { room.statusChanges.collect { report(it) } }

@@ -81,6 +81,8 @@ class Client:
         def token() -> str:
             self._notify("token")
             token: str = c["tokens"].pop(0) if len(c["tokens"]) > 1 else c["tokens"][0]
+            if token == "stop":
+                raise conclave.ConclaveError("forbidden", "the call is over")
             if not token:
                 raise RuntimeError("the token function fails on purpose")
             return token
@@ -225,6 +227,15 @@ class Client:
             tx.delete_prefix(c["prefix"])
 
         await self.room.transact(count)
+
+    async def survey(self, c: Fields) -> None:
+        def survey(tx: conclave.Transaction) -> None:
+            for number in range(c["count"]):
+                tx.get(f"{c['key']}{number}")
+            for number in range(c["writes"]):
+                tx.set(f"{c['key']}{number}", 1)
+
+        await self.room.transact(survey)
 
     async def listen(self, c: Fields) -> None:
         consume(self.room.messages(c["topic"]), lambda m: self._notify("message", topic=m.topic, value=dumps(m.data)))

@@ -2,6 +2,8 @@
 
 import asyncio
 import contextlib
+import contextvars
+import functools
 import json
 import logging
 import sys
@@ -16,6 +18,7 @@ import conclave
 Fields = dict[str, Any]
 
 ASYNC = sys.argv[1:] == ["async"]
+TENANT: contextvars.ContextVar[int | None] = contextvars.ContextVar("tenant", default=None)
 
 
 async def run(method: Callable[..., Any], *arguments: object) -> Any:
@@ -24,6 +27,15 @@ async def run(method: Callable[..., Any], *arguments: object) -> Any:
 
 def notify(client: str, event: str, **fields: object) -> None:
     print(json.dumps({"client": client, "event": event, **fields}), flush=True)
+
+
+def next_token(tokens: list[str]) -> str:
+    """Return the token of the context's tenant, or else the tokens in turn."""
+    tenant = TENANT.get()
+    token = tokens.pop(0) if tenant is None and len(tokens) > 1 else tokens[tenant or 0]
+    if token == "stop":
+        raise conclave.ConclaveError("forbidden", "the call is over")
+    return token
 
 
 class WatchLog(logging.Handler):
@@ -36,7 +48,7 @@ class WatchLog(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         text = record.getMessage()
         if self._room in text:
-            notify(self._client, "log", about="missed" if "may have missed" in text else "outage")
+            notify(self._client, "log")
 
 
 class Client:
@@ -54,7 +66,9 @@ class Client:
 
     async def join(self, c: Fields) -> None:
         kind = conclave.AsyncClient if ASYNC else conclave.Client
-        self._client = kind(c["servers"], token=c["tokens"][0], timeout=c.get("patience_ms", 120_000) / 1000)
+        self._client = kind(
+            c["servers"], token=lambda: next_token(c["tokens"]), timeout=c.get("patience_ms", 120_000) / 1000
+        )
         self._name, self._room = c["room"], self._client.room(c["room"], lasting=c.get("lasting", False))
 
     async def leave(self, _: Fields) -> None:
@@ -78,10 +92,13 @@ class Client:
 
     async def watch_rooms(self, c: Fields) -> None:
         async def follow() -> None:
-            async with contextlib.aclosing(self._client.watch_rooms(self._room.name)) as updates:
-                async for update in updates:
-                    for kind, key in [(e.type, e.key or "") for e in update.events] or [(update.type, "")]:
-                        notify(c["client"], "room", type=kind, key=key)
+            try:
+                async with contextlib.aclosing(self._client.watch_rooms(self._room.name)) as updates:
+                    async for update in updates:
+                        for kind, key in [(e.type, e.key or "") for e in update.events] or [(update.type, "")]:
+                            notify(c["client"], "room", type=kind, key=key)
+            except conclave.ConclaveError:
+                notify(c["client"], "room", type="error", key="")
 
         logging.getLogger("conclave").addHandler(WatchLog(c["client"], self._room.name))
         self._watch = asyncio.create_task(follow())
@@ -170,10 +187,16 @@ class Client:
 
     async def hold(self, c: Fields) -> None:
         keys = [f"{c['key']}{number}" for number in range(c["count"])]
-        self._many += await asyncio.gather(*(self._room.acquire(key, ttl=c["ttl_ms"] / 1000) for key in keys))
+        TENANT.set(c.get("tenant"))
+        acquire = functools.partial(self._room.acquire, ttl=c["ttl_ms"] / 1000)
+        self._many += [(TENANT.get(), held) for held in await asyncio.gather(*(run(acquire, key) for key in keys))]
 
     async def let_go(self, _: Fields) -> Fields:
-        results = await asyncio.gather(*(held.release() for held in self._many), return_exceptions=True)
+        async def release(tenant: int | None, held: Any) -> None:
+            TENANT.set(tenant)
+            await run(held.release)
+
+        results = await asyncio.gather(*(release(*each) for each in self._many), return_exceptions=True)
         return {"lost": sum(isinstance(result, conclave.LockLost) for result in results)}
 
     async def unlock(self, _: Fields) -> None:

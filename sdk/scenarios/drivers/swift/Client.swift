@@ -106,6 +106,12 @@ final class Client {
         try transaction.set(key, count)
         transaction.deletePrefix(prefix)
       }
+    case "survey":
+      let (reads, writes) = (call["count"]?.int ?? 0, call["writes"]?.int ?? 0)
+      try await room.transact { transaction in
+        for number in 0..<reads { _ = try transaction.value("\(key)\(number)", as: JSONValue.self) }
+        for number in 0..<writes { try transaction.set("\(key)\(number)", 1) }
+      }
     case "peers": return ["names": JSONValue(room.peers.compactMap(\.name).sorted().map { JSONValue($0) })]
     case "subscribe": subscribe(call, to: key, in: room)
     case "listen": listen(on: topic, in: room)
@@ -234,6 +240,7 @@ final class Client {
   private func nextToken() throws -> String {
     notify("token", [])
     let token = tokens.count > 1 ? tokens.removeFirst() : tokens.first ?? ""
+    if token == "stop" { throw ConclaveError(.forbidden, "the call is over") }
     if token.isEmpty { throw URLError(.cannotConnectToHost) }
     return token
   }

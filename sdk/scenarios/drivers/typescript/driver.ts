@@ -27,6 +27,7 @@ interface Call {
   by?: 'item'
   plus: number
   count: number
+  writes: number
   field?: string
   in_place?: boolean
   other?: string
@@ -90,6 +91,7 @@ class Client {
     const token = () => {
       this.notify('token')
       const next = c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]
+      if (next === 'stop') throw new ConclaveError('forbidden', 'the call is over')
       if (!next) throw new Error('the token function fails on purpose')
       return next
     }
@@ -266,6 +268,15 @@ class Client {
         (state, tx) => {
           state[c.key] = tx.entries(c.prefix).length
           tx.deletePrefix(c.prefix)
+        },
+        { deadline: 120_000 },
+      ),
+
+    survey: c =>
+      this.room.transact(
+        state => {
+          for (let i = 0; i < c.count; i++) JSON.stringify(state[c.key + i])
+          for (let i = 0; i < c.writes; i++) state[c.key + i] = 1
         },
         { deadline: 120_000 },
       ),

@@ -1,4 +1,5 @@
 // The driver of @conclave/server. ../../README.md describes the protocol.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { createInterface } from 'node:readline'
 import { ConclaveError } from '@conclave/client'
 import { type Backend, createBackend, type HeldLock, type ServerRoom } from '@conclave/server'
@@ -23,6 +24,7 @@ interface Call {
   patience_ms?: number
   wait_ms?: number
   ttl_ms?: number
+  tenant?: number
 }
 
 const write = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`)
@@ -30,8 +32,17 @@ const write = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`
 /** The clients that watch, by their room, which their warnings name. */
 const watchers = new Map<string, string>()
 console.warn = (text: string) => {
-  const about = text.includes('may have missed') ? 'missed' : 'outage'
-  for (const [room, client] of watchers) if (text.includes(room)) write({ client, event: 'log', about })
+  for (const [room, client] of watchers) if (text.includes(room)) write({ client, event: 'log' })
+}
+
+const tenants = new AsyncLocalStorage<number | undefined>()
+
+/** Returns the token of the context's tenant, or else the tokens in turn. */
+function nextToken(tokens: string[]): string {
+  const tenant = tenants.getStore()
+  const token = tenant === undefined && tokens.length > 1 ? tokens.shift() : tokens[tenant ?? 0]
+  if (token === 'stop') throw new ConclaveError('forbidden', 'the call is over')
+  return token!
 }
 
 class Client {
@@ -47,7 +58,7 @@ class Client {
 
   readonly calls: Record<string, (c: Call) => Promise<object | undefined>> = {
     join: async ({ servers, tokens, room, patience_ms, lasting }) => {
-      this.backend = createBackend({ servers, token: tokens[0], timeout: patience_ms ?? 120_000 })
+      this.backend = createBackend({ servers, token: () => nextToken(tokens), timeout: patience_ms ?? 120_000 })
       this.room = this.backend.room(room, { lasting })
       return {}
     },
@@ -107,7 +118,10 @@ class Client {
         scope.catch(failed)
       }),
     hold: async c => {
-      const take = (_: unknown, i: number) => this.room.acquire(`${c.key}${i}`, { ttl: c.ttl_ms })
+      const take = async (_: unknown, i: number) => {
+        const held = await tenants.run(c.tenant, () => this.room.acquire(`${c.key}${i}`, { ttl: c.ttl_ms }))
+        return { signal: held.signal, release: () => tenants.run(c.tenant, () => held.release()) }
+      }
       this.many.push(...(await Promise.all(Array.from({ length: c.count }, take))))
       return {}
     },

@@ -38,6 +38,10 @@ struct Batch {
       let isFinal = isCaughtUp && writes.isEmpty && then.isEmpty
       if isFinal && fences.isEmpty { break }
       let reads: [JSONValue] = isFinal ? [] : own["if"]?.array ?? []
+      if let excess = Self.excess(reads: reads.count, fences: fences.count, writes: then.count) {
+        if writes.isEmpty { throw ConclaveError(.badRequest, excess) }
+        break
+      }
       var added = fences
       if let session, write.traits.mayShare, !then.isEmpty {
         if reads.count < Self.maxConditions { added.append(["session": session]) } else { unbound = session }
@@ -55,6 +59,14 @@ struct Batch {
       }
     }
     self.replica = Replica()  // Otherwise the next event would copy a store's list of blocks.
+  }
+
+  /// Says what a transaction's closure has done too often, if anything. Each fence takes the place of a read.
+  private static func excess(reads: Int, fences: Int, writes: Int) -> String? {
+    if writes > maxConditions { return "the function has made \(writes) writes, but may make at most \(maxConditions)" }
+    guard reads + fences > maxConditions else { return nil }
+    return "the function has read \(reads) keys or lists, but may read at most \(maxConditions - fences); "
+      + "read the keys with a prefix as one list"
   }
 
   func request() -> JSONValue {

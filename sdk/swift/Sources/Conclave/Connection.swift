@@ -172,6 +172,9 @@ final class Connection {
       do {
         let token = try await provider().trimmingCharacters(in: .whitespacesAndNewlines)
         core.sync { if core.connection.attempt == attempt { core.connection.open(token: token.isEmpty ? nil : token) } }
+      } catch let stop as ConclaveError where stop.code == .forbidden {
+        let final = ConclaveError(stop.code, stop.message, details: stop.details)
+        core.sync { if core.connection.attempt == attempt { core.close(final) } }
       } catch {
         core.sync { if core.connection.attempt == attempt { core.connection.tokenFailed("threw \(error)") } }
       }

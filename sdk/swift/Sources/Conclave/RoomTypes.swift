@@ -2,6 +2,7 @@ import Foundation
 
 extension ConclaveRoom {
   /// Returns a token from your backend. It is called for the join, and later only if the servers ask for a token.
+  /// If it throws a ``ConclaveError`` with the code `forbidden`, the room ends. Other failures are retried.
   public typealias TokenProvider = @Sendable () async throws -> String
 
   /// How to join a room.

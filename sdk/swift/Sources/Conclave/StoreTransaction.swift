@@ -48,6 +48,7 @@ public struct StoreTransaction {
   public mutating func entries<Value: Decodable>(
     _ prefix: String, as type: Value.Type = JSONValue.self
   ) throws -> [(key: String, value: Value)] {
+    if let error = Self.refusal(ofPattern: prefix) { throw error }
     try options.watch.check(place(Name(prefix + "*")))
     if let error = refusal(where: { $0.starts(with: Name(prefix)) }) { throw error }
     listed.insert(Name(prefix))
@@ -80,6 +81,7 @@ public struct StoreTransaction {
 
   /// Deletes all keys under a prefix. Keys that the closure sets afterwards are kept.
   public mutating func deletePrefix(_ prefix: String) {
+    if let error = Self.refusal(ofPattern: prefix) { misuse = error }
     if let error = refusal(where: { $0.starts(with: Name(prefix)) }) { misuse = error }
     order.removeAll { $0.starts(with: Name(prefix)) }
     written = written.filter { !$0.key.starts(with: Name(prefix)) }
@@ -129,6 +131,12 @@ public struct StoreTransaction {
       (field, verb == "update" ? try encoded.asUpdate(of: key) : encoded), ("fence", fences[at].map { JSONValue($0) }),
     ]
     atomics.append((at.key, at.request(verb, fields + more.fields)))
+  }
+
+  /// No key contains a `*`, so a pattern would silently match nothing.
+  private static func refusal(ofPattern prefix: String) -> ConclaveError? {
+    guard prefix.utf8.contains(UInt8(ascii: "*")) else { return nil }
+    return ConclaveError(.badRequest, "\"\(prefix)\" is a pattern: pass a prefix, without \"*\"")
   }
 
   /// Returns an error if one of these keys has had an atomic operation.

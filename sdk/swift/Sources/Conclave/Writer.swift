@@ -51,9 +51,10 @@ final class Writer {
       return lost?.error ?? ConclaveError(.conflict, "others have changed what this transaction has read")
     }
 
-    /// It gives up before its deadline, at which a request would be in flight and its outcome unknown.
+    /// It gives up before its deadline, at which a request would be in flight and its outcome unknown. But one
+    /// conflict is no contention, however long the closure has taken (W15).
     fileprivate var isOutOfAttempts: Bool {
-      traits.maxConflicts.map { conflicts >= $0 || now() - begun > 0.75 * timeout } ?? false
+      traits.maxConflicts.map { conflicts >= $0 || (conflicts > 1 && now() - begun > 0.75 * timeout) } ?? false
     }
   }
 

@@ -2,6 +2,7 @@ import 'dart:async';
 import 'dart:collection';
 
 import 'draft.dart';
+import 'exception.dart';
 import 'json.dart';
 import 'locks.dart';
 import 'replica.dart';
@@ -110,6 +111,7 @@ final class Batch {
       for (final Grant(:at, :fence) in write.guards) {'store': at.store, 'key': at.key, 'fence': fence},
       if (!isFinal) ...draft.conditions,
     ].map(encodeJson).toList();
+    _checkCounts(conditions.length - write.guards.length, write.guards.length, draft.operations.length);
     if (_session != null && draft.operations.isNotEmpty) {
       if (conditions.length < _maxConditions) {
         conditions.add(encodeJson({'session': _session}));
@@ -120,6 +122,19 @@ final class Batch {
     final operations = draft.operations.map((operation) => operation.text);
     if (conditions.isEmpty && operations.length < 2) return operations.firstOrNull;
     return checkSize('{"do":"txn","if":[${conditions.join(',')}],"then":[${operations.join(',')}]}');
+  }
+
+  /// Says what a transaction's function has done too often. Each fence takes the place of a read.
+  static void _checkCounts(int reads, int fences, int writes) {
+    if (writes > _maxConditions) {
+      throw badRequest('the function has made $writes writes, but may make at most $_maxConditions');
+    }
+    if (reads + fences > _maxConditions) {
+      throw badRequest(
+        'the function has read $reads keys or lists, but may read at most ${_maxConditions - fences}; '
+        'read the keys with a prefix as one list',
+      );
+    }
   }
 
   /// Returns the request, or null if there is nothing to send.

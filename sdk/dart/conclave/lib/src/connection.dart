@@ -147,6 +147,10 @@ final class Connection {
     try {
       if (_needsToken || !_hasKey) token = (await _token?.call())?.trim();
     } catch (e) {
+      if (e is ConclaveException && e.code == 'forbidden') {
+        if (isCurrent()) close(ConclaveException(e.code, e.message, details: e.details));
+        return;
+      }
       final message = "the application's token function has failed: $e";
       if (isCurrent()) _retry(ConclaveException('unauthenticated', message, retry: ConclaveRetry.safe));
       return;
@@ -242,9 +246,7 @@ final class Connection {
   void _greeted(Json ok) {
     // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
     if (welcome.isEmpty && !(ok['features'] as List<Object?>? ?? const []).contains('socket_floors')) {
-      return close(
-        badRequest('the servers are too old for this client: upgrade them, and finish the upgrade'),
-      );
+      return close(badRequest('the servers are too old for this client: upgrade them, and finish the upgrade'));
     }
     final newPeer = peer != null && ok['peer_resumed'] != true;
     final newSession = _newSession;

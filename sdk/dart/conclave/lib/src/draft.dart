@@ -102,7 +102,7 @@ final class Draft {
   }
 
   Map<String, Object?> readAll(String store, String prefix) {
-    _selection.checkKey((store: store, key: '$prefix*'));
+    _selection.checkKey((store: store, key: '${checkPrefix(prefix)}*'));
     if (_earlier.any((operation) => operation.overlaps((store: store, key: prefix)))) _postpone();
     final entries = _replica.under(store, prefix);
     final rev = entries.fold(0, (rev, entry) => entry.rev > rev ? entry.rev : rev);
@@ -129,3 +129,7 @@ final class Draft {
     operations.add(Operation(write));
   }
 }
+
+/// Refuses a pattern. No key contains a `*`, so it would silently match nothing.
+String checkPrefix(String prefix) =>
+    prefix.contains('*') ? throw badRequest('"$prefix" is a pattern: pass a prefix, without "*"') : prefix;

@@ -37,7 +37,8 @@ interface class ConclaveRoom extends ConclaveStore {
   /// Joins [room], and completes when the local copy is complete.
   ///
   /// [servers] are the `http:` or `https:` addresses of the nodes. [token] is called whenever the servers need a
-  /// token, and must return a fresh one. The other peers see [name], [ref] (your own id for this peer) and [data].
+  /// token, and must return a fresh one, or end the room by throwing a [ConclaveException] with the code
+  /// `forbidden`. The other peers see [name], [ref] (your own id for this peer) and [data].
   ///
   /// [profile], [grace], [linger] and [lasting] apply if this client starts the session. They choose its limits, how
   /// long a disconnected peer stays, how long an empty room keeps its data, and whether the room is persistent.

@@ -40,6 +40,7 @@ interface class ConclaveTransaction {
 
   /// Deletes all keys that start with [prefix].
   void deletePrefix(String prefix) {
+    checkPrefix(prefix);
     final fences = {
       for (final MapEntry(key: at, value: fence) in _fences.entries)
         if (at.store == _store && at.key.startsWith(prefix)) at.key: fence,

@@ -39,12 +39,14 @@ internal class Batch(val state: EntrySource, private var lengthLeft: Long, priva
         val isFinal = write.isCaughtUp && !write.hasFetchedReads && writes.isEmpty() && then.isEmpty()
         if (isFinal && guards.isEmpty()) return false
         val conditions = if (isTransaction && !isFinal) own.objects("if") + guards else guards
+        val excess = excessOf(conditions.size - guards.size, guards.size, then.size)
+        if (excess != null) return if (writes.isEmpty()) throw badRequest(excess) else false
         val needsSession = session != null && write.isData && then.isNotEmpty()
         val namesSession = needsSession && conditions.size < MOST_CONDITIONS
         val body = when {
             namesSession -> transaction(conditions + fields("session" to session), then)
             guards.isEmpty() -> own
-            else -> transaction(conditions, then)
+            else -> JsonObject(transaction(conditions, then) + own.filterKeys { it == "else" })
         }
         lengthLeft -= body.toString().length
         if (writes.isNotEmpty() && (lengthLeft < 0 || isUndecided)) return false
@@ -106,6 +108,17 @@ internal class Batch(val state: EntrySource, private var lengthLeft: Long, priva
         isUndecided = true // The application's function may catch the exception.
         throw badRequest("the function has to wait for an earlier write")
     }
+}
+
+/** Says what a transaction's function has done too often, if anything. Each fence takes the place of a read. */
+private fun excessOf(reads: Int, fences: Int, writes: Int): String? = when {
+    writes > MOST_CONDITIONS -> "the function has made $writes writes, but may make at most $MOST_CONDITIONS"
+
+    reads + fences > MOST_CONDITIONS ->
+        "the function has read $reads keys or lists, but may read at most ${MOST_CONDITIONS - fences}; " +
+            "read the keys with a prefix as one list"
+
+    else -> null
 }
 
 /** The only `patch` is that of `change`, which replaces the whole value. */

@@ -43,16 +43,19 @@ public class BlockingRoom private constructor(
      *
      * The listener runs on a background thread. It gets a snapshot first, and then each write or transaction as one
      * update, in order, also across reconnects. It gets another snapshot if the servers no longer have the missed
-     * changes, if the session ends, or if it falls about 16 MB of changes behind. What it throws is logged.
+     * changes, if the session ends, or if it falls about 16 MB of changes behind. What it throws is logged, and so is
+     * each outage. Like all callbacks, it has the context class loader of the thread that has passed it.
      */
     @Throws(ConclaveException::class, InterruptedException::class)
     public fun watch(prefix: String, listener: BlockingWatch.Listener): BlockingWatch {
         if (isClosed) throw room.core.endError()
         val pattern = checkPrefix(prefix) + "*"
         val keys = Watch(keys = listOf(pattern), topics = emptyList(), peerCount = true, ownLocks = true)
+        val loader = CallerClassLoader()
+        val withLoader = BlockingWatch.Listener { update -> loader.lendTo { listener.onUpdate(update) } }
         var watch: BlockingWatch? = null
         try {
-            return blocking { BlockingWatch(observe(keys), listener).also { watch = it }.apply { start(room.core) } }
+            return blocking { BlockingWatch(observe(keys), withLoader).also { watch = it }.apply { start(room.core) } }
         } catch (e: InterruptedException) {
             watch?.close()
             throw e
@@ -66,9 +69,10 @@ public class BlockingRoom private constructor(
      */
     public fun onRejoin(action: Action) {
         val threads = CoroutineScope(unlimitedThreads)
+        val loader = CallerClassLoader()
         threads.launch(start = CoroutineStart.UNDISPATCHED) {
             room.statusChanges.filter { it is Status.Connected && it.newPeer }.collect {
-                threads.launch { logFailure("the action after a rejoin", action::run) }
+                threads.launch { logFailure("the action after a rejoin") { loader.lendTo(action::run) } }
             }
         }
     }
@@ -90,7 +94,8 @@ public class BlockingRoom private constructor(
          *
          * @param lasting makes the room persistent, as a backend's rooms should be. It needs the `open` permission.
          *   The client then also carries on in the room's next session, for example after a restore.
-         * @param token is called whenever the servers need a fresh token. Pass `null` if they check none.
+         * @param token is called whenever the servers need a fresh token. Pass `null` if they check none. If it throws a
+         *   [ConclaveException] with the code `forbidden`, the room or the watch that needs the token ends.
          */
         @JvmStatic
         @Throws(ConclaveException::class, InterruptedException::class)
@@ -107,19 +112,22 @@ public class BlockingRoom private constructor(
             token: Callable<String>?,
             heartbeatTimeout: Long,
             unit: TimeUnit,
-        ): BlockingRoom = blocking {
+        ): BlockingRoom {
             val urls = servers.toList()
+            val loader = CallerClassLoader()
             suspend fun connect(configure: RoomOptions.() -> Unit) = joinRoom(room) {
                 servers(urls)
-                if (token != null) token { token.call() }
+                if (token != null) token { loader.lendTo(token::call) }
                 configure()
             }
-            val joined = connect {
-                this.lasting = lasting
-                this.heartbeatTimeout = unit.durationOf(heartbeatTimeout)
-                isBlocking = true
+            val joined = blocking {
+                connect {
+                    this.lasting = lasting
+                    this.heartbeatTimeout = unit.durationOf(heartbeatTimeout)
+                    isBlocking = true
+                }
             }
-            BlockingRoom(joined) { keys ->
+            return BlockingRoom(joined) { keys ->
                 connect {
                     observe = true
                     watch = keys
@@ -345,8 +353,10 @@ public class AcquiredLock internal constructor(
 ) : BlockingLock(store, locks, holding.guard),
     AutoCloseable {
     /** Runs [action] on a background thread if the lock is lost before its release, or has been lost already. */
-    public fun onLost(action: Runnable): Unit =
-        holding.onLoss { CoroutineScope(unlimitedThreads).launch { action.run() } }
+    public fun onLost(action: Runnable) {
+        val loader = CallerClassLoader()
+        holding.onLoss { CoroutineScope(unlimitedThreads).launch { loader.lendTo(action::run) } }
+    }
 
     /**
      * Releases the lock, and throws [LockLost] if it was lost before. Any thread may call this, and further calls do

@@ -50,6 +50,9 @@ public class LockLost(key: String, reason: String) :
 /** Ends the requests of a peer when the client comes back as a new one. */
 internal class PeerReplaced : ConclaveException("lock_timeout", "this peer was disconnected for too long")
 
+/** Ends a socket on which the server has sent nothing for too long. */
+internal class Silence : ConclaveException("unavailable", "the server has stopped responding", Retry.SAFE)
+
 internal fun serverError(error: JsonObject): ConclaveException {
     val code = error.string("code") ?: "internal"
     val details = error.obj("details") ?: JsonObject(emptyMap())

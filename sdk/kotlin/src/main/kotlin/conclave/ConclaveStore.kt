@@ -78,7 +78,7 @@ public open class ConclaveStore internal constructor(
      * emits only the net changes. A collector that falls 10,000 changes behind fails with `limit_exceeded`.
      */
     override fun changes(prefix: String): Flow<Change> {
-        watched("$prefix*")
+        watched(checkPrefix(prefix) + "*")
         return core.changes.flow { it.store == store && it.key.startsWith(prefix) }
     }
 

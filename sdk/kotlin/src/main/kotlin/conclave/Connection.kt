@@ -152,7 +152,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         coroutineScope<Nothing> {
             launch {
                 core.liveness.watch(socket, welcome.long("ping_ms") ?: 20_000) { search(socket, it) }
-                socket.fail(unavailable("the server has stopped responding"))
+                socket.fail(Silence())
             }
             readFrames(socket)
         }
@@ -184,7 +184,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         nextUrl = (nextUrl + index + 1) % urls.size
         successor = opened
         core.liveness.moved()
-        silent.fail(unavailable("the server has stopped responding"))
+        silent.fail(Silence())
     }
 
     private suspend fun readFrames(socket: Socket): Nothing {

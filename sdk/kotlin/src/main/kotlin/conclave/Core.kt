@@ -58,6 +58,7 @@ internal class Core(private val room: String, options: RoomOptions) {
     @Volatile var sessionsLost = 0
         private set
     private val logsItsEnd = options.isBlocking
+    private val outages = if (options.isBlocking && options.observe) OutageLog(this) else null
 
     /** The client is connected, and its local copy is complete. */
     private val ready = MutableStateFlow(false)
@@ -132,6 +133,7 @@ internal class Core(private val room: String, options: RoomOptions) {
         lease.connected(helloSentAt, welcome.long("grace_ms"))
         clock.connected(welcome, helloSentAt)
         presence.resend()
+        outages?.connected()
         setStatus(Status.Connected(isNewPeer, isNewSession))
         tallies.connected(isNewSession)
         isNewSession = false
@@ -158,6 +160,7 @@ internal class Core(private val room: String, options: RoomOptions) {
     fun disconnected(error: ConclaveException) {
         requests.disconnected(error)
         lease.disconnected()
+        if (joined.isCompleted) outages?.disconnected(error)
         if (status.value is Status.Connected) setStatus(Status.Reconnecting(error))
     }
 

@@ -13,11 +13,14 @@ internal interface EntrySource {
 /** Entries under a prefix. They are current while the prefix has as many, and none that is newer than [maxRev]. */
 internal class Listing(val entries: List<Entry>, val maxRev: Long)
 
+/** The keys that a failed commit has returned, all at the revision [rev]. An absent one is `null`. */
+internal class ReturnedEntries(val entries: Map<String, Entry?>, val rev: Long)
+
 /**
  * The reads of one run of a transaction in a room without a local copy. They block the thread. Each key is read from
- * the servers once, so that the run sees one value of it.
+ * the servers once, so that the run sees one value of it, unless the commit of the run before has [returned] it.
  */
-internal class FetchedEntries(private val store: ConclaveStore) : EntrySource {
+internal class FetchedEntries(private val store: ConclaveStore, private val returned: ReturnedEntries?) : EntrySource {
     private val known = HashMap<String, Entry?>()
     private val listings = HashMap<String, Listing>()
 
@@ -31,8 +34,22 @@ internal class FetchedEntries(private val store: ConclaveStore) : EntrySource {
     var hasFailed = false
         private set
 
+    private var requests = 0
+    private var usesReturned = false
+
+    /** Whether all that the run has read is of one revision, and so needs no confirmation (W13). */
+    val isConsistent get() = listings.isEmpty() && requests + (if (usesReturned) 1 else 0) <= 1
+
+    /** The keys that a failed commit should return. A run that reads a list has to fetch that again anyway. */
+    val keys: List<String> get() = if (listings.isEmpty()) known.keys.toList() else emptyList()
+
     override fun get(place: Place): Entry? {
-        if (place.key !in known && listings.keys.none(place.key::startsWith)) {
+        if (place.key in known || listings.keys.any(place.key::startsWith)) return known[place.key]
+        if (returned != null && place.key in returned.entries) {
+            known[place.key] = returned.entries[place.key]
+            usesReturned = true
+            firstRev = returned.rev // It is older than any read of this run.
+        } else {
             known[place.key] = read(place.request("get")).obj("entry")?.toEntry()
         }
         return known[place.key]
@@ -45,6 +62,7 @@ internal class FetchedEntries(private val store: ConclaveStore) : EntrySource {
 
     private fun read(request: JsonObject): JsonObject {
         val response = runCatching { store.readBlocking(request) }.onFailure { hasFailed = true }.getOrThrow()
+        requests++
         firstRev = firstRev ?: response.long("rev")
         return response
     }

@@ -87,7 +87,10 @@ public class RoomOptions internal constructor() {
         fetchToken = null
     }
 
-    /** Sets a function that gets a fresh token. It is called when the servers need one, not at each reconnect. */
+    /**
+     * Sets a function that gets a fresh token. It is called when the servers need one, not at each reconnect. If it
+     * throws a [ConclaveException] with the code `forbidden`, the room ends. Other failures are retried.
+     */
     public fun token(fetch: suspend () -> String) {
         fixedToken = null
         fetchToken = fetch

@@ -17,6 +17,9 @@ import okio.ByteString
 private const val TOO_LARGE = 1009
 private const val DRAINING = 4002
 
+/** The answer to a server's close frame. With 1000, the peer would leave the room. */
+private const val GIVEN_UP = 4000
+
 private val finalCodes = mapOf(
     4100 to "unauthenticated",
     4101 to "forbidden",
@@ -89,6 +92,7 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
         }
 
         override fun onClosing(webSocket: WebSocket, code: Int, reason: String) {
+            webSocket.close(GIVEN_UP, null) // OkHttp releases the connection only after both close frames.
             isDraining = code == DRAINING
             val message = reason.ifEmpty { "$server closed the connection with code $code" }
             val retry = if (code in 4100..4199) Retry.NEVER else Retry.SAFE

@@ -38,6 +38,9 @@ internal class Tokens(private val scope: CoroutineScope, options: RoomOptions) {
         val token = result?.getOrNull()
         if (token != null && token.length <= MAX_LENGTH) return token
         val cause = result?.exceptionOrNull()
+        if (cause is ConclaveException && cause.code == "forbidden") {
+            throw ConclaveException(cause.code, cause.message, Retry.NEVER, cause.details, cause) // It has said stop.
+        }
         val reason = cause ?: if (result == null) "it has not returned" else "its result is too long for a token"
         throw ConclaveException("unauthenticated", "the token function failed: $reason", Retry.SAFE, cause = cause)
     }

@@ -70,7 +70,7 @@ internal class Draft(
     }
 
     override fun <T> entries(prefix: String, serializer: KSerializer<T>): Map<String, T> = whileOpen {
-        core.watch.checkKey(Place(store, "$prefix*"))
+        core.watch.checkKey(Place(store, checkPrefix(prefix) + "*"))
         checkNotComputed { it.startsWith(prefix) }
         batch.checkUnwritten(Place(store, prefix))
         listed += prefix
@@ -93,6 +93,7 @@ internal class Draft(
     }
 
     override fun deletePrefix(prefix: String) = whileOpen {
+        checkPrefix(prefix)
         checkNotComputed { it.startsWith(prefix) }
         written.keys.removeAll { it.startsWith(prefix) }
         moves.delete { it.startsWith(prefix) }

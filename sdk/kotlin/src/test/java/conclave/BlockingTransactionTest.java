@@ -115,7 +115,8 @@ class BlockingTransactionTest extends TwoRooms {
             if (runs.incrementAndGet() == 1) {
                 write.call();
             }
-            return after.run(tx);
+            tx.set("copy", String.valueOf(after.run(tx)));
+            return null;
         });
         assertEquals(2, runs.get());
     }
@@ -170,6 +171,37 @@ class BlockingTransactionTest extends TwoRooms {
             assertEquals(tx.get("a"), tx.get("b"));
             return null;
         });
+    }
+
+    @Test
+    void workThatOnlyReadsBusyKeysRunsTwice() throws Exception {
+        BlockingTransaction.Work<String> work = tx -> {
+            runs.incrementAndGet();
+            String seen = tx.get("a") + " " + tx.get("b");
+            rival.add("a", 1);
+            return seen;
+        };
+        assertEquals("1 null", room.transact(work));
+        assertEquals("3 null", room.withLock("job", 0, SECONDS, lock -> lock.transact(work)));
+        assertEquals(4, runs.get());
+    }
+
+    @Test
+    void aConflictOverValuesThatFitNoResponseRunsTheWorkAgain() throws Exception {
+        String large = String.join("", Collections.nCopies(60_000, "x"));
+        for (int key = 0; key < 40; key++) {
+            rival.set("large/" + key, large);
+        }
+        room.transact(tx -> {
+            for (int key = 0; key < 40; key++) {
+                tx.get("large/" + key);
+            }
+            if (runs.incrementAndGet() == 1) {
+                rival.set("large/0", large + "y");
+            }
+            return null;
+        });
+        assertEquals(2, runs.get());
     }
 
     @Test

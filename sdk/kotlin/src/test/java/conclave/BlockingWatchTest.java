@@ -6,11 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.util.Collections;
 import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
 
 class BlockingWatchTest extends TwoRooms {
@@ -52,6 +55,37 @@ class BlockingWatchTest extends TwoRooms {
         room.watch("job/3", updates::add);
         assertEquals("snapshot {job/3=3}", next());
         assertRefused("bad_request", () -> room.watch("job/*", updates::add));
+    }
+
+    @Test
+    void aListenerHasTheClassLoaderOfItsCaller() throws Exception {
+        BlockingQueue<ClassLoader> seen = new LinkedBlockingQueue<>();
+        try (URLClassLoader loader = new URLClassLoader(new URL[0])) {
+            threads.submit(() -> {
+                Thread.currentThread().setContextClassLoader(loader);
+                return room.watch("", update -> seen.add(Thread.currentThread().getContextClassLoader()));
+            }).get();
+            assertEquals(loader, seen.take());
+        }
+    }
+
+    @Test
+    void aWatchLogsAnOutageOnce() throws Exception {
+        BlockingQueue<String> warnings = new LinkedBlockingQueue<>();
+        Logger logger = Logger.getLogger("conclave");
+        logger.setFilter(record -> !record.getMessage().contains(name) || warnings.add(record.getMessage()));
+        try (Relay relay = new Relay(server, threads); BlockingRoom relayed = joinThrough(relay)) {
+            relayed.watch("job/", updates::add);
+            assertEquals("snapshot {}", next());
+            relay.setCut(true);
+            assertTrue(warnings.take().contains("a watch is interrupted"));
+            rival.set("job/1", 1);
+            relay.setCut(false);
+            assertEquals("{job/1=1} deleted []", next());
+            assertNull(warnings.poll());
+        } finally {
+            logger.setFilter(null);
+        }
     }
 
     @Test

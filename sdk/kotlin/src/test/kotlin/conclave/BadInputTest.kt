@@ -29,6 +29,13 @@ class BadInputTest {
     }
 
     @Test
+    fun `a pattern is refused as a prefix`() = roomTest {
+        val room = join()
+        assertRefused("bad_request", "is a pattern") { room.changes("vote/*") }
+        assertRefused("bad_request", "is a pattern") { room.transact { it.deletePrefix("vote/*") } }
+    }
+
+    @Test
     fun `the shortest wait for a held lock ends with lock_timeout`() = roomTest {
         val (holder, other) = join() to join()
         holder.lock("k") { assertRefused("lock_timeout", "") { other.lock("k", 1.milliseconds) { } } }

@@ -26,6 +26,7 @@ import kotlin.time.Duration.Companion.seconds
 /** A node whose frames the test writes, for orders of events that a real one cannot be made to produce. */
 private class ScriptedNode : WebSocket.Factory {
     private val requests = Channel<JsonObject>(Channel.UNLIMITED)
+    val closeCodes = Channel<Int>(Channel.UNLIMITED)
 
     @Volatile private lateinit var latest: Pair<WebSocket, WebSocketListener>
 
@@ -39,7 +40,15 @@ private class ScriptedNode : WebSocket.Factory {
 
             override fun send(bytes: ByteString) = false
 
-            override fun close(code: Int, reason: String?) = true.also { listener.onClosing(this, code, "") }
+            private var isClosed = false
+
+            override fun close(code: Int, reason: String?): Boolean {
+                if (isClosed) return false
+                isClosed = true
+                closeCodes.trySend(code)
+                listener.onClosing(this, code, "")
+                return true
+            }
 
             override fun cancel() = Unit
         }
@@ -59,6 +68,8 @@ private class ScriptedNode : WebSocket.Factory {
     }
 
     fun say(frame: String) = latest.let { (socket, listener) -> listener.onMessage(socket, frame) }
+
+    fun close(code: Int) = latest.let { (socket, listener) -> listener.onClosing(socket, code, "") }
 
     fun cut() = latest.let { (socket, listener) -> listener.onFailure(socket, IOException("cut"), null) }
 
@@ -103,6 +114,16 @@ class ScriptedNodeTest {
         assertEquals(listOf(null, "t2", "t3", "t4"), List(4) { node.refuse("unknown_key").string("token") })
         node.refuse("revoked")
         assertEquals("revoked", List(2) { statuses.receive() }.last().let { (it as Status.Closed).error?.reason })
+    }
+
+    @Test
+    fun `a server's close frame is answered, and not with the code that makes the peer leave`() = roomTest {
+        val node = ScriptedNode()
+        val joining = async { join { webSocketFactory = node } }
+        node.welcome(PEER)
+        joining.await()
+        node.close(4002)
+        assertEquals(4000, node.closeCodes.receive())
     }
 
     @Test
