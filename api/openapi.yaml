@@ -1291,8 +1291,10 @@ paths:
       summary: Send several requests at once
       description: >-
         Each part is authorized, limited, audited, counted and answered as if it had come alone with the batch's token.
-        A batch is not atomic, and its parts run concurrently, in no order. The response is sent when all of them have
-        finished. If the batch itself is refused with a status from 400 to 499, or with 503, no part has run.
+        A batch is not atomic. Its writes are applied in order, and its reads and renewals in no order. If a write gets
+        `batch_bytes` or an error of the class `safe` in place of being attempted, all later writes of its room get the
+        same. The response is sent when all parts have finished. If the batch itself is refused with a status from 400
+        to 499, or with 503, no part has run.
 
 
         A part may use the routes `stores/{store}`, `stores/{store}/keys/{key}`, `txn`, `locks` and

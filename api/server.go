@@ -109,6 +109,7 @@ func (s *Server) Close(ctx context.Context) error {
 	var err error
 	s.closeOnce.Do(func() {
 		close(s.svc.Closing)
+		s.front.Close()
 		err = s.hub.Drain(ctx)
 		s.running.Wait()
 		for _, remove := range s.remove {

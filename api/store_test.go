@@ -31,8 +31,9 @@ type testStore struct {
 	stopped chan struct{}
 	gate    admission.Gate
 
-	leaderAsked atomic.Int64 // calls of Status
-	leasesAsked atomic.Int64 // leases whose time left was asked for
+	leaderAsked   atomic.Int64 // calls of Status
+	groups, reads atomic.Int64 // calls of DoAll and of Read
+	leasesAsked   atomic.Int64 // leases whose time left was asked for
 
 	mu        sync.Mutex // guards all below, and applying
 	published *sync.Cond // with mu: something was
@@ -295,6 +296,19 @@ func (s *testStore) Do(ctx context.Context, c *fsm.Command) (*fsm.Result, error)
 	}
 }
 
+func (s *testStore) DoAll(calls []*cluster.Call) {
+	s.groups.Add(1)
+	var all sync.WaitGroup
+	all.Add(len(calls))
+	for _, call := range calls {
+		s.queue <- submission{call.Command, func(r *fsm.Result, err error) {
+			call.Result, call.Err = r, err
+			all.Done()
+		}}
+	}
+	all.Wait()
+}
+
 type testLane struct{ s *testStore }
 
 func (s *testStore) NewLane() service.Lane { return testLane{s} }
@@ -308,6 +322,7 @@ func (l testLane) Submit(c *fsm.Command, done func(*fsm.Result, error)) {
 }
 
 func (s *testStore) Read(ctx context.Context) (*fsm.View, error) {
+	s.reads.Add(1)
 	if err := s.broken(); err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -101,6 +102,7 @@ func (b *batcher) run() {
 		}
 		select {
 		case <-b.wake:
+			b.letOthersQueue()
 		case <-spaced.C:
 		case <-tick.C:
 			b.expireCommands(time.Now())
@@ -111,6 +113,17 @@ func (b *batcher) run() {
 			b.failAll()
 			return
 		}
+	}
+}
+
+// letOthersQueue yields the processor once if commands have just arrived, so that those which arrive with them share
+// their batch.
+func (b *batcher) letOthersQueue() {
+	b.mu.Lock()
+	arrived := b.queuedCommands > 0
+	b.mu.Unlock()
+	if arrived {
+		runtime.Gosched()
 	}
 }
 
@@ -205,7 +218,7 @@ func (b *batcher) take(out *sentBatch, lanes *[]*Lane, bytes int) {
 			return
 		}
 		out.bytes += p.size
-		out.large = out.large || p.size > smallCommand
+		out.large = out.large || p.large
 		out.commands = append(out.commands, group...)
 		b.queuedBytes -= p.size
 		b.queuedCommands -= len(group)

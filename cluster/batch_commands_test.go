@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,7 +17,7 @@ func queued(b *batcher, l *Lane, sizes ...int) {
 	for _, size := range sizes {
 		b.queuedBytes += size
 		b.queuedCommands++
-		if l.queue = append(l.queue, &pendingCommand{size: size}); len(l.queue) == 1 {
+		if l.queue = append(l.queue, &pendingCommand{size: size, large: size > smallCommand}); len(l.queue) == 1 {
 			b.enqueue(l)
 		}
 	}
@@ -116,6 +117,40 @@ func TestG12_NoBatchFollowsOneWithALargeCommand(t *testing.T) {
 		want := [][]int{{s}, {s}, {big}, {s, big, big}, {big, big}}
 		if !slices.EqualFunc(got, want, slices.Equal) {
 			t.Errorf("the batches are %v, want %v", got, want)
+		}
+	})
+}
+
+func TestG12_SmallWritesDoNotWaitForAGroupOfSmallOnes(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		g.ready()
+		node := g.leader()
+		l := node.leader.leads()
+		calls := make([]*Call, 64)
+		for i := range calls {
+			calls[i] = &Call{Context: t.Context(), Command: put("room", "key", "1")}
+		}
+		calls[1].Command.Room = ""
+		synctest.Wait()
+		resume := holdEntries(l)
+		var running sync.WaitGroup
+		running.Go(func() { node.DoAll(calls) })
+		synctest.Wait()
+		running.Go(func() { _, _ = node.Do(t.Context(), put("other", "key", "1")) })
+		synctest.Wait()
+		if got := len(waitingOf(l, node.env.self.Node)); got != 2 {
+			t.Errorf("%d batches were sent, want one for the group and one for the other write", got)
+		}
+		resume()
+		running.Wait()
+		if no := calls[1].Result.Refusal; no == nil || no.Code != fsm.CodeBadRequest {
+			t.Errorf("the malformed command got %v", no)
+		}
+		for i, call := range calls[2:] {
+			if want := calls[0].Result.Rev + uint64(i+1); call.Err != nil || call.Result.Rev != want {
+				t.Fatalf("got %+v, %v, want the revision %d", call.Result, call.Err, want)
+			}
 		}
 	})
 }

@@ -20,6 +20,7 @@ type pendingCommand struct {
 	encoded  []byte
 	span     string // of the client's request, "" if it is not traced
 	size     int    // the first command of a group has that of all, and the others 0
+	large    bool   // of the first command: small commands of other lanes may pass the group
 	more     int    // so many commands after it must be in the same batch
 	deadline time.Time
 	reply    func(*fsm.Result, error)
@@ -60,23 +61,31 @@ func (l *Lane) SubmitGroup(span string, commands []*fsm.Command, done func(int, 
 // submit queues all of the commands, or returns why it queues none. They have one deadline, so they also expire
 // together.
 func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
+	first, view, deadline := group[0], l.b.machine.View(), time.Now().Add(l.b.deadline)
+	for _, p := range group {
+		p.deadline = deadline
+		first.size += p.command.Size()
+		if no := checkCommand(view, p.command, first.size); no != nil {
+			return &fsm.Result{Rev: view.Rev(), Refusal: no}, nil
+		}
+	}
+	first.large = first.size > smallCommand
+	return nil, l.push(group)
+}
+
+// push queues a group whose commands have been checked and measured.
+func (l *Lane) push(group []*pendingCommand) error {
 	b, first := l.b, group[0]
-	now := time.Now()
 	if why := b.whyNoWrites(); why != "" {
-		return nil, &UnavailableError{why}
+		return &UnavailableError{why}
+	}
+	if b.link.longWithoutLeader() {
+		return &UnavailableError{"there has been no leader for some time"}
 	}
 	for _, p := range group {
-		p.deadline = now.Add(b.deadline)
-		first.size += p.command.Size()
-		if no := checkCommand(b.machine.View(), p.command, first.size); no != nil {
-			return &fsm.Result{Rev: b.machine.View().Rev(), Refusal: no}, nil
-		}
-		if b.link.longWithoutLeader() {
-			return nil, &UnavailableError{"there has been no leader for some time"}
-		}
 		var err error
 		if p.encoded, err = fsm.EncodeCommand(p.command); err != nil {
-			return nil, &UnavailableError{err.Error()}
+			return &UnavailableError{err.Error()}
 		}
 	}
 	b.mu.Lock()
@@ -86,7 +95,7 @@ func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 			reason = "the node is closing"
 		}
 		b.mu.Unlock()
-		return nil, &UnavailableError{reason}
+		return &UnavailableError{reason}
 	}
 	first.more = len(group) - 1
 	b.queuedBytes += first.size
@@ -95,20 +104,20 @@ func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 		b.enqueue(l)
 	}
 	b.reportOpen()
-	due := b.due(now)
+	due := b.due(time.Now())
 	b.mu.Unlock()
 	if due {
 		b.wake.send()
 	}
-	return nil, nil
+	return nil
 }
 
 // enqueue puts a lane that has commands behind the other lanes. The caller holds mu.
 func (b *batcher) enqueue(l *Lane) {
-	if l.queue[0].size <= smallCommand {
-		b.small = append(b.small, l)
-	} else {
+	if l.queue[0].large {
 		b.large = append(b.large, l)
+	} else {
+		b.small = append(b.small, l)
 	}
 }
 

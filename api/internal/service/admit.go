@@ -92,7 +92,7 @@ func (s *Service) checkExcess(ctx context.Context, c *fsm.Command) error {
 	if s.node.View().Excess(c) == nil {
 		return nil
 	}
-	v, err := s.node.Read(ctx)
+	v, err := s.read(ctx)
 	if err != nil {
 		return err
 	}

@@ -190,7 +190,7 @@ func (s *Service) checkPeerKey(ctx context.Context, room, session, peer, key str
 			return p, nil
 		}
 	}
-	view, err := s.node.Read(ctx)
+	view, err := s.read(ctx)
 	if err != nil {
 		return nil, err
 	}

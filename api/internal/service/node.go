@@ -24,6 +24,7 @@ type Node interface {
 	Relayed() (superseded, lost uint64)
 
 	Do(ctx context.Context, c *fsm.Command) (*fsm.Result, error)
+	DoAll(calls []*cluster.Call)
 	NewLane() Lane
 	Read(ctx context.Context) (*fsm.View, error)
 	Stale() (*fsm.View, error)

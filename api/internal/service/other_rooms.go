@@ -30,7 +30,7 @@ func (s *Service) RequireRules(ctx context.Context, c *fsm.Command) error {
 	if c.CheckRules(s.node.View().Rules()) == nil {
 		return nil
 	}
-	v, err := s.node.Read(ctx)
+	v, err := s.read(ctx)
 	if err != nil {
 		return err
 	}

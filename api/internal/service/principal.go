@@ -219,7 +219,7 @@ func (s *Service) NotRevoked(ctx context.Context, who *Principal) error {
 	if !s.SeemsRevoked(who) {
 		return nil
 	}
-	v, err := s.node.Read(ctx)
+	v, err := s.read(ctx)
 	if err != nil {
 		return err
 	}

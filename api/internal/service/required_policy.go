@@ -23,7 +23,7 @@ func (s *Service) requirePolicy(ctx context.Context, who *Principal, room string
 	if p := who.peer; p != nil && p.Token != nil && (p.Token.Role == access.Server || p.Token.Role == access.Operator) {
 		return nil
 	}
-	v, err := s.node.Read(ctx) // this node may be behind
+	v, err := s.read(ctx) // this node may be behind
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func (s *Service) NewSession(profile string, idle int64) (_ *fsm.Open, ok bool) 
 // many reads share. A stale read needs no leader. Sockets use runReads instead, where one round serves all
 // waiting reads.
 func (s *Service) View(ctx context.Context, q protocol.Consistency) (*fsm.View, error) {
-	read := s.node.Read
+	read := s.read
 	if q.Stale {
 		read = func(context.Context) (*fsm.View, error) { return s.node.Stale() }
 	}

@@ -38,7 +38,7 @@ func (s *Service) Allowed(ctx context.Context, room string, by *fsm.Caller, may 
 	if err == nil && may(&x) == nil {
 		return nil
 	}
-	v, err := s.node.Read(ctx)
+	v, err := s.read(ctx)
 	if err != nil {
 		return err
 	}

@@ -15,8 +15,9 @@ import (
 	"conclave/client/wire"
 )
 
-// RouteBatch carries several requests. Each part passes through all the middleware and the handler of its own route, on
-// a goroutine of its own. Only its memory comes from the batch, so that parts never wait for each other.
+// RouteBatch carries several requests. Each part passes through all the middleware and the handler of its own route: a
+// read on a goroutine of its own, and a write in the batch's pipeline. Its memory comes from the batch, so that it never
+// waits for any.
 const RouteBatch = "/v1/batch"
 
 const (
@@ -38,8 +39,9 @@ var errBatchMemory = wire.Errorf(wire.LimitExceeded, "batch_bytes: this node has
 // isBatch reports whether the request is a whole batch, which never waits for memory.
 func (in *Input) isBatch() bool { return in.c.FullPath() == RouteBatch }
 
-// batch is the memory that the responses of the parts share.
+// batch is what the parts share: the order of the writes, and the memory of the responses.
 type batch struct {
+	pipeline
 	free      atomic.Int64 // bytes that are reserved, and that no part has taken yet
 	overdraft atomic.Int64 // bytes of the node's budget that parts have taken beyond the reservation
 }
@@ -71,15 +73,27 @@ func (s *Front) Batch(routes http.Handler) Handler {
 		b.free.Store(int64(reserved - ownResponseBytes*len(parts)))
 
 		began := time.Now()
-		var running sync.WaitGroup
-		for _, p := range parts {
-			running.Go(func() { s.servePart(routes, c.Request, p) })
-		}
-		running.Wait()
+		s.serveParts(routes, c.Request, b, parts)
 		limit.StopwatchOf(c.Request.Context()).Waited(began) // each part has been charged for its work
 		in.place += int(b.overdraft.Load())
 		return s.answerBatch(c, parts)
 	}
+}
+
+// serveParts returns when all parts have their responses.
+func (s *Front) serveParts(routes http.Handler, r *http.Request, b *batch, parts []*part) {
+	r = r.WithContext(service.WithSharedRead(r.Context()))
+	var running sync.WaitGroup
+	for _, p := range parts {
+		serve := func() { s.servePart(routes, r, p) }
+		if p.waitsForLeader() {
+			running.Go(serve)
+		} else {
+			s.begin(p, serve)
+		}
+	}
+	s.finish(r.Context(), &b.pipeline, &running)
+	running.Wait()
 }
 
 // parse takes the parts from the body, and reserves the memory of their commands. Errors are left in the input.

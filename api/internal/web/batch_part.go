@@ -14,6 +14,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
+	"conclave/cluster"
 )
 
 // partRoutes are the routes that a batch may carry.
@@ -56,6 +57,10 @@ type part struct {
 	refusal *wire.Error // it is not served
 	taken   int         // bytes that its response has of the batch's
 
+	runner     *runner  // nil unless it is in the pipeline
+	otherRooms []string // that its command may write
+	call       cluster.Call
+
 	status   int
 	header   http.Header
 	response []byte
@@ -69,6 +74,13 @@ func partOf(r *http.Request) *part {
 
 // InBatch reports whether the request is a part of a batch, which must not wait.
 func (in *Input) InBatch() bool { return partOf(in.Request()) != nil }
+
+// waitsForLeader reports whether the part is a read or a renewal, which wait for the leader without a command.
+func (p *part) waitsForLeader() bool {
+	segments := strings.SplitN(p.Path, "/", 6)
+	renews := p.Method == http.MethodPut && len(segments) == 6 && segments[4] == "locks"
+	return renews || p.Method == http.MethodGet
+}
 
 // servePart runs a part as a request on the connection of its batch.
 func (s *Front) servePart(routes http.Handler, batch *http.Request, p *part) {

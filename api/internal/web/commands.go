@@ -52,7 +52,14 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 		for _, room := range cmd.Txn.OtherWrittenRooms() {
 			debt = max(debt, s.limits.Throttle.Debt(limit.WritersOf(room)))
 		}
-		pause(in.Request().Context(), debt)
+		pause(in.Request(), debt)
+	}
+	apply := s.svc.DoPaced
+	if p := partOf(in.Request()); p != nil {
+		if bad := p.checkOrder(cmd); bad != nil {
+			return nil, bad
+		}
+		apply = p.submit
 	}
 	if bad := s.reserveAhead(in, cmd); bad != nil {
 		return nil, bad
@@ -61,7 +68,7 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.svc.DoPaced(in.Request().Context(), cmd)
+	r, err := apply(in.Request().Context(), cmd)
 	r = s.svc.HideSession(cmd, r)
 	s.svc.Settle(cmd, t, r)
 	if err := protocol.Outcome(r, err); err != nil {

@@ -80,7 +80,7 @@ func (s *Front) Probe(r gin.IRoutes, path string, h Handler) {
 func (s *Front) Read(r gin.IRoutes, path string, h Handler) {
 	s.Probe(r, path, func(c *gin.Context, in *Input) error {
 		if bad := in.Remote.MayRead(); bad != nil {
-			pause(c.Request.Context(), limit.RefusalPause) // so that a client which asks again at once costs little
+			pause(c.Request, limit.RefusalPause) // so that a client which asks again at once costs little
 			return bad
 		}
 		return h(c, in)
@@ -102,7 +102,7 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 		if peer := sender.PeerID(); peer != "" { // the work that its writes cause is charged under that name
 			debtor.Room, debtor.Name = roomOf(c), peer
 		}
-		pause(c.Request.Context(), throttle.Spare(debtor, throttle.Debt(user.Caller), 0, 0))
+		pause(c.Request, throttle.Spare(debtor, throttle.Debt(user.Caller), 0, 0))
 		if err := in.serve(h); err != nil {
 			s.logRefusal(c, err)
 			s.Fail(c, err)
@@ -145,6 +145,7 @@ func (s *Front) FailStatus(c *gin.Context, status int, e *wire.Error) {
 	} else {
 		s.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
 	}
+	noteRefusal(c, e)
 	if !c.Writer.Written() {
 		writeProblemStatus(c.Writer, status, e)
 	}

@@ -3,7 +3,8 @@
 //
 // It guarantees that a body is bounded before it is read, and that a request is checked in the protocol's order: form,
 // rights, state. It must never keep a *gin.Context beyond its handler, because gin reuses them. Packages rooms, admin
-// and socket call it. Its only goroutines serve the parts of a batch, which waits for them.
+// and socket call it. Its only goroutines and coroutines serve the parts of a batch, which waits for them. Close stops
+// the idle ones.
 package web
 
 import (
@@ -30,9 +31,13 @@ type Front struct {
 	limits  *limit.Limits
 	metrics *metrics.Set
 	hosts   hostSet // names of this server that clients on this machine may use
+	runners runnerPool
 }
 
 // New returns the front of a node.
 func New(cfg Config, node service.Node, svc *service.Service, limits *limit.Limits, m *metrics.Set) *Front {
 	return &Front{cfg: cfg, node: node, svc: svc, limits: limits, metrics: m, hosts: newHostSet(&cfg)}
 }
+
+// Close stops the coroutines that wait for the next batch. Requests are still served.
+func (s *Front) Close() { s.runners.close() }

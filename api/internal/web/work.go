@@ -14,17 +14,17 @@ import (
 // AwaitTurn has a request over HTTP wait if both its address and its connection have caused much work.
 func (s *Front) AwaitTurn(c *gin.Context) {
 	t, u := s.limits.Throttle, limit.User{Addr: s.limits.ClientAddress(c.Request), Name: c.Request.RemoteAddr}
-	pause(c.Request.Context(), t.Spare(u, t.Arrived(u.Addr, limit.HttpRequestTime), 0, limit.HttpRequestTime))
+	pause(c.Request, t.Spare(u, t.Arrived(u.Addr, limit.HttpRequestTime), 0, limit.HttpRequestTime))
 }
 
-// roomOf returns the room in the path of a request that a peer has sent, which is therefore valid.
+// roomOf returns the room in the path of a request, "" if it is not properly escaped.
 func roomOf(c *gin.Context) string {
 	room, _ := url.PathUnescape(c.Param("room"))
 	return room
 }
 
-// pause waits, which is no work.
-func pause(ctx context.Context, wait time.Duration) {
+// sleep waits, which is no work.
+func sleep(ctx context.Context, wait time.Duration) {
 	if wait <= 0 {
 		return
 	}

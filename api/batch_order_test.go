@@ -1,0 +1,113 @@
+package api
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"conclave/client/wire"
+	"conclave/cluster"
+	"conclave/internal/memnet"
+)
+
+func TestG11_TheWritesOfABatchAreAppliedInOrder(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, unhurried())
+		s.open("r")
+		for padding, groups := range map[int]int64{0: 1, 2000: 3} {
+			var parts []wire.BatchRequest
+			for i := range 50 {
+				value := fmt.Sprintf(`"%d%s"`, i, strings.Repeat(" ", padding))
+				parts = append(parts, partFor("PUT", keys+"k", value), partFor("PUT", keys+"k?nonsense", "1"),
+					partFor("GET", keys+"k", ""), partFor("PUT", keys+"k", value, "If-None-Match", "*"), partFor("PUT", keys+"k", value))
+			}
+			before, reads, rev := s.store.groups.Load(), s.store.reads.Load(), s.store.View().Rev()
+			for five := range slices.Chunk(s.batch(parts), 5) {
+				five[1].refused(wire.BadRequest)
+				five[3].refused(wire.Conflict)
+				rev += 2
+				if got := [...]uint64{five[0].number("rev"), five[4].number("rev")}; got != [...]uint64{rev - 1, rev} {
+					t.Fatalf("got the revisions %v, want %d and the one before", got, rev)
+				}
+			}
+			if got, asked := s.store.groups.Load()-before, s.store.reads.Load()-reads; got != groups || asked != 1 {
+				t.Errorf("the batch has taken %d groups and %d reads, want %d and 1", got, asked, groups)
+			}
+		}
+	})
+}
+
+func TestG11_NoWriteOvertakesOneThatIsToBeSentAgain(t *testing.T) {
+	large := `"` + strings.Repeat("x", 40<<10) + `"`
+	costly := `{"then":[{"do":"get","key":"large"},{"do":"put","room":"r/2","key":"k","value":1}]}`
+	for name, first := range map[string]wire.BatchRequest{
+		"a large body":     partFor("PUT", "/v1/rooms/r%2f2/stores/default/keys/k", large),
+		"a large response": partFor("POST", "/v1/rooms/r/txn", costly),
+	} {
+		memnet.Bubble(t, func(t *testing.T) {
+			s := newTestServer(t, Config{})
+			for _, room := range []string{"r", "r%2F2", "other"} {
+				s.open(room)
+			}
+			s.do("PUT", keys+"large", large).want(201)
+			put := func(room string) wire.BatchRequest {
+				return partFor("PUT", "/v1/rooms/"+room+"/stores/default/keys/k", "1")
+			}
+			across := partFor("POST", "/v1/rooms/nowhere/txn", `{"then":[{"do":"delete","room":"r/2","key":"k"}]}`)
+			replies := s.batch([]wire.BatchRequest{put("r%2F2"), first, put("r%2F2"), across, put("other")})
+			replies[0].want(201)
+			for _, r := range replies[1:4] {
+				if d := r.refused(wire.LimitExceeded); d["limit"] != "batch_bytes" {
+					t.Errorf("after %s: got %s", name, r.body)
+				}
+			}
+			replies[4].want(201)
+		})
+	}
+}
+
+func TestG11_NoWriteOvertakesARateLimitedOne(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		signer := newKeyFile(t)
+		s := newTestServer(t, Config{Auth: signer.Verifier, TokenWritesPerS: 1, TokenWritesBurst: 1})
+		as := signer.as("app", "server")
+		s.do("PUT", "/v1/rooms/r", "", signer.operator()...).want(201)
+		put := partFor("PUT", keys+"k", "1")
+		release := partFor("DELETE", "/v1/rooms/r/locks/default/k?break", "") // alone, it may exceed the limit
+		replies := s.batch([]wire.BatchRequest{put, put, release}, as...)
+		replies[0].want(201)
+		replies[1].refused(wire.RateLimited)
+		replies[2].refused(wire.RateLimited)
+	})
+}
+
+func TestBatch_NoGroupFollowsOneThatHasFailed(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, unhurried())
+		s.open("r")
+		s.store.breakWith(&cluster.UnknownError{Reason: "no outcome in time"})
+		replies := s.batch(slices.Repeat([]wire.BatchRequest{partFor("PUT", keys+"k", `"`+strings.Repeat("x", 8000)+`"`)}, 40))
+		replies[0].refused(wire.UnknownOutcome)
+		replies[39].refused(wire.Unavailable)
+		if n := s.store.groups.Load(); n != 1 {
+			t.Errorf("%d groups were submitted", n)
+		}
+	})
+}
+
+func TestG12_AThrottledBatchWaitsOnceForItsWrites(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, Config{})
+		s.open("r")
+		s.limits.Throttle.Arrived(netip.MustParseAddr("10.0.0.2"), 0)
+		s.limits.Throttle.Arrived(netip.MustParseAddr("127.0.0.1"), time.Hour) // no debt is longer than a second
+		began := time.Now()
+		s.batch(slices.Repeat([]wire.BatchRequest{partFor("PUT", keys+"k", "1")}, 256))
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("the batch took %v", took)
+		}
+	})
+}
