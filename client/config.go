@@ -43,8 +43,8 @@ type Config struct {
 	// Token returns the token; nil sends none. See ServerToken and StaticToken.
 	Token TokenSource
 	// LastingRooms names a backend's persistent rooms; a name may end in "*". Every call that opens, joins, writes or
-	// locks one makes it persistent, unless that call has OpenSession, Linger, IdleTimeout or Passive. Until one is
-	// opened, it reads as empty instead of failing with ErrNoSession.
+	// locks one makes it persistent, unless that call has OpenSession, Linger, IdleTimeout or Passive. An observer opens
+	// nothing. Until one is opened, it reads as empty instead of failing with ErrNoSession.
 	LastingRooms []string
 	// Fences names up to 16 locks that another process holds, such as this one's parent. An HTTP changes a room only
 	// while all of them are held, and otherwise returns ErrStaleFence. Releases and renewals do not depend on them. Dial

@@ -3,23 +3,26 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
 	"conclave/client/wire"
 )
 
-// Fenced writes to a room as the holder of a lock. The servers apply its writes, to any key of any store, only while
-// the lock is held. Otherwise the error is ErrStaleFence, even if this process does not know of the loss yet.
+// Fenced changes a room as the holder of a lock. The servers apply its changes only while the lock is held. Otherwise
+// the error is ErrStaleFence, even if this process does not know of the loss yet.
 //
-// Its methods do what those of Room do, and need no Under for the locked key. Read through the Room or the HTTP.
+// Its methods do what those of HTTP do, and need no Under for the locked key. Read through the Room or the HTTP. With the
+// lock of a joined Room, it offers the writes of keys and messages, and its other calls fail with ErrBadRequest.
 type Fenced struct {
-	room roomAccess // to which it writes
-	home roomAccess // that has the lock
-	lock *Lock
-	err  error // why the handle cannot be used; the other fields may then be nil
+	lock  *Lock
+	outer *Fenced // through which lock was taken, with the same owner; may be nil
+	room  string  // which it changes
+	err   error   // why the handle cannot be used; the other fields may then be empty
+
+	joined *Room // nil over HTTP
+	h      *HTTP
+	given  requestOptions // the options of Fenced.Room
 }
 
 // Fenced returns a handle whose writes depend on a lock that this Room has taken. With any other lock, they fail
@@ -28,7 +31,7 @@ func (r *Room) Fenced(l *Lock) *Fenced {
 	if l == nil {
 		return &Fenced{err: errNoLock()}
 	}
-	return &Fenced{room: r, home: r, lock: l, err: r.checkLock(l.origin())}
+	return &Fenced{lock: l, room: r.name, joined: r, err: r.checkLock(l.origin())}
 }
 
 // WithFencedLock is WithLock for work that writes through a Fenced.
@@ -71,51 +74,120 @@ func (f *Fenced) Add(ctx context.Context, key string, by any, opts ...WriteOptio
 	return asComputed(f.write(ctx, addOp(key, by), opts))
 }
 
+// MergePatch applies a JSON merge patch (RFC 7396).
+func (f *Fenced) MergePatch(ctx context.Context, key string, patch any, opts ...WriteOption) (*Computed, error) {
+	return asComputed(f.write(ctx, mergePatchOp(key, patch), opts))
+}
+
+// JSONPatch applies a JSON patch (RFC 6902).
+func (f *Fenced) JSONPatch(ctx context.Context, key string, ops any, opts ...WriteOption) (*Computed, error) {
+	return asComputed(f.write(ctx, jsonPatchOp(key, ops), opts))
+}
+
+// Merge writes some keys of a store and deletes others.
+func (f *Fenced) Merge(
+	ctx context.Context, set map[string]any, remove []string, opts ...WriteOption,
+) (rev uint64, err error) {
+	return asRevision(f.write(ctx, mergeOp(set, remove), opts))
+}
+
+// Replace replaces the whole content of a store.
+func (f *Fenced) Replace(ctx context.Context, data map[string]any, opts ...WriteOption) (rev uint64, err error) {
+	return asRevision(f.write(ctx, replaceOp(data), opts))
+}
+
+// DeletePrefix deletes all keys that start with prefix.
+func (f *Fenced) DeletePrefix(ctx context.Context, prefix string, opts ...WriteOption) (*Deleted, error) {
+	return asDeleted(f.write(ctx, operation{Op: DeletePrefixOp(prefix)}, opts))
+}
+
+// Send sends a message. An Ephemeral one needs a lock of HTTP.
+func (f *Fenced) Send(ctx context.Context, topic string, data any, opts ...SendOption) (rev uint64, err error) {
+	if f.joined == nil {
+		if err := f.checkHTTP("Send"); err != nil {
+			return 0, err
+		}
+		return f.h.Send(ctx, f.room, topic, data, slices.Concat([]SendOption{f.option()}, opts)...)
+	}
+	m, err := newMessage(topic, data, opts)
+	if err != nil {
+		return 0, err
+	}
+	if m.Ephemeral {
+		return 0, f.checkHTTP("Ephemeral")
+	}
+	return asRevision(f.writeJoined(ctx, m))
+}
+
+// DeleteMessage deletes a kept message.
+func (f *Fenced) DeleteMessage(ctx context.Context, topic, id string, opts ...RequestOption) (*Deleted, error) {
+	options := make([]WriteOption, len(opts))
+	for i, o := range opts {
+		options[i] = o
+	}
+	return asDeleted(f.write(ctx, operation{Op: DeleteMessageOp(topic, id)}, options))
+}
+
 // Transact is the function Transact under the lock.
 func (f *Fenced) Transact(ctx context.Context, work func(tx *Tx) error) (rev uint64, err error) {
 	if err := f.check(); err != nil {
 		return 0, err
 	}
-	once := *f
-	if r, ok := f.room.(*httpRoom); ok {
-		once.room = r.fork()
+	if f.joined != nil {
+		return transact(ctx, f.joined, f.Txn, true, work)
 	}
-	return transact(ctx, once.room, once.Txn, true, work)
+	r := &httpRoom{h: f.h, name: f.room, request: f.h.opening(f.room, f.writeOptions())}
+	return transact(ctx, r, f.under(r.Txn), true, work)
 }
 
-// Txn runs a transaction, which can have all other kinds of writes. Else can only read, because that branch also runs
-// if the lock is lost.
+// Txn runs a transaction. In a joined Room, Else can only read, because there that branch also runs if the lock is lost.
 func (f *Fenced) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
-	l := f.lock
-	switch err := f.check(); {
-	case err != nil:
-		return nil, err
-	case l.Err() != nil:
-		return nil, lostError(l, l.Err())
-	case slices.ContainsFunc(t.Else, func(op Op) bool { return op.Do != "get" }):
-		return nil, wire.Errorf(wire.BadRequest, "txn: under a lock, Else can only read")
+	if f.joined != nil {
+		return f.under(f.txnJoined)(ctx, t)
 	}
-	under := Txn{If: append(slices.Clone(t.If), l.Cond()), Else: t.Else, SumsOnly: t.SumsOnly}
-	for _, op := range t.Then {
-		under.Then = append(under.Then, f.withFence(op))
-	}
-	result, err := f.room.Txn(ctx, under)
-	if l.overHTTP && f.endsHome(err, f.room.Name()) {
-		return nil, lostError(l, errors.New("the room's session has ended"))
-	}
-	if err != nil || result.Applied {
-		return result, err
-	}
-	if len(t.If) > 0 { // a lock that is still held was held then, so another condition has failed
-		held, err := f.home.Validate(ctx, l.key, l.fence, InStore(l.store))
-		if err != nil && (!l.overHTTP || !f.endsHome(err, f.home.Name())) {
+	return f.under(func(ctx context.Context, t Txn) (*TxnResult, error) {
+		return f.h.txn(ctx, f.room, t, f.writeOptions())
+	})(ctx, t)
+}
+
+// under returns a txnFunc whose operations can write the locked keys.
+func (f *Fenced) under(txn txnFunc) txnFunc {
+	return func(ctx context.Context, t Txn) (*TxnResult, error) {
+		if err := f.checkHeld(); err != nil {
 			return nil, err
 		}
-		if held {
-			return result, nil
+		t.Then, t.Else = slices.Clone(t.Then), slices.Clone(t.Else)
+		for _, ops := range [][]Op{t.Then, t.Else} {
+			for i := range ops {
+				f.addFences(&ops[i])
+			}
 		}
+		return txn(ctx, t)
 	}
-	return nil, lostError(l, errors.New("the servers have refused its fence"))
+}
+
+func (f *Fenced) write(ctx context.Context, op operation, opts []WriteOption) (*outcome, error) {
+	if err := f.checkHeld(); err != nil {
+		return nil, err
+	}
+	if f.joined != nil {
+		c, err := newChange(op, opts)
+		if err != nil {
+			return nil, err
+		}
+		return f.writeJoined(ctx, c)
+	}
+	addFences := writeFunc(func(c *change) error { f.addFences(&c.Op); return nil })
+	all := slices.Concat([]WriteOption{f.option(), LockOwner(f.lock.owner)}, opts, []WriteOption{addFences})
+	return f.h.write(ctx, f.room, op, all)
+}
+
+// locks returns those on which the handle's changes depend.
+func (f *Fenced) locks() (all []*Lock) {
+	for ; f != nil; f = f.outer {
+		all = append(all, f.lock)
+	}
+	return all
 }
 
 // check returns why the handle cannot be used.
@@ -126,55 +198,36 @@ func (f *Fenced) check() error {
 	return f.err
 }
 
-// endsHome reports whether the error of a request to a room says that the session of the lock is over.
-func (f *Fenced) endsHome(err error, room string) bool {
-	e, ok := errors.AsType[*wire.Error](err)
-	if !ok || e.Code != wire.NoSession && e.Code != wire.SessionEnded {
-		return false
+// checkHeld is check, and also reports a loss that this process knows of.
+func (f *Fenced) checkHeld() error {
+	if err := f.check(); err != nil {
+		return err
 	}
-	named, _ := e.Details["room"].(string)
-	return cmp.Or(named, room) == f.home.Name()
+	for _, l := range f.locks() {
+		if err := l.Err(); err != nil {
+			return lostError(l, err)
+		}
+	}
+	return nil
 }
 
 func errNoLock() error {
 	return wire.Errorf(wire.BadRequest, "Fenced(nil): there is no lock of this client; look at the error of Lock")
 }
 
-// withFence adds the fence to an operation that may write the locked key.
-func (f *Fenced) withFence(op Op) Op {
-	l := f.lock
-	switch {
-	case cmp.Or(op.Room, f.room.Name()) != f.home.Name():
-	case storeName(op.Store) != l.store, slices.Contains([]string{"get", "acquire", "release"}, op.Do):
-	case op.Do == "merge", op.Do == "replace", op.Prefix != nil:
-		fences := map[string]uint64{l.key: l.fence}
-		maps.Copy(fences, op.Fences)
-		op.Fences = fences
-	case op.Key == l.key && op.Fence == nil:
-		op.Fence = new(l.fence)
+// addFences adds their fences to an operation that may write locked keys.
+func (f *Fenced) addFences(op *Op) {
+	for _, l := range f.locks() {
+		room, _ := l.origin()
+		switch {
+		case cmp.Or(op.Room, f.room) != room:
+		case storeName(op.Store) != l.store, slices.Contains([]string{"get", "acquire", "release"}, op.Do):
+		case op.Do == "merge", op.Do == "replace", op.Prefix != nil:
+			fences := map[string]uint64{l.key: l.fence}
+			maps.Copy(fences, op.Fences)
+			op.Fences = fences
+		case op.Key == l.key && op.Fence == nil:
+			op.Fence = new(l.fence)
+		}
 	}
-	return op
-}
-
-func (f *Fenced) write(ctx context.Context, op operation, opts []WriteOption) (*outcome, error) {
-	c, err := newChange(op, opts)
-	if err == nil {
-		err = c.request.refuseInRoom()
-	}
-	if err != nil {
-		return nil, err
-	}
-	result, err := f.Txn(ctx, Txn{Then: []Op{c.Op}})
-	if err != nil {
-		return nil, err
-	}
-	if len(result.Results) != 1 {
-		return nil, fmt.Errorf("response to %s: %d results", op.Do, len(result.Results))
-	}
-	one := result.Results[0]
-	o := &outcome{Value: one.Value, Existed: one.Existed != nil && *one.Existed, Rev: result.Rev}
-	if one.Version != nil {
-		o.Version = *one.Version
-	}
-	return o, nil
 }

@@ -150,6 +150,10 @@ func problemError(body []byte) error {
 	}
 	if p.Code == wire.NoSession {
 		message = "the room has no live session; to open a persistent one, write or lock with client.OpenLasting()"
+		if room, ok := p.Details["room"].(string); ok { // one of a transaction's rooms
+			message = fmt.Sprintf("the room %q has no live session; to open a persistent one, "+
+				"name it in Config.LastingRooms, or pass client.OpenLasting() to Tx.Room", room)
+		}
 	}
 	return refusalError(&wire.Error{Code: p.Code, Message: message, Retry: p.Retry, Details: p.Details})
 }

@@ -165,7 +165,7 @@ func TestHTTP_queue_lets_reads_and_writes_under_a_lock_pass_other_writes(t *test
 		for _, path := range c.requests()[sent:] {
 			got = append(got, path[strings.LastIndex(path, "/")+1:])
 		}
-		equal(t, got, []string{"import", "read", "locked", "import", "txn", "txn", "import"})
+		equal(t, got, []string{"import", "read", "locked", "import", "txn", "other", "import"})
 		if err := l.Unlock(ctx); err != nil {
 			t.Error(err)
 		}

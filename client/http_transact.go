@@ -1,9 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 
 	"conclave/client/wire"
@@ -25,29 +25,11 @@ func (h *HTTP) Transact(
 	return transact(ctx, r, r.Txn, false, f)
 }
 
-// Fenced returns a handle whose writes depend on a lock that was taken over HTTP. They go to the lock's room, and
-// Fenced.Room returns the handle for another one.
-func (h *HTTP) Fenced(l *Lock) *Fenced {
-	if l == nil || !l.overHTTP {
-		return &Fenced{err: errNoLock()}
-	}
-	k := l.keeper.(httpKeeper)
-	home := &httpRoom{h: h, name: k.room, request: requestOptions{session: k.session, owner: l.owner}}
-	return &Fenced{room: home, home: home, lock: l}
-}
-
-// WithFencedLock is WithLock for work that writes through a Fenced.
-func (h *HTTP) WithFencedLock(
-	ctx context.Context, room, key string, work func(ctx context.Context, held *Fenced) error, opts ...LockOption,
-) error {
-	return h.WithLock(ctx, room, key, func(ctx context.Context, l *Lock) error { return work(ctx, h.Fenced(l)) }, opts...)
-}
-
 // httpRoom is one room over HTTP. After its first read, all of its requests name the session of that read.
 type httpRoom struct {
 	h       *HTTP
 	name    string
-	isOther bool // it is another room of a transaction: it may have no session, and stays in none
+	isOther bool // it is another room of a transaction: it may have no session, and its reads choose none
 
 	mu      sync.Mutex
 	request requestOptions // guarded by mu
@@ -55,9 +37,6 @@ type httpRoom struct {
 
 // Name returns the name of the room.
 func (r *httpRoom) Name() string { return r.name }
-
-// fork returns a copy whose reads do not tie r to a session.
-func (r *httpRoom) fork() *httpRoom { return &httpRoom{h: r.h, name: r.name, request: r.options()} }
 
 func (r *httpRoom) options() requestOptions {
 	r.mu.Lock()
@@ -91,9 +70,10 @@ func (r *httpRoom) list(ctx context.Context, opts ...ListOption) (*Entries, erro
 // read leaves out as it is if the room has no session, and a write would open one.
 func (r *httpRoom) read(ctx context.Context, path string, q *query, out any) (rev uint64, err error) {
 	if q.request.session != "" {
-		return 0, wire.Errorf(wire.BadRequest, "pass InSession to Transact, not to its reads")
+		return 0, wire.Errorf(wire.BadRequest, "pass InSession to Transact or Tx.Room, not to its reads")
 	}
 	q.request = r.options()
+	q.request.session = cmp.Or(q.inTx.Session, q.request.session)
 	c := readCall(path, q)
 	err = r.h.do(ctx, c, out)
 	r.mu.Lock()
@@ -101,20 +81,13 @@ func (r *httpRoom) read(ctx context.Context, path string, q *query, out any) (re
 	if r.request.session == "" && !r.isOther {
 		r.request.session = c.session
 	}
-	if errors.Is(err, ErrNoSession) && (r.isOther || r.request.lasting || r.request.open != 0) {
+	opens := r.request.lifetime != lifetime{} || q.inTx.Lasting || q.inTx.OpenMS != 0
+	if errors.Is(err, ErrNoSession) && (r.isOther || opens) {
 		return 0, nil
 	}
 	return c.rev, err
 }
 
 func (r *httpRoom) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
-	t, o := withinRoom(r.name, t), r.options()
-	if slices.ContainsFunc(t.Then, writesOtherRoom) { // it opens no room
-		o.lasting, o.open = false, 0
-	}
-	return r.h.txn(ctx, r.name, t, o)
-}
-
-func (r *httpRoom) Validate(ctx context.Context, key string, fence uint64, in ...StoreOption) (bool, error) {
-	return r.h.Validate(ctx, r.name, key, fence, in...)
+	return r.h.txn(ctx, r.name, t, r.options())
 }

@@ -77,14 +77,19 @@ func (h *HTTP) DeletePrefix(ctx context.Context, room, prefix string, opts ...Wr
 // Txn runs a transaction, as Room.Txn does. Its locks are taken and released, and its fences count,
 // in the name of LockOwner, or else of the lock whose Cond it has.
 //
-// Conditions and operations with a Room concern that room. If the transaction writes another room, each written room
-// needs a session, and each result has the revision of its own key.
+// Conditions and operations with a Room concern that room. Txn.Rooms has the options of those rooms, and
+// Config.LastingRooms applies to each one that is written. If another room is written, each result has the revision of
+// its own key.
 func (h *HTTP) Txn(ctx context.Context, room string, t Txn, opts ...RequestOption) (*TxnResult, error) {
 	return h.txn(ctx, room, t, newRequestOptions(opts))
 }
 
 func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*TxnResult, error) {
 	t = withinRoom(room, t)
+	o, err := h.completeRooms(room, &t, o)
+	if err != nil {
+		return nil, err
+	}
 	for _, c := range t.If {
 		o.owner = cmp.Or(o.owner, c.Owner)
 	}
@@ -108,9 +113,6 @@ func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*
 	c.releases = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "release" })
 	c.onlyReads = !slices.ContainsFunc(ops, func(op Op) bool { return op.Do != "get" })
 	c.spansRooms = slices.ContainsFunc(ops, writesOtherRoom)
-	if !c.spansRooms {
-		o = h.opening(room, o)
-	}
 	return answer[TxnResult](ctx, h, h.asChange(c, o))
 }
 
@@ -139,7 +141,7 @@ func (h *HTTP) write(ctx context.Context, room string, op operation, opts []Writ
 // sent as a transaction, where the servers refuse what has no meaning for the verb.
 func (c *change) hasRoute() bool {
 	ofKey := c.Key != ""
-	return c.Prefix == nil && (c.If == nil || c.If.Value == nil) && string(c.Bind) != "true" &&
+	return c.Prefix == nil && c.Do != "delete_message" && (c.If == nil || c.If.Value == nil) && string(c.Bind) != "true" &&
 		(!c.Unique || c.Do == "append") && (!ofKey || c.Fences == nil) &&
 		(len(c.computeOptions()) == 0 || c.Do == "update" || c.By != nil || c.Values != nil)
 }

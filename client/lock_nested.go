@@ -37,10 +37,14 @@ func (k heldKey) refuseNested(ctx context.Context, log *slog.Logger, o lockOptio
 		return nil
 	}
 	if ctx.Done() == outer.done {
-		return wire.Errorf(wire.BadRequest, "the lock of %q is already held here: locks are not reentrant", k.name.key)
+		return errNotReentrant(k.name.key)
 	}
 	log.Warn("waiting for a lock from the work that holds it: locks are not reentrant", "key", k.name.key)
 	return nil
+}
+
+func errNotReentrant(key string) error {
+	return wire.Errorf(wire.BadRequest, "the lock of %q is already held here: locks are not reentrant", key)
 }
 
 // isAcquiredAgain reports whether the servers would answer a request with this grant.

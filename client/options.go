@@ -55,7 +55,8 @@ type query struct {
 	Consistency string `json:"consistency,omitempty"`
 	MinRev      uint64 `json:"min_rev,omitempty"`
 
-	all     bool // over HTTP: the whole list instead of a page
+	all     bool         // over HTTP: the whole list instead of a page
+	inTx    wire.TxnRoom // the options of Tx.Room, for a read of a transaction
 	request requestOptions
 	err     error // of an option
 }

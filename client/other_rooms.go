@@ -2,7 +2,9 @@ package client
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"time"
 
 	"conclave/client/wire"
 )
@@ -11,51 +13,104 @@ import (
 // of writing-a-client.md.
 
 // Room returns the same transaction for another room. All reads and writes, in all rooms, are committed together. A
-// room without a session reads as empty, and cannot be written: open it first. A transaction can use 16 rooms.
+// transaction can use 64 rooms, and reads one without a session as empty.
+//
+// If it writes the room, OpenLasting, OpenSession and Config.LastingRooms apply as they do to a single write. With
+// InSession, it fails with ErrSessionEnded if that session has ended, even if it only reads the room. These options hold
+// for the rest of the function's run, and there are no others.
 //
 // This needs HTTP, and a server's or an operator's token for all of the rooms. In a joined Room, the transaction fails
 // with ErrBadRequest.
-func (tx *Tx) Room(name string) *Tx {
+func (tx *Tx) Room(name string, opts ...RequestOption) *Tx {
 	tx.lock()
 	defer tx.unlock()
 	at := slices.IndexFunc(tx.rooms, func(other *Tx) bool { return other.room.Name() == name })
-	if at >= 0 {
-		return tx.rooms[at]
+	if at < 0 {
+		at = len(tx.rooms)
+		tx.enter(otherRoom(tx.room, name))
 	}
-	return tx.enter(otherRoom(tx.room, name, requestOptions{}, true))
+	in := tx.rooms[at]
+	tx.err = cmp.Or(tx.err, in.addOptions(newRequestOptions(opts)))
+	return in
 }
 
-// Room returns a handle for another room, whose writes depend on the same lock. That room needs a session, unless an
-// option opens one. Its ErrNoSession says nothing about the lock.
-//
-// This needs a lock of HTTP, and a server's or an operator's token for both rooms. In a joined Room, the handle's calls
-// fail with ErrBadRequest.
-func (f *Fenced) Room(name string, opts ...RequestOption) *Fenced {
-	o := newRequestOptions(opts)
-	switch {
-	case f.check() != nil:
-		return f
-	case !f.lock.overHTTP:
-		o.err = o.refuseInRoom()
-	case o.idempotencyKey != "" || o.owner != "":
-		o.err = wire.Errorf(wire.BadRequest, "Fenced.Room takes no IdempotencyKey and no LockOwner")
+func (tx *Tx) addOptions(o requestOptions) (err error) {
+	if _, joined := tx.room.(*Room); joined {
+		return o.refuseInRoom()
 	}
-	o.owner = f.lock.owner
-	return &Fenced{room: otherRoom(f.home, name, o, false), home: f.home, lock: f.lock, err: o.err}
+	if o.err != nil {
+		return o.err
+	}
+	if o != (requestOptions{session: o.session, lifetime: o.lifetime}) {
+		return wire.Errorf(wire.BadRequest, "Tx.Room takes only InSession, OpenLasting and OpenSession")
+	}
+	if o.lasting || tx.options.Lasting {
+		tx.options.Lasting, tx.options.OpenMS = true, 0
+	} else if o.open != 0 {
+		tx.options.OpenMS, err = o.open.Milliseconds(), tooShort("OpenSession", o.open)
+	}
+	session, differs := oneSession(tx.room.Name(), tx.options.Session, o.session)
+	tx.options.Session = session
+	return cmp.Or(err, differs)
 }
 
-// otherRoom returns the access to a room from that to another. With readsEmpty, it needs no session for reads.
-func otherRoom(from roomAccess, name string, o requestOptions, readsEmpty bool) roomAccess {
+// readOption gives a read the options of Tx.Room.
+func (tx *Tx) readOption() ReadOption { return readFunc(func(q *query) { q.inTx = tx.options }) }
+
+// roomOptions returns the options of Tx.Room for the commit, including those for the transaction's own room.
+func (run *txRun) roomOptions() map[string]wire.TxnRoom {
+	rooms := map[string]wire.TxnRoom{}
+	for _, tx := range run.rooms {
+		if tx.options != (wire.TxnRoom{}) {
+			rooms[tx.room.Name()] = tx.options
+		}
+	}
+	return rooms
+}
+
+// oneSession returns the session that a transaction requires of a room. Two different ones cannot both be live.
+func oneSession(room, a, b string) (string, error) {
+	if a != "" && b != "" && a != b {
+		ended := wire.Errorf(wire.SessionEnded, "the transaction needs two sessions of the room %q", room)
+		return a, ended.With("room", room)
+	}
+	return cmp.Or(a, b), nil
+}
+
+// completeRooms prepares the Rooms of a transaction from withinRoom. The options for its own room move to those of the
+// request, which it returns, and each other room that it writes gets what Config.LastingRooms declares.
+func (h *HTTP) completeRooms(room string, t *Txn, o requestOptions) (_ requestOptions, err error) {
+	own := t.Rooms[room]
+	o.lifetime = cmp.Or(lifetime{time.Duration(own.OpenMS) * time.Millisecond, own.Lasting}, o.lifetime)
+	o.session, err = oneSession(room, o.session, own.Session)
+
+	rooms := map[string]wire.TxnRoom{}
+	maps.Copy(rooms, t.Rooms)
+	delete(rooms, room)
+	for _, op := range slices.Concat(t.Then, t.Else) {
+		if other := rooms[op.Room]; writesOtherRoom(op) && other.OpenMS == 0 && h.cfg.isLasting(op.Room) {
+			other.Lasting = true
+			rooms[op.Room] = other
+		}
+	}
+	t.Rooms = rooms
+	return h.opening(room, o), err
+}
+
+// otherRoom returns the access to a room from a transaction in another one.
+func otherRoom(from roomAccess, name string) roomAccess {
 	r, overHTTP := from.(*httpRoom)
 	switch {
 	case name == "":
-		return refusedRoom{name, wire.Errorf(wire.BadRequest, "the name of the other room is empty")}
-	case !overHTTP && name == from.Name():
-		return from
+		return refusedRoom{name, errNoRoomName()}
 	case !overHTTP:
 		return refusedRoom{name, errOnlyOverHTTP(name)}
 	}
-	return &httpRoom{h: r.h, name: name, request: r.h.opening(name, o), isOther: readsEmpty}
+	return &httpRoom{h: r.h, name: name, isOther: true}
+}
+
+func errNoRoomName() error {
+	return wire.Errorf(wire.BadRequest, "the name of the other room is empty")
 }
 
 func errOnlyOverHTTP(room string) error {
@@ -94,6 +149,9 @@ func writesOtherRoom(op Op) bool { return op.Room != "" && op.Do != "get" }
 
 // checkTxn refuses a transaction from withinRoom that names another room, or a lock that this Room has not taken.
 func (r *Room) checkTxn(t Txn) error {
+	if len(t.Rooms) > 0 {
+		return wire.Errorf(wire.BadRequest, "Txn.Rooms is for HTTP, not for a joined Room")
+	}
 	for _, c := range t.If {
 		if err := r.checkLock(cmp.Or(c.Room, r.name), cmp.Or(c.Owner, r.client)); err != nil {
 			return err

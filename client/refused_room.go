@@ -15,9 +15,3 @@ func (r refusedRoom) getWithRev(context.Context, string, []ReadOption) (*Entry, 
 }
 
 func (r refusedRoom) listAll(context.Context, ...ListOption) (*Entries, error) { return nil, r.err }
-
-func (r refusedRoom) Txn(context.Context, Txn) (*TxnResult, error) { return nil, r.err }
-
-func (r refusedRoom) Validate(context.Context, string, uint64, ...StoreOption) (bool, error) {
-	return false, r.err
-}

@@ -13,12 +13,16 @@ import (
 	"conclave/client/wire"
 )
 
+// maxSteps is the most conditions of a transaction, and the most operations of each branch.
+const maxSteps = 128
+
 // Tx is a transaction while the function that was given to Transact runs. It is not valid after the
 // function has returned. Goroutines may share it, and their calls then run one at a time.
 type Tx struct {
 	*txRun
 	room    roomAccess
 	name    string              // of the room in conditions and operations: "" for that of the transaction
+	options wire.TxnRoom        // of Tx.Room
 	read    map[lockName]*Entry // read by this run
 	order   []lockName          // of read
 	written map[lockName]*Entry // by this run; nil: deleted
@@ -83,17 +87,15 @@ func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64
 	return transact(ctx, room, room.Txn, false, f)
 }
 
-// roomAccess is what transactions and fenced handles need of a room: a *Room or an *httpRoom.
+// roomAccess is what a transaction reads a room through: a *Room or an *httpRoom.
 type roomAccess interface {
 	Name() string
 	// getWithRev is Get, and also returns the room's revision at the read, or 0 if the response does not have it.
 	getWithRev(ctx context.Context, key string, opts []ReadOption) (*Entry, uint64, error)
 	listAll(ctx context.Context, opts ...ListOption) (*Entries, error)
-	Txn(ctx context.Context, t Txn) (*TxnResult, error)
-	Validate(ctx context.Context, key string, fence uint64, in ...StoreOption) (bool, error)
 }
 
-// txnFunc is Room.Txn or Fenced.Txn.
+// txnFunc sends a transaction, as Room.Txn does.
 type txnFunc func(context.Context, Txn) (*TxnResult, error)
 
 // transact is Transact for any room. If fenced is set, txn adds the fence of a lock.
@@ -102,7 +104,10 @@ func transact(
 ) (rev uint64, err error) {
 	var known map[txKey]*Entry
 	var knownRev uint64
-	contended := false
+	contended, maxReads := false, maxSteps
+	if _, joined := room.(*Room); joined && fenced {
+		maxReads-- // the fence is a condition too
+	}
 	defer func() {
 		if contended {
 			err = explainContention(ctx, err)
@@ -127,14 +132,15 @@ func transact(
 		case given != nil:
 			tx.ops = nil // the error may come from inconsistent reads, so confirm them without writing
 		case isConsistent && len(tx.ops) == 0 && len(tx.readRevs) == 1 && tx.readRevs[0] != 0:
-			if fenced {
-				if _, err := txn(ctx, Txn{}); err != nil {
+			namesSession := slices.ContainsFunc(tx.rooms, func(in *Tx) bool { return in.options.Session != "" })
+			if fenced || namesSession {
+				if _, err := txn(ctx, Txn{Rooms: tx.roomOptions()}); err != nil {
 					return 0, err
 				}
 			}
 			return tx.readRevs[0], nil
 		}
-		rev, known, err = tx.commit(ctx, txn)
+		rev, known, err = tx.commit(ctx, txn, maxReads)
 		knownRev = rev
 		switch {
 		case given != nil && (err != nil || known == nil):
@@ -171,10 +177,18 @@ func conflictPause(n int, took time.Duration) time.Duration {
 
 // commit applies the writes if everything that was read is as it was; then now is nil. Otherwise
 // now has the keys that were read as they are now, all at the revision rev.
-func (run *txRun) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[txKey]*Entry, err error) {
-	t := Txn{Then: run.ops}
+func (run *txRun) commit(ctx context.Context, txn txnFunc, maxReads int) (rev uint64, now map[txKey]*Entry, err error) {
+	t := Txn{Then: run.ops, Rooms: run.roomOptions()}
 	for _, tx := range run.rooms {
 		tx.checkReads(&t)
+	}
+	switch {
+	case len(t.If) > maxReads:
+		return 0, nil, wire.Errorf(wire.BadRequest, "transact: the function has read %d keys or lists, but may read at "+
+			"most %d; Entries reads all keys with a prefix as one list", len(t.If), maxReads)
+	case len(t.Then) > maxSteps:
+		return 0, nil, wire.Errorf(wire.BadRequest, "transact: the function has made %d writes, but may make at most %d",
+			len(t.Then), maxSteps)
 	}
 	result, err := txn(ctx, t)
 	if err != nil || result.Applied {
@@ -236,7 +250,7 @@ func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, 
 	if !done {
 		if e, done = tx.known[txKey{tx.name, k}]; !done {
 			tx.stale = tx.stale || q.Consistency == "stale"
-			found, rev, err := tx.room.getWithRev(ctx, key, opts)
+			found, rev, err := tx.room.getWithRev(ctx, key, append(slices.Clip(opts), tx.readOption()))
 			if err != nil && !errors.Is(err, ErrNotFound) {
 				return nil, err
 			}

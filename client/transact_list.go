@@ -75,7 +75,7 @@ func (tx *Tx) Entries(ctx context.Context, prefix string, in ...StoreOption) ([]
 }
 
 func (tx *Tx) list(ctx context.Context, at lockName) (*listing, error) {
-	all, err := tx.room.listAll(ctx, InStore(at.store), Prefix(at.key))
+	all, err := tx.room.listAll(ctx, InStore(at.store), Prefix(at.key), tx.readOption())
 	if err != nil {
 		return nil, err
 	}

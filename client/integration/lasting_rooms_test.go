@@ -70,7 +70,6 @@ func TestLastingRooms_AreOpenedByEveryWriteAndLock(t *testing.T) {
 		cfg, ctx := startServers(t).Config(), patience(t)
 		cfg.LastingRooms = []string{"app-*"}
 		h := httpWith(t, cfg)
-		errOf := func(_ any, err error) error { return err }
 		for room, err := range map[string]error{
 			"app-put":     errOf(h.Put(ctx, "app-put", "k", 1)),
 			"app-txn":     errOf(h.Txn(ctx, "app-txn", client.Txn{Then: []client.Op{client.AddOp("k", 1)}})),
