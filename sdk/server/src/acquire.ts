@@ -12,11 +12,14 @@ interface Timing {
   signal?: AbortSignal
 }
 
+/** The other fields of an acquire's body. */
+type Terms = Record<string, unknown>
+
 /**
  * Returns a grant. The first request does not wait, so it can queue and share a connection as any write does. Only if
  * the lock is taken does the call open a waiting request.
  */
-export async function acquire(api: RoomApi, path: string, owner: string, timing: Timing, terms: object) {
+export async function acquire(api: RoomApi, path: string, owner: string, timing: Timing, terms: Terms) {
   const { wait, signal } = timing
   if (typeof wait !== 'number' || !(wait >= 0)) throw badRequest(`wait: must be 0 or more milliseconds, not ${wait}`)
   const acquisition = new Acquisition(api, path, owner, timing, terms)
@@ -40,7 +43,7 @@ class Acquisition {
     private readonly path: string,
     private readonly owner: string,
     private readonly timing: Timing,
-    private readonly terms: object,
+    private readonly terms: Terms,
   ) {
     this.until = performance.now() + timing.wait
     this.instance = api.held && crypto.randomUUID()
@@ -105,6 +108,8 @@ class Acquisition {
     // Without any wait, the error would be `locked` instead of `lock_timeout`.
     const left = Math.max(1, Math.floor(this.timeLeft()))
     return this.ask(left, { signal }).catch(error => {
+      // Each round of a wait has its own key, so an earlier one may have been granted before the fence became stale.
+      if (hasCode(error, 'stale_fence')) releaseLater(this.findGrant())
       if (!signal?.aborted) throw error
       // A node cancels a wait whose connection has closed, but a grant may have been on its way.
       return this.abandon(this.findGrant())
@@ -123,10 +128,7 @@ class Acquisition {
 
   /** Throws at once, and releases in the background what the cancelled call has got (H9 of writing-a-client.md). */
   private abandon(grant?: Grant | Promise<Grant | undefined>): never {
-    Promise.resolve(grant).then(
-      held => held?.release(),
-      () => undefined, // there is no grant, or it expires by itself
-    )
+    releaseLater(grant)
     throw this.timing.signal?.reason
   }
 
@@ -136,9 +138,19 @@ class Acquisition {
     const age = stopwatch()
     const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(wait, Number.MAX_SAFE_INTEGER) }
     const call: Call = { method: 'POST', path, body, wait, returns: 'fence', settledBy: settleLocks, ...limits }
-    const { fence } = await api.call<{ fence: number }>(call)
+    const isCleanUp = limits.kind === 'releases'
+    const { fence } = await (isCleanUp ? api.call<Granted>(call) : api.change<Granted>(call, { opens: !terms.passive }))
     return new Grant(api, path, owner, ttl, fence, age)
   }
+}
+
+type Granted = { fence: number }
+
+function releaseLater(grant?: Grant | Promise<Grant | undefined>): void {
+  Promise.resolve(grant).then(
+    held => held?.release(),
+    () => undefined, // there is no grant, or it expires by itself
+  )
 }
 
 class Grant {

@@ -5,7 +5,7 @@ import type { Call, Transport } from './transport.js'
 /** A condition or an operation of a transaction, in the format of the protocol. */
 export type Clause = Record<string, unknown>
 
-/** A lock that is held, in the form of the condition that it still is. */
+/** A lock that is held. */
 export type Grant = { room: string; store: string; key: string; fence: number }
 
 /** The locks that a handle holds. They all have one owner, because a request can name only one. */
@@ -13,7 +13,7 @@ export interface Holdings {
   owner: string
   /** Writes of their keys carry their fences. */
   grants: Grant[]
-  /** Those on which every write depends: the locks of `fenced`. */
+  /** Those on which every change depends: the locks of `fenced`. */
   guards: Grant[]
 }
 
@@ -27,9 +27,23 @@ export interface List<T> {
 export interface RoomOptions {
   /** Only this session, such as a webhook's `data.session`. Once it has ended, calls reject with `session_ended`. */
   session?: string
-  /** A write or lock opens a persistent session if the room has none, and makes a live one persistent. */
+  /** `open`, a write or a lock opens a persistent session if the room has none, and makes a live one persistent. */
   lasting?: boolean
 }
+
+/** A transaction, in the format of the protocol. */
+export interface Transaction {
+  conditions?: Clause[]
+  operations: Clause[]
+  /** The reads that run if a condition fails. */
+  otherwise?: Clause[]
+  /** The options of its other rooms. */
+  rooms?: Record<string, RoomOptions>
+}
+
+/** Returns the value of the header `Conclave-Fences`. */
+const formatFences = (grants: Grant[]) =>
+  grants.map(({ room, store, key, fence }) => `${[room, store, key].map(encodeURIComponent).join('/')}=${fence}`).join(', ')
 
 /** The HTTP routes of one room. Reads treat a room without a session as empty. */
 export class RoomApi {
@@ -38,7 +52,7 @@ export class RoomApi {
   constructor(
     readonly transport: Transport,
     readonly room: string,
-    private readonly options: RoomOptions = {},
+    readonly options: RoomOptions = {},
     readonly held?: Holdings,
     private readonly sawSession?: Call['sawSession'],
   ) {
@@ -56,6 +70,13 @@ export class RoomApi {
     return new RoomApi(this.transport, room, options, held)
   }
 
+  /** Returns the same routes with the options of `tx.room`, which add to those of the handle. */
+  with({ session, lasting }: RoomOptions): RoomApi {
+    if (!session && !lasting) return this
+    const options = mergeOptions(this.room, this.options, { session, lasting })
+    return new RoomApi(this.transport, this.room, options, this.held, this.sawSession)
+  }
+
   /** Returns routes that stay in the session of their first read. */
   inOneSession(): RoomApi {
     const options = { ...this.options }
@@ -64,14 +85,16 @@ export class RoomApi {
     })
   }
 
+  /** Sends a request that depends on no fence and opens no session: a read, a renewal, a release or a clean-up. */
   call<T>(call: Call): Promise<T> {
-    const opens = this.options.lasting && call.method === 'POST' && !call.repeatable && !call.spansRooms
-    return this.transport.request<T>(this.room, this.path, {
-      ...call,
-      query: opens ? { ...call.query, lasting: true } : call.query,
-      session: call.session ?? this.options.session,
-      sawSession: this.sawSession,
-    })
+    const session = call.session ?? this.options.session
+    return this.transport.request<T>(this.room, this.path, { ...call, session, sawSession: this.sawSession })
+  }
+
+  /** Sends a change, which is applied only while the handle's locks are held. With `opens`, it obeys `lasting`. */
+  change<T>(call: Call, { opens = false } = {}): Promise<T> {
+    const query = opens && this.options.lasting ? { ...call.query, lasting: true } : call.query
+    return this.call<T>({ ...call, query, fences: this.held && formatFences(this.held.guards) })
   }
 
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
@@ -116,36 +139,21 @@ export class RoomApi {
     return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 }
   }
 
-  /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
-  async commit(operations: Clause[], conditions: Clause[] = []): Promise<boolean> {
-    return !!(await this.apply(operations, conditions))
+  /** Applies one operation, and returns its result. */
+  async write(operation: Clause): Promise<Clause> {
+    return (await this.txn({ operations: [operation] })).results[0] ?? {}
   }
 
-  /** Like `commit`, but returns the results of the operations if they were applied. */
-  async apply(operations: Clause[], conditions: Clause[] = []): Promise<Clause[] | undefined> {
-    const held = this.held?.guards ?? []
-    const guards = held.map(grant => (grant.room === this.room ? { ...grant, room: undefined } : grant))
-    try {
-      const results = await this.txn(operations, [...guards, ...conditions])
-      if (results || !guards.length || (conditions.length && (await this.txn([], guards)))) return results
-    } catch (error) {
-      // A session's end takes its locks with it, but says nothing about those of other rooms.
-      const hasEnded = hasCode(error, 'no_session', 'session_ended') && error.retry !== 'unknown'
-      if (!hasEnded || !held.some(({ room }) => room === (error.details.room ?? this.room))) throw error
-    }
-    throw new ConclaveError('stale_fence', 'the lock is no longer held, so nothing was written', 'never')
-  }
-
-  private async txn(operations: Clause[], conditions: Clause[]): Promise<Clause[] | undefined> {
+  /** Sends a transaction. Writes to held keys get their fences. */
+  txn({ conditions, operations, otherwise, rooms }: Transaction): Promise<{ applied: boolean; results: Clause[] }> {
     // biome-ignore lint/suspicious/noThenProperty: the protocol names this field
-    const body = { if: conditions, then: operations.map(operation => this.fenced(operation)) }
+    const body = { if: conditions, then: operations.map(operation => this.fenced(operation)), else: otherwise, rooms }
     const query = { owner: this.held?.owner }
     const repeatable = !operations.length
     const kind = repeatable ? 'reads' : this.held ? 'locked' : 'writes'
     const spansRooms = operations.some(operation => operation.room !== undefined)
     const call: Call = { method: 'POST', path: '/txn', query, body, repeatable, spansRooms, returns: 'applied', kind }
-    const ok = await this.call<Clause>(call)
-    return ok.applied ? (ok.results as Clause[]) : undefined
+    return this.change(call, { opens: !repeatable })
   }
 
   private fenced(operation: Clause): Clause {
@@ -156,4 +164,13 @@ export class RoomApi {
     const below = held.filter(grant => grant.key.startsWith(prefix)).map(grant => [grant.key, grant.fence])
     return below.length ? { ...operation, fences: Object.fromEntries(below) } : operation
   }
+}
+
+/** Combines what a transaction has asked of one room. Two different sessions cannot both be live. */
+export function mergeOptions(room: string, a: RoomOptions, b: RoomOptions): RoomOptions {
+  if (a.session && b.session && a.session !== b.session) {
+    const message = `the transaction needs two sessions of the room ${JSON.stringify(room)}`
+    throw new ConclaveError('session_ended', message, 'never', { room })
+  }
+  return { session: a.session ?? b.session, lasting: a.lasting || b.lasting || undefined }
 }

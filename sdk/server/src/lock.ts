@@ -19,6 +19,11 @@ export interface LockOptions {
   data?: unknown
   /** If the lock expires, nobody gets it for this many milliseconds, so that the holder's last work can end. */
   delay?: number
+  /**
+   * The lock is no use of its room. It opens none, and neither restarts nor suspends the room's idle timeout or linger.
+   * It is lost when the room ends. It cannot be combined with `delay`.
+   */
+  passive?: boolean
   /** Ends the wait, which then rejects with the signal's reason. It has no effect once the lock is held. */
   signal?: AbortSignal
 }
@@ -46,8 +51,8 @@ interface Target {
 export interface Holding {
   /** Routes whose writes to the key carry the fence. */
   api: RoomApi
-  /** Returns the routes of another room, all of whose writes depend on the lock. */
-  inRoom(room: string, options: RoomOptions): RoomApi
+  /** Returns the routes of a room, by default the lock's own, all of whose changes depend on the lock. */
+  inRoom(room?: string, options?: RoomOptions): RoomApi
   fence: number
   signal: AbortSignal
   /** Aborts the signal if the lock was lost before. It never rejects, and must be called once. */
@@ -75,12 +80,13 @@ export async function withLock<T>(
 
 /** Acquires a lock, and begins to renew it. */
 export async function hold(api: RoomApi, { store, key, guardsAll }: Target, options: LockOptions): Promise<Holding> {
-  checkOptions('a lock', options, ['ttl', 'wait', 'shared', 'permits', 'data', 'delay', 'signal'])
-  const { ttl = 15_000, wait = 30_000, shared, permits, data, delay, signal } = options
+  checkOptions('a lock', options, ['ttl', 'wait', 'shared', 'permits', 'data', 'delay', 'passive', 'signal'])
+  const { ttl = 15_000, wait = 30_000, shared, permits, data, delay, passive, signal } = options
   const { owner = crypto.randomUUID(), grants = [], guards = [] } = api.held ?? {}
   if (grants.some(held => held.room === api.room && held.store === store && held.key === key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`)
-  const terms = { mode: shared ? 'shared' : undefined, permits, data: data && copy(data), delay_ms: delay }
+  const mode = shared ? 'shared' : undefined
+  const terms = { mode, permits, data: data && copy(data), delay_ms: delay, passive: passive || undefined }
 
   signal?.throwIfAborted()
   const grant = await acquire(api, lockPath(store, key), owner, { ttl, wait, signal }, terms)
@@ -104,7 +110,7 @@ export async function hold(api: RoomApi, { store, key, guardsAll }: Target, opti
   const guarded = { owner, grants: [...grants, own], guards: [...guards, own] }
   return {
     api: api.holding(guardsAll ? guarded : { ...guarded, guards }),
-    inRoom: (room, roomOptions) => api.other(room, roomOptions, guarded),
+    inRoom: (room, roomOptions) => (room === undefined ? api.holding(guarded) : api.other(room, roomOptions, guarded)),
     fence,
     signal: lease.signal,
     release,

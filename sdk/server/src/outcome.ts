@@ -26,6 +26,12 @@ export function verdict(last: ConclaveError, unsure: boolean, settledBy = rememb
   return new ConclaveError(last.code === 'unknown_outcome' ? 'unavailable' : last.code, last.message, 'safe', last.details)
 }
 
+/** Only a transaction of several rooms says which room it means. */
+function noSession(room?: string): string {
+  const [which, handle] = room ? [`room ${JSON.stringify(room)}`, 'tx.room'] : ['room', 'room']
+  return `the ${which} has no live session; use ${handle}(name, { lasting: true }) for a persistent one, or call open()`
+}
+
 /** Returns the body of a success, which must have the field `returns`, or else the error. */
 export function interpret(server: string, response: Reply, text: string, returns: string): object {
   const { status } = response
@@ -36,8 +42,7 @@ export function interpret(server: string, response: Reply, text: string, returns
     // It is reported below.
   }
   if (body && typeof body === 'object' && status >= 200 && status < 300 && returns in body) return body
-  if (body?.code === 'no_session')
-    body.detail = 'the room has no live session; use room(name, { lasting: true }) for a persistent one, or call open()'
+  if (body?.code === 'no_session') body.detail = noSession(body.details?.room)
   if (body?.code && body.retry) return new ConclaveError(body.code, body.detail, body.retry, body.details)
   const location = response.headers?.get('Location')
   const what = location

@@ -8,7 +8,10 @@ import { ServerStore } from './store.js'
 export interface OpenOptions<S> {
   /** The first content of the default store. It is ignored if the room already has a session. */
   state?: Partial<S>
-  /** Makes the room persistent: it keeps its data when everybody has left. This also applies to a live session. */
+  /**
+   * Makes the room persistent: it keeps its data when everybody has left. This also applies to a live session. Default:
+   * the handle's `lasting`, unless `linger` or `idleTimeout` is given.
+   */
   lasting?: boolean
   /** With `lasting`: the inactivity that ends the session; 0 means never. Default: the profile's, or never. */
   silence?: number
@@ -36,6 +39,8 @@ export interface RoomInfo {
   counts: { peers: number; stores: number; keys: number; bytes: number; locks: number }
 }
 
+const roomOf = (api: RoomApi) => new ServerRoom(api)
+
 /** A room, with its default store. It holds no connection, so it is cheap to create one for each request. */
 export class ServerRoom<S extends object = Record<string, any>> extends ServerStore<S> {
   readonly name: string
@@ -43,7 +48,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
 
   /** @internal */
   constructor(api: RoomApi) {
-    super(api, 'default')
+    super(api, 'default', roomOf)
     this.name = api.room
     this.#api = api
   }
@@ -51,7 +56,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
   /** Returns another store of the room. */
   store<T extends object = Record<string, any>>(name: string): ServerStore<T> {
     segment('store', name)
-    return new ServerStore<T>(this.#api, name)
+    return new ServerStore<T>(this.#api, name, roomOf)
   }
 
   /** Starts a session unless the room has one, and returns its id. Writes to a room without one fail (`no_session`). */
@@ -59,8 +64,10 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
     checkOptions('open', options, ['state', 'lasting', 'silence', 'linger', 'grace', 'idleTimeout', 'profile', 'keep'])
     const { state, silence, linger, grace, idleTimeout, ...rest } = options
     const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout }
-    const body = { ...rest, ...times, stores: state && { default: state } }
-    const { session } = await this.#api.call<RoomInfo>({ method: 'PUT', body, returns: 'session' })
+    const choosesLifetime = linger !== undefined || idleTimeout !== undefined
+    const lasting = rest.lasting ?? (choosesLifetime ? undefined : this.#api.options.lasting)
+    const body = { ...rest, ...times, lasting, stores: state && { default: state } }
+    const { session } = await this.#api.change<RoomInfo>({ method: 'PUT', body, returns: 'session' })
     return { session }
   }
 
@@ -76,7 +83,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
   async end<O = unknown>(options?: Checked<{ session?: string }, O>): Promise<boolean> {
     checkOptions('end', options, ['session'])
     try {
-      await this.#api.call({ method: 'DELETE', session: options?.session })
+      await this.#api.change({ method: 'DELETE', session: options?.session })
       for (const grant of this.#api.transport.grants) grant.endedHere ||= grant.room === this.name
       return true
     } catch (error) {
@@ -88,7 +95,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
   /** Sends a message to everybody in the room, or with `to` to some of them. */
   async send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options: Pick<SendOptions, 'to'> = {}) {
     checkOptions('send', options, ['to'])
-    await this.#api.commit([{ do: 'send', topic, data: copy(data), to: options.to }])
+    await this.#api.write({ do: 'send', topic, data: copy(data), to: options.to })
   }
 
   /** Lists the messages that a topic keeps, oldest first. */
@@ -102,7 +109,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
 
   /** Deletes a kept message, if it still exists. */
   async deleteMessage(topic: TopicOf<S>, id: string): Promise<void> {
-    await this.#api.commit([{ do: 'delete_message', topic, message: id }])
+    await this.#api.write({ do: 'delete_message', topic, message: id })
   }
 
   /** Lists everybody in the room. */
@@ -110,14 +117,33 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
     return this.#api.list<PeerOf<S>>('/peers', 'peers')
   }
 
+  /** Changes what others see of a peer. Fields that you leave out stay as they are. */
+  async setPeer(peer: string, fields: Partial<Pick<PeerOf<S>, 'name' | 'ref' | 'data'>>): Promise<void> {
+    checkOptions('setPeer', fields, ['name', 'ref', 'data'])
+    await this.#api.change({ method: 'PATCH', path: `/peers/${segment('peer', peer)}`, body: copy(fields) })
+  }
+
   /** Gives a peer's user another role until the session ends. */
   async setRole(peer: string, role: RoleOf<S>): Promise<void> {
-    await this.#api.call({ method: 'PATCH', path: `/peers/${segment('peer', peer)}`, body: { role } })
+    await this.#api.change({ method: 'PATCH', path: `/peers/${segment('peer', peer)}`, body: { role } })
   }
 
   /** Removes a peer, and bans its user unless `bar` is false. */
   async removePeer(peer: string, options: { bar?: boolean } = {}): Promise<void> {
     checkOptions('removePeer', options, ['bar'])
-    await this.#api.call({ method: 'DELETE', path: `/peers/${segment('peer', peer)}`, query: options })
+    await this.#api.change({ method: 'DELETE', path: `/peers/${segment('peer', peer)}`, query: options })
+  }
+
+  /**
+   * Bans a user, who need not be in the room, and removes the user's peers. The ban lasts until the session ends, or for
+   * 24 hours in a persistent room.
+   */
+  async ban(user: string): Promise<void> {
+    await this.#api.change({ method: 'PUT', path: `/barred/${segment('user', user)}` })
+  }
+
+  /** Lets a user who was banned or removed come back. */
+  async unban(user: string): Promise<void> {
+    await this.#api.change({ method: 'DELETE', path: `/barred/${segment('user', user)}` })
   }
 }

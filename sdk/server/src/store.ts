@@ -15,10 +15,11 @@ import {
   type UpdateFor,
 } from '@conclave/client'
 import type { RoomApi, RoomOptions } from './api.js'
-import { badRequest, hasCode, refuseGenerator } from './input.js'
+import { badRequest, hasCode, refuseGenerator, segment } from './input.js'
 import { type Holding, hold, type LockHolder, type LockOptions, lockPath, withLock } from './lock.js'
 import { hasRoundedInteger, WatchedValue } from './numbers.js'
 import { type Checked, checkOptions } from './options.js'
+import type { ServerRoom } from './room.js'
 import {
   atomicOperation,
   putOperation,
@@ -40,10 +41,14 @@ export interface HeldLock<S extends object> {
   readonly signal: AbortSignal
   /** The store as the lock's holder. Write through it: after a loss, that fails with `stale_fence`. */
   readonly store: ServerStore<S>
+  /** Returns the lock's room. Every change through it, such as `end` or `removePeer`, depends on the lock. */
+  room<T extends object = Record<string, any>>(): ServerRoom<T>
   /**
-   * Returns a store of another room, whose writes depend on this lock too. The token must be for both rooms. That
-   * room's `no_session` says nothing about the lock.
+   * Returns another room, whose changes depend on this lock too. The token must be for both rooms. That room's
+   * `no_session` says nothing about the lock.
    */
+  room<T extends object = Record<string, any>>(name: string, options?: RoomOptions & { store?: never }): ServerRoom<T>
+  /** With `store`, it returns that store of the room. */
   room<T extends object = Record<string, any>>(name: string, options?: RoomOptions & StoreOption): ServerStore<T>
 }
 
@@ -66,11 +71,14 @@ const asyncDispose: symbol = Object(Symbol).asyncDispose ?? Symbol.for('Symbol.a
 export class ServerStore<S extends object = Record<string, any>> {
   readonly #api: RoomApi
   readonly #name: string
+  /** `ServerRoom` extends this class, so this module cannot import it. */
+  readonly #roomOf: (api: RoomApi) => ServerRoom<any>
 
   /** @internal */
-  constructor(api: RoomApi, name: string) {
+  constructor(api: RoomApi, name: string, roomOf: (api: RoomApi) => ServerRoom<any>) {
     this.#api = api
     this.#name = name
+    this.#roomOf = roomOf
   }
 
   /** Returns a value, or `undefined` if the key is absent or the room has no session. */
@@ -91,13 +99,13 @@ export class ServerStore<S extends object = Record<string, any>> {
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
   async set<K extends KeyOf<S>, O = unknown>(key: K, value: S[K], options?: Checked<SetOptions, O>): Promise<void> {
     checkOptions('set', options, ['ttl', 'absent', 'ifRev'])
-    await this.#api.commit([putOperation(this.#name, key, value, options)])
+    await this.#api.write(putOperation(this.#name, key, value, options))
   }
 
   /** Deletes a key, if it exists. With `ifRev`, it must have that revision. */
   async delete<O = unknown>(key: KeyOf<S>, options?: Checked<RevOption, O>): Promise<void> {
     checkOptions('delete', options, ['ifRev'])
-    await this.#api.commit([{ do: 'delete', store: this.#name, key, if: revCondition(options) }])
+    await this.#api.write({ do: 'delete', store: this.#name, key, if: revCondition(options) })
   }
 
   /**
@@ -109,8 +117,7 @@ export class ServerStore<S extends object = Record<string, any>> {
     by: AmountFor<FieldAt<S[K], P>>,
     options?: Checked<AddOptions<P> & { initial?: S[K] } & Pick<SetOptions, 'ttl' | 'ifRev'>, O>,
   ): Promise<number> {
-    const results = await this.#compute('add', key, by, options)
-    const result = results?.[0] ?? {}
+    const result = await this.#compute('add', key, by, options)
     return result.value === undefined || hasRoundedInteger(result) ? Number.NaN : (result.value as number)
   }
 
@@ -175,8 +182,9 @@ export class ServerStore<S extends object = Record<string, any>> {
   /**
    * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
    * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
-   * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
-   * If the session that it has read ends, the call rejects with `session_ended`.
+   * throws, nothing is written. If a second conflict or a later one comes after the timeout, the call rejects with
+   * `conflict`. If the session that it has read ends, the call rejects with `session_ended`. The function can read 128
+   * keys or lists, and make 128 writes.
    */
   transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>): Promise<T>
   async transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>, options?: unknown): Promise<T> {
@@ -231,10 +239,9 @@ export class ServerStore<S extends object = Record<string, any>> {
     if (fence !== undefined && !(Number.isSafeInteger(fence) && fence > 0)) {
       throw badRequest(`fence: ${JSON.stringify(fence)} is not the fencing token of a holder`)
     }
-    if (this.#api.held) throw badRequest('the handle of a lock cannot break locks; use the room')
     const path = lockPath(this.#name, key)
     try {
-      await this.#api.call({ method: 'DELETE', path, query: { break: true, fence }, kind: 'releases' })
+      await this.#api.change({ method: 'DELETE', path, query: { break: true, fence }, kind: 'releases' })
       return true
     } catch (error) {
       if (hasCode(error, 'not_holder', 'no_session')) return false
@@ -248,14 +255,18 @@ export class ServerStore<S extends object = Record<string, any>> {
   }
 
   #compute(verb: Parameters<typeof atomicOperation>[0], key: string, operand: unknown, options?: RevOption) {
-    return this.#api.apply([atomicOperation(verb, this.#name, key, operand, options, ['ifRev'])])
+    return this.#api.write(atomicOperation(verb, this.#name, key, operand, options, ['ifRev']))
   }
 
   #handle({ api, inRoom, fence, signal }: Holding): HeldLock<S> {
-    const room = <T extends object>(name: string, options: RoomOptions & StoreOption = {}) => {
+    const room = (...args: [name?: string, options?: RoomOptions & StoreOption]) => {
+      if (!args.length) return this.#roomOf(inRoom())
+      const [name, options = {}] = args
+      segment('room', name as string) // a name that is `undefined` by mistake must not select the lock's room
       checkOptions('room', options, ['session', 'lasting', 'store'])
-      return new ServerStore<T>(inRoom(name, { session: options.session, lasting: options.lasting }), storeOf(options))
+      const other = this.#roomOf(inRoom(name, { session: options.session, lasting: options.lasting }))
+      return 'store' in options ? other.store(storeOf(options)) : other
     }
-    return { fence, signal, store: new ServerStore<S>(api, this.#name), room }
+    return { fence, signal, store: new ServerStore<S>(api, this.#name, this.#roomOf), room: room as HeldLock<S>['room'] }
   }
 }

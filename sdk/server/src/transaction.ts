@@ -8,7 +8,7 @@ import {
   type TopicOf,
   type TxOperations,
 } from '@conclave/client'
-import type { Clause, List, RoomApi } from './api.js'
+import { type Clause, type List, mergeOptions, type RoomApi, type RoomOptions } from './api.js'
 import { badRequest, copy, hasCode, segment } from './input.js'
 import { exactCopy } from './numbers.js'
 import { checkOptions } from './options.js'
@@ -63,10 +63,15 @@ export interface ServerTx<S> {
   send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to'>): void
   /**
    * Returns the same transaction for another room or store. All reads and writes are committed together. A room without
-   * a session reads as empty. A transaction that writes another room opens none, even with `lasting`, so open its rooms
-   * first. The token must be for all of them, of which there can be 16.
+   * a session reads as empty. The token must be for all of the rooms, of which there can be 64.
+   *
+   * With `lasting`, a write opens the room or makes it persistent. With `session`, the transaction rejects with
+   * `session_ended` if that session has ended, even if it only reads the room. Both hold for the rest of the run.
    */
-  room<T extends object = Record<string, any>>(name: string, options?: StoreOption): ServerTx<T> & TxOperations<T>
+  room<T extends object = Record<string, any>>(
+    name: string,
+    options?: RoomOptions & StoreOption,
+  ): ServerTx<T> & TxOperations<T>
 }
 
 /** Returns the condition for the option `ifRev`, if there is one. */
@@ -113,11 +118,77 @@ function refuseComputed(op?: Clause) {
   if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`)
 }
 
+/** The most conditions of a transaction, and the most operations of each branch. */
+const maxSteps = 128
+
+/** The entries that a failed commit has returned, all of one revision, by `idOf`. An absent key has `undefined`. */
+type Known = Map<string, Entry | undefined>
+
+const idOf = ({ room, store, key }: Clause) => JSON.stringify([room, store, key])
+
 /** One run of a transaction's function. The first of its attempts is for the store of the transaction. */
-interface Run {
-  attempts: Attempt[]
-  operations: Clause[]
-  over: boolean
+class Run {
+  readonly attempts: Attempt[] = []
+  readonly operations: Clause[] = []
+  /** The options of `tx.room`, by room. */
+  readonly rooms = new Map<string, RoomOptions>()
+  /** Where its reads have come from: a request each, or `known` for any number of keys. */
+  readonly sources = new Set<object>()
+  over = false
+
+  constructor(
+    readonly api: RoomApi,
+    readonly known: Known,
+  ) {}
+
+  /**
+   * Checks that the reads form a consistent snapshot, and with `write` also applies the writes. After a conflict, it
+   * returns the keys that were read, as they are now (W13 of writing-a-client.md).
+   */
+  async commit(write: boolean): Promise<Known | undefined> {
+    this.over = true
+    const reads: Clause[] = []
+    for (const attempt of this.attempts) reads.push(...(await attempt.conditions()))
+    const operations = write ? this.operations : []
+    // Reads of one revision need no confirmation, which on a busy key would fail each time. Fences and sessions do.
+    const isFinal = !operations.length && this.sources.size < 2
+    const isGuarded = this.api.held?.guards.length || [...this.rooms.values()].some(options => options.session)
+    if (isFinal && !(write && isGuarded)) return undefined
+    const conditions = isFinal ? [] : reads
+    refuseTooMany(conditions.length, operations.length)
+    const keys = conditions.filter(read => 'key' in read)
+    const otherwise = keys.map(({ room, store, key }) => ({ do: 'get', room, store, key }))
+    const others = [...this.rooms].filter(([name, asked]) => name !== this.api.room && (asked.session || asked.lasting))
+    const rooms = others.length ? Object.fromEntries(others) : undefined
+    try {
+      const api = this.api.with(this.rooms.get(this.api.room) ?? {})
+      const { applied, results } = await api.txn({ conditions, operations, otherwise, rooms })
+      return applied ? undefined : knownFrom(otherwise, results)
+    } catch (error) {
+      if (operations.length || !hasCode(error, 'no_session')) throw error
+      return conditions.some(read => read.rev || read.count) ? new Map() : undefined // a room without a session is empty
+    }
+  }
+}
+
+function refuseTooMany(reads: number, writes: number): void {
+  if (reads > maxSteps) {
+    const advice = 'entries reads all keys with a prefix as one list'
+    throw badRequest(`transact: the function has read ${reads} keys or lists, but may read at most ${maxSteps}; ${advice}`)
+  }
+  if (writes > maxSteps) {
+    throw badRequest(`transact: the function has made ${writes} writes, but may make at most ${maxSteps}`)
+  }
+}
+
+function knownFrom(gets: Clause[], results: Clause[]): Known {
+  const known: Known = new Map()
+  for (const [i, get] of gets.entries()) {
+    const entry = results[i]?.entry as Entry | null | undefined
+    // The response to a repeat lacks an entry that has changed since.
+    if (entry !== undefined) known.set(idOf(get), entry ?? undefined)
+  }
+  return known
 }
 
 /** What a run has read in one store, and what it wants to write there. */
@@ -129,20 +200,27 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
   private readonly otherRoom?: string
 
   constructor(
-    private readonly api: RoomApi,
+    private readonly routes: RoomApi,
     private readonly store: string,
-    private readonly run: Run = { attempts: [], operations: [], over: false },
+    private readonly run: Run,
   ) {
     run.attempts.push(this)
-    if (api.room !== run.attempts[0]!.api.room) this.otherRoom = api.room
+    if (routes.room !== run.api.room) this.otherRoom = routes.room
   }
 
-  room(name: string, options: StoreOption = {}): any {
-    checkOptions('tx.room', options, ['store'])
+  private get api(): RoomApi {
+    return this.routes.with(this.run.rooms.get(this.routes.room) ?? {})
+  }
+
+  room(name: string, options: RoomOptions & StoreOption = {}): any {
+    checkOptions('tx.room', options, ['store', 'lasting', 'session'])
+    const { run } = this
     const store = storeOf(options)
-    const inRoom = this.run.attempts.filter(attempt => attempt.api.room === name)
-    const known = inRoom.find(attempt => attempt.store === store)
-    return known ?? new Attempt(inRoom[0]?.api ?? this.api.other(name), store, this.run)
+    const routes = name === run.api.room ? run.api : run.api.other(name)
+    if (options.session !== undefined) segment('session', options.session)
+    run.rooms.set(name, mergeOptions(name, run.rooms.get(name) ?? {}, options))
+    const known = run.attempts.find(attempt => attempt.routes.room === name && attempt.store === store)
+    return known ?? new Attempt(routes, store, run)
   }
 
   /** Returns an entry as the servers had it, without this transaction's writes. */
@@ -150,8 +228,16 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
     // A listed key is covered by the list's condition. Transactions have only 128 conditions.
     const list = [...this.lists].find(([prefix]) => key.startsWith(prefix))?.[1]
     if (list) return list.then(({ items }) => items.find(entry => entry.key === key))
-    if (!this.keys.has(key)) this.keys.set(key, this.api.entry(this.store, key))
+    if (!this.keys.has(key)) this.keys.set(key, this.fetch(key))
     return this.keys.get(key)!
+  }
+
+  private fetch(key: string): Promise<Entry | undefined> {
+    const { known, sources } = this.run
+    const id = idOf({ room: this.otherRoom, store: this.store, key })
+    const read = known.has(id) ? Promise.resolve(known.get(id)) : this.api.entry(this.store, key)
+    sources.add(known.has(id) ? known : read)
+    return read
   }
 
   async get(key: string): Promise<any> {
@@ -162,6 +248,7 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
 
   async entries(prefix: string): Promise<any[]> {
     if (!this.lists.has(prefix)) this.lists.set(prefix, this.api.entries(this.store, prefix))
+    this.run.sources.add(this.lists.get(prefix)!)
     const writes = [...this.operations]
     const values = new Map((await this.lists.get(prefix)!).items.map(entry => [entry.key, entry.value]))
     for (const op of writes) {
@@ -217,36 +304,19 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
     this.run.operations.push(operation)
   }
 
-  /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
-  async commit(write: boolean): Promise<boolean> {
-    this.run.over = true
+  /** Returns the conditions that what was read is unchanged. */
+  async conditions(): Promise<Clause[]> {
+    const { otherRoom: room, store } = this
     const conditions: Clause[] = []
-    let sawEntries = false
-    let requests = 0
-    for (const { otherRoom: room, store, keys, lists } of this.run.attempts) {
-      for (const [key, read] of keys) {
-        const entry = await read
-        requests++
-        sawEntries ||= !!entry
-        conditions.push(entry ? { room, store, key, rev: entry.rev } : { room, store, key, absent: true })
-      }
-      for (const [prefix, read] of lists) {
-        const { items, rev } = await read
-        requests++
-        sawEntries ||= items.length > 0
-        conditions.push({ room, store, prefix, count: items.length, max_rev: rev })
-      }
+    for (const [key, read] of this.keys) {
+      const entry = await read
+      conditions.push(entry ? { room, store, key, rev: entry.rev } : { room, store, key, absent: true })
     }
-    const operations = write ? this.run.operations : []
-    // One linearizable read needs no confirmation, which on a busy key would fail each time. A fence still needs one.
-    const isFinal = !operations.length && requests < 2
-    if (isFinal && !(write && this.api.held?.guards.length)) return true
-    try {
-      return await this.api.commit(operations, isFinal ? [] : conditions)
-    } catch (error) {
-      if (operations.length || !hasCode(error, 'no_session')) throw error
-      return !sawEntries // a room without a session is empty
+    for (const [prefix, read] of this.lists) {
+      const { items, rev } = await read
+      conditions.push({ room, store, prefix, count: items.length, max_rev: rev })
     }
+    return conditions
   }
 }
 
@@ -256,23 +326,32 @@ const deletesPrefixOf = (op: Clause, key: string) => typeof op.prefix === 'strin
 export async function transact<T>(api: RoomApi, store: string, work: (tx: Attempt) => T | Promise<T>): Promise<T> {
   const deadline = Date.now() + api.transport.options.timeout
   const session = api.inOneSession()
-  for (let conflicts = 0; ; conflicts++) {
-    const attempt = new Attempt(session, store)
-    let outcome: { result: T } | undefined
+  let known: Known | undefined
+  for (let conflicts = 1; ; conflicts++) {
+    const run = new Run(session, known ?? new Map())
+    let outcome: { result: T } | { error: unknown }
     try {
-      outcome = { result: await work(attempt) }
+      outcome = { result: await work(new Attempt(session, store, run)) }
     } catch (error) {
-      // The function's reads came from different moments. Its error counts only if they were consistent.
-      if (await attempt.commit(false).catch(() => true)) throw error
+      outcome = { error }
     }
-    if (outcome && (await attempt.commit(true))) return outcome.result
-    if (Date.now() >= deadline) {
+    // The function's reads came from different moments. Its error counts only if they were consistent.
+    known = await ('error' in outcome ? run.commit(false).catch(() => undefined) : run.commit(true))
+    if (!known) {
+      if ('error' in outcome) throw outcome.error
+      return outcome.result
+    }
+    // A slow function may have used up the time by itself, so the first conflict gets another run (W15).
+    if (conflicts > 1 && Date.now() >= deadline) {
       throw new ConclaveError(
         'conflict',
-        `others changed what the transaction read, ${conflicts + 1} times in a row; ` +
+        `others changed what the transaction read, ${conflicts} times in a row; ` +
           'use an atomic operation such as add, or a lock, whose queue is fair',
       )
     }
-    await sleep(backoff(Math.min(conflicts, 5)))
+    if (conflicts > 2) {
+      known = undefined // after the pause it would be old, and so cause the next conflict
+      await sleep(backoff(Math.min(conflicts - 3, 5)))
+    }
   }
 }

@@ -34,7 +34,7 @@ export interface Call {
   settledBy?: string[]
   /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
   repeatable?: boolean
-  /** A transaction writes other rooms. It opens none, and no room remembers its response. */
+  /** A transaction writes other rooms. No room remembers its response. */
   spansRooms?: boolean
   /** How the call queues. Without it, the call is sent at once. */
   kind?: Kind
@@ -54,6 +54,8 @@ export interface Call {
   withdraw?: AbortSignal
   /** The request applies only to this session. */
   session?: string
+  /** The request applies only while these locks are held: the header `Conclave-Fences`. */
+  fences?: string
   /** Called with the session that a read has found, even if it has no such key. */
   sawSession?: (session: string) => void
 }
@@ -182,6 +184,7 @@ export class Transport {
     const headers: Record<string, string> = call.body ? { 'Content-Type': 'application/json' } : {}
     if (!wait) keys?.number(headers)
     if (call.session) headers['Conclave-Session'] = call.session
+    if (call.fences) headers['Conclave-Fences'] = call.fences
     const batch = call.kind && !call.goesAlone ? batchKinds[call.kind] : undefined
 
     let unsure = false // an earlier attempt may have been applied

@@ -74,3 +74,30 @@ test('an absent name or store is refused', async () => {
     await expect(room.fenced('k', held => held.room(name, options))).rejects.toMatchObject({ code: 'bad_request' })
   }
 })
+
+test('open obeys the lasting of its handle, unless it chooses another lifetime', async () => {
+  const lifetimes = []
+  const choices = [{}, { silence: 0 }, { lasting: false }, { linger: 60_000 }, { idleTimeout: 60_000 }]
+  for (const [i, options] of choices.entries()) {
+    const room = backend.room(`declared-${i}`, { lasting: true })
+    await room.open(options)
+    lifetimes.push(!!(await room.info())?.lasting)
+  }
+  expect(lifetimes).toEqual([true, true, false, false, false])
+})
+
+test('the options of tx.room also apply to the room of the transaction', async () => {
+  const room = backend.room('own-options')
+  await room.transact(async tx => tx.set('n', ((await tx.room(room.name, { lasting: true }).get('n')) ?? 0) + 1))
+  const { session, lasting } = (await room.info())!
+  expect(lasting).toBe(true)
+  await room.end()
+  await room.open()
+  for (const readsFirst of [false, true]) {
+    const write = room.transact(async tx => {
+      if (readsFirst) await tx.get('n')
+      tx.room(room.name, { session }).set('n', 2)
+    })
+    await expect(write).rejects.toMatchObject({ code: 'session_ended' })
+  }
+})

@@ -5,11 +5,13 @@ interface Timing {
     wait: number;
     signal?: AbortSignal;
 }
+/** The other fields of an acquire's body. */
+type Terms = Record<string, unknown>;
 /**
  * Returns a grant. The first request does not wait, so it can queue and share a connection as any write does. Only if
  * the lock is taken does the call open a waiting request.
  */
-export declare function acquire(api: RoomApi, path: string, owner: string, timing: Timing, terms: object): Promise<Grant>;
+export declare function acquire(api: RoomApi, path: string, owner: string, timing: Timing, terms: Terms): Promise<Grant>;
 declare class Grant {
     private readonly api;
     private readonly path;

@@ -2,7 +2,7 @@ import { type Entry } from '../client/index.js';
 import type { Call, Transport } from './transport.js';
 /** A condition or an operation of a transaction, in the format of the protocol. */
 export type Clause = Record<string, unknown>;
-/** A lock that is held, in the form of the condition that it still is. */
+/** A lock that is held. */
 export type Grant = {
     room: string;
     store: string;
@@ -14,7 +14,7 @@ export interface Holdings {
     owner: string;
     /** Writes of their keys carry their fences. */
     grants: Grant[];
-    /** Those on which every write depends: the locks of `fenced`. */
+    /** Those on which every change depends: the locks of `fenced`. */
     guards: Grant[];
 }
 /** The entries with a prefix at one revision. */
@@ -26,14 +26,23 @@ export interface List<T> {
 export interface RoomOptions {
     /** Only this session, such as a webhook's `data.session`. Once it has ended, calls reject with `session_ended`. */
     session?: string;
-    /** A write or lock opens a persistent session if the room has none, and makes a live one persistent. */
+    /** `open`, a write or a lock opens a persistent session if the room has none, and makes a live one persistent. */
     lasting?: boolean;
+}
+/** A transaction, in the format of the protocol. */
+export interface Transaction {
+    conditions?: Clause[];
+    operations: Clause[];
+    /** The reads that run if a condition fails. */
+    otherwise?: Clause[];
+    /** The options of its other rooms. */
+    rooms?: Record<string, RoomOptions>;
 }
 /** The HTTP routes of one room. Reads treat a room without a session as empty. */
 export declare class RoomApi {
     readonly transport: Transport;
     readonly room: string;
-    private readonly options;
+    readonly options: RoomOptions;
     readonly held?: Holdings | undefined;
     private readonly sawSession?;
     private readonly path;
@@ -42,9 +51,16 @@ export declare class RoomApi {
     holding(held: Holdings): RoomApi;
     /** Returns the routes of another room, for the holder of these locks, if any. */
     other(room: string, options?: RoomOptions, held?: Holdings): RoomApi;
+    /** Returns the same routes with the options of `tx.room`, which add to those of the handle. */
+    with({ session, lasting }: RoomOptions): RoomApi;
     /** Returns routes that stay in the session of their first read. */
     inOneSession(): RoomApi;
+    /** Sends a request that depends on no fence and opens no session: a read, a renewal, a release or a clean-up. */
     call<T>(call: Call): Promise<T>;
+    /** Sends a change, which is applied only while the handle's locks are held. With `opens`, it obeys `lasting`. */
+    change<T>(call: Call, { opens }?: {
+        opens?: boolean | undefined;
+    }): Promise<T>;
     /** Returns `undefined` if the resource, or the room's session, does not exist. */
     read<T>(path: string, returns: string, query?: Call['query']): Promise<T | undefined>;
     /** Returns the items of all pages of a list, which may have different revisions. */
@@ -52,10 +68,14 @@ export declare class RoomApi {
     entry(store: string, key: string): Promise<Entry | undefined>;
     /** Lists entries at one revision (H10 of writing-a-client.md), in the order of their creation, as the client does. */
     entries(store: string, prefix: string): Promise<List<Entry>>;
-    /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
-    commit(operations: Clause[], conditions?: Clause[]): Promise<boolean>;
-    /** Like `commit`, but returns the results of the operations if they were applied. */
-    apply(operations: Clause[], conditions?: Clause[]): Promise<Clause[] | undefined>;
-    private txn;
+    /** Applies one operation, and returns its result. */
+    write(operation: Clause): Promise<Clause>;
+    /** Sends a transaction. Writes to held keys get their fences. */
+    txn({ conditions, operations, otherwise, rooms }: Transaction): Promise<{
+        applied: boolean;
+        results: Clause[];
+    }>;
     private fenced;
 }
+/** Combines what a transaction has asked of one room. Two different sessions cannot both be live. */
+export declare function mergeOptions(room: string, a: RoomOptions, b: RoomOptions): RoomOptions;

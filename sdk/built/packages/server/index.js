@@ -75,6 +75,7 @@ function refuseGenerator(work) {
 }
 
 // src/api.ts
+var formatFences = (grants) => grants.map(({ room, store, key, fence }) => `${[room, store, key].map(encodeURIComponent).join("/")}=${fence}`).join(", ");
 var RoomApi = class _RoomApi {
   constructor(transport, room, options = {}, held, sawSession) {
     __publicField(this, "transport", transport);
@@ -94,6 +95,12 @@ var RoomApi = class _RoomApi {
     if (options.session !== void 0) segment("session", options.session);
     return new _RoomApi(this.transport, room, options, held);
   }
+  /** Returns the same routes with the options of `tx.room`, which add to those of the handle. */
+  with({ session, lasting }) {
+    if (!session && !lasting) return this;
+    const options = mergeOptions(this.room, this.options, { session, lasting });
+    return new _RoomApi(this.transport, this.room, options, this.held, this.sawSession);
+  }
   /** Returns routes that stay in the session of their first read. */
   inOneSession() {
     const options = { ...this.options };
@@ -101,14 +108,15 @@ var RoomApi = class _RoomApi {
       options.session ?? (options.session = session);
     });
   }
+  /** Sends a request that depends on no fence and opens no session: a read, a renewal, a release or a clean-up. */
   call(call) {
-    const opens = this.options.lasting && call.method === "POST" && !call.repeatable && !call.spansRooms;
-    return this.transport.request(this.room, this.path, {
-      ...call,
-      query: opens ? { ...call.query, lasting: true } : call.query,
-      session: call.session ?? this.options.session,
-      sawSession: this.sawSession
-    });
+    const session = call.session ?? this.options.session;
+    return this.transport.request(this.room, this.path, { ...call, session, sawSession: this.sawSession });
+  }
+  /** Sends a change, which is applied only while the handle's locks are held. With `opens`, it obeys `lasting`. */
+  change(call, { opens = false } = {}) {
+    const query = opens && this.options.lasting ? { ...call.query, lasting: true } : call.query;
+    return this.call({ ...call, query, fences: this.held && formatFences(this.held.guards) });
   }
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
   async read(path, returns, query) {
@@ -146,32 +154,19 @@ var RoomApi = class _RoomApi {
     for (const entry of items) entry.store = store;
     return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 };
   }
-  /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
-  async commit(operations, conditions = []) {
-    return !!await this.apply(operations, conditions);
+  /** Applies one operation, and returns its result. */
+  async write(operation) {
+    return (await this.txn({ operations: [operation] })).results[0] ?? {};
   }
-  /** Like `commit`, but returns the results of the operations if they were applied. */
-  async apply(operations, conditions = []) {
-    const held = this.held?.guards ?? [];
-    const guards2 = held.map((grant) => grant.room === this.room ? { ...grant, room: void 0 } : grant);
-    try {
-      const results = await this.txn(operations, [...guards2, ...conditions]);
-      if (results || !guards2.length || conditions.length && await this.txn([], guards2)) return results;
-    } catch (error) {
-      const hasEnded = hasCode(error, "no_session", "session_ended") && error.retry !== "unknown";
-      if (!hasEnded || !held.some(({ room }) => room === (error.details.room ?? this.room))) throw error;
-    }
-    throw new ConclaveError2("stale_fence", "the lock is no longer held, so nothing was written", "never");
-  }
-  async txn(operations, conditions) {
-    const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)) };
+  /** Sends a transaction. Writes to held keys get their fences. */
+  txn({ conditions, operations, otherwise, rooms: rooms2 }) {
+    const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)), else: otherwise, rooms: rooms2 };
     const query = { owner: this.held?.owner };
     const repeatable = !operations.length;
     const kind = repeatable ? "reads" : this.held ? "locked" : "writes";
     const spansRooms = operations.some((operation) => operation.room !== void 0);
     const call = { method: "POST", path: "/txn", query, body, repeatable, spansRooms, returns: "applied", kind };
-    const ok = await this.call(call);
-    return ok.applied ? ok.results : void 0;
+    return this.change(call, { opens: !repeatable });
   }
   fenced(operation) {
     if (!this.held) return operation;
@@ -182,6 +177,13 @@ var RoomApi = class _RoomApi {
     return below.length ? { ...operation, fences: Object.fromEntries(below) } : operation;
   }
 };
+function mergeOptions(room, a, b) {
+  if (a.session && b.session && a.session !== b.session) {
+    const message = `the transaction needs two sessions of the room ${JSON.stringify(room)}`;
+    throw new ConclaveError2("session_ended", message, "never", { room });
+  }
+  return { session: a.session ?? b.session, lasting: a.lasting || b.lasting || void 0 };
+}
 
 // src/options.ts
 var guards = {
@@ -268,6 +270,10 @@ function verdict(last, unsure, settledBy = remembered) {
   if (last.retry !== "unknown") return last;
   return new ConclaveError3(last.code === "unknown_outcome" ? "unavailable" : last.code, last.message, "safe", last.details);
 }
+function noSession(room) {
+  const [which, handle] = room ? [`room ${JSON.stringify(room)}`, "tx.room"] : ["room", "room"];
+  return `the ${which} has no live session; use ${handle}(name, { lasting: true }) for a persistent one, or call open()`;
+}
 function interpret(server, response, text, returns) {
   const { status } = response;
   let body;
@@ -276,8 +282,7 @@ function interpret(server, response, text, returns) {
   } catch {
   }
   if (body && typeof body === "object" && status >= 200 && status < 300 && returns in body) return body;
-  if (body?.code === "no_session")
-    body.detail = "the room has no live session; use room(name, { lasting: true }) for a persistent one, or call open()";
+  if (body?.code === "no_session") body.detail = noSession(body.details?.room);
   if (body?.code && body.retry) return new ConclaveError3(body.code, body.detail, body.retry, body.details);
   const location = response.headers?.get("Location");
   const what = location ? `redirects to ${JSON.stringify(location)}: use that server address` : `responded with the status ${status}, but not as a Conclave node does: ${JSON.stringify(text.slice(0, 80))}`;
@@ -966,6 +971,7 @@ var Transport = class {
     const headers = call.body ? { "Content-Type": "application/json" } : {};
     if (!wait) keys?.number(headers);
     if (call.session) headers["Conclave-Session"] = call.session;
+    if (call.fences) headers["Conclave-Fences"] = call.fences;
     const batch = call.kind && !call.goesAlone ? batchKinds[call.kind] : void 0;
     let unsure = false;
     let queued = false;
@@ -1239,6 +1245,7 @@ var Acquisition = class {
     const { signal } = this.timing;
     const left = Math.max(1, Math.floor(this.timeLeft()));
     return this.ask(left, { signal }).catch((error) => {
+      if (hasCode(error, "stale_fence")) releaseLater(this.findGrant());
       if (!signal?.aborted) throw error;
       return this.abandon(this.findGrant());
     });
@@ -1253,11 +1260,7 @@ var Acquisition = class {
   }
   /** Throws at once, and releases in the background what the cancelled call has got (H9 of writing-a-client.md). */
   abandon(grant) {
-    Promise.resolve(grant).then(
-      (held) => held?.release(),
-      () => void 0
-      // there is no grant, or it expires by itself
-    );
+    releaseLater(grant);
     throw this.timing.signal?.reason;
   }
   async ask(wait, limits) {
@@ -1266,10 +1269,18 @@ var Acquisition = class {
     const age = stopwatch();
     const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(wait, Number.MAX_SAFE_INTEGER) };
     const call = { method: "POST", path, body, wait, returns: "fence", settledBy: settleLocks, ...limits };
-    const { fence } = await api.call(call);
+    const isCleanUp = limits.kind === "releases";
+    const { fence } = await (isCleanUp ? api.call(call) : api.change(call, { opens: !terms.passive }));
     return new Grant(api, path, owner, ttl, fence, age);
   }
 };
+function releaseLater(grant) {
+  Promise.resolve(grant).then(
+    (held) => held?.release(),
+    () => void 0
+    // there is no grant, or it expires by itself
+  );
+}
 var Grant = class {
   constructor(api, path, owner, ttl, fence, age) {
     __publicField(this, "api", api);
@@ -1644,12 +1655,13 @@ async function withLock(api, target, work, options) {
   return result;
 }
 async function hold(api, { store, key, guardsAll }, options) {
-  checkOptions("a lock", options, ["ttl", "wait", "shared", "permits", "data", "delay", "signal"]);
-  const { ttl = 15e3, wait = 3e4, shared, permits, data, delay, signal } = options;
+  checkOptions("a lock", options, ["ttl", "wait", "shared", "permits", "data", "delay", "passive", "signal"]);
+  const { ttl = 15e3, wait = 3e4, shared, permits, data, delay, passive, signal } = options;
   const { owner = crypto.randomUUID(), grants = [], guards: guards2 = [] } = api.held ?? {};
   if (grants.some((held) => held.room === api.room && held.store === store && held.key === key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
-  const terms = { mode: shared ? "shared" : void 0, permits, data: data && copy(data), delay_ms: delay };
+  const mode = shared ? "shared" : void 0;
+  const terms = { mode, permits, data: data && copy(data), delay_ms: delay, passive: passive || void 0 };
   signal?.throwIfAborted();
   const grant = await acquire(api, lockPath(store, key), owner, { ttl, wait, signal }, terms);
   const { fence } = grant;
@@ -1670,7 +1682,7 @@ async function hold(api, { store, key, guardsAll }, options) {
   const guarded = { owner, grants: [...grants, own], guards: [...guards2, own] };
   return {
     api: api.holding(guardsAll ? guarded : { ...guarded, guards: guards2 }),
-    inRoom: (room, roomOptions) => api.other(room, roomOptions, guarded),
+    inRoom: (room, roomOptions) => room === void 0 ? api.holding(guarded) : api.other(room, roomOptions, guarded),
     fence,
     signal: lease.signal,
     release
@@ -1716,9 +1728,68 @@ function atomicOperation(verb, store, key, operand, options = {}, moreOptions = 
 function refuseComputed(op) {
   if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`);
 }
-var Attempt = class _Attempt {
-  constructor(api, store, run = { attempts: [], operations: [], over: false }) {
+var maxSteps = 128;
+var idOf = ({ room, store, key }) => JSON.stringify([room, store, key]);
+var Run = class {
+  constructor(api, known) {
     __publicField(this, "api", api);
+    __publicField(this, "known", known);
+    __publicField(this, "attempts", []);
+    __publicField(this, "operations", []);
+    /** The options of `tx.room`, by room. */
+    __publicField(this, "rooms", /* @__PURE__ */ new Map());
+    /** Where its reads have come from: a request each, or `known` for any number of keys. */
+    __publicField(this, "sources", /* @__PURE__ */ new Set());
+    __publicField(this, "over", false);
+  }
+  /**
+   * Checks that the reads form a consistent snapshot, and with `write` also applies the writes. After a conflict, it
+   * returns the keys that were read, as they are now (W13 of writing-a-client.md).
+   */
+  async commit(write) {
+    this.over = true;
+    const reads = [];
+    for (const attempt of this.attempts) reads.push(...await attempt.conditions());
+    const operations = write ? this.operations : [];
+    const isFinal = !operations.length && this.sources.size < 2;
+    const isGuarded = this.api.held?.guards.length || [...this.rooms.values()].some((options) => options.session);
+    if (isFinal && !(write && isGuarded)) return void 0;
+    const conditions = isFinal ? [] : reads;
+    refuseTooMany(conditions.length, operations.length);
+    const keys = conditions.filter((read) => "key" in read);
+    const otherwise = keys.map(({ room, store, key }) => ({ do: "get", room, store, key }));
+    const others = [...this.rooms].filter(([name, asked]) => name !== this.api.room && (asked.session || asked.lasting));
+    const rooms2 = others.length ? Object.fromEntries(others) : void 0;
+    try {
+      const api = this.api.with(this.rooms.get(this.api.room) ?? {});
+      const { applied, results } = await api.txn({ conditions, operations, otherwise, rooms: rooms2 });
+      return applied ? void 0 : knownFrom(otherwise, results);
+    } catch (error) {
+      if (operations.length || !hasCode(error, "no_session")) throw error;
+      return conditions.some((read) => read.rev || read.count) ? /* @__PURE__ */ new Map() : void 0;
+    }
+  }
+};
+function refuseTooMany(reads, writes) {
+  if (reads > maxSteps) {
+    const advice = "entries reads all keys with a prefix as one list";
+    throw badRequest(`transact: the function has read ${reads} keys or lists, but may read at most ${maxSteps}; ${advice}`);
+  }
+  if (writes > maxSteps) {
+    throw badRequest(`transact: the function has made ${writes} writes, but may make at most ${maxSteps}`);
+  }
+}
+function knownFrom(gets, results) {
+  const known = /* @__PURE__ */ new Map();
+  for (const [i, get] of gets.entries()) {
+    const entry = results[i]?.entry;
+    if (entry !== void 0) known.set(idOf(get), entry ?? void 0);
+  }
+  return known;
+}
+var Attempt = class _Attempt {
+  constructor(routes, store, run) {
+    __publicField(this, "routes", routes);
     __publicField(this, "store", store);
     __publicField(this, "run", run);
     __publicField(this, "keys", /* @__PURE__ */ new Map());
@@ -1727,21 +1798,34 @@ var Attempt = class _Attempt {
     /** The field `room` of its conditions and operations, which is absent in the room of the transaction. */
     __publicField(this, "otherRoom");
     run.attempts.push(this);
-    if (api.room !== run.attempts[0].api.room) this.otherRoom = api.room;
+    if (routes.room !== run.api.room) this.otherRoom = routes.room;
+  }
+  get api() {
+    return this.routes.with(this.run.rooms.get(this.routes.room) ?? {});
   }
   room(name, options = {}) {
-    checkOptions("tx.room", options, ["store"]);
+    checkOptions("tx.room", options, ["store", "lasting", "session"]);
+    const { run } = this;
     const store = storeOf(options);
-    const inRoom = this.run.attempts.filter((attempt) => attempt.api.room === name);
-    const known = inRoom.find((attempt) => attempt.store === store);
-    return known ?? new _Attempt(inRoom[0]?.api ?? this.api.other(name), store, this.run);
+    const routes = name === run.api.room ? run.api : run.api.other(name);
+    if (options.session !== void 0) segment("session", options.session);
+    run.rooms.set(name, mergeOptions(name, run.rooms.get(name) ?? {}, options));
+    const known = run.attempts.find((attempt) => attempt.routes.room === name && attempt.store === store);
+    return known ?? new _Attempt(routes, store, run);
   }
   /** Returns an entry as the servers had it, without this transaction's writes. */
   stored(key) {
     const list = [...this.lists].find(([prefix]) => key.startsWith(prefix))?.[1];
     if (list) return list.then(({ items }) => items.find((entry) => entry.key === key));
-    if (!this.keys.has(key)) this.keys.set(key, this.api.entry(this.store, key));
+    if (!this.keys.has(key)) this.keys.set(key, this.fetch(key));
     return this.keys.get(key);
+  }
+  fetch(key) {
+    const { known, sources } = this.run;
+    const id = idOf({ room: this.otherRoom, store: this.store, key });
+    const read = known.has(id) ? Promise.resolve(known.get(id)) : this.api.entry(this.store, key);
+    sources.add(known.has(id) ? known : read);
+    return read;
   }
   async get(key) {
     const write = this.operations.findLast((op) => op.key === key || deletesPrefixOf(op, key));
@@ -1750,6 +1834,7 @@ var Attempt = class _Attempt {
   }
   async entries(prefix) {
     if (!this.lists.has(prefix)) this.lists.set(prefix, this.api.entries(this.store, prefix));
+    this.run.sources.add(this.lists.get(prefix));
     const writes = [...this.operations];
     const values = new Map((await this.lists.get(prefix)).items.map((entry) => [entry.key, entry.value]));
     for (const op of writes) {
@@ -1795,71 +1880,66 @@ var Attempt = class _Attempt {
     this.operations.push(operation);
     this.run.operations.push(operation);
   }
-  /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
-  async commit(write) {
-    this.run.over = true;
+  /** Returns the conditions that what was read is unchanged. */
+  async conditions() {
+    const { otherRoom: room, store } = this;
     const conditions = [];
-    let sawEntries = false;
-    let requests = 0;
-    for (const { otherRoom: room, store, keys, lists } of this.run.attempts) {
-      for (const [key, read] of keys) {
-        const entry = await read;
-        requests++;
-        sawEntries || (sawEntries = !!entry);
-        conditions.push(entry ? { room, store, key, rev: entry.rev } : { room, store, key, absent: true });
-      }
-      for (const [prefix, read] of lists) {
-        const { items, rev } = await read;
-        requests++;
-        sawEntries || (sawEntries = items.length > 0);
-        conditions.push({ room, store, prefix, count: items.length, max_rev: rev });
-      }
+    for (const [key, read] of this.keys) {
+      const entry = await read;
+      conditions.push(entry ? { room, store, key, rev: entry.rev } : { room, store, key, absent: true });
     }
-    const operations = write ? this.run.operations : [];
-    const isFinal = !operations.length && requests < 2;
-    if (isFinal && !(write && this.api.held?.guards.length)) return true;
-    try {
-      return await this.api.commit(operations, isFinal ? [] : conditions);
-    } catch (error) {
-      if (operations.length || !hasCode(error, "no_session")) throw error;
-      return !sawEntries;
+    for (const [prefix, read] of this.lists) {
+      const { items, rev } = await read;
+      conditions.push({ room, store, prefix, count: items.length, max_rev: rev });
     }
+    return conditions;
   }
 };
 var deletesPrefixOf = (op, key) => typeof op.prefix === "string" && key.startsWith(op.prefix);
 async function transact(api, store, work) {
   const deadline = Date.now() + api.transport.options.timeout;
   const session = api.inOneSession();
-  for (let conflicts = 0; ; conflicts++) {
-    const attempt = new Attempt(session, store);
+  let known;
+  for (let conflicts = 1; ; conflicts++) {
+    const run = new Run(session, known ?? /* @__PURE__ */ new Map());
     let outcome;
     try {
-      outcome = { result: await work(attempt) };
+      outcome = { result: await work(new Attempt(session, store, run)) };
     } catch (error) {
-      if (await attempt.commit(false).catch(() => true)) throw error;
+      outcome = { error };
     }
-    if (outcome && await attempt.commit(true)) return outcome.result;
-    if (Date.now() >= deadline) {
+    known = await ("error" in outcome ? run.commit(false).catch(() => void 0) : run.commit(true));
+    if (!known) {
+      if ("error" in outcome) throw outcome.error;
+      return outcome.result;
+    }
+    if (conflicts > 1 && Date.now() >= deadline) {
       throw new ConclaveError10(
         "conflict",
-        `others changed what the transaction read, ${conflicts + 1} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
+        `others changed what the transaction read, ${conflicts} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
     }
-    await sleep(backoff(Math.min(conflicts, 5)));
+    if (conflicts > 2) {
+      known = void 0;
+      await sleep(backoff(Math.min(conflicts - 3, 5)));
+    }
   }
 }
 
 // src/store.ts
 var asyncDispose = Object(Symbol).asyncDispose ?? /* @__PURE__ */ Symbol.for("Symbol.asyncDispose");
-var _api, _name, _ServerStore_instances, hold_fn, compute_fn, handle_fn;
+var _api, _name, _roomOf, _ServerStore_instances, hold_fn, compute_fn, handle_fn;
 var _ServerStore = class _ServerStore {
   /** @internal */
-  constructor(api, name) {
+  constructor(api, name, roomOf2) {
     __privateAdd(this, _ServerStore_instances);
     __privateAdd(this, _api);
     __privateAdd(this, _name);
+    /** `ServerRoom` extends this class, so this module cannot import it. */
+    __privateAdd(this, _roomOf);
     __privateSet(this, _api, api);
     __privateSet(this, _name, name);
+    __privateSet(this, _roomOf, roomOf2);
   }
   /** Returns a value, or `undefined` if the key is absent or the room has no session. */
   async get(key) {
@@ -1876,20 +1956,19 @@ var _ServerStore = class _ServerStore {
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
   async set(key, value, options) {
     checkOptions("set", options, ["ttl", "absent", "ifRev"]);
-    await __privateGet(this, _api).commit([putOperation(__privateGet(this, _name), key, value, options)]);
+    await __privateGet(this, _api).write(putOperation(__privateGet(this, _name), key, value, options));
   }
   /** Deletes a key, if it exists. With `ifRev`, it must have that revision. */
   async delete(key, options) {
     checkOptions("delete", options, ["ifRev"]);
-    await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key, if: revCondition(options) }]);
+    await __privateGet(this, _api).write({ do: "delete", store: __privateGet(this, _name), key, if: revCondition(options) });
   }
   /**
    * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
    * or for an integer that JavaScript would round. With `ttl`, each call restarts the entry's TTL.
    */
   async add(key, by, options) {
-    const results = await __privateMethod(this, _ServerStore_instances, compute_fn).call(this, "add", key, by, options);
-    const result = results?.[0] ?? {};
+    const result = await __privateMethod(this, _ServerStore_instances, compute_fn).call(this, "add", key, by, options);
     return result.value === void 0 || hasRoundedInteger(result) ? Number.NaN : result.value;
   }
   /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
@@ -1977,10 +2056,9 @@ var _ServerStore = class _ServerStore {
     if (fence !== void 0 && !(Number.isSafeInteger(fence) && fence > 0)) {
       throw badRequest(`fence: ${JSON.stringify(fence)} is not the fencing token of a holder`);
     }
-    if (__privateGet(this, _api).held) throw badRequest("the handle of a lock cannot break locks; use the room");
     const path = lockPath(__privateGet(this, _name), key);
     try {
-      await __privateGet(this, _api).call({ method: "DELETE", path, query: { break: true, fence }, kind: "releases" });
+      await __privateGet(this, _api).change({ method: "DELETE", path, query: { break: true, fence }, kind: "releases" });
       return true;
     } catch (error) {
       if (hasCode(error, "not_holder", "no_session")) return false;
@@ -1990,29 +2068,35 @@ var _ServerStore = class _ServerStore {
 };
 _api = new WeakMap();
 _name = new WeakMap();
+_roomOf = new WeakMap();
 _ServerStore_instances = new WeakSet();
 hold_fn = async function(key, guardsAll, work, options) {
   refuseGenerator(work);
   return withLock(__privateGet(this, _api), { store: __privateGet(this, _name), key, guardsAll }, (holding) => work(__privateMethod(this, _ServerStore_instances, handle_fn).call(this, holding)), options);
 };
 compute_fn = function(verb, key, operand, options) {
-  return __privateGet(this, _api).apply([atomicOperation(verb, __privateGet(this, _name), key, operand, options, ["ifRev"])]);
+  return __privateGet(this, _api).write(atomicOperation(verb, __privateGet(this, _name), key, operand, options, ["ifRev"]));
 };
 handle_fn = function({ api, inRoom, fence, signal }) {
-  const room = (name, options = {}) => {
+  const room = (...args) => {
+    if (!args.length) return __privateGet(this, _roomOf).call(this, inRoom());
+    const [name, options = {}] = args;
+    segment("room", name);
     checkOptions("room", options, ["session", "lasting", "store"]);
-    return new _ServerStore(inRoom(name, { session: options.session, lasting: options.lasting }), storeOf(options));
+    const other = __privateGet(this, _roomOf).call(this, inRoom(name, { session: options.session, lasting: options.lasting }));
+    return "store" in options ? other.store(storeOf(options)) : other;
   };
-  return { fence, signal, store: new _ServerStore(api, __privateGet(this, _name)), room };
+  return { fence, signal, store: new _ServerStore(api, __privateGet(this, _name), __privateGet(this, _roomOf)), room };
 };
 var ServerStore = _ServerStore;
 
 // src/room.ts
+var roomOf = (api) => new ServerRoom(api);
 var _api2;
 var ServerRoom = class extends ServerStore {
   /** @internal */
   constructor(api) {
-    super(api, "default");
+    super(api, "default", roomOf);
     __publicField(this, "name");
     __privateAdd(this, _api2);
     this.name = api.room;
@@ -2021,15 +2105,17 @@ var ServerRoom = class extends ServerStore {
   /** Returns another store of the room. */
   store(name) {
     segment("store", name);
-    return new ServerStore(__privateGet(this, _api2), name);
+    return new ServerStore(__privateGet(this, _api2), name, roomOf);
   }
   /** Starts a session unless the room has one, and returns its id. Writes to a room without one fail (`no_session`). */
   async open(options = {}) {
     checkOptions("open", options, ["state", "lasting", "silence", "linger", "grace", "idleTimeout", "profile", "keep"]);
     const { state, silence, linger, grace, idleTimeout, ...rest } = options;
     const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout };
-    const body = { ...rest, ...times, stores: state && { default: state } };
-    const { session } = await __privateGet(this, _api2).call({ method: "PUT", body, returns: "session" });
+    const choosesLifetime = linger !== void 0 || idleTimeout !== void 0;
+    const lasting = rest.lasting ?? (choosesLifetime ? void 0 : __privateGet(this, _api2).options.lasting);
+    const body = { ...rest, ...times, lasting, stores: state && { default: state } };
+    const { session } = await __privateGet(this, _api2).change({ method: "PUT", body, returns: "session" });
     return { session };
   }
   /** Describes the live session, or returns `undefined` if there is none. */
@@ -2043,7 +2129,7 @@ var ServerRoom = class extends ServerStore {
   async end(options) {
     checkOptions("end", options, ["session"]);
     try {
-      await __privateGet(this, _api2).call({ method: "DELETE", session: options?.session });
+      await __privateGet(this, _api2).change({ method: "DELETE", session: options?.session });
       for (const grant of __privateGet(this, _api2).transport.grants) grant.endedHere || (grant.endedHere = grant.room === this.name);
       return true;
     } catch (error) {
@@ -2054,7 +2140,7 @@ var ServerRoom = class extends ServerStore {
   /** Sends a message to everybody in the room, or with `to` to some of them. */
   async send(topic, data, options = {}) {
     checkOptions("send", options, ["to"]);
-    await __privateGet(this, _api2).commit([{ do: "send", topic, data: copy(data), to: options.to }]);
+    await __privateGet(this, _api2).write({ do: "send", topic, data: copy(data), to: options.to });
   }
   /** Lists the messages that a topic keeps, oldest first. */
   async messages(topic) {
@@ -2063,20 +2149,36 @@ var ServerRoom = class extends ServerStore {
   }
   /** Deletes a kept message, if it still exists. */
   async deleteMessage(topic, id) {
-    await __privateGet(this, _api2).commit([{ do: "delete_message", topic, message: id }]);
+    await __privateGet(this, _api2).write({ do: "delete_message", topic, message: id });
   }
   /** Lists everybody in the room. */
   async peers() {
     return __privateGet(this, _api2).list("/peers", "peers");
   }
+  /** Changes what others see of a peer. Fields that you leave out stay as they are. */
+  async setPeer(peer, fields) {
+    checkOptions("setPeer", fields, ["name", "ref", "data"]);
+    await __privateGet(this, _api2).change({ method: "PATCH", path: `/peers/${segment("peer", peer)}`, body: copy(fields) });
+  }
   /** Gives a peer's user another role until the session ends. */
   async setRole(peer, role) {
-    await __privateGet(this, _api2).call({ method: "PATCH", path: `/peers/${segment("peer", peer)}`, body: { role } });
+    await __privateGet(this, _api2).change({ method: "PATCH", path: `/peers/${segment("peer", peer)}`, body: { role } });
   }
   /** Removes a peer, and bans its user unless `bar` is false. */
   async removePeer(peer, options = {}) {
     checkOptions("removePeer", options, ["bar"]);
-    await __privateGet(this, _api2).call({ method: "DELETE", path: `/peers/${segment("peer", peer)}`, query: options });
+    await __privateGet(this, _api2).change({ method: "DELETE", path: `/peers/${segment("peer", peer)}`, query: options });
+  }
+  /**
+   * Bans a user, who need not be in the room, and removes the user's peers. The ban lasts until the session ends, or for
+   * 24 hours in a persistent room.
+   */
+  async ban(user) {
+    await __privateGet(this, _api2).change({ method: "PUT", path: `/barred/${segment("user", user)}` });
+  }
+  /** Lets a user who was banned or removed come back. */
+  async unban(user) {
+    await __privateGet(this, _api2).change({ method: "DELETE", path: `/barred/${segment("user", user)}` });
   }
 };
 _api2 = new WeakMap();

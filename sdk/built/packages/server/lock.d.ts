@@ -12,6 +12,11 @@ export interface LockOptions {
     data?: unknown;
     /** If the lock expires, nobody gets it for this many milliseconds, so that the holder's last work can end. */
     delay?: number;
+    /**
+     * The lock is no use of its room. It opens none, and neither restarts nor suspends the room's idle timeout or linger.
+     * It is lost when the room ends. It cannot be combined with `delay`.
+     */
+    passive?: boolean;
     /** Ends the wait, which then rejects with the signal's reason. It has no effect once the lock is held. */
     signal?: AbortSignal;
 }
@@ -35,8 +40,8 @@ interface Target {
 export interface Holding {
     /** Routes whose writes to the key carry the fence. */
     api: RoomApi;
-    /** Returns the routes of another room, all of whose writes depend on the lock. */
-    inRoom(room: string, options: RoomOptions): RoomApi;
+    /** Returns the routes of a room, by default the lock's own, all of whose changes depend on the lock. */
+    inRoom(room?: string, options?: RoomOptions): RoomApi;
     fence: number;
     signal: AbortSignal;
     /** Aborts the signal if the lock was lost before. It never rejects, and must be called once. */

@@ -5,7 +5,10 @@ import { ServerStore } from './store.js';
 export interface OpenOptions<S> {
     /** The first content of the default store. It is ignored if the room already has a session. */
     state?: Partial<S>;
-    /** Makes the room persistent: it keeps its data when everybody has left. This also applies to a live session. */
+    /**
+     * Makes the room persistent: it keeps its data when everybody has left. This also applies to a live session. Default:
+     * the handle's `lasting`, unless `linger` or `idleTimeout` is given.
+     */
     lasting?: boolean;
     /** With `lasting`: the inactivity that ends the session; 0 means never. Default: the profile's, or never. */
     silence?: number;
@@ -74,10 +77,19 @@ export declare class ServerRoom<S extends object = Record<string, any>> extends 
     deleteMessage(topic: TopicOf<S>, id: string): Promise<void>;
     /** Lists everybody in the room. */
     peers(): Promise<PeerOf<S>[]>;
+    /** Changes what others see of a peer. Fields that you leave out stay as they are. */
+    setPeer(peer: string, fields: Partial<Pick<PeerOf<S>, 'name' | 'ref' | 'data'>>): Promise<void>;
     /** Gives a peer's user another role until the session ends. */
     setRole(peer: string, role: RoleOf<S>): Promise<void>;
     /** Removes a peer, and bans its user unless `bar` is false. */
     removePeer(peer: string, options?: {
         bar?: boolean;
     }): Promise<void>;
+    /**
+     * Bans a user, who need not be in the room, and removes the user's peers. The ban lasts until the session ends, or for
+     * 24 hours in a persistent room.
+     */
+    ban(user: string): Promise<void>;
+    /** Lets a user who was banned or removed come back. */
+    unban(user: string): Promise<void>;
 }

@@ -2,6 +2,7 @@ import { type AddOptions, type AmountFor, type AppendOptions, DELETE, type Entry
 import type { RoomOptions } from './api.js';
 import { type LockHolder, type LockOptions } from './lock.js';
 import { type Checked } from './options.js';
+import type { ServerRoom } from './room.js';
 import { type RevOption, type ServerTx, type SetOptions, type StoreOption, type Under } from './transaction.js';
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
 export interface HeldLock<S extends object> {
@@ -11,10 +12,16 @@ export interface HeldLock<S extends object> {
     readonly signal: AbortSignal;
     /** The store as the lock's holder. Write through it: after a loss, that fails with `stale_fence`. */
     readonly store: ServerStore<S>;
+    /** Returns the lock's room. Every change through it, such as `end` or `removePeer`, depends on the lock. */
+    room<T extends object = Record<string, any>>(): ServerRoom<T>;
     /**
-     * Returns a store of another room, whose writes depend on this lock too. The token must be for both rooms. That
-     * room's `no_session` says nothing about the lock.
+     * Returns another room, whose changes depend on this lock too. The token must be for both rooms. That room's
+     * `no_session` says nothing about the lock.
      */
+    room<T extends object = Record<string, any>>(name: string, options?: RoomOptions & {
+        store?: never;
+    }): ServerRoom<T>;
+    /** With `store`, it returns that store of the room. */
     room<T extends object = Record<string, any>>(name: string, options?: RoomOptions & StoreOption): ServerStore<T>;
 }
 /** Lets `await using` release a lock. It needs no `lib` setting from a project that does not use that syntax. */
@@ -67,8 +74,9 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     /**
      * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
      * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
-     * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
-     * If the session that it has read ends, the call rejects with `session_ended`.
+     * throws, nothing is written. If a second conflict or a later one comes after the timeout, the call rejects with
+     * `conflict`. If the session that it has read ends, the call rejects with `session_ended`. The function can read 128
+     * keys or lists, and make 128 writes.
      */
     transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>): Promise<T>;
     /**

@@ -1,5 +1,5 @@
 import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type SendOptions, type TopicOf, type TxOperations } from '../client/index.js';
-import type { Clause, RoomApi } from './api.js';
+import { type Clause, type RoomApi, type RoomOptions } from './api.js';
 /** The condition of a write to one key. */
 export interface RevOption {
     /**
@@ -42,10 +42,12 @@ export interface ServerTx<S> {
     send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to'>): void;
     /**
      * Returns the same transaction for another room or store. All reads and writes are committed together. A room without
-     * a session reads as empty. A transaction that writes another room opens none, even with `lasting`, so open its rooms
-     * first. The token must be for all of them, of which there can be 16.
+     * a session reads as empty. The token must be for all of the rooms, of which there can be 64.
+     *
+     * With `lasting`, a write opens the room or makes it persistent. With `session`, the transaction rejects with
+     * `session_ended` if that session has ended, even if it only reads the room. Both hold for the rest of the run.
      */
-    room<T extends object = Record<string, any>>(name: string, options?: StoreOption): ServerTx<T> & TxOperations<T>;
+    room<T extends object = Record<string, any>>(name: string, options?: RoomOptions & StoreOption): ServerTx<T> & TxOperations<T>;
 }
 /** Returns the condition for the option `ifRev`, if there is one. */
 export declare function revCondition({ ifRev }?: RevOption): Clause | undefined;
@@ -57,15 +59,29 @@ declare const atomics: {
     readonly update: readonly ['value'];
 };
 export declare function atomicOperation(verb: keyof typeof atomics, store: string, key: string, operand: unknown, options?: RevOption, moreOptions?: string[]): Clause;
+/** The entries that a failed commit has returned, all of one revision, by `idOf`. An absent key has `undefined`. */
+type Known = Map<string, Entry | undefined>;
 /** One run of a transaction's function. The first of its attempts is for the store of the transaction. */
-interface Run {
-    attempts: Attempt[];
-    operations: Clause[];
+declare class Run {
+    readonly api: RoomApi;
+    readonly known: Known;
+    readonly attempts: Attempt[];
+    readonly operations: Clause[];
+    /** The options of `tx.room`, by room. */
+    readonly rooms: Map<string, RoomOptions>;
+    /** Where its reads have come from: a request each, or `known` for any number of keys. */
+    readonly sources: Set<object>;
     over: boolean;
+    constructor(api: RoomApi, known: Known);
+    /**
+     * Checks that the reads form a consistent snapshot, and with `write` also applies the writes. After a conflict, it
+     * returns the keys that were read, as they are now (W13 of writing-a-client.md).
+     */
+    commit(write: boolean): Promise<Known | undefined>;
 }
 /** What a run has read in one store, and what it wants to write there. */
 export declare class Attempt implements ServerTx<Record<string, any>>, TxOperations<Record<string, any>> {
-    private readonly api;
+    private readonly routes;
     private readonly store;
     private readonly run;
     private readonly keys;
@@ -73,10 +89,12 @@ export declare class Attempt implements ServerTx<Record<string, any>>, TxOperati
     private readonly operations;
     /** The field `room` of its conditions and operations, which is absent in the room of the transaction. */
     private readonly otherRoom?;
-    constructor(api: RoomApi, store: string, run?: Run);
-    room(name: string, options?: StoreOption): any;
+    constructor(routes: RoomApi, store: string, run: Run);
+    private get api();
+    room(name: string, options?: RoomOptions & StoreOption): any;
     /** Returns an entry as the servers had it, without this transaction's writes. */
     stored(key: string): Promise<Entry | undefined>;
+    private fetch;
     get(key: string): Promise<any>;
     entries(prefix: string): Promise<any[]>;
     set(key: string, value: unknown, options?: SetOptions): void;
@@ -89,8 +107,8 @@ export declare class Attempt implements ServerTx<Record<string, any>>, TxOperati
     send(topic: string, data: unknown, options?: Pick<SendOptions, 'to'>): void;
     /** Adds an operation in the format of the protocol. */
     push(operation: Clause): void;
-    /** Reports whether the reads form a consistent snapshot. If they do and `write` is set, it applies the writes. */
-    commit(write: boolean): Promise<boolean>;
+    /** Returns the conditions that what was read is unchanged. */
+    conditions(): Promise<Clause[]>;
 }
 /** Runs a function until its reads are still current at its commit, or the backend's timeout has passed. */
 export declare function transact<T>(api: RoomApi, store: string, work: (tx: Attempt) => T | Promise<T>): Promise<T>;

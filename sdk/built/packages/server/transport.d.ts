@@ -14,7 +14,7 @@ export interface Call {
     settledBy?: string[];
     /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
     repeatable?: boolean;
-    /** A transaction writes other rooms. It opens none, and no room remembers its response. */
+    /** A transaction writes other rooms. No room remembers its response. */
     spansRooms?: boolean;
     /** How the call queues. Without it, the call is sent at once. */
     kind?: Kind;
@@ -34,6 +34,8 @@ export interface Call {
     withdraw?: AbortSignal;
     /** The request applies only to this session. */
     session?: string;
+    /** The request applies only while these locks are held: the header `Conclave-Fences`. */
+    fences?: string;
     /** Called with the session that a read has found, even if it has no such key. */
     sawSession?: (session: string) => void;
 }
