@@ -106,7 +106,7 @@ async def test_reads_and_writes_under_a_lock_take_turns_with_the_other_writes(cr
         await crowded.start(BOUND, "r", "held")
         await until(lambda: crowded.requests.count("held") == BOUND)
         await crowded.start(3, "r", "import")
-        confirmation = room._remote._commit([], [], PATIENCE)  # the last request of a transaction that only reads
+        confirmation = room._remote.txn([], {}, PATIENCE)  # the last request of a transaction that only reads
         calls = asyncio.gather(room.to_dict(), confirmation, held.set("k", 1), held.set("other", 1))
         await until(lambda: sum(len(queue.waiting) for queue in crowded.queue.rooms.values()) == 7)
         crowded.proceed.release()

@@ -94,3 +94,34 @@ def test_a_transaction_keeps_the_writes_of_all_threads(backend, other):
 
     backend.transact(write_all)
     assert other.to_dict() == {f"k{n}": n for n in range(64)}
+
+
+@pytest.mark.parametrize(
+    ("options", "lasting"),
+    [
+        ({}, True),
+        ({"silence": 0}, True),
+        ({"lasting": False}, False),
+        ({"linger": 60}, False),
+        ({"idle_timeout": 60}, False),
+    ],
+)
+def test_open_obeys_the_lasting_of_its_handle_unless_it_chooses_another_lifetime(node, name, options, lasting):
+    room = node.client.room(name, lasting=True)
+    assert room.info() is None
+    room.open(state={"n": 1}, **options)
+    info = room.info()
+    assert (info.room, info.lasting, info.counts["keys"]) == (name, lasting, 1)
+
+
+def test_the_options_of_tx_room_also_apply_to_the_room_of_the_transaction(node, name):
+    room = node.client.room(name)
+    assert room.transact(lambda tx: [tx.room(name, lasting=True).get(key) for key in "ab"]) == [None, None]
+    room.transact(lambda tx: tx.set("n", tx.room(name, lasting=True).get("n", 0) + 1))
+    first = room.info()
+    assert first.lasting
+    room.end()
+    room.open()
+    for read_first in (lambda tx: None, lambda tx: tx.get("n")):
+        with pytest.raises(ConclaveError, match="session_ended"):
+            room.transact(lambda tx, read=read_first: tx.room(name, session=first.session).set("n", read(tx)))

@@ -14,7 +14,7 @@ from ._connection import VERSION as __version__  # noqa: N811
 from ._errors import ConclaveError, LockLost, Retry
 from ._list_rooms import ALL_ROOMS, AllRooms, ListedRoom
 from ._locks import Lock
-from ._model import Author, Change, Entry, KeptMessage, LockHolder, Message, Peer, Status, StatusChange, Tally
+from ._model import Author, Change, Entry, KeptMessage, LockHolder, Message, Peer, RoomInfo, Status, StatusChange, Tally
 from ._operations import WriteOptions
 from ._room import ConclaveRoom, Joining, join
 from ._room_updates import RoomEvent, RoomUpdate
@@ -61,6 +61,7 @@ __all__ = [
     "Peer",
     "Retry",
     "RoomEvent",
+    "RoomInfo",
     "RoomUpdate",
     "Socket",
     "SocketClosed",

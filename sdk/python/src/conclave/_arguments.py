@@ -43,6 +43,13 @@ def segment(what: str, name: str) -> str:
     return quote(name, safe="")
 
 
+def user_segment(user: str) -> str:
+    """Encode the name of a user for a path. Unlike other names, it may have a `*`."""
+    if not isinstance(user, str) or not _NAME.fullmatch(user.replace("*", "-")) or user in (".", ".."):
+        raise bad_request(f"user: {user!r:.80} is not the name of a user")
+    return quote(user, safe="")
+
+
 def check_prefix(prefix: str) -> None:
     """Refuse a pattern, which no key would start with."""
     if isinstance(prefix, str) and "*" in prefix:

@@ -18,11 +18,12 @@ from ._draft import Draft
 from ._functions import not_generator
 from ._http_async import AsyncTransport
 from ._http_lock import lock_terms
+from ._http_reads import Reads
 from ._json import Object
 from ._list_rooms import AllRooms, ListedRoom, list_rooms, selection
-from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
+from ._model import Entry, KeptMessage, LockHolder, Peer, RoomInfo, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
-from ._remote import Reads, Remote
+from ._remote import Remote
 from ._room_updates import RoomUpdate
 from ._transaction import AsyncTransaction
 from ._watch_rooms import RoomsWatch
@@ -137,7 +138,7 @@ class AsyncStore:
         """Apply the writes of `await function(tx)` together or not at all, and return its result.
 
         The function runs again if something that it has read has changed, so it must have no side effects. If that
-        goes on until the timeout, `conflict` is raised.
+        goes on until the timeout, `conflict` is raised. It can read 128 keys or lists, and make 128 writes.
         """
 
         async def run(draft: Draft, reads: Reads) -> T:
@@ -158,13 +159,14 @@ class AsyncStore:
         permits: int = 1,
         data: object = None,
         delay: float | None = None,
+        passive: bool = False,
     ) -> AsyncFencedBlock:
         """Hold a lock for an `async with` block, which gets a handle to write through.
 
         If the lock is lost, the block is cancelled and `async with` raises `LockLost`. The arguments are those of
         `BlockingStore.fenced`.
         """
-        return AsyncFencedBlock(lambda: self._block(key, ttl, wait, lock_terms(shared, permits, data, delay)))
+        return AsyncFencedBlock(lambda: self._block(key, ttl, wait, lock_terms(shared, permits, data, delay, passive)))
 
     @contextlib.asynccontextmanager
     async def _block(self, key: str, ttl: float, wait: float | None, terms: Object) -> AsyncIterator[AsyncFenced]:
@@ -187,12 +189,17 @@ class AsyncStore:
         permits: int = 1,
         data: object = None,
         delay: float | None = None,
+        passive: bool = False,
     ) -> AsyncHeld:
         """Like `fenced`, for frameworks that acquire and release in separate calls. See `BlockingStore.acquire`.
 
         A task on the present event loop renews the lock. A loss cancels nothing: the handle reports it.
         """
-        lock = self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay))._without_block()
+        lock = (
+            self._fenced_lock(key, ttl, wait)
+            ._on_terms(lock_terms(shared, permits, data, delay, passive))
+            ._without_block()
+        )
         await lock.enter()
         return AsyncHeld(self._remote.under(lock), lock)
 
@@ -213,8 +220,93 @@ class AsyncStore:
         return await self._remote.break_lock(key, fence)
 
 
-class AsyncFenced(AsyncStore):
-    """A store whose writes, to any key, are applied only while a lock is held. Otherwise they raise `LockLost`.
+class AsyncRoom(AsyncStore):
+    """A room, used from outside: the caller is not a peer. It is also the room's `default` store.
+
+    Attributes:
+        name: The name of the room.
+    """
+
+    def __init__(self, remote: Remote) -> None:
+        super().__init__(remote)
+        self.name = remote.name
+
+    def store(self, name: str) -> AsyncStore:
+        """Return another store of the room. A store exists as soon as it has a key."""
+        return AsyncStore(self._remote.in_store(name))
+
+    async def open(
+        self,
+        *,
+        lasting: bool | None = None,
+        idle_timeout: float | None = None,
+        grace: float | None = None,
+        linger: float | None = None,
+        profile: str | None = None,
+        state: Mapping[str, object] | None = None,
+        silence: float | None = None,
+    ) -> None:
+        """Start a session unless the room has one, so that it can be written before anybody joins.
+
+        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default).
+        `state` is the first content of the default store, and is ignored if the room has a session. With `lasting`,
+        `silence` is the inactivity in seconds that ends the session. It is the profile's by default, and 0 means never.
+        `lasting` defaults to that of the handle, unless you pass `idle_timeout` or `linger`. The other arguments are
+        those of `join`.
+        """
+        await self._remote.open(lasting, idle_timeout, grace, linger, profile, state, silence)
+
+    async def info(self) -> RoomInfo | None:
+        """Describe the live session, or return None if there is none."""
+        return await self._remote.info()
+
+    async def end(self) -> None:
+        """End the session, which deletes its data and disconnects its peers."""
+        await self._remote.end()
+
+    async def kept(self, topic: str, *, before: str | None = None, limit: int = 50) -> list[KeptMessage]:
+        """Return the last `limit` messages that a topic keeps, or the last before the id `before`, oldest first."""
+        return await self._remote.kept(topic, before, limit)
+
+    async def delete_message(self, topic: str, message_id: str) -> bool:
+        """Delete a kept message for everybody, and return whether it existed."""
+        return await self._remote.delete_message(topic, message_id)
+
+    async def peers(self) -> list[Peer]:
+        """Return everybody in the room, in the order in which they joined."""
+        return await self._remote.peers()
+
+    async def set_peer(
+        self, peer_id: str, *, name: str | EllipsisType = ..., ref: str | EllipsisType = ..., data: object = ...
+    ) -> None:
+        """Change what others see of a peer. What you leave out stays as it is."""
+        await self._remote.set_peer(peer_id, name=name, ref=ref, data=data)
+
+    async def set_role(self, peer_id: str, role: str) -> None:
+        """Give a peer's user another role until the session ends."""
+        await self._remote.set_peer(peer_id, role=role)
+
+    async def remove_peer(self, peer_id: str, *, bar: bool = True) -> None:
+        """Remove a peer, and ban its user unless `bar` is false."""
+        await self._remote.remove_peer(peer_id, bar)
+
+    async def ban(self, user: str) -> None:
+        """Ban a user, who need not be in the room, until the session ends, or for 24 hours in a persistent room."""
+        await self._remote.set_banned(user, True)
+
+    async def unban(self, user: str) -> None:
+        """Let a user who was banned or removed come back."""
+        await self._remote.set_banned(user, False)
+
+    async def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
+        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists."""
+        await self._remote.send(topic, data, to)
+
+
+class AsyncFenced(AsyncRoom):
+    """A room and one of its stores, whose changes are applied only while a lock is held.
+
+    Otherwise they raise `LockLost`. That covers writes to any key, and all other calls, such as `end` and `ban`.
 
     Attributes:
         fence: The fencing token. It grows with each grant, so other systems can refuse the writes of an earlier holder.
@@ -232,10 +324,6 @@ class AsyncFenced(AsyncStore):
     def room(self, name: str, *, session: str | EllipsisType = ..., lasting: bool = False) -> AsyncFenced:
         """Return the default store of another room, under the same lock. See `BlockingFenced.room`."""
         return AsyncFenced(self._remote.in_room(name, session, lasting), self._lock)
-
-    async def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
-        """Send a message, under the lock."""
-        await self._remote.send(topic, data, to)
 
     @property
     def lost(self) -> bool:
@@ -283,64 +371,6 @@ class AsyncHeld(AsyncFenced):
         await self._lock.release_once(error)
 
 
-class AsyncRoom(AsyncStore):
-    """A room, used from outside: the caller is not a peer. It is also the room's `default` store.
-
-    Attributes:
-        name: The name of the room.
-    """
-
-    def __init__(
-        self, transport: AsyncTransport, name: str, session: str | EllipsisType = ..., lasting: bool = False
-    ) -> None:
-        super().__init__(Remote.room(transport, name, session, lasting))
-        self.name = name
-
-    def store(self, name: str) -> AsyncStore:
-        """Return another store of the room. A store exists as soon as it has a key."""
-        return AsyncStore(self._remote.in_store(name))
-
-    async def open(
-        self,
-        *,
-        lasting: bool = False,
-        idle_timeout: float | None = None,
-        grace: float | None = None,
-        linger: float | None = None,
-        profile: str | None = None,
-        state: Mapping[str, object] | None = None,
-        silence: float | None = None,
-    ) -> None:
-        """Start a session unless the room has one, so that it can be written before anybody joins.
-
-        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default).
-        `state` is the first content of the default store, and is ignored if the room has a session. With `lasting`,
-        `silence` is the inactivity in seconds that ends the session. It is the profile's by default, and 0 means never.
-        The other arguments are those of `join`.
-        """
-        await self._remote.open(lasting, idle_timeout, grace, linger, profile, state, silence)
-
-    async def end(self) -> None:
-        """End the session, which deletes its data and disconnects its peers."""
-        await self._remote.end()
-
-    async def kept(self, topic: str, *, before: str | None = None, limit: int = 50) -> list[KeptMessage]:
-        """Return the last `limit` messages that a topic keeps, or the last before the id `before`, oldest first."""
-        return await self._remote.kept(topic, before, limit)
-
-    async def delete_message(self, topic: str, message_id: str) -> bool:
-        """Delete a kept message for everybody, and return whether it existed."""
-        return await self._remote.delete_message(topic, message_id)
-
-    async def peers(self) -> list[Peer]:
-        """Return everybody in the room, in the order in which they joined."""
-        return await self._remote.peers()
-
-    async def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
-        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists."""
-        await self._remote.send(topic, data, to)
-
-
 class AsyncClient:
     """Like `Client`, but its calls are awaited, and its token function may be async. Create one for the process.
 
@@ -363,7 +393,7 @@ class AsyncClient:
 
     def room(self, name: str, *, session: str | EllipsisType = ..., lasting: bool = False) -> AsyncRoom:
         """Return a room. This makes no request. The arguments are those of `Client.room`."""
-        return AsyncRoom(self._transport, name, session, lasting)
+        return AsyncRoom(Remote.room(self._transport, name, session, lasting))
 
     async def rooms(
         self, prefix: str | AllRooms, *, keys: Iterable[str] | None = None, store: str | None = None

@@ -12,13 +12,13 @@ from ._blocking_lock import BlockingLock
 from ._change import in_place
 from ._decorators import locked
 from ._draft import Draft
-from ._http import Transport
 from ._http_blocking import BlockingTransport, finish
 from ._http_lock import lock_terms
+from ._http_reads import Reads
 from ._list_rooms import AllRooms, ListedRoom, list_rooms
-from ._model import Entry, KeptMessage, LockHolder, Peer, Tally, to_entry
+from ._model import Entry, KeptMessage, LockHolder, Peer, RoomInfo, Tally, to_entry
 from ._operations import WriteOptions, at_field, item_list
-from ._remote import Reads, Remote
+from ._remote import Remote
 from ._transaction import Transaction, run_at_once
 from ._with_statement import Watched, watched
 
@@ -130,7 +130,7 @@ class BlockingStore:
         """Apply the writes of `function(tx)` together or not at all, and return its result.
 
         The function runs again if something that it has read has changed, so it must have no side effects. If that
-        goes on until the timeout, `conflict` is raised.
+        goes on until the timeout, `conflict` is raised. It can read 128 keys or lists, and make 128 writes.
         """
 
         async def run(draft: Draft, reads: Reads) -> T:
@@ -148,6 +148,7 @@ class BlockingStore:
         permits: int = 1,
         data: object = None,
         delay: float | None = None,
+        passive: bool = False,
     ) -> FencedBlock:
         """Hold a lock for a `with` block, which gets a handle to write through.
 
@@ -163,9 +164,12 @@ class BlockingStore:
             permits: How many callers can hold the lock at once, as in a semaphore.
             data: A small JSON value that `lock_holders` shows while the lock is held, such as this process's address.
             delay: If the lock expires, nobody gets it for this many seconds, so that the holder's last work can end.
+            passive: The lock is no use of its room. It opens none, and neither restarts nor suspends the room's idle
+                timeout or linger. It is lost when the room ends. It cannot be combined with `delay`.
         """
         return FencedBlock(
-            self._remote, lambda: self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay))
+            self._remote,
+            lambda: self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay, passive)),
         )
 
     def acquire(
@@ -178,13 +182,18 @@ class BlockingStore:
         permits: int = 1,
         data: object = None,
         delay: float | None = None,
+        passive: bool = False,
     ) -> BlockingHeld:
         """Like `fenced`, for frameworks that acquire and release in separate calls.
 
         The lock is renewed until the handle's `release`, which any thread may call, or until the end of a `with` block
         on the handle. Each call is a holder of its own, so a second one waits for the first.
         """
-        lock = self._fenced_lock(key, ttl, wait)._on_terms(lock_terms(shared, permits, data, delay))._without_block()
+        lock = (
+            self._fenced_lock(key, ttl, wait)
+            ._on_terms(lock_terms(shared, permits, data, delay, passive))
+            ._without_block()
+        )
         return lock._enter(None, lambda: BlockingHeld(self._remote.under(lock), lock))
 
     def _fenced_lock(self, key: str, ttl: float, wait: float | None) -> BlockingLock:
@@ -202,13 +211,14 @@ class BlockingStore:
         permits: int = 1,
         data: object = None,
         delay: float | None = None,
+        passive: bool = False,
     ) -> BlockingLock:
         """Like `fenced`, but without a handle.
 
         The code in the block can write the locked key, and other keys are protected only with `under=lock`.
         """
         lock = BlockingLock(self._remote.transport, self._remote.room_path, (self._remote.store, key), ttl, wait)
-        terms = lock_terms(shared, permits, data, delay)
+        terms = lock_terms(shared, permits, data, delay, passive)
         return lock._through(self._remote.target, self._remote.guards)._on_terms(terms)
 
     def lock_holders(self, key: str) -> list[LockHolder]:
@@ -223,8 +233,93 @@ class BlockingStore:
         return finish(self._remote.break_lock(key, fence))
 
 
-class BlockingFenced(BlockingStore):
-    """A store whose writes, to any key, are applied only while a lock is held. Otherwise they raise `LockLost`.
+class BlockingRoom(BlockingStore):
+    """A room, used from outside: the caller is not a peer. It is also the room's `default` store.
+
+    Attributes:
+        name: The name of the room.
+    """
+
+    def __init__(self, remote: Remote) -> None:
+        super().__init__(remote)
+        self.name = remote.name
+
+    def store(self, name: str) -> BlockingStore:
+        """Return another store of the room. A store exists as soon as it has a key."""
+        return BlockingStore(self._remote.in_store(name))
+
+    def open(
+        self,
+        *,
+        lasting: bool | None = None,
+        idle_timeout: float | None = None,
+        grace: float | None = None,
+        linger: float | None = None,
+        profile: str | None = None,
+        state: Mapping[str, object] | None = None,
+        silence: float | None = None,
+    ) -> None:
+        """Start a session unless the room has one, so that it can be written before anybody joins.
+
+        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default).
+        `state` is the first content of the default store, and is ignored if the room has a session. With `lasting`,
+        `silence` is the inactivity in seconds that ends the session. It is the profile's by default, and 0 means never.
+        `lasting` defaults to that of the handle, unless you pass `idle_timeout` or `linger`. The other arguments are
+        those of `join`.
+        """
+        finish(self._remote.open(lasting, idle_timeout, grace, linger, profile, state, silence))
+
+    def info(self) -> RoomInfo | None:
+        """Describe the live session, or return None if there is none."""
+        return finish(self._remote.info())
+
+    def end(self) -> None:
+        """End the session, which deletes its data and disconnects its peers."""
+        finish(self._remote.end())
+
+    def kept(self, topic: str, *, before: str | None = None, limit: int = 50) -> list[KeptMessage]:
+        """Return the last `limit` messages that a topic keeps, or the last before the id `before`, oldest first."""
+        return finish(self._remote.kept(topic, before, limit))
+
+    def delete_message(self, topic: str, message_id: str) -> bool:
+        """Delete a kept message for everybody, and return whether it existed."""
+        return finish(self._remote.delete_message(topic, message_id))
+
+    def peers(self) -> list[Peer]:
+        """Return everybody in the room, in the order in which they joined."""
+        return finish(self._remote.peers())
+
+    def set_peer(
+        self, peer_id: str, *, name: str | EllipsisType = ..., ref: str | EllipsisType = ..., data: object = ...
+    ) -> None:
+        """Change what others see of a peer. What you leave out stays as it is."""
+        finish(self._remote.set_peer(peer_id, name=name, ref=ref, data=data))
+
+    def set_role(self, peer_id: str, role: str) -> None:
+        """Give a peer's user another role until the session ends."""
+        finish(self._remote.set_peer(peer_id, role=role))
+
+    def remove_peer(self, peer_id: str, *, bar: bool = True) -> None:
+        """Remove a peer, and ban its user unless `bar` is false."""
+        finish(self._remote.remove_peer(peer_id, bar))
+
+    def ban(self, user: str) -> None:
+        """Ban a user, who need not be in the room, until the session ends, or for 24 hours in a persistent room."""
+        finish(self._remote.set_banned(user, True))
+
+    def unban(self, user: str) -> None:
+        """Let a user who was banned or removed come back."""
+        finish(self._remote.set_banned(user, False))
+
+    def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
+        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists."""
+        finish(self._remote.send(topic, data, to))
+
+
+class BlockingFenced(BlockingRoom):
+    """A room and one of its stores, whose changes are applied only while a lock is held.
+
+    Otherwise they raise `LockLost`. That covers writes to any key, and all other calls, such as `end` and `ban`.
 
     Attributes:
         fence: The fencing token. It grows with each grant, so other systems can refuse the writes of an earlier holder.
@@ -246,10 +341,6 @@ class BlockingFenced(BlockingStore):
         lock.
         """
         return BlockingFenced(self._remote.in_room(name, session, lasting), self._lock)
-
-    def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
-        """Send a message, under the lock."""
-        finish(self._remote.send(topic, data, to))
 
     @property
     def lost(self) -> bool:
@@ -305,64 +396,6 @@ class BlockingHeld(BlockingFenced, Watched):
         self._lock._release_once(error)
 
 
-class BlockingRoom(BlockingStore):
-    """A room, used from outside: the caller is not a peer. It is also the room's `default` store.
-
-    Attributes:
-        name: The name of the room.
-    """
-
-    def __init__(
-        self, transport: Transport, name: str, session: str | EllipsisType = ..., lasting: bool = False
-    ) -> None:
-        super().__init__(Remote.room(transport, name, session, lasting))
-        self.name = name
-
-    def store(self, name: str) -> BlockingStore:
-        """Return another store of the room. A store exists as soon as it has a key."""
-        return BlockingStore(self._remote.in_store(name))
-
-    def open(
-        self,
-        *,
-        lasting: bool = False,
-        idle_timeout: float | None = None,
-        grace: float | None = None,
-        linger: float | None = None,
-        profile: str | None = None,
-        state: Mapping[str, object] | None = None,
-        silence: float | None = None,
-    ) -> None:
-        """Start a session unless the room has one, so that it can be written before anybody joins.
-
-        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default).
-        `state` is the first content of the default store, and is ignored if the room has a session. With `lasting`,
-        `silence` is the inactivity in seconds that ends the session. It is the profile's by default, and 0 means never.
-        The other arguments are those of `join`.
-        """
-        finish(self._remote.open(lasting, idle_timeout, grace, linger, profile, state, silence))
-
-    def end(self) -> None:
-        """End the session, which deletes its data and disconnects its peers."""
-        finish(self._remote.end())
-
-    def kept(self, topic: str, *, before: str | None = None, limit: int = 50) -> list[KeptMessage]:
-        """Return the last `limit` messages that a topic keeps, or the last before the id `before`, oldest first."""
-        return finish(self._remote.kept(topic, before, limit))
-
-    def delete_message(self, topic: str, message_id: str) -> bool:
-        """Delete a kept message for everybody, and return whether it existed."""
-        return finish(self._remote.delete_message(topic, message_id))
-
-    def peers(self) -> list[Peer]:
-        """Return everybody in the room, in the order in which they joined."""
-        return finish(self._remote.peers())
-
-    def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
-        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists."""
-        finish(self._remote.send(topic, data, to))
-
-
 class Client:
     """Makes blocking HTTP requests. Create one for the process: it is safe to share between threads and across a fork.
 
@@ -394,10 +427,10 @@ class Client:
         Args:
             name: The name of the room.
             session: Use only this session, such as a webhook's. Once it has ended, calls raise `session_ended`.
-            lasting: A write or lock opens a persistent session if the room has none, and makes a live one persistent.
-                Until then, its keys read as absent.
+            lasting: `open`, a write or a lock opens a persistent session if the room has none, and makes a live one
+                persistent. Until then, its keys read as absent.
         """
-        return BlockingRoom(self._transport, name, session, lasting)
+        return BlockingRoom(Remote.room(self._transport, name, session, lasting))
 
     def rooms(
         self, prefix: str | AllRooms, *, keys: Iterable[str] | None = None, store: str | None = None

@@ -43,6 +43,7 @@ class Target:
     lasting: bool = False  # a write opens a persistent session
     sticky: bool = False  # the first read sets `session`
     spans_rooms: bool = False  # a transaction writes other rooms, so no room remembers its response
+    fences: str = ""  # the header that names the locks on which a change depends
 
     def saw(self, session: str | None) -> None:
         if self.sticky:
@@ -188,6 +189,7 @@ class Transport(abc.ABC):
         data = None if body is None else (body if isinstance(body, str) else dumps(body)).encode()
         headers = {"User-Agent": AGENT, **({"Content-Type": "application/json"} if data else {})}
         headers |= (keys.next() if keys else {}) | ({SESSION: target.session} if target.session else {})
+        headers |= {"Conclave-Fences": target.fences} if target.fences else {}
         failures, refreshed = 0, False
         unsure = False  # an attempt may have been applied
         first_sent: _Age | None = None  # of a write; even "not applied" may be the response to a proxy's own repeat

@@ -9,13 +9,14 @@ import mmap
 import os
 import secrets
 import threading
+from collections.abc import Iterable
 from contextvars import ContextVar
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ._arguments import millis, present, seconds, segment
 from ._errors import ConclaveError, bad_request, lock_lost, log
 from ._http import Target, Transport
-from ._http_kinds import Kind
+from ._http_kinds import Kind, room_of
 from ._http_outcome import is_final_refusal, is_silence
 from ._http_repeats import Renewal
 from ._http_rounds import RoundOver, Rounds
@@ -50,10 +51,21 @@ def held_in(transport: Transport, room_path: str) -> list[HttpLock]:
     return [lock for lock in _held.get() if lock._belongs_to(transport, room_path) and not lock._is_left_over]
 
 
-def lock_terms(shared: bool, permits: int, data: object, delay: float | None) -> Object:
+def lock_terms(shared: bool, permits: int, data: object, delay: float | None, passive: bool) -> Object:
     """Return the fields of an acquire that differ from those of a plain exclusive lock."""
     mode, semaphore = "shared" if shared else None, None if permits == 1 else permits
-    return present(mode=mode, permits=semaphore, data=clone(data), delay_ms=millis("delay", delay))
+    terms = present(mode=mode, permits=semaphore, data=clone(data), delay_ms=millis("delay", delay))
+    return terms | present(passive=passive or None)
+
+
+def fences_of(guards: Iterable[HttpLock]) -> str:
+    """Return the header for a change that depends on these locks. Raise `LockLost` if one is known to have ended."""
+    items = []
+    for lock in dict.fromkeys(guards):
+        lock._check_write()
+        store, key = lock.place
+        items.append(f"{room_of(lock._room_path)}/{segment('store', store)}/{segment('key', key)}={lock.fence}")
+    return ", ".join(items)
 
 
 def _most_waits() -> int:
@@ -227,6 +239,8 @@ class HttpLock:
                     self._begin_wait()
                     is_taken = True
                     continue
+                if error.code == "stale_fence" and is_taken:
+                    await self._release_earlier_round()
                 if starves and error.code == "lock_timeout":
                     raise ConclaveError("lock_timeout", _STARVED.format(self.place[1]), error.retry) from error
                 if wait and is_silence(error) and not self.fence:
@@ -248,6 +262,14 @@ class HttpLock:
                     _held.set((*(lock for lock in _held.get() if not lock._is_left_over), self))
                 return
 
+    async def _release_earlier_round(self) -> None:
+        """Each round of a wait has its own key, so one may have been granted before a guard was lost."""
+        self._rounds.close()
+        self._rounds.ends_at = math.inf
+        with contextlib.suppress(ConclaveError):
+            await self._ask(0, kind="releases")
+            await self._release()
+
     def _begin_wait(self) -> None:
         most = _most_waits()
         if len(self._transport.waits) >= most:
@@ -265,13 +287,17 @@ class HttpLock:
     async def _ask(self, wait: float, timeout: float | None = None, kind: Kind | None = None) -> None:
         body = {"owner": self._named.name, "ttl_ms": millis("ttl", self._ttl), "wait_ms": millis("wait", wait)}
         body |= self._terms | present(instance=self._instance)
+        target = Target(self._target.session)  # a clean-up opens no room, and depends on no fence
+        if kind != "releases":
+            opens = self._target.lasting and "passive" not in self._terms
+            target = replace(target, lasting=opens, fences=fences_of(self._guards))
         grant = await self._transport.request(
             "POST",
             self._path,
             body,
             wait=wait,
             timeout=timeout,
-            target=self._target,
+            target=target,
             returns="fence",
             rounds=self._rounds,
             kind=kind,

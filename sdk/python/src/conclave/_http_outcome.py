@@ -11,7 +11,6 @@ from ._json import Object, loads
 SESSION = "Conclave-Session"
 # The servers give these refusals only after they have looked for an earlier copy of the request.
 _REMEMBERED = ("conflict", "locked", "stale_fence", "not_holder", "lock_timeout", "wrong_type", "not_found")
-_NO_SESSION = "the room has no live session; use room(name, lasting=True) for a persistent one, or call open()"
 
 
 class NotSentError(ConclaveError):
@@ -74,13 +73,19 @@ def decode(content: bytes) -> object:
         return None
 
 
+def _no_session(details: Object) -> str:
+    """Only a transaction of several rooms says which room it means."""
+    which, handle = (f"room {details['room']!r}", "tx.room") if "room" in details else ("room", "room")
+    return f"the {which} has no live session; use {handle}(name, lasting=True) for a persistent one, or call open()"
+
+
 def interpret_body(server: str, status: int, body: object, content: bytes, headers: Mapping[str, str]) -> Object:
     """Like `interpret`, for content that is decoded already."""
     found = {SESSION: session} if (session := headers.get(SESSION.lower())) else {}
     if isinstance(body, dict) and status < 300:
         return body | found
     if isinstance(body, dict) and "code" in body and "retry" in body:
-        advice = {"detail": _NO_SESSION} if body["code"] == "no_session" else {}
+        advice = {"detail": _no_session(body.get("details") or {})} if body["code"] == "no_session" else {}
         raise from_wire(body | advice | {"details": (body.get("details") or {}) | found})
     message = f"{server} has responded with the status {status}, but not as a Conclave node does: {content[:80]!r}"
     if location := headers.get("location"):

@@ -61,6 +61,20 @@ class LockHolder:
 
 
 @dataclass(frozen=True)
+class RoomInfo:
+    """A room's live session. `limits` are those of its profile, and `counts` say how much of them is used."""
+
+    room: str
+    session: str
+    started_at: datetime
+    rev: int
+    profile: str
+    lasting: bool
+    limits: dict[str, int]
+    counts: dict[str, int]
+
+
+@dataclass(frozen=True)
 class Change:
     """The new state of a key. `entry` is None if the key was deleted."""
 
@@ -142,6 +156,11 @@ def to_entry(e: Object) -> Entry:
 
 def to_holder(h: Object) -> LockHolder:
     return LockHolder(h["fence"], to_time(h["since"]), h.get("data"))
+
+
+def to_info(r: Object) -> RoomInfo:
+    started_at, lasting = to_time(r["started_at"]), bool(r.get("lasting"))
+    return RoomInfo(r["room"], r["session"], started_at, r["rev"], r["profile"], lasting, r["limits"], r["counts"])
 
 
 def to_kept(m: Object) -> KeptMessage:

@@ -10,16 +10,16 @@ from types import EllipsisType
 from typing import Any
 from urllib.parse import unquote
 
-from ._arguments import millis, present, seconds, segment
+from ._arguments import millis, present, seconds, segment, user_segment
 from ._change import DELETE, KEEP, changed, returned
 from ._draft import Draft, Operation
-from ._errors import ConclaveError, bad_request, contention, is_stale, lock_lost
+from ._errors import ConclaveError, bad_request, contention, is_stale
 from ._http import Target, Transport
-from ._http_blocking import finish
 from ._http_kinds import room_of
-from ._http_lock import HttpLock, held_in
+from ._http_lock import HttpLock, fences_of, held_in
+from ._http_reads import Known, Reads
 from ._json import Object, check_size, dumps
-from ._model import KeptMessage, LockHolder, Peer, Place, Tally, to_holder, to_kept, to_peer
+from ._model import KeptMessage, LockHolder, Peer, Place, RoomInfo, Tally, to_holder, to_info, to_kept, to_peer
 from ._operations import (
     WriteOptions,
     check_change,
@@ -35,13 +35,15 @@ from ._operations import (
 from ._signals import is_from_signal
 from ._time import OVERTIME, backoff, now
 
+_QUICK_RETRIES = 2  # so many conflicts are bad luck, and cause no pause
+
 
 @dataclass(frozen=True)
 class Remote:
     transport: Transport
     room_path: str
     store: str = "default"
-    guards: tuple[HttpLock, ...] = ()  # writes are applied only while these locks are held
+    guards: tuple[HttpLock, ...] = ()  # changes are applied only while these locks are held
     target: Target = field(default_factory=Target)
     may_be_empty: bool = False  # without a session, its keys read as absent
 
@@ -64,18 +66,29 @@ class Remote:
         send = self.transport.request
         return await send(method, path, body, query, timeout=timeout, target=self.target, returns=returns)
 
+    async def _change(
+        self, method: str, path: str, body: Object | None = None, query: Object | None = None, returns: str = "rev"
+    ) -> Object:
+        """Send a request that is applied only while the guards are held."""
+        target = replace(self.target, fences=fences_of(self.guards))
+        return await self.transport.request(method, path, body, query, target=target, returns=returns)
+
     def _in_one_session(self) -> Remote:
         return replace(self, target=replace(self.target, sticky=True))
+
+    @property
+    def name(self) -> str:
+        return unquote(room_of(self.room_path))
 
     def _is_absent(self, error: ConclaveError) -> bool:
         """Tell a missing key or store from a missing route, which means that the server's URL is wrong."""
         if error.code == "no_session":
             # In the room of a guard, the write that follows reports the loss.
-            return self.target.lasting or self.may_be_empty or self._guard_in(self.room_path) is not None
+            return self.target.lasting or self.may_be_empty or bool(self._guards_here())
         return error.code == "not_found" and ("key" in error.details or "store" in error.details)
 
-    def _guard_in(self, room_path: str) -> HttpLock | None:
-        return next((lock for lock in self.guards if lock._room_path == room_path), None)
+    def _guards_here(self) -> list[HttpLock]:
+        return [lock for lock in self.guards if lock._room_path == self.room_path]
 
     def in_store(self, name: str) -> Remote:
         segment("store", name)
@@ -156,14 +169,14 @@ class Remote:
         return await remote._write_one(write, self._timeout(options.get("timeout")))
 
     async def _write_one(self, write: Operation, timeout: float) -> Object:
-        ok = await self._commit([write], [], timeout)
+        ok = await self.txn([write], {}, timeout)
         return {**ok["results"][0], "repeated": ok.get("repeated")}
 
     async def compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
         return computed(do, key, fields, await self.write(do, key, options, **fields))
 
-    async def _commit(self, operations: list[Operation], conditions: list[Object], timeout: float) -> Object:
-        """Send a transaction under the locks. It raises `conflict` if one of the conditions does not hold."""
+    async def txn(self, operations: list[Operation], fields: Object, timeout: float) -> Object:
+        """Send a transaction under the locks. `fields` are the other fields of its body."""
         rooms = dict.fromkeys(op.room for op in operations)
         written = [
             lock
@@ -171,40 +184,16 @@ class Remote:
             for place, lock in (self.in_room(room) if room else self).locks().items()
             if any(op.room == room and op.affects(place) for op in operations)
         ]
-        for lock in (*self.guards, *written):
+        target = replace(self.target, fences=fences_of(self.guards), spans_rooms=any(rooms))
+        for lock in written:
             lock._check_write()
         owner = next((lock._named.name for lock in (*written, *reversed(self.guards))), None)
-        # A request names one owner. Locks that could not share it (see HttpLock._begin) are confirmed just before.
-        await _confirm([lock for lock in self.guards if lock._named.name != owner], timeout)
-        guards = [lock for lock in self.guards if lock._named.name == owner]
-        required = [*map(self._is_held, dict.fromkeys(guards)), *conditions]
-        head = f'"if":{dumps(required)},' if required else ""
+        head = "".join(f'"{name}":{dumps(value)},' for name, value in fields.items() if value)
         body = check_size(f'{{{head}"then":[{",".join(op.text for op in operations)}]}}')
         send, path, query = self.transport.request, f"{self.room_path}/txn", present(owner=owner)
-        target = Target(self.target.session, spans_rooms=True) if any(rooms) else self.target
-        try:
-            ok = await send(
-                "POST", path, body, query, timeout=timeout, idempotent=not operations, target=target, returns="applied"
-            )
-        except ConclaveError as error:
-            # A session's end takes its locks with it, but says nothing about those of other rooms.
-            if error.code in ("no_session", "session_ended") and error.retry != "unknown":
-                named = error.details.get("room")
-                if gone := self._guard_in((self.in_room(named) if named else self).room_path):
-                    raise lock_lost(gone.place[1], "the room's session has ended") from error
-            raise
-        if ok["applied"]:
-            return ok
-        if conditions or len(guards) > 1:
-            await _confirm(guards, timeout)
-        if not conditions:
-            raise lock_lost(guards[-1].place[1], "the servers have refused a write under it")
-        raise ConclaveError("conflict", "what the function has read has changed")
-
-    def _is_held(self, lock: HttpLock) -> Object:
-        """Return the condition that a lock is still held."""
-        room = None if lock._room_path == self.room_path else unquote(room_of(lock._room_path))
-        return present(room=room, store=lock.place[0], key=lock.place[1], fence=lock.fence)
+        return await send(
+            "POST", path, body, query, timeout=timeout, idempotent=not operations, target=target, returns="applied"
+        )
 
     async def change(self, key: str, function: Callable[[Any], object], default: Any, options: WriteOptions) -> Any:
         check_change(options)
@@ -228,27 +217,31 @@ class Remote:
 
     async def transact[T](self, run: Callable[[Draft, Reads], Awaitable[T]], timeout: float | None) -> T:
         remote = self._in_one_session()
+        known: Known = {}
+        runs = itertools.count(1)
 
         async def attempt(left: Callable[[], float]) -> T:
-            reads = Reads(remote, left)
+            is_fresh = next(runs) <= _QUICK_RETRIES + 1  # after a pause, old entries would cause the next conflict
+            reads = Reads(remote, left, dict(known) if is_fresh else {})
+            known.clear()
             draft = Draft(reads)
             try:
                 result = await run(draft, reads)
             except Exception as error:
                 # The reads are separate requests, so the function may have failed on a state that never existed.
-                if reads.all_requests > 1 and not isinstance(error, ConclaveError) and not is_from_signal(error):
+                if not (reads.is_consistent or isinstance(error, ConclaveError) or is_from_signal(error)):
                     try:
-                        await remote._commit([], draft.conditions, left())
+                        await reads.commit([], draft.conditions, known)
                     except ConclaveError as refusal:
                         if is_stale(refusal):
                             raise
                 raise
             finally:
                 draft.end()
-            if draft.all_operations or reads.all_requests > 1:
-                await remote._commit(draft.all_operations, draft.conditions, left())
-            elif reads.all_requests and remote.guards:  # one linearizable read needs no confirmation, but a fence does
-                await remote._commit([], [], left())
+            if draft.all_operations or not reads.is_consistent:
+                await reads.commit(draft.all_operations, draft.conditions, known)
+            elif remote.guards or reads.names_session:  # reads of one revision need no confirmation, but these do
+                await reads.commit([], [], known)
             return result
 
         return await self._until_no_conflict(attempt, timeout, "what the transaction reads")
@@ -256,15 +249,20 @@ class Remote:
     async def _until_no_conflict[T](
         self, attempt: Callable[[Callable[[], float]], Awaitable[T]], timeout: float | None, what: str
     ) -> T:
-        deadline, conflicts = now() + self._timeout(timeout), itertools.count()
-        overtime = 0.0
+        deadline, conflicts = now() + self._timeout(timeout), 0
+
+        def is_bounded() -> bool:
+            """A slow function may use up the client's timeout by itself, so that spares the first two runs (W15)."""
+            return timeout is not None or conflicts > 1
 
         def left() -> float:
-            if now() >= deadline and overtime:
+            if not is_bounded():
+                return self.transport.timeout
+            if now() >= deadline and conflicts:
                 raise contention(what)
             if now() >= deadline:
                 raise ConclaveError("conflict", f"{what} could not be changed before the timeout", "safe")
-            return max(0, deadline - now()) + overtime
+            return max(0, deadline - now()) + (OVERTIME if conflicts else 0)
 
         while True:
             try:
@@ -272,9 +270,9 @@ class Remote:
             except ConclaveError as error:
                 if not is_stale(error):
                     raise
-                overtime = OVERTIME
-                pause = backoff(next(conflicts), 0.005, 0.3)
-                if now() + pause >= deadline:
+                conflicts += 1
+                pause = backoff(conflicts - _QUICK_RETRIES - 1, 0.005, 0.3) if conflicts > _QUICK_RETRIES else 0
+                if is_bounded() and now() + pause >= deadline:
                     raise contention(what) from error
                 await self.transport.sleep(pause)
 
@@ -283,7 +281,7 @@ class Remote:
 
     async def open(
         self,
-        lasting: bool,
+        lasting: bool | None,
         idle_timeout: float | None,
         grace: float | None,
         linger: float | None,
@@ -293,14 +291,24 @@ class Remote:
     ) -> None:
         if state is not None and not isinstance(state, Mapping):
             raise bad_request(f"state: must be a dict, not {type(state).__name__}")
+        if lasting is None:
+            lasting = self.target.lasting and idle_timeout is None and linger is None
         body = present(lasting=lasting or None, profile=profile, idle_timeout_ms=millis("idle_timeout", idle_timeout))
         body |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger))
         body |= present(silence_ms=millis("silence", silence), stores={"default": dict(state)} if state else None)
-        await self._request("PUT", self.room_path, body, returns="session")
+        await self._change("PUT", self.room_path, body, returns="session")
+
+    async def info(self) -> RoomInfo | None:
+        try:
+            return to_info(await self._request("GET", self.room_path, returns="session"))
+        except ConclaveError as error:
+            if error.code == "no_session":
+                return None
+            raise
 
     async def end(self) -> None:
-        await self._request("DELETE", self.room_path)
-        for lock in held_in(self.transport, self.room_path):
+        await self._change("DELETE", self.room_path)
+        for lock in (*held_in(self.transport, self.room_path), *self._guards_here()):
             lock._ended_room = True
 
     def _lock_path(self, key: str) -> str:
@@ -316,21 +324,27 @@ class Remote:
         return [to_holder(holder) for holder in lock["holders"]]
 
     async def break_lock(self, key: str, fence: int | EllipsisType) -> bool:
-        if self.guards:
-            raise bad_request("the handle of a lock cannot break locks; use the room")
         query = {"break": "true", **fence_to_break(fence)}
-        return await was_held(self._request("DELETE", self._lock_path(key), query=query))
+        return await was_held(self._change("DELETE", self._lock_path(key), query=query))
 
     async def peers(self) -> list[Peer]:
         peers = await self._all_pages(f"{self.room_path}/peers", "peers")
         return [to_peer(p) for p in sorted(peers, key=lambda p: p["joined_rev"])]
 
+    async def set_peer(self, peer_id: str, **fields: object) -> None:
+        """Change the fields that are not `...`."""
+        body = {name: value for name, value in fields.items() if value is not ...}
+        await self._change("PATCH", f"{self.room_path}/peers/{segment('peer_id', peer_id)}", body)
+
+    async def remove_peer(self, peer_id: str, bar: bool) -> None:
+        query = None if bar else {"bar": "false"}
+        await self._change("DELETE", f"{self.room_path}/peers/{segment('peer_id', peer_id)}", query=query)
+
+    async def set_banned(self, user: str, banned: bool) -> None:
+        await self._change("PUT" if banned else "DELETE", f"{self.room_path}/barred/{user_segment(user)}")
+
     async def send(self, topic: str, data: object, to: Mapping[str, Sequence[str]] | None) -> None:
-        body = message(topic, data, to, ephemeral=False)
-        if self.guards:
-            await self._write_one(Operation.of({"do": "send", **body}), self.transport.timeout)
-        else:
-            await self._request("POST", f"{self.room_path}/messages", body)
+        await self._change("POST", f"{self.room_path}/messages", message(topic, data, to, ephemeral=False))
 
     async def kept(self, topic: str, before: str | None, limit: int) -> list[KeptMessage]:
         path = f"{self.room_path}/messages/{segment('topic', topic)}"
@@ -343,68 +357,7 @@ class Remote:
         return [to_kept(m) for m in found]
 
     async def delete_message(self, topic: str, message_id: str) -> bool:
-        path = f"{self.room_path}/messages/{segment('topic', topic)}/{segment('message_id', message_id)}"
-        return bool((await self._request("DELETE", path)).get("existed"))
-
-
-class Reads:
-    """What one run of a transaction's function has read. An async function loads before it reads."""
-
-    def __init__(self, remote: Remote, left: Callable[[], float]) -> None:
-        self.requests = 0  # each request may have read a different revision
-        self._remote = remote
-        self._left = left
-        self._keys: dict[Place, Object | None] = {}
-        self._lists: dict[Place, tuple[list[Object], int]] = {}
-        self._others: dict[str, Reads] = {}
-
-    @property
-    def all_requests(self) -> int:
-        return self.requests + sum(other.requests for other in self._others.values())
-
-    def in_room(self, name: str) -> Reads:
-        """Return the reads of the same run in a room."""
-        remote = self._remote.in_room(name)
-        if remote.room_path == self._remote.room_path:
-            return self
-        return self._others.setdefault(name, Reads(replace(remote, may_be_empty=True), self._left))
-
-    def fences(self) -> dict[Place, int]:
-        return self._remote.fences()
-
-    async def load(self, place: Place, is_prefix: bool) -> None:
-        (store, name), remote = place, self._remote.in_store(place[0])
-        # The first result stays, also among concurrent reads: the conditions must be those of what the function saw.
-        if is_prefix and place not in self._lists:
-            listed = await remote.entries(name, self._left())
-            self.requests += 1
-            entries, _ = self._lists.setdefault(place, listed)
-            for entry in entries:
-                self._keys.setdefault((store, entry["key"]), entry)
-        elif not is_prefix and place not in self._keys:
-            found = None
-            if not self._is_listed(place):
-                found = await remote.entry(name, self._left())
-                self.requests += 1
-            self._keys.setdefault(place, None if self._is_listed(place) else found)
-
-    def _is_listed(self, place: Place) -> bool:
-        return any(store == place[0] and place[1].startswith(prefix) for store, prefix in self._lists)
-
-    def entry(self, place: Place) -> Object | None:
-        finish(self.load(place, is_prefix=False))
-        return self._keys[place]
-
-    def entries(self, store: str, prefix: str) -> tuple[list[Object], int]:
-        finish(self.load((store, prefix), is_prefix=True))
-        return self._lists[store, prefix]
-
-
-async def _confirm(locks: list[HttpLock], timeout: float) -> None:
-    for lock in locks:
-        try:
-            await lock._renew(timeout)
-        except ConclaveError as error:
-            if error.code in ("not_holder", "no_session", "session_ended"):
-                raise lock_lost(lock.place[1], error.message) from error
-            raise
+        segment("topic", topic)
+        segment("message_id", message_id)
+        write = Operation.of({"do": "delete_message", "topic": topic, "message": message_id})
+        return bool((await self._write_one(write, self.transport.timeout)).get("existed"))  # its route opens no room

@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from types import EllipsisType
 from typing import TYPE_CHECKING, Any
 
 from ._arguments import present, segment
@@ -17,7 +18,7 @@ from ._operations import at_field, item_list, message, operation
 if TYPE_CHECKING:
     from typing import Self
 
-    from ._remote import Reads
+    from ._http_reads import Reads
 
 
 class _Writes:
@@ -28,17 +29,22 @@ class _Writes:
         self._reads = reads  # None in a joined room
         self._own_room = draft, reads
 
-    def room(self, name: str) -> Self:
+    def room(self, name: str, *, session: str | EllipsisType = ..., lasting: bool = False) -> Self:
         """Return the same transaction for the default store of another room. All rooms are committed together.
 
-        A room without a session reads as empty. A transaction that writes another room opens none, even with `lasting`,
-        so open its rooms first. The token must be a server's or an operator's for all of them. There can be 16.
+        A room without a session reads as empty. The token must be a server's or an operator's for all of the rooms, of
+        which there can be 64. The options hold for the rest of the function's run.
+
+        Args:
+            name: The name of the room.
+            session: Raise `session_ended` if this session has ended, even if the transaction only reads the room.
+            lasting: If the transaction writes the room, it opens it as a persistent one, or makes it persistent.
         """
         draft, reads = self._own_room
         if not reads:
             raise bad_request("a joined room cannot use other rooms; use the transact of Client or AsyncClient")
         other = copy.copy(self)
-        other._reads = reads.in_room(name)
+        other._reads = reads.in_room(name, session, lasting)
         other._draft = draft if other._reads is reads else draft.in_room(name, other._reads)
         other._store, other._fences = "default", other._reads.fences()
         return other

@@ -1,0 +1,153 @@
+"""What one run of a transaction's function reads over HTTP, in all of its rooms, and the commit of that run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from types import EllipsisType
+from typing import TYPE_CHECKING
+
+from ._arguments import present
+from ._draft import Operation
+from ._errors import ConclaveError, bad_request
+from ._http import Target
+from ._http_blocking import finish
+from ._json import Object
+from ._model import Place
+
+if TYPE_CHECKING:
+    from ._remote import Remote
+
+_MAX_STEPS = 128  # the most conditions of a transaction, and the most operations of each branch
+
+# The entries that a failed commit has returned, all of one revision. The transaction's own room is None.
+type Known = dict[tuple[str | None, Place], Object | None]
+
+
+@dataclass
+class _Run:
+    """What the `Reads` of all rooms share."""
+
+    known: Known
+    others: dict[str, Reads] = field(default_factory=dict)
+    requests: int = 0  # each may have read a different revision
+    has_used_known: bool = False
+
+
+class Reads:
+    """What one run of a transaction's function has read in a room. An async function loads before it reads."""
+
+    def __init__(self, remote: Remote, left: Callable[[], float], known: Known) -> None:
+        self._remote = remote
+        self._left = left
+        self._run = _Run(known)
+        self._room: str | None = None  # None for that of the transaction
+        self._asked = Target()  # the options of `tx.room`
+        self._keys: dict[Place, Object | None] = {}
+        self._lists: dict[Place, tuple[list[Object], int]] = {}
+
+    @property
+    def is_consistent(self) -> bool:
+        """Whether all reads of the run are of one revision."""
+        return self._run.requests + self._run.has_used_known < 2
+
+    @property
+    def names_session(self) -> bool:
+        return any(reads._asked.session for reads in (self, *self._run.others.values()))
+
+    def in_room(self, name: str, session: str | EllipsisType, lasting: bool) -> Reads:
+        """Return the reads of the same run in a room, and add to that room's options."""
+        asked, reads = self._remote.in_room(name, session, lasting), self
+        if asked.room_path != self._remote.room_path:
+            reads = Reads(replace(asked, target=Target(), may_be_empty=True), self._left, {})
+            reads._run, reads._room = self._run, name
+            reads = self._run.others.setdefault(name, reads)
+        reads._asked = _merged(name, reads._asked, asked.target)
+        return reads
+
+    def fences(self) -> dict[Place, int]:
+        return self._remote.fences()
+
+    def _with_options(self) -> Remote:
+        remote = self._remote
+        return replace(remote, target=_merged(remote.name, remote.target, self._asked))
+
+    async def load(self, place: Place, is_prefix: bool) -> None:
+        store, name = place
+        # Only the transaction's own target remembers the session of the first read.
+        remote = self._with_options() if self._asked.session else self._remote
+        remote = replace(remote.in_store(store), may_be_empty=remote.may_be_empty or self._asked.lasting)
+        # The first result stays, also among concurrent reads: the conditions must be those of what the function saw.
+        if is_prefix and place not in self._lists:
+            listed = await remote.entries(name, self._left())
+            self._run.requests += 1
+            entries, _ = self._lists.setdefault(place, listed)
+            for entry in entries:
+                self._keys.setdefault((store, entry["key"]), entry)
+        elif not is_prefix and place not in self._keys:
+            found = None if self._is_listed(place) else await self._fetch(remote, place)
+            self._keys.setdefault(place, None if self._is_listed(place) else found)
+
+    async def _fetch(self, remote: Remote, place: Place) -> Object | None:
+        if (self._room, place) in self._run.known:
+            self._run.has_used_known = True
+            return self._run.known[self._room, place]
+        found = await remote.entry(place[1], self._left())
+        self._run.requests += 1
+        return found
+
+    def _is_listed(self, place: Place) -> bool:
+        return any(store == place[0] and place[1].startswith(prefix) for store, prefix in self._lists)
+
+    def entry(self, place: Place) -> Object | None:
+        if place not in self._keys:
+            finish(self.load(place, is_prefix=False))
+        return self._keys[place]
+
+    def entries(self, store: str, prefix: str) -> tuple[list[Object], int]:
+        finish(self.load((store, prefix), is_prefix=True))
+        return self._lists[store, prefix]
+
+    async def commit(self, operations: list[Operation], conditions: list[Object], known: Known) -> None:
+        """Apply the writes. If a condition fails, fill `known` with the keys as they are now, and raise `conflict`."""
+        _refuse_too_many(len(conditions), len(operations))
+        gets = [{"do": "get", **_key_of(read)} for read in conditions if "key" in read]
+        asked = {name: reads._asked for name, reads in self._run.others.items() if reads._asked != Target()}
+        rooms = {name: present(session=room.session, lasting=room.lasting or None) for name, room in asked.items()}
+        fields = {"if": conditions, "else": gets, "rooms": rooms}
+        remote = self._with_options()
+        try:
+            ok = await remote.txn(operations, fields, self._left())
+        except ConclaveError as error:
+            if operations or error.code != "no_session" or not remote.target.lasting:
+                raise
+            # A persistent room that is not open yet is empty.
+            ok, gets = {"applied": not any(read.get("rev") or read.get("count") for read in conditions)}, []
+        if ok["applied"]:
+            return
+        for get, result in zip(gets, ok.get("results", []), strict=True):
+            if "entry" in result:  # the response to a repeat lacks an entry that has changed since
+                known[get.get("room"), (get["store"], get["key"])] = result["entry"]
+        raise ConclaveError("conflict", "what the function has read has changed")
+
+
+def _key_of(condition: Object) -> Object:
+    return {name: condition[name] for name in ("room", "store", "key") if name in condition}
+
+
+def _merged(room: str, a: Target, b: Target) -> Target:
+    """Combine what a transaction has asked of one room. Two different sessions cannot both be live."""
+    if a.session and b.session and a.session != b.session:
+        message = f"the transaction needs two sessions of the room {room!r}"
+        raise ConclaveError("session_ended", message, details={"room": room})
+    return Target(a.session or b.session, a.lasting or b.lasting)
+
+
+def _refuse_too_many(reads: int, writes: int) -> None:
+    if reads > _MAX_STEPS:
+        raise bad_request(
+            f"transact: the function has read {reads} keys or lists, but may read at most {_MAX_STEPS}; "
+            "to_dict reads all keys with a prefix as one list"
+        )
+    if writes > _MAX_STEPS:
+        raise bad_request(f"transact: the function has made {writes} writes, but may make at most {_MAX_STEPS}")
