@@ -124,7 +124,7 @@ func (c *cluster) start(i int) error {
 }
 
 func (c *cluster) ready(ctx context.Context, node int) bool {
-	status, _, err := c.send(ctx, node, http.MethodGet, "/readyz", nil, "")
+	status, _, err := c.send(ctx, node, "operator", http.MethodGet, "/readyz", nil, "")
 	return err == nil && status == http.StatusOK
 }
 
@@ -177,15 +177,20 @@ func (c *cluster) token(user, role string, lifetime time.Duration) string {
 	return signed
 }
 
-// request makes an HTTP request as an operator. It tries the nodes in turn until one gives a final response.
-func (c *cluster) request(ctx context.Context, method, path string, body []byte) (result outcome, err error) {
+// request makes an HTTP request as an operator.
+func (c *cluster) request(ctx context.Context, method, path string, body []byte) (outcome, error) {
+	return c.requestAs(ctx, "operator", method, path, body)
+}
+
+// requestAs tries the nodes in turn until one gives a final response.
+func (c *cluster) requestAs(ctx context.Context, role, method, path string, body []byte) (result outcome, err error) {
 	key, attempt := "", 0
 	if method != http.MethodGet && strings.HasPrefix(path, "/v1/rooms/") {
 		key = rand.Text()
 	}
 	err = poll(ctx, func() error {
 		attempt++
-		status, text, err := c.send(ctx, attempt%nodeCount, method, path, body, key)
+		status, text, err := c.send(ctx, attempt%nodeCount, role, method, path, body, key)
 		switch {
 		case err != nil:
 			return err
@@ -212,7 +217,7 @@ func (c *cluster) put(ctx context.Context, path string, body []byte) error {
 }
 
 func (c *cluster) send(
-	ctx context.Context, node int, method, path string, body []byte, key string,
+	ctx context.Context, node int, role, method, path string, body []byte, key string,
 ) (status int, text []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -220,7 +225,7 @@ func (c *cluster) send(
 	if err != nil {
 		return 0, nil, err
 	}
-	req.Header.Set("Authorization", "Bearer "+c.token("runner", "operator", time.Hour))
+	req.Header.Set("Authorization", "Bearer "+c.token("runner", role, time.Hour))
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}

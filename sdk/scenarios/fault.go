@@ -40,7 +40,7 @@ func kindOf(request object) string {
 
 var faultNames = []string{
 	"pass", "silence", "lose_and_cut", "lose_response_and_cut", "hold", "hold_response", "forget_rev", "first_page",
-	"drop_value", "withhold", "repeat_elsewhere", "bad_gateway", "slow",
+	"drop_value", "withhold", "repeat_elsewhere", "bad_gateway", "slow", "keep_and_cut",
 }
 
 // fault is what the proxy does to one frame. In a scenario it is one of faultNames, or an object.

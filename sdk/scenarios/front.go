@@ -31,6 +31,7 @@ type front struct {
 	upstream *http.Transport
 	links    []*link           // guarded by mu
 	bodies   map[string]string // of the first request with each Idempotency-Key; guarded by mu
+	late     *lateCopy         // guarded by mu
 }
 
 // link is one connection of the client. The proxy's mu guards its fields.
@@ -74,6 +75,9 @@ var linkActions = map[string]func(*link){
 }
 
 func (f *front) apply(c command) error {
+	if c.Do == "deliver" {
+		return f.deliver()
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch action := linkActions[c.Do]; {
@@ -86,7 +90,7 @@ func (f *front) apply(c command) error {
 			action(l)
 		}
 	default:
-		return fmt.Errorf("an HTTP client's proxy takes faults on %q, and can do down, up or %q",
+		return fmt.Errorf("an HTTP client's proxy takes faults on %q, and can do deliver, down, up or %q",
 			requestKinds, slices.Sorted(maps.Keys(linkActions)))
 	}
 	return nil
@@ -150,6 +154,9 @@ func (f *front) respond(w http.ResponseWriter, r *http.Request, body []byte, nod
 	x := f.faultFor(l, kindOfRequest(r))
 	switch {
 	case x.name == "lose_and_cut":
+		panic(http.ErrAbortHandler)
+	case x.name == "keep_and_cut":
+		f.keep(r, body, node)
 		panic(http.ErrAbortHandler)
 	case x.name == "silence":
 		<-r.Context().Done()

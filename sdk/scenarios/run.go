@@ -26,6 +26,7 @@ type run struct {
 	trace    *trace
 	clients  map[string][]*client // by the name that steps use
 	started  map[string]*task     // the steps with "as"
+	saved    sync.Map             // the values of "save", by name
 	work     sync.WaitGroup       // the goroutines of steps
 	took     []time.Duration      // the calls of the last step with "every_ms", sorted
 }
@@ -155,6 +156,9 @@ func (r *run) expand(text json.RawMessage, c *client) json.RawMessage {
 	})
 	if c != nil {
 		s = strings.ReplaceAll(s, "$name", c.name)
+	}
+	for name, value := range r.saved.Range {
+		s = strings.ReplaceAll(s, fmt.Sprint("$", name), fmt.Sprint(value))
 	}
 	for name, group := range r.clients {
 		peer, _ := group[0].proxy.current()

@@ -152,6 +152,10 @@ func (s *suite) runGroup(t *testing.T, scenarios []*scenario, specs []*driverSpe
 	if commit == "" && (!specs[0].HTTP || os.Getenv("DISTANT") == "all") {
 		scenarios = append(scenarios, atDistance(scenarios, specs[0].Name)...)
 	}
+	if commit == "" && specs[0].HTTP {
+		scenarios = append(scenarios, changeScenarios(t, specs[0])...)
+		t.Run("changes-are-classified", func(t *testing.T) { s.checkClassified(t, drivers[0]) })
+	}
 	var all sync.WaitGroup
 	for _, sc := range scenarios {
 		all.Go(func() { t.Run(sc.Name, func(t *testing.T) { s.runScenario(t, sc, drivers) }) })

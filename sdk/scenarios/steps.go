@@ -3,14 +3,18 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"conclave/internal/jsontext"
 )
 
 // errLate is the cause of a step's timeout.
@@ -150,8 +154,33 @@ func (r *run) count(s *step) error {
 func (r *run) server(ctx context.Context, s *step) error {
 	method, path, _ := strings.Cut(string(r.expand(json.RawMessage(s.subject), nil)), " ")
 	return r.check(ctx, s, nil, func() (outcome, error) {
-		return r.cluster.request(ctx, method, r.path(path), r.expand(s.args["body"], nil))
+		role := cmp.Or(s.args.text("role"), "operator")
+		o, err := r.cluster.requestAs(ctx, role, method, r.path(path), r.expand(s.args["body"], nil))
+		if err == nil && o.OK != nil {
+			err = r.save(parseObject(s.args["save"]), o.OK)
+		}
+		return o, err
 	})
+}
+
+// save makes fields of a response variables. Each has a path, such as "messages.0.id".
+func (r *run) save(paths, response object) error {
+	for name := range paths {
+		value := encode(response)
+		for part := range strings.SplitSeq(paths.text(name), ".") {
+			items, _ := jsontext.SplitArray(value)
+			if i, err := strconv.Atoi(part); err == nil && i < len(items) {
+				value = items[i]
+			} else {
+				value = parseObject(value)[part]
+			}
+			if value == nil {
+				return fmt.Errorf("the response has no %s", paths[name])
+			}
+		}
+		r.saved.Store(name, strings.Trim(string(value), `"`))
+	}
+	return nil
 }
 
 // check makes an attempt and compares its outcome with "expect", or makes attempts until one matches "until".

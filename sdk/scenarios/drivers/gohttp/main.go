@@ -29,6 +29,11 @@ type call struct {
 	Prefix, Under   string
 	Count           int
 	Lasting, Back   bool
+	Method, Handle  string
+	Target, Session string
+	Writes, Disturb int
+	Passive         bool
+	PauseMs         int  `json:"pause_ms"`
 	PatienceMs      int  `json:"patience_ms"`
 	TTLMs           int  `json:"ttl_ms"`
 	WaitMs          *int `json:"wait_ms"`
@@ -39,13 +44,14 @@ type fields = map[string]any
 
 // backend is one client. Its calls overlap only while one of them waits for a lock.
 type backend struct {
-	http    *client.HTTP
-	room    string
-	held    *client.Lock
-	many    []func() error // each releases a lock
-	unlock  func() error
-	unwatch func()
-	cancel  atomic.Pointer[context.CancelFunc] // of the newest lock
+	http      *client.HTTP
+	declaring *client.HTTP // its LastingRooms has the other room
+	room      string
+	held      *client.Lock
+	many      []func() error // each releases a lock
+	unlock    func() error
+	unwatch   func()
+	cancel    atomic.Pointer[context.CancelFunc] // of the newest lock
 }
 
 var output sync.Mutex // keeps lines whole
@@ -91,7 +97,11 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		if c.Lasting {
 			cfg.LastingRooms = []string{c.Room}
 		}
-		b.http, err = client.NewHTTP(cfg)
+		if b.http, err = client.NewHTTP(cfg); err != nil {
+			return err
+		}
+		cfg.LastingRooms = []string{c.Room + "-other"}
+		b.declaring, err = client.NewHTTP(cfg)
 		return err
 	case "leave":
 		if b.http == nil {
@@ -100,7 +110,7 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		if b.unwatch != nil {
 			b.unwatch()
 		}
-		return b.http.Close()
+		return errors.Join(b.http.Close(), b.declaring.Close())
 	case "read":
 		entry, err := b.http.Get(ctx, b.room, c.Key)
 		if err == nil {
@@ -137,6 +147,16 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		return b.spend(ctx, c, ok)
 	case "move":
 		return b.move(ctx, c, ok)
+	case "methods":
+		ok["names"] = publicMethods()
+		return nil
+	case "perform":
+		ok["done"] = true
+		return b.perform(ctx, c)
+	case "survey":
+		return b.survey(ctx, c, ok)
+	case "gather":
+		return b.gather(ctx, c)
 	case "lead":
 		sum, err := b.http.Fenced(b.held).Room(b.room+"-other").Add(ctx, c.Key, 1)
 		if err == nil {
@@ -218,6 +238,9 @@ func (b *backend) move(ctx context.Context, c call, ok fields) error {
 
 func (b *backend) lock(ctx context.Context, c call, ok fields) error {
 	opts := []client.LockOption{client.TTL(millis(cmp.Or(c.TTLMs, 15_000)))}
+	if c.Passive {
+		opts = append(opts, client.Passive())
+	}
 	if c.WaitMs != nil {
 		opts = append(opts, client.Wait(millis(*c.WaitMs)))
 	}
@@ -318,6 +341,7 @@ func describe(err error) fields {
 	e := fields{
 		"code": "unavailable", "retry": "safe", "message": err.Error(),
 		"unknown": client.MayHaveApplied(err), "names_location": strings.Contains(err.Error(), "/moved/"),
+		"names_other_room": strings.Contains(err.Error(), "-other"),
 	}
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
 		e["code"], e["retry"] = refusal.Code, refusal.Retry

@@ -13,6 +13,8 @@ from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import http_changes
+
 import conclave
 
 Fields = dict[str, Any]
@@ -60,6 +62,7 @@ class Client:
         self._name = ""
         self._held: Any = None
         self._many: deque[Any] = deque()
+        self._acquired: deque[Any] = deque()
         self._leaving = threading.Event()
         self._scope: asyncio.Future[None] | None = None
         self._watch: asyncio.Task[None] | None = None
@@ -76,6 +79,9 @@ class Client:
         if self._watch:
             self._watch.cancel()
             await asyncio.wait([self._watch])
+        while self._acquired:
+            with contextlib.suppress(conclave.LockLost):
+                await run(self._acquired.pop().release)
         if self._client:
             await run(self._client.close)
 
@@ -154,6 +160,21 @@ class Client:
         result: Fields | None = await run(room.transact, move if count else total_async if ASYNC else total)
         return result
 
+    async def methods(self, _: Fields) -> Fields:
+        return {"names": http_changes.public_methods(ASYNC)}
+
+    async def perform(self, c: Fields) -> Fields:
+        result = await http_changes.perform(run, self._client, self._name, self._held, c)
+        if c["method"] == "acquire":
+            self._acquired.append(result)
+        return {"done": c["method"] != "break_lock" or result}
+
+    async def survey(self, c: Fields) -> Fields:
+        return await http_changes.survey(run, self._room, c)
+
+    async def gather(self, c: Fields) -> None:
+        await http_changes.gather(run, self._room, c)
+
     async def lead(self, c: Fields) -> Fields:
         return {"sum": await run(self._held.room(f"{self._name}-other").add, c["key"], 1)}
 
@@ -161,7 +182,8 @@ class Client:
         loop = asyncio.get_running_loop()
         granted: asyncio.Future[int] = loop.create_future()
         wait = c["wait_ms"] / 1000 if "wait_ms" in c else None
-        block = self._room.fenced(c["key"], wait=wait, ttl=c.get("ttl_ms", 15_000) / 1000)
+        terms = {"passive": True} if c.get("passive") else {}
+        block = self._room.fenced(c["key"], wait=wait, ttl=c.get("ttl_ms", 15_000) / 1000, **terms)
 
         def hold() -> None:
             with block as held:
@@ -210,6 +232,7 @@ async def respond(call: Fields, result: Awaitable[Fields | None]) -> None:
         line = {"ok": await result or {}}
     except conclave.ConclaveError as e:
         flags = {"unknown": e.retry == "unknown", "names_location": "/moved/" in e.message}
+        flags["names_other_room"] = "-other" in e.message
         line = {"error": {"code": e.code, "retry": e.retry, "message": e.message, **flags}}
     print(json.dumps({"id": call["id"], **line}), flush=True)
 

@@ -3,23 +3,23 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { createInterface } from 'node:readline'
 import { ConclaveError } from '@conclave/client'
 import { type Backend, createBackend, type HeldLock, type ServerRoom } from '@conclave/server'
+import { type ChangeCall, gather, perform, publicMethods, survey } from './http-changes.js'
 
 /** A line of input. Each call has only the fields that it needs. */
-interface Call {
+interface Call extends ChangeCall {
   id: number
   client: string
   do: string
   room: string
   servers: string[]
   tokens: string[]
-  key: string
   value: string
-  count: number
   prefix: string
   alone?: boolean
   lasting?: boolean
   back?: boolean
   fenced?: boolean
+  passive?: boolean
   under?: string
   patience_ms?: number
   wait_ms?: number
@@ -46,10 +46,11 @@ function nextToken(tokens: string[]): string {
 }
 
 class Client {
-  private backend!: Backend
+  backend!: Backend
   private readonly watching = new AbortController()
-  private room!: ServerRoom
-  private held!: HeldLock<Record<string, any>>
+  room!: ServerRoom
+  held!: HeldLock<Record<string, any>>
+  readonly acquired: { release(): Promise<void> }[] = []
   private readonly many: { release(): Promise<void>; signal: AbortSignal }[] = []
   /** Ends the scope of the lock that is held, and resolves when `lock` has returned. */
   private unlock?: () => Promise<void>
@@ -64,6 +65,7 @@ class Client {
     },
     leave: async () => {
       this.watching.abort()
+      await Promise.allSettled(this.acquired.map(lock => lock.release()))
       return void this.unlock?.().catch(() => undefined)
     },
     list: async c => ({ count: (await this.room.entries(c.prefix)).length }),
@@ -100,6 +102,10 @@ class Client {
         return {}
       })
     },
+    methods: async () => ({ names: await publicMethods(this) }),
+    perform: c => perform(this, c),
+    survey: c => survey(this, c),
+    gather: c => gather(this, c),
     lead: async c => ({ sum: await this.held.room(`${this.room.name}-other`).add(c.key, 1) }),
     lock: c =>
       new Promise((granted, failed) => {
@@ -113,7 +119,8 @@ class Client {
             granted({ fence: held.fence })
           })
         this.waiting = new AbortController()
-        const options = { wait: c.wait_ms ?? Infinity, ttl: c.ttl_ms, signal: this.waiting.signal }
+        const terms = { wait: c.wait_ms ?? Infinity, ttl: c.ttl_ms, ...(c.passive && { passive: true }) }
+        const options = { ...terms, signal: this.waiting.signal }
         const scope = c.fenced ? this.room.fenced(c.key, work, options) : this.room.lock(c.key, work, options)
         scope.catch(failed)
       }),
@@ -159,6 +166,10 @@ async function run(call: Call) {
   }
 }
 
-const flags = (e: ConclaveError) => ({ unknown: e.retry === 'unknown', names_location: e.message.includes('/moved/') })
+const flags = (e: ConclaveError) => ({
+  unknown: e.retry === 'unknown',
+  names_location: e.message.includes('/moved/'),
+  names_other_room: e.message.includes('-other'),
+})
 
 createInterface({ input: process.stdin }).on('line', line => void run(JSON.parse(line)))
