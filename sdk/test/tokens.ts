@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { WebSocketClass } from '../client/src/connection.js'
 import { Cluster } from './cluster.js'
 
-const secret = 'a secret of the test, 32 bytes or more'
+export const secret = 'a secret of the test, 32 bytes or more'
 
 /** Starts a cluster that checks the tokens of `sign`. */
 export async function clusterWithTokens(flags: string[] = []): Promise<Cluster> {

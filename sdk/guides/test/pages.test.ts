@@ -106,7 +106,10 @@ test.skipIf(!hasBrowser)('under their policies, the components show the buttons 
   for (const [name, [source, heading, ...steps]] of Object.entries(turns)) {
     const text = readFileSync(join(sources, `../../../docs/guides/${source}.md`), 'utf8')
     await setPolicy(cluster, 'standup*', parse(/```yaml\n(.*?)```/s.exec(text.split(`# ${heading}\n`)[1]!)![1]!))
-    const apps = ['host', 'guest'].map(id => `<div id="${id}"><App me="${id}" token="${sign(id, id)}" /></div>`)
+    const apps = ['host', 'guest'].map(id => {
+      const byRoom = JSON.stringify(Object.fromEntries(['standup', 'standup:red'].map(room => [room, sign(id, id, room)])))
+      return `<div id="${id}"><App me="${id}" token="${sign(id, id)}" tokenFor={async room => (${byRoom})[room]} /></div>`
+    })
     await bundle(
       `import { createRoot } from 'react-dom/client'
       import App from './${name}-app'

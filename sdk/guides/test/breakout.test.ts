@@ -1,0 +1,38 @@
+// The backend of the breakout guide, under the policy that its page prints.
+import { joinRoom } from '@conclave/client'
+import { createBackend } from '@conclave/server'
+import { expect, onTestFinished, test } from 'vitest'
+import { Network } from '../../test/flaky.js'
+import { clusterWithTokens, secret, setPolicy } from '../../test/tokens.js'
+import { gather, start, tokenFor } from '../src/breakout-backend.js'
+import { policies } from './printed.js'
+
+test('guests enter only their own group, whose notes are gathered once', async () => {
+  const cluster = await clusterWithTokens()
+  onTestFinished(() => cluster.stop())
+  await setPolicy(cluster, 'standup*', policies.get('breakout')!)
+  const backend = createBackend({ servers: cluster.servers, key: { id: 'app', secret }, timeout: 60_000 })
+  const enter = (room: string, token: string) =>
+    joinRoom<any>(room, { servers: cluster.servers, token, WebSocket: new Network().WebSocket, timeout: 60_000 })
+  await backend.room('standup').open({ state: { 'breakout/red': ['ada'] } })
+  await start(backend)
+
+  for (const room of ['standup:blue', 'minutes']) {
+    await expect(tokenFor(backend, 'ada', 'guest', room)).rejects.toThrow('may not enter')
+  }
+  const token = await tokenFor(backend, 'ada', 'guest', 'standup:red')
+  await expect(enter('standup:blue', token)).rejects.toMatchObject({ code: 'forbidden' })
+  const red = await enter('standup:red', token)
+  await red.set('notes', 'Ship it')
+  await backend.room('standup:red').set('closed', true)
+  await expect(red.set('notes', 'Too late')).rejects.toMatchObject({ code: 'forbidden' })
+  await red.leave()
+  expect(await backend.room('standup:red').info()).toMatchObject({ lasting: true })
+
+  await gather(backend)
+  await expect(gather(backend)).rejects.toMatchObject({ code: 'session_ended' })
+  const minutes = backend.room('minutes')
+  expect([await minutes.get('notes/red'), await minutes.get('notes/blue')]).toEqual(['Ship it', ''])
+  expect(await minutes.info()).toMatchObject({ lasting: true })
+  expect(await backend.rooms('standup:')).toEqual([])
+})
