@@ -53,17 +53,15 @@ func assign(ctx context.Context, leader *client.Fenced, shard, worker string) er
 
 // seat moves a waiting player from the lobby to a game whose seat is free. It reports whether the player has moved.
 func seat(ctx context.Context, h *client.HTTP, player, game string) (moved bool, err error) {
-	if _, err := h.OpenRoom(ctx, game); err != nil {
-		return false, err
-	}
 	_, err = h.Transact(ctx, "lobby", func(tx *client.Tx) error {
 		waits, _, err := client.GetAs[bool](ctx, tx, "waiting/"+player)
-		white, _, gameErr := client.GetAs[string](ctx, tx.Room(game), "white")
+		table := tx.Room(game, client.OpenSession(5*time.Minute))
+		white, _, gameErr := client.GetAs[string](ctx, table, "white")
 		moved = waits && white == ""
 		if err != nil || gameErr != nil || !moved {
 			return errors.Join(err, gameErr)
 		}
-		return errors.Join(tx.Delete("waiting/"+player), tx.Room(game).Put("white", player))
+		return errors.Join(tx.Delete("waiting/"+player), table.Put("white", player))
 	})
 	return moved && err == nil, err
 }
