@@ -118,7 +118,8 @@ func checkSession(id string) error {
 // restart: the servers apply changes with the same key once, and remember the answer for at least
 // 10 minutes. A key has 1 to 128 characters and should be random. Without one (or with ""), each
 // call draws its own, which covers the retries that the call makes itself. Prefer that for
-// frequent calls: a room remembers only about 100 chosen keys a second for one caller.
+// frequent calls: a room remembers only about 100 chosen keys a second for one caller. If a write's key was used in
+// an earlier session of the room, nothing is written, and the error is ErrUnknownOutcome.
 func IdempotencyKey(key string) RequestOption {
 	return requestFunc(func(r *requestOptions) { r.idempotencyKey = key })
 }

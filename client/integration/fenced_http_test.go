@@ -189,3 +189,18 @@ func TestG17_Transact_opens_64_rooms(t *testing.T) {
 		wantValue(t, h, "pair-63", "n", 1)
 	})
 }
+
+func TestG9_a_chosen_key_is_forgotten_in_the_next_session(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		h, ctx := startServers(t).http(), patience(t)
+		add := func() error { return errOf(h.Add(ctx, "room", "n", 1, client.OpenLasting(), client.IdempotencyKey("once"))) }
+		if err := errors.Join(add(), h.EndRoom(ctx, "room"), errOf(h.OpenRoom(ctx, "room"))); err != nil {
+			t.Fatal(err)
+		}
+		begun := time.Now()
+		if err := add(); !errors.Is(err, client.ErrUnknownOutcome) || time.Since(begun) > time.Second {
+			t.Errorf("got %v after %v, want ErrUnknownOutcome without retries", err, time.Since(begun))
+		}
+		wantValue(t, h, "room", "n", 0)
+	})
+}
