@@ -201,3 +201,23 @@ func TestHTTP_Reader_serves_GetAs(t *testing.T) {
 		}
 	})
 }
+
+func TestTokenSource_gets_the_values_of_the_context_of_Join(t *testing.T) {
+	type tenantKey struct{}
+	asBackend(t, func(ctx context.Context, t *testing.T, s *servers, _ *client.HTTP) {
+		cfg := s.Config()
+		cfg.Token = func(ctx context.Context) (string, error) {
+			if ctx.Value(tenantKey{}) == nil {
+				return "", client.ErrForbidden
+			}
+			return "", nil
+		}
+		c, err := client.Dial(ctx, cfg)
+		wantError(t, "Dial", err, nil)
+		defer c.Close()
+		_, err = c.Join(ctx, "room", client.JoinOptions{})
+		wantError(t, "a join without a tenant", err, client.ErrForbidden)
+		_, err = c.Join(context.WithValue(ctx, tenantKey{}, "acme"), "room", client.JoinOptions{})
+		wantError(t, "a join with one", err, nil)
+	})
+}

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ._draft import Draft, Operation, UndecidedError, fence_conditions
-from ._errors import ConclaveError, bad_request, from_wire, session_ended
+from ._draft import MAX_STEPS, Draft, Operation, UndecidedError, check_counts, fence_conditions
+from ._errors import ConclaveError, from_wire, session_ended
 from ._json import Object, check_size, dumps
 from ._model import Place
 from ._tasks import quiet_future
@@ -17,8 +17,6 @@ from ._tasks import quiet_future
 if TYPE_CHECKING:
     from ._core import Core
     from ._locks import Lock
-
-_MAX_CONDITIONS = 128  # the servers' limit for one transaction
 
 
 @dataclass(eq=False)
@@ -75,7 +73,7 @@ class Batch:
         self.writes.append(write)
         self._bodies += [body] if body else []
         self._operations += draft.operations
-        if draft.operations and len(draft.conditions) >= _MAX_CONDITIONS:
+        if draft.operations and len(draft.conditions) >= MAX_STEPS:
             self._unbound = write.session
         return bool(body and write.build) and len(self.writes) < self.core.max_writes
 
@@ -130,21 +128,10 @@ class Batch:
 
 def _body(write: Write, writes: list[Operation], reads: list[Object]) -> str | None:
     conditions = [*fence_conditions({lock.place: lock.fence for lock in write.guards}), *reads]
-    _check_counts(len(reads), len(conditions) - len(reads), len(writes))
-    if write.session and writes and len(conditions) < _MAX_CONDITIONS:
+    check_counts(len(reads), len(conditions) - len(reads), len(writes))
+    if write.session and writes and len(conditions) < MAX_STEPS:
         conditions.append({"session": write.session})
     operations = ",".join(op.text for op in writes)
     if not conditions and len(writes) < 2:
         return operations or None
     return check_size(f'{{"do":"txn","if":[{",".join(map(dumps, conditions))}],"then":[{operations}]}}')
-
-
-def _check_counts(reads: int, fences: int, writes: int) -> None:
-    """Say what a transaction's function has done too often. Each fence takes the place of a read."""
-    if writes > _MAX_CONDITIONS:
-        raise bad_request(f"transact: the function has made {writes} writes, but may make at most {_MAX_CONDITIONS}")
-    if reads + fences > _MAX_CONDITIONS:
-        raise bad_request(
-            f"transact: the function has read {reads} keys or lists, but may read at most {_MAX_CONDITIONS - fences}; "
-            "to_dict reads all keys with a prefix as one list"
-        )

@@ -14,6 +14,7 @@ from ._model import Place
 from ._operations import may_end
 
 ABSENT: Any = object()
+MAX_STEPS = 128  # the most conditions of a transaction, and the most operations of each branch
 
 
 @dataclass(frozen=True)
@@ -146,3 +147,14 @@ class Draft:
 
 def fence_conditions(fences: Mapping[Place, int]) -> list[Object]:
     return [{"store": store, "key": key, "fence": fence} for (store, key), fence in fences.items()]
+
+
+def check_counts(reads: int, fences: int, writes: int) -> None:
+    """Say what a transaction's function has done too often. Each fence takes the place of a read."""
+    if writes > MAX_STEPS:
+        raise bad_request(f"transact: the function has made {writes} writes, but may make at most {MAX_STEPS}")
+    if reads + fences > MAX_STEPS:
+        raise bad_request(
+            f"transact: the function has read {reads} keys or lists, but may read at most {MAX_STEPS - fences}; "
+            "to_dict reads all keys with a prefix as one list"
+        )

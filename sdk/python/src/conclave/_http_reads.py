@@ -8,8 +8,8 @@ from types import EllipsisType
 from typing import TYPE_CHECKING
 
 from ._arguments import present
-from ._draft import Operation
-from ._errors import ConclaveError, bad_request
+from ._draft import Operation, check_counts
+from ._errors import ConclaveError
 from ._http import Target
 from ._http_blocking import finish
 from ._json import Object
@@ -18,7 +18,6 @@ from ._model import Place
 if TYPE_CHECKING:
     from ._remote import Remote
 
-_MAX_STEPS = 128  # the most conditions of a transaction, and the most operations of each branch
 
 # The entries that a failed commit has returned, all of one revision. The transaction's own room is None.
 type Known = dict[tuple[str | None, Place], Object | None]
@@ -110,7 +109,7 @@ class Reads:
 
     async def commit(self, operations: list[Operation], conditions: list[Object], known: Known) -> None:
         """Apply the writes. If a condition fails, fill `known` with the keys as they are now, and raise `conflict`."""
-        _refuse_too_many(len(conditions), len(operations))
+        check_counts(len(conditions), 0, len(operations))
         gets = [{"do": "get", **_key_of(read)} for read in conditions if "key" in read]
         asked = {name: reads._asked for name, reads in self._run.others.items() if reads._asked != Target()}
         rooms = {name: present(session=room.session, lasting=room.lasting or None) for name, room in asked.items()}
@@ -141,13 +140,3 @@ def _merged(room: str, a: Target, b: Target) -> Target:
         message = f"the transaction needs two sessions of the room {room!r}"
         raise ConclaveError("session_ended", message, details={"room": room})
     return Target(a.session or b.session, a.lasting or b.lasting)
-
-
-def _refuse_too_many(reads: int, writes: int) -> None:
-    if reads > _MAX_STEPS:
-        raise bad_request(
-            f"transact: the function has read {reads} keys or lists, but may read at most {_MAX_STEPS}; "
-            "to_dict reads all keys with a prefix as one list"
-        )
-    if writes > _MAX_STEPS:
-        raise bad_request(f"transact: the function has made {writes} writes, but may make at most {_MAX_STEPS}")
