@@ -212,12 +212,13 @@ func TestTokenSource_gets_the_values_of_the_context_of_Join(t *testing.T) {
 			}
 			return "", nil
 		}
-		c, err := client.Dial(ctx, cfg)
+		ofTenant := context.WithValue(ctx, tenantKey{}, "acme")
+		c, err := client.Dial(ofTenant, cfg)
 		wantError(t, "Dial", err, nil)
 		defer c.Close()
 		_, err = c.Join(ctx, "room", client.JoinOptions{})
 		wantError(t, "a join without a tenant", err, client.ErrForbidden)
-		_, err = c.Join(context.WithValue(ctx, tenantKey{}, "acme"), "room", client.JoinOptions{})
+		_, err = c.Join(ofTenant, "room", client.JoinOptions{})
 		wantError(t, "a join with one", err, nil)
 	})
 }

@@ -135,9 +135,14 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
   const results = `${ada.url()}/results`
   const saved = () => fetch(results).then(response => response.text())
   await expect.poll(saved, { timeout: 180_000, interval: 1_000 }).toContain('Sign in with a passkey')
+  await bob.context().setOffline(true)
+  await bob.getByText('Reconnecting…').waitFor()
   ada.once('dialog', dialog => void dialog.accept())
   await button(ada, 'End table').click()
   await cy.getByText('The host has ended this table.').waitFor()
+  // Bob has missed the end, and learns of it from the token route.
+  await bob.context().setOffline(false)
+  await bob.getByText('This table has ended.').waitFor()
   await expect.poll(saved, { timeout: 120_000, interval: 500 }).toContain('Export as CSV')
   await cy.reload()
   await cy.getByText('Ada: 3').waitFor()
