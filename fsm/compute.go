@@ -151,7 +151,6 @@ func (c *change) appendItems(op *Operation, old []byte) ([]byte, *Refusal) {
 
 // itemsOf returns the index of the array that a key has. It returns nil if the text is no array.
 func (c *change) itemsOf(op *Operation, array []byte) *jsontext.ItemIndex {
-	c.touched += storedItemsCost(array)
 	at := place(op.Store, op.Key)
 	x := c.indices[at]
 	if x == nil {
@@ -160,6 +159,9 @@ func (c *change) itemsOf(op *Operation, array []byte) *jsontext.ItemIndex {
 			c.indices = make(map[string]*jsontext.ItemIndex)
 		}
 		c.indices[at] = x
+	}
+	if !x.HasRead(array) {
+		c.touched += storedItemsCost(array)
 	}
 	if !x.Read(array) {
 		return nil

@@ -32,9 +32,10 @@ func storeCost(value []byte) int { return len(value) / 8 }
 
 // compareCost is the cost of comparing a stored value with a given one. One is parsed, and the
 // other is read up to the first difference. Equal values have about the same size, so the given one
-// is charged for it.
+// is charged for it. No index is built, so even the smallest stored items cost no more
+// than given ones.
 func compareCost(stored, given []byte) int {
-	return len(stored) + storedItemsCost(stored) + 4*len(given)
+	return min(len(stored)+storedItemsCost(stored), 4*len(stored)) + 4*len(given)
 }
 
 // itemsCost is what splitting an operand costs besides its bytes. It parses nothing, so it counts every comma.
@@ -168,7 +169,10 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 			size = len(op.Value)
 		case op.Kind.Computes():
 			n += (verbs[op.Kind].passes + op.Options.passes()) * (size + len(op.Value) + op.Options.size())
-			n += itemsCost(op.Value) + op.comparedItemsCost(e)
+			n += itemsCost(op.Value)
+			if !known { // later operations share the index
+				n += op.comparedItemsCost(e)
+			}
 			if op.Steps && e != nil {
 				searches += searchCost(op.Value, e)
 			}

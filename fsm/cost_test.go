@@ -84,7 +84,7 @@ func TestCost_IsWhatIsTouched_NoRace(t *testing.T) {
 			r := w.must(Command{Kind: CommandTxn, Room: "r", Caller: ada, Txn: test.txn})
 			touched := commandCost
 			for i := range test.txn.If {
-				touched += len(test.stored) + storedItemsCost([]byte(test.stored)) + len(test.txn.If[i].If.Value)
+				touched += min(len(test.stored)+storedItemsCost([]byte(test.stored)), 4*len(test.stored)) + len(test.txn.If[i].If.Value)
 				if !r.Applied {
 					break // at the first that does not hold
 				}
@@ -95,7 +95,7 @@ func TestCost_IsWhatIsTouched_NoRace(t *testing.T) {
 				if op.Kind != OpPut && op.Key == "k" {
 					touched += len(test.stored) + len(op.Value)
 				}
-				if op.Kind == OpRemove || op.Unique {
+				if i == 0 && (op.Kind == OpRemove || op.Unique) {
 					touched += storedItemsCost([]byte(test.stored))
 				}
 				touched += len(op.Set) * entryCost
@@ -232,13 +232,16 @@ func TestRegression_ComparedItemsCost(t *testing.T) {
 			w.must(single("r", ada, putOp("k", stored)))
 			estimate := w.s.Publish().Session("r").Cost(txn, func(string, string) int { return 0 })
 			cost := w.must(Command{Kind: CommandTxn, Room: "r", Caller: ada, Txn: txn}).Cost
-			most := test.most
-			if name == "initial" { // it is supplied, and stored too
+			least, most := test.least, test.most
+			switch name {
+			case "initial": // it is supplied, and stored too
 				most += 3 * len(stored)
+			case "condition":
+				least = min(least, 4*len(stored))
 			}
-			if min(cost, estimate) < test.least || max(cost, estimate) > most {
+			if min(cost, estimate) < least || max(cost, estimate) > most {
 				t.Errorf("%s on %.20s costs %d, and is estimated at %d; want %d to %d",
-					name, stored, cost, estimate, test.least, most)
+					name, stored, cost, estimate, least, most)
 			}
 		}
 	}

@@ -19,9 +19,12 @@ type ItemIndex struct {
 
 type indexedItem struct{ id, from, to uint32 }
 
+// HasRead reports whether the index is of an array with these bytes. Storing an array copies it.
+func (x *ItemIndex) HasRead(array []byte) bool { return len(array) > 0 && bytes.Equal(array, x.array) }
+
 // Read reads an array, unless it did so before. It returns false if the text is no array.
 func (x *ItemIndex) Read(array []byte) bool {
-	if len(array) > 0 && len(array) == len(x.array) && &array[0] == &x.array[0] {
+	if x.HasRead(array) {
 		return true
 	}
 	var ok bool
