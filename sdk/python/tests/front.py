@@ -11,7 +11,14 @@ from aiohttp import web
 from yarl import URL
 
 DROP = web.Response()  # closes the connection without a response
-_FORWARDED = ("Authorization", "Content-Type", "Idempotency-Key", "Idempotency-Floor", "Conclave-Session")
+_FORWARDED = (
+    "Authorization",
+    "Content-Type",
+    "Idempotency-Key",
+    "Idempotency-Floor",
+    "Conclave-Session",
+    "Conclave-Fences",
+)
 
 
 @dataclass

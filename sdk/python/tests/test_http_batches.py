@@ -59,7 +59,7 @@ async def test_each_call_has_its_own_outcome(front: Front, http: AsyncRoom, back
     deep: Any = 1
     for _ in range(127):
         deep = [deep]
-    elsewhere = AsyncRoom(http._remote.transport, 'no "such" room/é')
+    elsewhere = AsyncRoom(http._remote.in_room('no "such" room/é'))
     calls = [http.set("é/?\\", {'"': 10**30}), http.set("bad", object()), http.set("deep", deep), http.add("text")]
     calls += [http.set("text", "b", if_rev=0), elsewhere.set("k", 1), http.set("half", "\ud800"), http.add("n", 2)]
     outcomes = [getattr(each, "code", each) for each in await asyncio.gather(*calls, return_exceptions=True)]
