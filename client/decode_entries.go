@@ -7,9 +7,9 @@ import (
 	"conclave/internal/jsontext"
 )
 
-// decodePage decodes the response to a List over HTTP in one pass, which also validates it. It returns false, and leaves
-// out unchanged, unless the fields are as a node writes them. encoding/json takes 1.2 ms more for 1,000 entries, where
-// the benchmark's list of 900 takes 1.8 ms of CPU time in all.
+// decodePage decodes the response to a List over HTTP in one pass, which also validates it. It returns false, and
+// leaves out unchanged, unless the fields are as a node writes them. encoding/json takes 1.2 ms more for 1,000 entries,
+// where the benchmark's list of 900 takes 1.8 ms of CPU time in all.
 func decodePage(body []byte, out *Entries) bool {
 	var page Entries
 	if s := (scan{in: body}); !s.page(&page) || s.at != len(body) {

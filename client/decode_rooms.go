@@ -7,8 +7,8 @@ import (
 )
 
 // decodeStreamed decodes a frame of a stream of events. The first copy of many rooms is thousands of small snapshots,
-// which are decoded without reflection. encoding/json takes 3.7 µs more for each (BenchmarkDecodeStreamed), which would
-// add over a third to the benchmark's first copy of 10,000 rooms.
+// which are decoded without reflection. encoding/json takes 3.7 µs more for each (BenchmarkDecodeStreamed), which
+// would add over a third to the benchmark's first copy of 10,000 rooms.
 func decodeStreamed(data []byte, frame any) error {
 	if f, ok := frame.(*wire.PrefixFrame); ok {
 		if s := (scan{in: data}); s.roomFrame(f) && s.at == len(data) {

@@ -12,9 +12,12 @@ func TestLock_a_job_with_another_users_token_is_told_so(t *testing.T) {
 	g.restart("--policy", g.in("policy.yaml"))
 	backend := g.sign("app", "server")
 	g.says(backend, "session", "room", "open", "r", "--lasting")
-	code, out, errs := runWithInput(t.Context(), "", "lock", "r", "job", "--server", g.url(), "--token", backend, "--",
-		binary, "put", "r", "k", "1", "--server", g.url(), "--token", g.sign("app", "guest"))
-	if code != 1 || !strings.Contains(errs, "give the job the same token") {
-		t.Errorf("exit code %d:\n%s%s", code, out, errs)
+	// In this process, lock would reap the children of other tests.
+	for room, want := range map[string]string{"r": "give the job the same token", "other": "forbidden: "} {
+		out, code := g.shell(binary,
+			"conclave lock r job --token "+backend+" -- conclave put "+room+" k 1 --token "+g.sign("app", "guest"))
+		if code != 1 || !strings.Contains(out, want) || !strings.Contains(out, "unset CONCLAVE_LOCK_HELD") {
+			t.Errorf("a write to %s: exit code %d:\n%s", room, code, out)
+		}
 	}
 }

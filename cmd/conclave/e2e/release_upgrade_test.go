@@ -36,6 +36,10 @@ func TestUpgradeFromRelease(t *testing.T) {
 	c.nodes[2].restartWithSnapshot() // the old program must read it
 	u.roll(old)
 	u.roll(binary)
+	const cronJob = "conclave lock cron job --lasting -- conclave put cron-results k 1 --lasting"
+	if out, code := c.nodes[0].shell(binary, cronJob); code != cli.ExitDone {
+		t.Errorf("a job's write needs the new rules: %s", out)
+	}
 	c.finishUpgrade()
 	c.keepsBackendRoom(old)
 	u.verify(c.nodes[0])

@@ -185,13 +185,13 @@ func onlyToken(text string) (string, error) {
 
 var tokenForm = regexp.MustCompile(`^[\w-]+\.[\w-]+\.[\w-]+$`)
 
-// Open makes the client. It sends nothing yet, so an error is one of the command line.
+// Open makes the client of the flags.
 func (c *Connection) Open() (*client.HTTP, error) {
 	cfg, err := c.Config()
 	if err != nil {
 		return nil, err
 	}
-	return openHTTP(cfg)
+	return OpenHTTP(cfg)
 }
 
 // Each makes a client for each server, which asks only that one, and once.
@@ -207,7 +207,7 @@ func openEach(cfg client.Config) (servers []*client.HTTP, err error) {
 	for _, server := range cfg.Servers {
 		one := cfg
 		one.Servers, one.Patience = []string{server}, -1
-		h, err := openHTTP(one)
+		h, err := OpenHTTP(one)
 		if err != nil {
 			return nil, err
 		}
@@ -216,7 +216,8 @@ func openEach(cfg client.Config) (servers []*client.HTTP, err error) {
 	return servers, nil
 }
 
-func openHTTP(cfg client.Config) (*client.HTTP, error) {
+// OpenHTTP makes a client. It sends nothing yet, so an error is one of the command line.
+func OpenHTTP(cfg client.Config) (*client.HTTP, error) {
 	h, err := client.NewHTTP(cfg)
 	if err != nil {
 		return nil, &UsageError{Err: err}
@@ -228,20 +229,29 @@ func openHTTP(cfg client.Config) (*client.HTTP, error) {
 func (c *Connection) Call(
 	f func(cmd *cobra.Command, h *client.HTTP, args []string) error) func(*cobra.Command, []string,
 ) error {
+	return c.CallWithConfig(func(cmd *cobra.Command, cfg client.Config, args []string) error {
+		h, err := OpenHTTP(cfg)
+		if err != nil {
+			return err
+		}
+		defer h.Close()
+		return f(cmd, h, args)
+	})
+}
+
+// CallWithConfig is like Call for a command that makes its own clients.
+func (c *Connection) CallWithConfig(
+	f func(cmd *cobra.Command, cfg client.Config, args []string) error,
+) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		cfg, err := c.Config()
 		if err != nil {
 			return err
 		}
 		if len(cfg.Servers) > 1 {
-			return inOneCluster(cmd, cfg, func(h *client.HTTP) error { return f(cmd, h, args) })
+			return inOneCluster(cmd, cfg, func(cfg client.Config) error { return f(cmd, cfg, args) })
 		}
-		h, err := openHTTP(cfg)
-		if err != nil {
-			return err
-		}
-		defer h.Close()
-		return f(cmd, h, args)
+		return f(cmd, cfg, args)
 	}
 }
 

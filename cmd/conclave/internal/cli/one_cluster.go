@@ -189,9 +189,9 @@ func CheckOneCluster(ctx context.Context, cfg client.Config) error {
 	return nil
 }
 
-// inOneCluster runs f with a client. If the servers belong to several clusters, a command that changes something is
-// refused, and any other gets a warning.
-func inOneCluster(cmd *cobra.Command, cfg client.Config, f func(*client.HTTP) error) error {
+// inOneCluster runs f with the configuration for its clients. If the servers belong to several clusters, a command that
+// changes something is refused, and any other gets a warning.
+func inOneCluster(cmd *cobra.Command, cfg client.Config, f func(client.Config) error) error {
 	servers, err := openEach(cfg)
 	if err != nil {
 		return err
@@ -225,12 +225,7 @@ func inOneCluster(cmd *cobra.Command, cfg client.Config, f func(*client.HTTP) er
 		}
 		return direct.DialContext(ctx, network, addr)
 	}
-	h, err := openHTTP(cfg)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
-	if err := f(h); err != nil {
+	if err := f(cfg); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	return nil

@@ -29,7 +29,7 @@ and prints "conflict".`,
 		Example: `  build=$(conclave add ci builds 1 --lasting --raw)
   conclave add shop stock --min 0 -- -1`,
 		Args: cobra.ExactArgs(3),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(&conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			by, err := number("NUMBER", args[2])
 			if err != nil {
 				return err

@@ -30,7 +30,7 @@ keys is locked.`,
 		Example: `  conclave delete demo pinned
   conclave delete demo --prefix poll/1/`,
 		Args: cobra.RangeArgs(1, 2),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(&conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			many := cmd.Flags().Changed("prefix")
 			switch {
 			case many && len(args) == 2:
@@ -47,14 +47,14 @@ keys is locked.`,
 			}
 			result, err := p.write(cmd, h, args[0], op, func(opts []client.WriteOption) (*wire.OpResult, error) {
 				done, err := del(cmd.Context(), args[0], target, opts...)
-				if errors.Is(err, client.ErrNoSession) && p.ifRev+p.ifVersion+p.fence == 0 && p.session == "" {
-					done, err = &client.Deleted{}, nil // there is nothing to delete
-				}
 				if err != nil {
 					return nil, err
 				}
 				return &wire.OpResult{Existed: &done.Existed, Rev: done.Rev}, nil
 			})
+			if errors.Is(err, client.ErrNoSession) && p.ifRev+p.ifVersion+p.fence == 0 && p.session == "" {
+				result, err = &wire.OpResult{Existed: new(false)}, nil // there is nothing to delete
+			}
 			if err != nil {
 				return err
 			}

@@ -182,7 +182,7 @@ others exit with 1, and print "conflict" with the current version and revision.`
   conclave put demo pinned '{"text":"hello"}' --if-absent
   conclave put demo spotlight '"bob"' --if-rev 1041`,
 		Args: cobra.ExactArgs(3),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(&conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			value, err := Argument(args[2], text, cmd.InOrStdin())
 			if err != nil {
 				return err

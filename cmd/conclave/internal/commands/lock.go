@@ -46,17 +46,20 @@ func newLock() *cobra.Command {
 		Use:   "lock ROOM KEY [flags] -- COMMAND [ARG...]",
 		Short: "Run a command while holding a lock",
 		Long: `Acquire the lock on a key, run COMMAND, and release the lock. While COMMAND runs, the
-lease is renewed through any node in --server. Inside COMMAND, put, update, add, delete
-and room import write to the room only while the lock is held:
+lease is renewed through any node in --server. Each change that COMMAND's conclave
+commands make to any room of the cluster is applied only while the lock is held:
 
   conclave lock demo stage --lasting -- conclave put demo stage '"me"'
 
 Like put, it needs --lasting or --open if the room has no session.
 
 COMMAND does not inherit --server, --ca or --token-file, so set their variables, such as
-CONCLAVE_SERVER. To write to the room, it needs a token of the same user as this command. It
-finds the fencing token in CONCLAVE_LOCK_FENCE and the owner in CONCLAVE_LOCK_OWNER. Two
-commands with the same --owner wait for each other, unless one runs inside the other.
+CONCLAVE_SERVER. It needs a token of the same user as this command, and a conclave of the
+same release. To change rooms regardless of the lock, as a daemon or with another token,
+unset CONCLAVE_LOCK_HELD.
+
+COMMAND finds the fencing token in CONCLAVE_LOCK_FENCE and the owner in CONCLAVE_LOCK_OWNER.
+Two commands with the same --owner wait for each other, unless one runs inside the other.
 
 It differs from flock(1) in three ways:
   - The lock is lost if somebody breaks it, or if no node confirms it within --ttl. The
@@ -83,7 +86,7 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 			}
 			return nil
 		},
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(&conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			if !cmd.Flags().Changed("conflict-exit-code") {
 				o.busyCode = -1
 			} else if o.busyCode < 0 || o.busyCode > 255 {
@@ -145,7 +148,7 @@ refused; --conflict-exit-code tells that from a failure of COMMAND.`,
 
 // underLock acquires the lock, runs the child, and then always releases the lock.
 func underLock(
-	ctx context.Context, h *client.HTTP, room, key string, o *lockOptions, child *exec.Cmd, stderr io.Writer,
+	ctx context.Context, h *roomClient, room, key string, o *lockOptions, child *exec.Cmd, stderr io.Writer,
 ) error {
 	// A signal ends the wait for the lock. A later one goes to the child.
 	signals := make(chan os.Signal, 8)
@@ -179,7 +182,8 @@ func underLock(
 		}
 	}
 	ctx = context.WithoutCancel(ctx)
-	interrupt, err = o.runJob(ctx, h, room, lock, job.Config{Command: child, Signals: signals, Warnings: stderr}, lose)
+	cfg := job.Config{Command: child, Signals: signals, Warnings: stderr}
+	interrupt, err = o.runJob(ctx, h.HTTP, room, lock, cfg, lose)
 
 	// After the length of the lease, the lock has ended by itself.
 	ctx, cancel := context.WithTimeout(ctx, o.ttl)
@@ -213,13 +217,13 @@ func (o *lockOptions) runJob(
 	cfg.Left = func() time.Duration { return lock.Status().Left }
 	cfg.OnCancel = func() { lose(context.Cause(held)) }
 	granted := grant{
-		store: cmp.Or(o.store, "default"), key: lock.Key(),
+		room: room, store: cmp.Or(o.store, "default"), key: lock.Key(),
 		fence: lock.Fence(), owner: lock.Owner(), instance: o.instance, ttl: o.ttl,
 	}
 	if info, err := h.Info(held); err == nil {
 		granted.cluster = info.Cluster
 	}
-	cfg.Command.Env = lockEnvironment(room, granted, cfg.Mark)
+	cfg.Command.Env = lockEnvironment(granted, cfg.Mark)
 	result, err := job.Run(held, cfg)
 	if result.Expired { // also if a last renewal has succeeded, of which the watchdog heard too late
 		lose(cmp.Or(context.Cause(held), lock.Err(), client.ErrExpired))

@@ -10,15 +10,11 @@ import (
 	"time"
 
 	"conclave/client"
-	"conclave/client/wire"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/exitcode"
 	"conclave/cmd/conclave/internal/job"
 	"conclave/cmd/conclave/internal/node"
 )
-
-// errOtherMode refuses a holder that would wait for itself.
-var errOtherMode error = &wire.Error{Code: wire.Locked, Details: map[string]any{"reason": "mode"}}
 
 // untilSignal returns a context that a signal ends. The signal stays in the channel, for a job that starts all the same.
 func untilSignal(ctx context.Context, signals chan os.Signal) (_ context.Context, stop func()) {
@@ -37,31 +33,17 @@ func untilSignal(ctx context.Context, signals chan os.Signal) (_ context.Context
 	})
 }
 
-// inheritOrAcquire shares the grant of an outer command with the same owner, or else waits for a new one. The environment
-// can outlive that grant, as in a tmux that the outer job has started.
+// inheritOrAcquire shares the grant of an outer command with the same owner, or else waits for a new one. Both are
+// refused if an outer lock is lost.
 func (o *lockOptions) inheritOrAcquire(
-	ctx context.Context, h *client.HTTP, room, key string, stderr io.Writer,
+	ctx context.Context, h *roomClient, room, key string, stderr io.Writer,
 ) (*client.Lock, error) {
 	until := time.Now().Add(o.wait)
-	held, err := inheritedGrants(ctx, h, room)
-	if err != nil {
-		return nil, cmp.Or(context.Cause(ctx), err)
-	}
-	switch outer := held.on(o.store, key); {
+	switch outer := h.held.on(room, o.store, key); {
 	case outer.fence == 0:
-	case outer.owner == o.owner:
-		heir := *o // another TTL would change the lease that the outer command counts on
-		heir.instance, heir.ttl, heir.inherited, heir.wait = outer.instance, cmp.Or(outer.ttl, o.ttl), outer.fence, 0
-		lock, err := heir.acquire(ctx, h, room, key, until, stderr)
-		switch {
-		case err == nil && lock.Fence() == outer.fence:
-			*o = heir
-			return lock, nil
-		case err == nil: // every other heir would get this new grant too
-			_ = lock.Unlock(ctx) // one of them may have been first
-		case !errors.Is(err, client.ErrLocked), errors.Is(err, errOtherMode):
-			return nil, err
-		}
+	case outer.owner == o.owner: // another TTL would change the lease that the outer command counts on
+		o.instance, o.ttl, o.inherited, o.wait = outer.instance, cmp.Or(outer.ttl, o.ttl), outer.fence, 0
+		return o.acquire(ctx, h.HTTP, room, key, until, stderr)
 	case o.wait > 0 && !o.shared && o.permits <= 1:
 		limited, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
@@ -73,7 +55,7 @@ func (o *lockOptions) inheritOrAcquire(
 	if o.owner != "" {
 		o.instance = rand.Text()
 	}
-	return o.acquire(ctx, h, room, key, until, stderr)
+	return o.acquire(ctx, h.HTTP, room, key, until, stderr)
 }
 
 // acquire waits for the lock. If --patience ends before --wait does, it starts over with the same owner, and so gets a

@@ -37,7 +37,12 @@ func runLock(t *testing.T, o lockOptions, command string, refuse func(method str
 	defer h.Close()
 	var out lockedBuffer
 	o.store, o.permits, o.busyCode = "default", 1, -1
-	err = underLock(t.Context(), h, "jobs", "a", &o, exec.CommandContext(t.Context(), "sh", "-c", command), &out)
+	held, err := inheritedGrants(t.Context(), h)
+	if err != nil {
+		t.Fatal(err)
+	}
+	child := exec.CommandContext(t.Context(), "sh", "-c", command)
+	err = underLock(t.Context(), &roomClient{HTTP: h, held: held}, "jobs", "a", &o, child, &out)
 	return out.String(), err
 }
 
@@ -68,8 +73,8 @@ func TestLock_a_loss_names_an_expired_token(t *testing.T) {
 }
 
 func TestLock_a_nested_command_that_fails_keeps_the_outer_grant(t *testing.T) {
-	outer := grant{store: "default", key: "a", fence: 7, owner: "web1", instance: "outer", ttl: time.Hour}
-	for _, variable := range lockEnvironment("jobs", outer, job.NewMark()) {
+	outer := grant{room: "jobs", store: "default", key: "a", fence: 7, owner: "web1", instance: "outer", ttl: time.Hour}
+	for _, variable := range lockEnvironment(outer, job.NewMark()) {
 		if held, ok := strings.CutPrefix(variable, cli.HeldVariable+"="); ok {
 			t.Setenv(cli.HeldVariable, held)
 		}

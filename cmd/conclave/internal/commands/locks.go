@@ -31,7 +31,7 @@ late command cannot end the next holder's lock.`,
 		Example: `  conclave locks jobs
   conclave locks jobs report --break --fence 42`,
 		Args: cobra.RangeArgs(1, 2),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(&conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			key, err := optionalKey(args)
 			fenced, in := cmd.Flags().Changed("fence"), client.InStore(cmp.Or(store, "default"))
 			switch {

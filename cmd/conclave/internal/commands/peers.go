@@ -40,15 +40,15 @@ message sends JSON to one peer, like conclave send.`,
 			}
 			return nil
 		},
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(&conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			ctx, room := cmd.Context(), args[0]
 			switch {
 			case len(args) == 1:
-				return listPeers(cmd, h, &conn, room)
+				return listPeers(cmd, h.HTTP, &conn, room)
 			case args[1] == "remove":
 				return conn.PrintDone(cmd, "removed", args[2], h.RemovePeer(ctx, room, args[2]))
 			case args[1] == "barred":
-				return listBans(cmd, h, &conn, room)
+				return listBans(cmd, h.HTTP, &conn, room)
 			case args[1] == "unbar":
 				return conn.PrintDone(cmd, "unbarred", args[2], h.Unbar(ctx, room, args[2]))
 			}

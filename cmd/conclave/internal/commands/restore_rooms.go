@@ -46,7 +46,7 @@ tokens increasing, see conclave serve --restore.`,
 		Example: `  conclave snapshot restore rooms.backup demo --replace
   conclave snapshot restore rooms.backup --all`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			rooms := args[1:]
 			if all == (len(rooms) > 0) {
 				return cli.Usagef("name the rooms, or say --all")
@@ -56,7 +56,7 @@ tokens increasing, see conclave serve --restore.`,
 				return err
 			}
 			if !otherCluster {
-				if err := checkOrigin(cmd.Context(), h, made); err != nil {
+				if err := checkOrigin(cmd.Context(), h.HTTP, made); err != nil {
 					return err
 				}
 			}
@@ -64,7 +64,7 @@ tokens increasing, see conclave serve --restore.`,
 				if view.Session(room) == nil {
 					return cli.Usagef("%s does not have the room %q", args[0], room)
 				}
-				if !replace && lookUp(cmd, h, room) != nil {
+				if !replace && lookUp(cmd, h.HTTP, room) != nil {
 					return hasSession(room)
 				}
 			}
@@ -88,11 +88,8 @@ tokens increasing, see conclave serve --restore.`,
 			err = runInterruptibly(cmd, explain, func(ctx context.Context) (err error) {
 				for _, s := range sessions {
 					req := restoreRequest(view, s, replace)
-					if req.Guard, err = guardOf(ctx, h, s.Room); err != nil {
-						last = roomfile.Outcome{Request: req}
-						return err
-					}
-					last, err = roomfile.Fill(ctx, h, req)
+					req.Guard = h.guard("")
+					last, err = roomfile.Fill(ctx, h.HTTP, req)
 					if err != nil {
 						return err
 					}

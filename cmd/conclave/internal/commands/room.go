@@ -54,7 +54,7 @@ session.
 refused if a limit would shrink, or if the room's policy names another profile.`,
 		Example: `  conclave room open demo --stores '{"default":{"stage":null},"polls":{"1":{"q":"Pizza?"}}}'`,
 		Args:    cobra.ExactArgs(1),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			opts := []client.OpenOption{client.Profile(profile), client.IdleTimeout(idle)}
 			// 0 is a valid value of these two, so it counts whether the flag was given.
 			if cmd.Flags().Changed("grace") {
@@ -92,12 +92,12 @@ refused if a limit would shrink, or if the room's policy names another profile.`
 					opts = append(opts, client.Content(store, data))
 				}
 			}
-			room, err := openRoom(cmd, h, args[0], opts)
+			room, err := openRoom(cmd, h.HTTP, args[0], opts)
 			if err != nil {
 				return err
 			}
 			if !conn.AsJSON && deletion(room) != "" { // the response lacks the date
-				room.EndsAt = cmp.Or(lookUp(cmd, h, args[0]), room).EndsAt
+				room.EndsAt = cmp.Or(lookUp(cmd, h.HTTP, args[0]), room).EndsAt
 			}
 			return conn.Print(cmd.OutOrStdout(), room, func(w io.Writer) { printRoom(w, room) })
 		}),
@@ -292,10 +292,7 @@ func newRoomEnd(conn *cli.Connection) *cobra.Command {
 		Short:   "End a room's session now, with its peers, entries and locks",
 		Example: `  conclave room end demo`,
 		Args:    cobra.ExactArgs(1),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
-			if err := checkHeld(cmd.Context(), h, args[0]); err != nil {
-				return err
-			}
+		RunE: changesRooms(conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			if err := h.EndRoom(cmd.Context(), args[0], withSession[client.RequestOption](session)...); err != nil {
 				return err
 			}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"conclave/client"
 	"conclave/cmd/conclave/internal/cli"
 	"conclave/cmd/conclave/internal/roomfile"
 )
@@ -31,20 +30,17 @@ its writes if a limit or a missing right stops it later. If a new lock or an int
 stops it, its writes stay: repeat it to finish. Imports that may overlap need conclave lock.`,
 		Example: `  conclave room import flags flags.json --lasting --prune`,
 		Args:    cobra.ExactArgs(2),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			file, err := roomfile.Read(args[1], cmd.InOrStdin())
 			if err != nil {
 				return cli.Usagef("%s: %w", args[1], err)
 			}
 			file.Lasting = file.Lasting || lasting
-			req := roomfile.Request{Room: args[0], File: file, Prune: prune, Idle: open}
+			req := roomfile.Request{Room: args[0], File: file, Prune: prune, Idle: open, Guard: h.guard("")}
 			req.NeedsSession = !file.Lasting && open == 0
-			if req.Guard, err = guardOf(cmd.Context(), h, args[0]); err != nil {
-				return err
-			}
 			var outcome roomfile.Outcome
 			err = runInterruptibly(cmd, outcome.Explain, func(ctx context.Context) (err error) {
-				outcome, err = roomfile.Fill(ctx, h, req)
+				outcome, err = roomfile.Fill(ctx, h.HTTP, req)
 				return explainNoSession(err)
 			})
 			if err != nil {
@@ -52,13 +48,13 @@ stops it, its writes stay: repeat it to finish. Imports that may overlap need co
 			}
 			room, done := outcome.Session, imported{file.Len(), outcome.Deleted}
 			if prune && isAttended(cmd) {
-				if now := lookUp(cmd, h, args[0]); now != nil && now.Counts.Keys > outcome.Keys {
+				if now := lookUp(cmd, h.HTTP, args[0]); now != nil && now.Counts.Keys > outcome.Keys {
 					cli.PrintLine(cmd.ErrOrStderr(), "warning: somebody else has added keys during the import")
 				}
 			}
 			if file.Profile != "" && file.Profile != room.Profile {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room keeps the profile %s (not %s)%s",
-					room.Profile, file.Profile, roomfile.HowToRaise(cmd.Context(), h, room, file.Profile))
+					room.Profile, file.Profile, roomfile.HowToRaise(cmd.Context(), h.HTTP, room, file.Profile))
 			}
 			if room.Lasting && file.SilenceMs != 0 && file.SilenceMs != room.SilenceMs && isAttended(cmd) {
 				cli.PrintLine(cmd.ErrOrStderr(), "warning: the room keeps its silence; room open --silence changes it")

@@ -30,7 +30,7 @@ plain string instead of JSON.`,
 		Example: `  conclave send demo chat '{"text":"hello"}'
   conclave send demo notice 'please mute' --string --to-role guest`,
 		Args: cobra.ExactArgs(3),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(&conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			data, err := Argument(args[2], text, cmd.InOrStdin())
 			if err != nil {
 				return err
@@ -48,9 +48,6 @@ plain string instead of JSON.`,
 			}
 			if ephemeral {
 				opts = append(opts, client.Ephemeral())
-			}
-			if err := checkHeld(cmd.Context(), h, args[0]); err != nil {
-				return err
 			}
 			rev, err := h.Send(cmd.Context(), args[0], args[1], data, opts...)
 			if err != nil {

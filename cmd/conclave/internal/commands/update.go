@@ -27,7 +27,7 @@ The server computes the new value, so concurrent updates never overwrite each ot
 		Example: `  conclave update demo blocked '["mallory"]'
   conclave update demo poll '{"ada":"pizza"}'`,
 		Args: cobra.ExactArgs(3),
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+		RunE: changesRooms(&conn, func(cmd *cobra.Command, h *roomClient, args []string) error {
 			value, err := Argument(args[2], text, cmd.InOrStdin())
 			if err != nil {
 				return err

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -46,7 +47,7 @@ func (p *writeFlags) flags(cmd *cobra.Command) {
 
 // storeValue is write for an operation that stores a value.
 func (p *writeFlags) storeValue(
-	cmd *cobra.Command, h *client.HTTP, room string, op client.Op, plain plainWrite,
+	cmd *cobra.Command, h *roomClient, room string, op client.Op, plain plainWrite,
 ) (*wire.OpResult, error) {
 	done, err := p.write(cmd, h, room, op, plain)
 	return done, explainNoSession(err)
@@ -55,43 +56,41 @@ func (p *writeFlags) storeValue(
 // plainWrite makes a write through its own route.
 type plainWrite func([]client.WriteOption) (*wire.OpResult, error)
 
-// write makes a write with the flags. Under conclave lock, it is the transaction of op, which depends on the lock.
+// write makes a write with the flags. Under the locks of one owner, it is the transaction of op.
 func (p *writeFlags) write(
-	cmd *cobra.Command, h *client.HTTP, room string, op client.Op, plain plainWrite,
-) (*wire.OpResult, error) {
-	held, err := inheritedGrants(cmd.Context(), h, room)
-	if err != nil {
-		return nil, err
-	}
-	fence, owner := p.holder(cmd, held.on(p.store, op.Key))
-	op.Store = p.store
+	cmd *cobra.Command, h *roomClient, room string, op client.Op, plain plainWrite,
+) (done *wire.OpResult, err error) {
+	fence, owner := p.holder(cmd, h.held.on(room, p.store, op.Key))
+	op.Store, op.If = p.store, p.condition(cmd)
 	if fence != 0 {
 		op.Fence = &fence
 	}
-	guard, err := held.guard(cmd.Context(), h, room, owner)
-	if err != nil {
-		return nil, err
+	request := withSession(p.session, client.IdempotencyKey(p.idempotencyKey), openOption(p.lasting, p.open))
+	// A fence without its owner must not borrow that of the locks. The server refuses it.
+	if guard := h.guard(owner); len(guard.Held) > 0 && (fence == 0 || owner != "") {
+		done, err = p.guarded(cmd.Context(), guard, room, op, request)
+	} else {
+		done, err = plain(p.options(op, append(request, client.LockOwner(owner))))
 	}
-	if fence != 0 && owner != guard.Owner {
-		guard = roomfile.Guard{Owner: owner} // a fence without its owner, which the server refuses
+	no, isRefusal := errors.AsType[*wire.Error](err)
+	if isRefusal && len(h.held) > 0 && p.idempotencyKey != "" && no.Details["reason"] == "request_id" {
+		return nil, wire.Errorf(no.Code, "nothing was written, because --idempotency-key was used for another request, or "+
+			"under another grant of the lock; to write once across the runs of a job, use --if-absent or --if-version")
 	}
-	request := withSession(p.session, client.IdempotencyKey(p.idempotencyKey), client.LockOwner(guard.Owner),
-		openOption(p.lasting, p.open))
-	op.If = p.condition(cmd)
-	if len(guard.Held) == 0 {
-		return plain(p.options(op, request))
-	}
+	return done, err
+}
+
+// guarded makes a write as a transaction that has the locks as its conditions.
+func (p *writeFlags) guarded(
+	ctx context.Context, guard roomfile.Guard, room string, op client.Op, request []client.RequestOption,
+) (*wire.OpResult, error) {
 	if p.ttl != 0 {
 		op.TTLMs = new(p.ttl.Milliseconds())
 	}
 	if p.bind != "" {
 		op.Bind, _ = json.Marshal(p.bind) // a string
 	}
-	done, err := guard.Txn(cmd.Context(), h, room, client.Txn{Then: []client.Op{op}}, request...)
-	if no, ok := errors.AsType[*wire.Error](err); ok && p.idempotencyKey != "" && no.Details["reason"] == "request_id" {
-		return nil, wire.Errorf(no.Code, "nothing was written, because --idempotency-key was used for another request, or "+
-			"under another grant of the lock; to write once across the runs of a job, use --if-absent or --if-version")
-	}
+	done, err := guard.Txn(ctx, room, client.Txn{Then: []client.Op{op}}, request...)
 	if err != nil {
 		return nil, err
 	}

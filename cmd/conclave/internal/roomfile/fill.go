@@ -24,7 +24,7 @@ type Request struct {
 
 	NeedsSession bool          // an import opens none
 	Idle         time.Duration // of a temporary session that an import opens; 0 is the servers' default
-	Guard        Guard
+	Guard        Guard         // of the transactions; all other changes have only the fences of the client
 }
 
 // Settings are those of a backup's session that a File does not have.
@@ -70,8 +70,6 @@ func (f *filler) fill(ctx context.Context) (err error) {
 	}
 	f.Session, err = f.h.Room(ctx, f.Room)
 	switch {
-	case errors.Is(err, client.ErrNoSession) && len(f.Guard.Held) > 0: // the locks have ended with their session
-		return LostLock(f.Guard.Held...)
 	case errors.Is(err, client.ErrNoSession) && !f.NeedsSession:
 		return f.openAndWrite(ctx)
 	case err != nil:

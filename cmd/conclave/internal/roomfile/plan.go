@@ -149,8 +149,12 @@ func (f *filler) run(ctx context.Context, p *plan) error {
 func (f *filler) send(ctx context.Context, s *step) error {
 	s.sent = time.Now()
 	c, session := s.changes[0], client.InSession(f.Session.Session)
-	if !isDeep(c.Value) || len(f.Guard.Held) > 0 {
-		done, err := f.Guard.Txn(ctx, f.h, f.Room, s.txn(), session)
+	if !isDeep(c.Value) {
+		txn := f.h.Txn
+		if len(f.Guard.Held) > 0 {
+			txn = f.Guard.Txn
+		}
+		done, err := txn(ctx, f.Room, s.txn(), session)
 		if err == nil {
 			s.rev = done.Rev
 		}
