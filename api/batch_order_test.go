@@ -1,13 +1,16 @@
 package api
 
 import (
+	"bytes"
 	"fmt"
+	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/internal/memnet"
@@ -110,4 +113,28 @@ func TestG12_AThrottledBatchWaitsOnceForItsWrites(t *testing.T) {
 			t.Errorf("the batch took %v", took)
 		}
 	})
+}
+
+// BenchmarkBatch_Puts serves a backend's batches of 64 puts in 64 rooms, without a network or a log.
+func BenchmarkBatch_Puts(b *testing.B) {
+	signer := newKeyFile(b)
+	s := newTestServer(b, Config{Auth: signer.Verifier})
+	as, handler := signer.serverOf("*"), s.Handler()
+	var parts []wire.BatchRequest
+	for i := range 64 {
+		parts = append(parts, partFor("PUT", fmt.Sprintf("/v1/rooms/app-%d/stores/default/keys/key-%d?lasting=true", i, i),
+			`"`+strings.Repeat("x", 254)+`"`, "Content-Type", "application/json",
+			"Idempotency-Key", "a-random-name-of-a-client.NUMBER", "Idempotency-Floor", "NUMBER"))
+	}
+	body := string(protocol.Marshal(wire.Batch{Requests: parts}))
+	b.ReportAllocs()
+	for n := 1; b.Loop(); n++ {
+		req := httptest.NewRequest("POST", "/v1/batch",
+			strings.NewReader(strings.ReplaceAll(body, "NUMBER", fmt.Sprintf("%016d", n))))
+		req.Header.Set(as[0], as[1])
+		w := httptest.NewRecorder()
+		if handler.ServeHTTP(w, req); bytes.Count(w.Body.Bytes(), []byte(`"status":20`)) != len(parts) {
+			b.Fatal(w.Code, w.Body)
+		}
+	}
 }
