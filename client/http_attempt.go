@@ -44,15 +44,17 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 	// The answer to the repeat does not say what became of the first one.
 	var unanswered atomic.Int32
 	oldest := cmp.Or(c.firstSent, sent)
-	limited = httptrace.WithClientTrace(limited, &httptrace.ClientTrace{
-		GotConn: func(got httptrace.GotConnInfo) {
-			unanswered.Add(1)
-			if c.mayBeForgotten(oldest) { // the machine has slept
-				cancel()
-				got.Conn.Close()
-			}
-		},
-	})
+	alone := func() (*http.Response, error) {
+		return h.send(httptrace.WithClientTrace(limited, &httptrace.ClientTrace{
+			GotConn: func(got httptrace.GotConnInfo) {
+				unanswered.Add(1)
+				if c.mayBeForgotten(oldest) { // the machine has slept
+					cancel()
+					got.Conn.Close()
+				}
+			},
+		}), c, base, token)
+	}
 	defer func() {
 		if err != nil && (unanswered.Load() > 0 || MayHaveApplied(err)) {
 			c.doubt(sent)
@@ -63,8 +65,12 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 	if len(h.bases) == 1 && h.patience >= 0 && c.mayMoveEarly() && len(c.body) <= smallRequest && !c.slow {
 		responded = time.AfterFunc(responseLimit+c.wait, cancel).Stop
 	}
-	resp, err := h.sendBatched(limited, c, base, token, func() { unanswered.Add(1) })
+	part, resp, err := h.sendBatched(limited, c, batchKey{base, token, c.kind}, alone, &unanswered)
 	inTime := responded()
+	if part != nil {
+		c.firstSent = oldest
+		return c.takeResponse(head{part.Status, part.Headers.Rev, part.Headers.Session, ""}, part.Body, out)
+	}
 	for r := resp; r != nil; r = r.Request.Response { // the response, and the redirects before it
 		unanswered.Add(-1)
 		c.firstSent = oldest
@@ -80,14 +86,11 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 		return notAnswered(ctx, c, base, err, unanswered.Load() > 0)
 	}
 	defer resp.Body.Close()
-	c.session, c.status = resp.Header.Get("Conclave-Session"), resp.StatusCode
-	c.rev, _ = strconv.ParseUint(resp.Header.Get("Conclave-Rev"), 10, 64) // 0 if it is missing
 	if resp.StatusCode >= 300 {
-		c.refusal = answerError(resp)
-		return c.refusal
+		return c.takeResponse(headOf(resp), refusalBody(resp), out)
 	}
-	body := responseBuffers.Get().(*bytes.Buffer)
-	defer responseBuffers.Put(body)
+	body := scratchBuffers.Get().(*bytes.Buffer)
+	defer scratchBuffers.Put(body)
 	body.Reset()
 	source := io.LimitReader(resp.Body, maxAnswer)
 	if c.large { // only the time bounds it
@@ -97,11 +100,33 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 		c.doubt(sent)
 		return notAnswered(ctx, c, base, err, true)
 	}
-	return c.decodeSuccess(resp, body.Bytes(), out)
+	return c.takeResponse(headOf(resp), body.Bytes(), out)
 }
 
-// responseBuffers hold the bodies of responses until they are decoded.
-var responseBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+// head is what a call needs of a response besides its body. A part of a batch has nothing more.
+type head struct {
+	status                 int
+	rev, session, location string
+}
+
+func headOf(resp *http.Response) head {
+	h := resp.Header
+	return head{resp.StatusCode, h.Get("Conclave-Rev"), h.Get("Conclave-Session"), h.Get("Location")}
+}
+
+// takeResponse records a response in c, and returns its refusal, or decodes it into out.
+func (c *call) takeResponse(h head, body []byte, out any) error {
+	c.session, c.status = h.session, h.status
+	c.rev, _ = strconv.ParseUint(h.rev, 10, 64) // 0 if it is missing
+	if h.status >= 300 {
+		c.refusal = refusalIn(h, body)
+		return c.refusal
+	}
+	return c.decodeSuccess(h, body, out)
+}
+
+// scratchBuffers hold responses until they are decoded, and parts until they are in their batch.
+var scratchBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // send sends a call to a server, and returns its answer without the body.
 func (h *HTTP) send(ctx context.Context, c *call, base serverURL, token string) (*http.Response, error) {

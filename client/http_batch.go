@@ -12,13 +12,15 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"conclave/client/wire"
 	"conclave/internal/jsontext"
 )
 
 // Calls that are ready at the same moment share one request to POST /v1/batch. The first of them yields the processor
-// once, and then sends what has gathered. So no call waits for a timer, or for another call's response.
+// once, and then sends what has gathered. If a batch of the same kind is in flight, it waits briefly for that one's
+// response: a few full batches cost the nodes much less than many small ones.
 
 const (
 	maxParts = 256
@@ -26,6 +28,8 @@ const (
 	maxPartBytes = 4 << 10
 	// maxBatchBytes is below the size of a body that proxies accept by default.
 	maxBatchBytes = 256 << 10
+	// longestGathering bounds the wait for a batch in flight, which a distant client would otherwise feel.
+	longestGathering = 3 * time.Millisecond
 )
 
 // batchKind separates calls that different faults can hold up. The zero value is for calls that go alone.
@@ -63,7 +67,9 @@ type batches struct {
 
 	mu        sync.Mutex
 	gathering map[batchKey]*batch
+	newest    map[batchKey]*batch // the last one that was sealed, until it is done
 	pauses    batchPauses
+	lastBytes int // about the size of the last batch, which the next one probably has too
 }
 
 // batch is one request with several parts. Only batches.join changes body and parts, until batches.seal is called.
@@ -78,60 +84,77 @@ type batch struct {
 
 	done      chan struct{} // closed when the fields below are set
 	err       error
-	responses []wire.BatchResponse // nil if the parts must go alone
+	responses []partResponse // nil if the parts must go alone
 }
 
-// sendBatched is like send, but shares the request with other calls if there are any. It calls sent if the call has
-// gone out in a batch that the server may have run.
+// partResponse is a wire.BatchResponse with only the headers that calls need.
+type partResponse struct {
+	Status  int `json:"status"`
+	Headers struct {
+		Rev     string `json:"Conclave-Rev"`
+		Session string `json:"Conclave-Session"`
+	} `json:"headers"`
+	Body json.RawMessage `json:"body"`
+}
+
+// sendBatched sends a call together with others and returns its part of the response, or else returns the result of
+// alone. It adds to unanswered if the call has gone out in a batch that the server may have run, and has no response.
 func (h *HTTP) sendBatched(
-	ctx context.Context, c *call, base serverURL, token string, sent func(),
-) (*http.Response, error) {
+	ctx context.Context, c *call, key batchKey, alone func() (*http.Response, error), unanswered *atomic.Int32,
+) (*partResponse, *http.Response, error) {
+	single := func() (*partResponse, *http.Response, error) {
+		resp, err := alone()
+		return nil, resp, err
+	}
 	if c.kind == 0 || c.failures > 0 || len(c.body) > maxPartBytes || ctx.Err() != nil {
-		return h.send(ctx, c, base, token)
+		return single()
 	}
 	defer h.batches.calls.Add(-1)
 	if h.batches.calls.Add(1) == 1 {
-		return h.send(ctx, c, base, token)
+		return single()
 	}
-	key := batchKey{base, token, c.kind}
 	b, index := h.batches.join(key, c)
 	if b == nil {
-		return h.send(ctx, c, base, token)
+		return single()
 	}
 	if index == 0 {
-		runtime.Gosched()
+		h.batches.gather(key)
 		if h.batches.seal(key, b) == 1 {
-			return h.send(ctx, c, base, token)
+			defer h.batches.finish(key, b)
+			return single()
 		}
 		go h.sendBatch(b, key)
 	}
 	if err := b.await(ctx, c); err != nil {
 		if b.sent.Load() {
-			sent()
+			unanswered.Add(1)
 		}
-		return nil, err
+		return nil, nil, err
 	}
 	if b.responses == nil || mustGoAlone(&b.responses[index]) {
-		return h.send(ctx, c, base, token)
+		return single()
 	}
-	sent()
-	return httpResponse(&b.responses[index]), nil
+	return &b.responses[index], nil, nil
 }
 
 // join adds a call to the batch that is gathering, or begins one. It returns nil during a pause.
 func (s *batches) join(key batchKey, c *call) (b *batch, index int) {
-	part := appendPart(make([]byte, 0, 256+len(c.body)), c)
+	buffer := scratchBuffers.Get().(*bytes.Buffer)
+	defer scratchBuffers.Put(buffer)
+	buffer.Reset()
+	buffer.Grow(2 * maxPartBytes)
+	part := appendPart(buffer.AvailableBuffer(), c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.pauses.applies(key) {
 		return nil, 0
 	}
 	if s.gathering == nil {
-		s.gathering = map[batchKey]*batch{}
+		s.gathering, s.newest = map[batchKey]*batch{}, map[batchKey]*batch{}
 	}
 	b = s.gathering[key]
 	if b == nil || b.parts == maxParts || len(b.body)+len(part) > maxBatchBytes {
-		b = &batch{body: []byte(`{"requests":[`), done: make(chan struct{})}
+		b = &batch{body: append(make([]byte, 0, s.lastBytes), `{"requests":[`...), done: make(chan struct{})}
 		b.ctx, b.hangUp = context.WithCancel(context.Background())
 		s.gathering[key] = b
 	} else {
@@ -143,6 +166,22 @@ func (s *batches) join(key batchKey, c *call) (b *batch, index int) {
 	return b, b.parts - 1
 }
 
+// gather gives other calls time to join the batch that the caller has begun.
+func (s *batches) gather(key batchKey) {
+	s.mu.Lock()
+	ahead := s.newest[key]
+	s.mu.Unlock()
+	if ahead != nil && key.kind != renewals && key.kind != releases {
+		timer := time.NewTimer(longestGathering)
+		defer timer.Stop()
+		select {
+		case <-ahead.done:
+		case <-timer.C:
+		}
+	}
+	runtime.Gosched()
+}
+
 // seal lets no further call join a batch, and returns the number of its parts.
 func (s *batches) seal(key batchKey, b *batch) int {
 	s.mu.Lock()
@@ -150,7 +189,18 @@ func (s *batches) seal(key batchKey, b *batch) int {
 	if s.gathering[key] == b {
 		delete(s.gathering, key)
 	}
+	s.newest[key], s.lastBytes = b, len(b.body)+len(b.body)/8
 	return b.parts
+}
+
+// finish publishes the outcome of a sealed batch.
+func (s *batches) finish(key batchKey, b *batch) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newest[key] == b {
+		delete(s.newest, key)
+	}
+	close(b.done)
 }
 
 // noteResult begins a pause after a batch that has failed, and forgets the failures after one that has not.
@@ -188,7 +238,7 @@ func (b *batch) await(ctx context.Context, c *call) error {
 // sendBatch follows the rule H8 of writing-a-client.md. It ends when the response has been read, or all calls have
 // given up.
 func (h *HTTP) sendBatch(b *batch, key batchKey) {
-	defer close(b.done)
+	defer h.batches.finish(key, b)
 	resp, err := h.postBatch(b, key)
 	var body []byte
 	if err == nil {
@@ -202,18 +252,20 @@ func (h *HTTP) sendBatch(b *batch, key batchKey) {
 		}
 		return
 	}
-	var all wire.BatchResponses
+	all := struct {
+		Responses []partResponse `json:"responses"`
+	}{make([]partResponse, 0, b.parts)}
 	switch status := resp.StatusCode; {
 	case status == http.StatusOK && json.Unmarshal(body, &all) == nil && len(all.Responses) == b.parts:
 		b.responses = all.Responses
 		h.batches.noteResult(key, false)
 		return
 	case status < 300:
-		b.err = foreignResponse(resp, body)
+		b.err = foreignResponse(headOf(resp), body)
 	case status == http.StatusTooManyRequests || status >= 500:
-		b.responses = make([]wire.BatchResponse, b.parts) // each part would have got the same
+		b.responses = make([]partResponse, b.parts) // each part would have got the same
 		for i := range b.responses {
-			b.responses[i] = wire.BatchResponse{Status: status, Body: body}
+			b.responses[i] = partResponse{Status: status, Body: body}
 		}
 	case lacksBatchMemory(body) || errors.Is(problemError(body), ErrUnauthenticated):
 		return // the route works, so only these parts go alone
@@ -248,19 +300,9 @@ func appendPart(b []byte, c *call) []byte {
 }
 
 // mustGoAlone reports whether the server has refused a part only because it is in a batch.
-func mustGoAlone(r *wire.BatchResponse) bool { return r.Status >= 400 && lacksBatchMemory(r.Body) }
+func mustGoAlone(r *partResponse) bool { return r.Status >= 400 && lacksBatchMemory(r.Body) }
 
 func lacksBatchMemory(problem []byte) bool {
 	var p wire.Problem
 	return json.Unmarshal(problem, &p) == nil && p.Details["limit"] == "batch_bytes"
-}
-
-func httpResponse(r *wire.BatchResponse) *http.Response {
-	header := make(http.Header, len(r.Headers))
-	for name, value := range r.Headers {
-		header.Set(name, value)
-	}
-	return &http.Response{
-		StatusCode: r.Status, Header: header, Body: io.NopCloser(bytes.NewReader(r.Body)), Request: new(http.Request),
-	}
 }

@@ -62,7 +62,7 @@ func (h *HTTP) attemptUnlessSilent(ctx context.Context, c *call, server uint32, 
 	}
 	own, leave := context.WithCancel(ctx)
 	defer leave()
-	defer h.leaveIfSilent(own, server, leave)()
+	defer h.watchForSilence(own, server, leave).Stop()
 	err := h.attempt(own, c, h.base(server), token, out)
 	if errors.Is(err, context.Canceled) && ctx.Err() == nil {
 		code := wire.Unavailable
@@ -80,15 +80,20 @@ func (h *HTTP) leaveIfSilent(ctx context.Context, server uint32, leave func()) (
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	timer := time.AfterFunc(minPatience, func() {
-		if h.fallsSilent(ctx, server) {
-			leave()
-		}
-	})
+	timer := h.watchForSilence(ctx, server, leave)
 	return func() {
 		timer.Stop()
 		cancel()
 	}
+}
+
+// watchForSilence calls leave when a server has fallen silent. To stop that, stop the timer and end ctx.
+func (h *HTTP) watchForSilence(ctx context.Context, server uint32, leave func()) *time.Timer {
+	return time.AfterFunc(minPatience, func() {
+		if h.fallsSilent(ctx, server) {
+			leave()
+		}
+	})
 }
 
 // fallsSilent waits until a server is silent, or ctx ends. Responses to other requests make probes needless, and a long

@@ -108,12 +108,19 @@ func readError(err error) error {
 }
 
 // answerError is the error of an answer that is not a success.
-func answerError(resp *http.Response) error {
+func answerError(resp *http.Response) error { return refusalIn(headOf(resp), refusalBody(resp)) }
+
+// refusalBody reads as much of a refusal as it can.
+func refusalBody(resp *http.Response) []byte {
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	return body
+}
+
+func refusalIn(h head, body []byte) error {
 	if refused := problemError(body); refused != nil {
 		return refused
 	}
-	return foreignResponse(resp, body)
+	return foreignResponse(h, body)
 }
 
 // foreignError is a response that is not a node's, such as a proxy's own page.
@@ -123,19 +130,19 @@ func (e foreignError) Unwrap() error { return e.error }
 
 // foreignResponse returns the error for a response that is not a node's. A proxy refuses a request before it forwards it,
 // but it may fail afterwards.
-func foreignResponse(resp *http.Response, body []byte) error {
+func foreignResponse(h head, body []byte) error {
 	code, text := wire.BadRequest, fmt.Sprintf("%q", bytes.TrimSpace(body[:min(len(body), 200)]))
-	switch status := resp.StatusCode; {
+	switch status := h.status; {
 	case status < 300:
 		code, text = wire.UnknownOutcome, "this is not the response of a Conclave node to this request: "+text
 	case status < 400:
-		text = fmt.Sprintf("redirected to %q: use that server address", resp.Header.Get("Location"))
+		text = fmt.Sprintf("redirected to %q: use that server address", h.location)
 	case status == http.StatusTooManyRequests:
 		code = wire.RateLimited
 	case status >= 500:
 		code = wire.UnknownOutcome
 	}
-	return foreignError{wire.Errorf(code, "%d %s: %s", resp.StatusCode, http.StatusText(resp.StatusCode), text)}
+	return foreignError{wire.Errorf(code, "%d %s: %s", h.status, http.StatusText(h.status), text)}
 }
 
 // problemError reads the problem document of a refusal. It returns nil if the body is not one.
@@ -159,7 +166,7 @@ func problemError(body []byte) error {
 }
 
 // decodeSuccess decodes a response into out, which may be nil. It refuses one that lacks the shape of this call's.
-func (c *call) decodeSuccess(resp *http.Response, body []byte, out any) error {
+func (c *call) decodeSuccess(h head, body []byte, out any) error {
 	if page, isList := out.(*Entries); isList && decodePage(body, page) {
 		return nil
 	}
@@ -167,8 +174,8 @@ func (c *call) decodeSuccess(resp *http.Response, body []byte, out any) error {
 		out = new(struct{ Rev, Members, Used, Level any }) // of a write, and of changes to members, limits and the log level
 	}
 	fresh := reflect.New(reflect.TypeOf(out).Elem()) // a retry must not find the fields of a foreign response in out
-	if json.Unmarshal(body, fresh.Interface()) != nil || !c.hasShape(resp, body, fresh) {
-		return foreignResponse(resp, body)
+	if json.Unmarshal(body, fresh.Interface()) != nil || !c.hasShape(h, body, fresh) {
+		return foreignResponse(h, body)
 	}
 	reflect.ValueOf(out).Elem().Set(fresh.Elem())
 	return nil
@@ -176,8 +183,8 @@ func (c *call) decodeSuccess(resp *http.Response, body []byte, out any) error {
 
 // hasShape checks the fields on which callers rely. For other calls it is enough that a node has sent the response, or,
 // if a proxy drops unknown headers, that it has any of the expected fields.
-func (c *call) hasShape(resp *http.Response, body []byte, decoded reflect.Value) bool {
-	fromNode := resp.Header.Get("Conclave-Rev") != ""
+func (c *call) hasShape(h head, body []byte, decoded reflect.Value) bool {
+	fromNode := h.rev != ""
 	switch out := decoded.Interface().(type) {
 	case *outcome:
 		return bytes.Contains(body, []byte(`"rev"`)) && out.Key == ""

@@ -20,7 +20,7 @@ import (
 
 func TestH2_the_verdict(t *testing.T) {
 	node := func(code wire.Code) error { return wire.Errorf(code, "from a node") }
-	page := func(status int) error { return foreignResponse(&http.Response{StatusCode: status}, nil) }
+	page := func(status int) error { return foreignResponse(head{status: status}, nil) }
 	for _, test := range []struct {
 		last                     error
 		unknown, unknownIfUnsure bool

@@ -2,7 +2,6 @@ package client
 
 import (
 	"crypto/rand"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -32,8 +31,9 @@ func (s *sequence) number(h http.Header) {
 		s.name, s.next = rand.Text(), 0
 	}
 	s.usedAt = time.Now()
-	h.Set("Idempotency-Key", fmt.Sprintf("%s.%016d", s.name, s.next))
-	h.Set("Idempotency-Floor", strconv.FormatUint(s.next, 10))
+	digits := strconv.FormatUint(s.next, 10)
+	h.Set("Idempotency-Key", s.name+"."+"0000000000000000"[len(digits):]+digits)
+	h.Set("Idempotency-Floor", digits)
 	s.next++
 }
 

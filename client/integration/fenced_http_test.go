@@ -193,7 +193,9 @@ func TestG17_Transact_opens_64_rooms(t *testing.T) {
 func TestG9_a_chosen_key_is_forgotten_in_the_next_session(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		h, ctx := startServers(t).http(), patience(t)
-		add := func() error { return errOf(h.Add(ctx, "room", "n", 1, client.OpenLasting(), client.IdempotencyKey("once"))) }
+		add := func() error {
+			return errOf(h.Add(ctx, "room", "n", 1, client.OpenLasting(), client.IdempotencyKey("once")))
+		}
 		if err := errors.Join(add(), h.EndRoom(ctx, "room"), errOf(h.OpenRoom(ctx, "room"))); err != nil {
 			t.Fatal(err)
 		}
