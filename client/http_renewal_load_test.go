@@ -39,7 +39,7 @@ func (load renewalLoad) run(t *testing.T) (lost, requests int) {
 			}
 			fmt.Fprint(w, `{"fence":7,"expires_in_ms":1,"not_renewed":[]}`)
 		})}
-		go s.server.Serve(s)
+		go func() { _ = s.server.Serve(s) }() // it ends with Close
 		defer s.server.Close()
 		var holders sync.WaitGroup
 		var ended atomic.Int32
