@@ -70,7 +70,8 @@ func (h *host) peekIntoLobby() {
 }
 
 // checkRemains is the checker "remains". All clients have gone, and no node restarts. When the deadlines have passed,
-// only persistent rooms are left, without peers or locks. When those are ended too, no timer or charge is left.
+// only persistent rooms are left, without peers or locks. When those are ended too, only the remembered
+// responses are left. Every tenth storm waits until these have expired, after which no timer or charge is left.
 func (h *host) checkRemains() {
 	h.awaitNone(inhabitants)
 	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
@@ -84,7 +85,11 @@ func (h *host) checkRemains() {
 	if err := h.operator.DeleteWebhook(ctx, showWebhook); err != nil { // nothing delivers what its outbox is charged for
 		h.t.Errorf("remains: delete the webhook: %v", err)
 	}
-	h.awaitNone(charges)
+	h.awaitNone(func(v *fsm.View) []string { return charges(v, true) })
+	if h.seed%10 == 1 { // the wait costs five times as much as the storm
+		time.Sleep(remembers)
+		h.awaitNone(func(v *fsm.View) []string { return charges(v, false) })
+	}
 }
 
 // awaitNone complains of what find still finds on any node after settleLimit.
@@ -113,9 +118,18 @@ func inhabitants(v *fsm.View) (found []string) {
 	return found
 }
 
-func charges(v *fsm.View) (found []string) {
-	v.Deadlines(func(d fsm.Deadline) { found = append(found, fmt.Sprintf("the timer %+v", d.Timer)) })
-	if held, _ := v.Totals(); held != (fsm.Totals{}) || v.Lasting() != (fsm.Totals{}) {
+// charges lists the timers and charges. While responses are remembered, it leaves out their timers and the bytes.
+func charges(v *fsm.View, remembered bool) (found []string) {
+	v.Deadlines(func(d fsm.Deadline) {
+		if !remembered || d.Timer.Kind != fsm.ControlTidy {
+			found = append(found, fmt.Sprintf("the timer %+v", d.Timer))
+		}
+	})
+	held, _ := v.Totals()
+	if remembered {
+		held.Bytes = 0
+	}
+	if held != (fsm.Totals{}) || v.Lasting() != (fsm.Totals{}) {
 		found = append(found, fmt.Sprintf("the charges %+v, and %+v for persistent rooms", held, v.Lasting()))
 	}
 	return found
