@@ -102,6 +102,11 @@ func testG13_TheCallerLearnsWhatIsOpenToIt(t *testing.T) {
 			t.Errorf("%s: got the profiles %v", want, c.Profiles)
 		}
 	}
+	tenant := keys.token(token.Claims{User: "app", Role: "server", Rooms: []string{"acme:*"}})
+	rooms := answerAs[wire.Caller](t, s.do("GET", "/v1/caller", "", "Authorization", "Bearer "+tenant)).Rooms
+	if !slices.Equal(rooms, []string{"acme:*"}) {
+		t.Errorf("got the rooms %q, want those of the token", rooms)
+	}
 	olga := []string{"Authorization", "Bearer " + keys.token(token.Claims{User: "olga", Role: "operator"})}
 	s.do("POST", "/v1/policy/revoke", `{"user":"olga"}`, keys.operator()...).want(200)
 	s.do("GET", "/v1/caller", "", olga...).refused(wire.Unauthenticated)

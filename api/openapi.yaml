@@ -1402,7 +1402,19 @@ paths:
           schema: {type: string, enum: ["*"]}
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object}}}
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                roles: {type: object, additionalProperties: true, description: "The actions of each role, as in the policy reference."}
+                keep: {type: object, additionalProperties: true, description: The topics that keep their messages.}
+                limits: {type: object, additionalProperties: true, description: "A quota of `rooms`, `bytes` and `peers` that all rooms under the policy share."}
+                reserve: {type: string, description: "The part of each limit, such as `10%`, that only roles with `all` may use."}
+                profile: {type: string, description: The limit profile of new sessions.}
+                grace: {type: string, description: "The grace period of new sessions, from `1s` to `10m`."}
+                version: {type: integer, format: int64, description: "The version of the format, which is 1."}
+              required: [roles]
       responses: &policyWrite
         <<: *operators
         "404": {$ref: "#/components/responses/NotFound"}
@@ -2459,6 +2471,7 @@ components:
             `operate`: manage members and policies.
           type: array
           items: {type: string, enum: [monitor, inspect, operate]}
+        rooms: {type: array, items: {type: string}, description: "With `inspect`: the rooms that the token covers, as names and as prefixes followed by `*`."}
         needs_policy: {type: boolean, description: "With `inspect`: users are refused in rooms that no policy covers."}
         profiles:
           description: "With `inspect`: the limits of each profile that the node knows, by its name."

@@ -42,6 +42,8 @@ type Caller struct {
 	Role      string   `json:"role,omitempty"`
 	ExpiresAt string   `json:"expires_at,omitempty"` // of the token, if the caller needs it
 	May       []string `json:"may"`
+	// Rooms are those that the token covers, as names and as prefixes followed by "*". Only those who may inspect are told.
+	Rooms []string `json:"rooms,omitempty"`
 	// NeedsPolicy means that users are refused in rooms without a policy. Only those who may inspect are told.
 	NeedsPolicy bool `json:"needs_policy,omitempty"`
 	// Profiles are those that the node knows, by their names. Only those who may inspect are told.

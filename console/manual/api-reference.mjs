@@ -80,6 +80,8 @@ function describeOperation(resolve, path, method, operation, shared) {
     else successes.push([status, description, bodies(content).join(', or ')])
   }
   const request = bodies(operation.requestBody?.content).join(', or ')
+  // A named schema has its fields in schemas.md.
+  const requestFields = Object.values(operation.requestBody?.content ?? {}).flatMap(({ schema = {} }) => fields(schema))
   return [
     `### ${operation.summary}`,
     `\`${method.toUpperCase()} ${path}\``,
@@ -87,6 +89,7 @@ function describeOperation(resolve, path, method, operation, shared) {
     parameterTable(parameters.filter(item => !isCommon(item)).map(resolve)),
     common.length && `[Common parameters](#common-parameters): ${common.join(', ')}.`,
     request && `Request body: ${request}.`,
+    table(['field', 'type', 'description'], requestFields),
     table(['status', 'description', 'body'], successes),
     errors.length && `[Errors](../errors.md#errors): ${errors.join(', ')}.`,
   ]

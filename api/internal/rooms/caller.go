@@ -28,6 +28,7 @@ func (s *Handlers) GetCaller(c *gin.Context, in *web.Input) error {
 	}
 	if who.IsBackend() {
 		out.May = append(out.May, wire.MayInspect)
+		out.Rooms = who.Patterns()
 		out.NeedsPolicy, out.Profiles = s.svc.NeedsPolicy(), s.svc.ProfileLimits()
 	}
 	if forOperators && operates {
