@@ -62,8 +62,8 @@ quick: test
 ALWAYS = lint $(CLIENTS) upgrade lint-new scenarios apidiff
 
 ci: export CHECKS_kotlin = test
-# The part `test` has run the scenarios of Go's own drivers.
-ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$
+# The part `test` has run the scenarios of Go's own drivers. The test with 1,000 rooms is for test-all.
+ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$|TestReplicasUnderFaults
 ci: ## what .ci/run runs once it has installed the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test -- \
 	  test-race test-typescript-core test-processes test-long $(ALWAYS) -- test-hostile-sample

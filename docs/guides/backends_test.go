@@ -85,7 +85,7 @@ func TestBackends(t *testing.T) {
 	}
 
 	var sources []byte
-	for _, name := range []string{"recipes.go", "auctions.go", "../replicas/replica.go", "main_test.go"} {
+	for _, name := range []string{"recipes.go", "auctions.go", "../replicas/main.go", "main_test.go"} {
 		source, err := os.ReadFile(filepath.Join("backends", name))
 		if err != nil {
 			t.Fatal(err)

@@ -171,7 +171,8 @@ var allowed = map[string][]string{
 	"conclave/sdk/scenarios/drivers/go":     {"conclave/client"},
 	"conclave/sdk/scenarios/drivers/gohttp": {"conclave/client"},
 
-	"conclave/sdk/scenarios/drivers/goholder": {"conclave/client"},
+	"conclave/sdk/scenarios/drivers/goholder":  {"conclave/client"},
+	"conclave/sdk/scenarios/drivers/goreplica": {"conclave/client"},
 }
 
 // partsOfAPI returns some packages in api/internal, and what all of them may import.

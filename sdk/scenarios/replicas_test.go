@@ -3,15 +3,12 @@
 package scenarios
 
 import (
-	"context"
-	"encoding/json"
-	"fmt"
+	"bytes"
+	"crypto/rand"
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -22,252 +19,259 @@ import (
 )
 
 const (
-	sharedRooms     = 1000
-	replicaCapacity = 400
-	slowestTakeover = 5 * time.Second
+	bundleReplica = `sdk/node_modules/.bin/esbuild --bundle --platform=node --format=esm --log-level=error \
+		--outfile="$OUT/replica.mjs" --alias:@conclave/client=./sdk/built/packages/client/index.js \
+		--alias:@conclave/server=./sdk/built/packages/server/index.js \
+		--alias:@conclave/server/node=./sdk/built/packages/server/node.js `
+	findPython = `sdk/python/environment runtime >"$OUT/python"`
+	runPython  = `env PYTHONPATH=sdk/python/src "$(cat "$OUT/python")" `
 )
 
-// replicaPrograms are those of the backend guide's "One owner for each room".
-var replicaPrograms = map[string]struct {
-	driverSpec
-	shortJoinTimeout, longJoinTimeout string
-}{
-	"go": {driverSpec{
-		Name: "go", Build: `go build -o "$OUT/replica" ./docs/guides/replicas`, Command: `"$OUT/replica"`,
-	}, "1s", "1h"},
-	"python": {driverSpec{
-		Name: "python-http-async", Build: `sdk/python/environment runtime >"$OUT/python"`,
-		Command: `env PYTHONPATH=sdk/python/src "$(cat "$OUT/python")" sdk/python/examples/replica.py`,
-	}, "1", "3600"},
+// replicaLanguage has the programs of one language.
+type replicaLanguage struct {
+	driver          string // the entry of DRIVERS that selects it
+	tested, example driverSpec
 }
 
-// TestReplicas runs the programs that share rooms. It logs how long a takeover takes, and with BENCH_CLIENTS, which
-// stands for an idle machine, it fails if that is longer than the guide says.
+var replicaLanguages = map[string]replicaLanguage{
+	"go": {
+		"go",
+		driverSpec{Build: `go build -o "$OUT/replica" ./sdk/scenarios/drivers/goreplica`, Command: `"$OUT/replica"`},
+		driverSpec{Build: `go build -o "$OUT/replica" ./docs/guides/replicas`, Command: `"$OUT/replica"`},
+	},
+	"node": {
+		"typescript-http",
+		driverSpec{Build: bundleReplica + "sdk/scenarios/drivers/typescript/replica.ts", Command: `node "$OUT/replica.mjs"`},
+		driverSpec{Build: bundleReplica + "sdk/server/examples/replica.ts", Command: `node "$OUT/replica.mjs"`},
+	},
+	"python": {
+		"python-http-async",
+		driverSpec{Build: findPython, Command: runPython + "sdk/scenarios/drivers/python/replica_driver.py"},
+		driverSpec{Build: findPython, Command: runPython + "sdk/python/examples/replica.py"},
+	},
+}
+
+var replicaScenarios = map[string]struct {
+	rule, key string
+	run       func(*fleet)
+}{
+	"a replica fills its capacity":                    {"O1", "lead", (*fleet).fillCapacity},
+	"rooms end by their own timeouts, and no earlier": {"O1", "", (*fleet).keepLifetimes},
+	"a former owner cannot end a room":                {"O2", "", (*fleet).stallBeforeEnd},
+	"a handler that fails passes its room on":         {"O3", "", (*fleet).passRoomsOn},
+	"a drain interrupts no call":                      {"O4", "", (*fleet).drain},
+	"a cancellation releases each lock by itself":     {"O4", "", (*fleet).cancel},
+	"a refusal ends the call":                         {"O4", "", (*fleet).refuse},
+}
+
+// TestReplicas checks the call that shares rooms among replicas, in each language that has it.
+//
+// A program gets a prefix and its capacity, and the lock's key in LOCK_KEY. SIGTERM drains it, SIGINT cancels it, and
+// SIGUSR2 says that its callers have hung up. It prints its events, each with a room or "-", and the Unix time in ms:
+// ready, draining, and how its call has ended: drained, cancelled or failed. Each handler prints serving, and stopped
+// when it notices that it is told to. What else it does depends on the last part of its room's name:
+//
+//   - returns: it returns at once.
+//   - fails, crashes: it fails with "out of order". The latter is a panic in Go, and a synchronous throw in Node.
+//   - quiet: it waits for the stop.
+//   - polite: it waits for the stop and then for the hang-up, writes "agent", and returns.
+//   - stalls: it ignores the stop, ends its room after the hang-up, and prints refused if its lock was lost.
+//   - any other: it writes its process id and fence to "agent" every 5 s, and ends its room at the hang-up.
 func TestReplicas(t *testing.T) {
 	tier.Long(t)
+	cluster := newSuite(t).steady
+	eachReplicaLanguage(t, func(t *testing.T, language replicaLanguage) {
+		must(t, language.example.build(t.TempDir()))
+		c, err := cluster()
+		must(t, err)
+		var all sync.WaitGroup
+		for name, s := range replicaScenarios {
+			all.Go(func() {
+				t.Run(name, func(t *testing.T) { s.run(newFleet(t, c, &language.tested, rand.Text()+"/", s.key)) })
+			})
+		}
+		t.Run("the guide's program", func(t *testing.T) { newFleet(t, c, &language.example, "calls/", "").runExample() })
+		all.Wait()
+	})
+}
+
+func eachReplicaLanguage(t *testing.T, run func(*testing.T, replicaLanguage)) {
 	selected := selectedDrivers(t)
-	for language, program := range replicaPrograms {
-		if !slices.ContainsFunc(selected, func(d *driverSpec) bool { return d.Name == program.Name }) {
-			continue
-		}
-		t.Run(language, func(t *testing.T) {
-			must(t, program.build(t.TempDir()))
-			c, err := newSuite(t).faulty()
-			must(t, err)
-			t.Run("ended and unused rooms", func(t *testing.T) {
-				newFleet(t, c, &program.driverSpec, "few/", program.shortJoinTimeout).endRooms()
+	for name, language := range replicaLanguages {
+		if slices.ContainsFunc(selected, func(d *driverSpec) bool { return d.Name == language.driver }) {
+			t.Run(name, func(t *testing.T) {
+				must(t, language.tested.build(t.TempDir()))
+				run(t, language)
 			})
-			t.Run("faults", func(t *testing.T) {
-				newFleet(t, c, &program.driverSpec, "calls/", program.longJoinTimeout).surviveFaults()
-			})
-		})
-	}
-}
-
-// fleet is the replicas of one prefix, and a watch that checks every write in their rooms.
-type fleet struct {
-	t                   *testing.T
-	cluster             *cluster
-	program             *driverSpec
-	prefix, joinTimeout string
-	http                *conclave.HTTP
-
-	mu    sync.Mutex
-	rooms map[string]*ownedRoom // the live ones; guarded by mu
-}
-
-type ownedRoom struct {
-	fence     uint64    // of the lock's holder, or 0
-	pid       int       // of the replica that has written with that fence, or 0
-	writtenAt time.Time // when its last write has arrived
-}
-
-func newFleet(t *testing.T, c *cluster, program *driverSpec, prefix, joinTimeout string) *fleet {
-	f := &fleet{t: t, cluster: c, program: program, prefix: prefix, joinTimeout: joinTimeout}
-	f.rooms = map[string]*ownedRoom{}
-	key := conclave.SigningKey{ID: "test", Secret: c.secret}
-	h, err := conclave.NewHTTP(conclave.Config{Servers: f.servers(), Token: conclave.ServerToken(key)})
-	must(t, err)
-	f.http = h
-	var watch sync.WaitGroup
-	watch.Go(func() {
-		for u, err := range h.WatchRooms(t.Context(), prefix, conclave.Keys("owner", "agent")) {
-			if err == nil {
-				f.check(u)
-			} else if t.Context().Err() == nil {
-				t.Errorf("the watch has ended: %v", err)
-			}
-		}
-	})
-	t.Cleanup(func() {
-		watch.Wait()
-		h.Close()
-	})
-	return f
-}
-
-func (f *fleet) servers() (urls []string) {
-	for _, address := range f.cluster.http {
-		urls = append(urls, "http://"+address)
-	}
-	return urls
-}
-
-// check fails the test if somebody writes to a room without holding its lock.
-func (f *fleet) check(u conclave.RoomUpdate) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if u.Ended || u.Synced {
-		delete(f.rooms, u.Room)
-		return
-	}
-	if f.rooms[u.Room] == nil || u.Snapshot != nil {
-		f.rooms[u.Room] = &ownedRoom{}
-	}
-	room := f.rooms[u.Room]
-	if u.Snapshot != nil && len(u.Snapshot.Locks) > 0 {
-		room.fence = u.Snapshot.Locks[0].Holders[0].Fence
-	}
-	for _, e := range u.Events {
-		switch {
-		case e.Type == conclave.EventLock && e.State == conclave.LockAcquired:
-			*room = ownedRoom{fence: e.Fence}
-		case e.Type == conclave.EventLock && e.Fence == room.fence:
-			*room = ownedRoom{}
-		case e.Type == conclave.EventPut:
-			var agent struct {
-				Pid   int
-				Fence uint64
-			}
-			if err := json.Unmarshal(e.Value, &agent); err != nil || agent.Fence != room.fence {
-				f.t.Errorf("%s: %s was written while the holder had the fence %d", u.Room, e.Value, room.fence)
-			}
-			room.pid, room.writtenAt = agent.Pid, time.Now()
 		}
 	}
 }
 
-func (f *fleet) start() instance {
-	output := filepath.Join(f.t.TempDir(), "replica")
-	// Like a node, the replica's process group ends with its input, so it does not outlive a runner that is killed.
-	const endWithInput = `exec 3<&0; (read -r line <&3; kill -KILL 0) & `
-	cmd := f.program.shell(endWithInput + fmt.Sprintf(`exec %s --prefix %s --capacity %d --join-timeout %s >"$EVENTS"`,
-		f.program.Command, f.prefix, replicaCapacity, f.joinTimeout))
-	cmd.Env = append(cmd.Env, "EVENTS="+output,
-		"CONCLAVE_SERVER="+strings.Join(f.servers(), ","), "CONCLAVE_KEY=test", "CONCLAVE_SECRET="+f.cluster.secret)
-	p, err := startProcess(cmd, output+".log")
-	must(f.t, err)
-	f.t.Cleanup(func() {
-		p.kill()
-		if f.t.Failed() {
-			f.t.Logf("a replica has logged: %s", p.logTail())
-		}
-	})
-	return instance{p, output}
-}
-
-func (f *fleet) open(name string) {
-	_, err := f.http.OpenRoom(f.t.Context(), f.prefix+name, conclave.IdleTimeout(time.Hour))
-	if err != nil {
-		f.t.Error(err)
-	}
-}
-
-func (f *fleet) await(condition func() error) {
+// checkTime logs how long something took. With BENCH_CLIENTS, which stands for an idle machine, it checks the limit.
+func (f *fleet) checkTime(what string, took, limit time.Duration) {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(f.t.Context(), 2*patience)
-	defer cancel()
-	must(f.t, poll(ctx, func() error {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		return condition()
-	}))
+	f.t.Logf("%s after %v", what, took.Round(10*time.Millisecond))
+	if took > limit && os.Getenv("BENCH_CLIENTS") != "" {
+		f.t.Errorf("want at most %v", limit)
+	}
 }
 
-// awaitServed waits until these replicas serve so many rooms, none of them more than it may, and have written to each
-// since the given time.
-func (f *fleet) awaitServed(want int, since time.Time, replicas ...instance) {
-	f.t.Helper()
-	f.await(func() error {
-		byPid := map[int]int{}
-		for _, room := range f.rooms {
-			if room.writtenAt.After(since) {
-				byPid[room.pid]++
-			}
-		}
-		served := 0
-		for _, r := range replicas {
-			if byPid[r.cmd.Process.Pid] <= replicaCapacity {
-				served += byPid[r.cmd.Process.Pid]
-			}
-		}
-		if served != want {
-			return fmt.Errorf("want %d rooms with a handler, got these by process: %v", want, byPid)
-		}
-		return nil
-	})
-}
-
-func (f *fleet) surviveFaults() {
-	var ever time.Time
-	var opening sync.WaitGroup
-	for i := range sharedRooms {
-		opening.Go(func() { f.open(fmt.Sprint(i)) })
-	}
-	opening.Wait()
-	killed, paused := f.start(), f.start()
-	f.awaitServed(2*replicaCapacity, ever, killed, paused)
-	others := []instance{f.start(), f.start(), f.start()}
-	withPaused := append(slices.Clone(others), paused)
-	f.awaitServed(sharedRooms, ever, append(slices.Clone(withPaused), killed)...)
-
-	begun := time.Now()
-	killed.kill()
-	f.awaitServed(sharedRooms, ever, withPaused...)
-	took := time.Since(begun).Round(100 * time.Millisecond)
-	f.t.Logf("the rooms of a killed replica were served again after %v", took)
-	if took > slowestTakeover && os.Getenv("BENCH_CLIENTS") != "" {
-		f.t.Errorf("want at most %v", slowestTakeover)
-	}
-
-	paused.signal(syscall.SIGSTOP)
-	f.awaitServed(sharedRooms, ever, others...)
-	paused.signal(syscall.SIGCONT)
-	f.awaitServed(sharedRooms, time.Now(), withPaused...)
-
-	leader, err := f.cluster.leader(f.t.Context())
+// fillCapacity has a key of its own, so the lock with the default key means nothing.
+func (f *fleet) fillCapacity() {
+	f.open("1", "2")
+	_, err := f.http.Acquire(f.t.Context(), f.prefix+"1", "owner", conclave.TTL(time.Hour))
 	must(f.t, err)
-	f.cluster.nodes[leader].kill()
-	others[0].kill() // the rest have space only if the replica that was paused takes rooms again
-	f.awaitServed(sharedRooms, time.Now(), withPaused[1:]...)
+	r := f.start(2)
+	f.awaitServed(2, time.Time{}, r)
+	f.open("3")
+	ended := time.Now()
+	must(f.t, f.http.EndRoom(f.t.Context(), f.prefix+"2"))
+	stopped := r.awaitSaid("stopped", "2", 1)[0]
+	f.checkTime("the handler of an ended room was stopped", stopped.Sub(ended), time.Second)
+	if started := r.awaitSaid("serving", "3", 1)[0]; started.Before(stopped) {
+		f.t.Error("the replica has served three rooms at once")
+	}
+	if log := r.logTail(); len(log) > 0 {
+		f.t.Errorf("the replica has logged %q", log)
+	}
 }
 
-func (f *fleet) endRooms() {
-	f.open("used")
-	path := "/v1/rooms/" + url.PathEscape(f.prefix+"used") + "/peers"
-	result, err := f.cluster.request(f.t.Context(), http.MethodPost, path, []byte(`{"ttl_ms":600000}`))
+func (f *fleet) keepLifetimes() {
+	const idleTimeout = 3 * time.Second
+	ctx, r := f.t.Context(), f.start(10)
+	_, err := f.http.OpenRoom(ctx, f.prefix+"away/quiet", conclave.Linger(time.Hour))
 	must(f.t, err)
-	must(f.t, result.expected(nil))
-	replica := f.start()
-	awaitLine := func(line string) {
-		f.t.Helper()
-		f.await(func() error {
-			text, err := os.ReadFile(replica.output)
-			if err == nil && !strings.Contains(string(text), line+"\n") {
-				err = fmt.Errorf("want %q, but the replica has printed %q", line, text)
-			}
-			return err
-		})
+	peer, err := f.cluster.request(ctx, http.MethodPost, "/v1/rooms/"+url.PathEscape(f.prefix+"away/quiet")+"/peers",
+		[]byte(`{"ttl_ms":600000}`))
+	must(f.t, err)
+	must(f.t, peer.expected(nil))
+	r.awaitSaid("serving", "away/quiet", 1)
+	peers, err := f.http.Peers(ctx, f.prefix+"away/quiet")
+	must(f.t, err)
+	must(f.t, f.http.DisconnectPeer(ctx, f.prefix+"away/quiet", peers[0].Peer))
+
+	for _, name := range []string{"quiet", "fails"} {
+		_, err := f.http.OpenRoom(ctx, f.prefix+name, conclave.IdleTimeout(idleTimeout))
+		must(f.t, err)
+		r.awaitSaid("serving", name, 1)
 	}
-	awaitLine("serving few/used")
-	f.open("unused")
-	awaitLine("stopped few/unused")
-	f.await(func() error {
-		if len(f.rooms) != 1 || f.rooms["few/used"] == nil {
-			return fmt.Errorf("want only the room with a peer, got %v", f.rooms)
+	r.awaitSaid("stopped", "quiet", 1)
+	f.awaitLive("away/quiet")
+	if len(r.said("stopped", "away/quiet")) > 0 {
+		f.t.Error("a caller who is away has lost the room's handler")
+	}
+}
+
+func (f *fleet) stallBeforeEnd() {
+	f.open("stalls")
+	former := f.start(1)
+	former.awaitSaid("serving", "stalls", 1)
+	successor := f.start(1)
+	successor.awaitSaid("ready", "", 1)
+	former.signal(syscall.SIGSTOP)
+	paused := time.Now()
+	replaced := successor.awaitSaid("serving", "stalls", 1)[0]
+	f.checkTime("a paused replica was replaced", replaced.Sub(paused), slowestTakeover)
+	former.tell(syscall.SIGUSR2)
+	former.signal(syscall.SIGCONT)
+	former.awaitSaid("refused", "stalls", 1)
+	_, err := f.http.Peers(f.t.Context(), f.prefix+"stalls")
+	must(f.t, err)
+	successor.tell(syscall.SIGUSR2)
+	f.awaitLive()
+}
+
+func (f *fleet) passRoomsOn() {
+	names := []string{"crashes", "fails", "returns"}
+	f.open(names...)
+	r := f.start(1) // a room that waits for its next turn takes no space
+	for _, name := range names {
+		starts := r.awaitSaid("serving", name, 3)
+		for i, least := range []time.Duration{time.Second, 2 * time.Second} {
+			if pause := starts[i+1].Sub(starts[i]); pause < least*9/10 {
+				f.t.Errorf("%s: pause %d took %v, want %v", name, i+1, pause, least)
+			}
 		}
-		return nil
-	})
-	must(f.t, f.http.EndRoom(f.t.Context(), "few/used"))
-	awaitLine("stopped few/used")
+	}
+	other := f.start(1)
+	log, err := os.ReadFile(r.log)
+	must(f.t, err)
+	for _, name := range names {
+		other.awaitSaid("serving", name, 1)
+		f.awaitRoom(name, func(room ownedRoom) bool { return room.freedBy == conclave.LockReleased })
+		if isLogged := bytes.Contains(log, []byte(f.prefix+name)); isLogged != (name != "returns") {
+			f.t.Errorf("whether the log names the room %s: got %v", name, isLogged)
+		}
+	}
+	if !bytes.Contains(log, []byte("out of order")) {
+		f.t.Error("the log lacks the handler's error")
+	}
+}
+
+func (f *fleet) drain() {
+	f.open("old")
+	old := f.start(10)
+	before := f.awaitRoom("old", old.owns)
+	old.tell(syscall.SIGTERM)
+	old.awaitSaid("draining", "", 1)
+	f.open("new")
+	next := f.start(10)
+	f.awaitRoom("new", next.owns)
+	f.awaitRoom("old", func(room ownedRoom) bool { return room.fence == before.fence })
+	old.tell(syscall.SIGUSR2)
+	old.awaitSaid("drained", "", 1)
+	old.awaitExit()
+	f.awaitLive("new")
+	if starts, stops := len(old.said("serving", "")), len(old.said("stopped", "")); starts != 1 || stops != 0 {
+		f.t.Errorf("the drained replica has started %d handlers and stopped %d, want 1 and 0", starts, stops)
+	}
+}
+
+// cancel cancels a drain, as a deploy does that cannot wait any longer.
+func (f *fleet) cancel() {
+	const longerThanTTL = 4 * time.Second
+	f.open("call", "polite")
+	old := f.start(2)
+	old.awaitSaid("serving", "", 2)
+	next := f.start(2)
+	old.tell(syscall.SIGTERM)
+	old.awaitSaid("draining", "", 1)
+	old.tell(syscall.SIGINT)
+	stopped := old.awaitSaid("stopped", "polite", 1)[0]
+	f.awaitRoom("call", func(room ownedRoom) bool { return next.owns(room) && room.freedBy == conclave.LockReleased })
+
+	time.Sleep(time.Until(stopped.Add(longerThanTTL))) // the goodbye needs renewals
+	old.tell(syscall.SIGUSR2)
+	old.awaitSaid("cancelled", "", 1)
+	old.awaitExit()
+	next.awaitSaid("serving", "polite", 1)
+	f.awaitRoom("polite", func(room ownedRoom) bool { return room.writes == 1 && room.freedBy == conclave.LockReleased })
+}
+
+func (f *fleet) refuse() {
+	for why, r := range map[string]replica{
+		"apacity":   f.start(0),
+		"*":         f.start(1, "LOCK_KEY=own*"),
+		"signature": f.start(1, "CONCLAVE_SECRET="+rand.Text()+rand.Text()),
+	} {
+		r.awaitSaid("failed", "", 1)
+		r.awaitExit()
+		if !bytes.Contains(r.logTail(), []byte(why)) {
+			f.t.Errorf("want an error with %q", why)
+		}
+	}
+}
+
+func (f *fleet) runExample() {
+	f.open("1")
+	r := f.start(100)
+	f.awaitRoom("1", r.owns)
+	r.tell(syscall.SIGTERM)
+	select {
+	case <-r.ended:
+		f.t.Error("SIGTERM has interrupted a call")
+	case <-time.After(time.Second):
+	}
+	must(f.t, f.http.EndRoom(f.t.Context(), f.prefix+"1"))
+	r.awaitExit()
 }

@@ -35,6 +35,9 @@ func TestRules_all_have_scenarios(t *testing.T) {
 			covered[rule] = true
 		}
 	}
+	for _, s := range replicaScenarios {
+		covered[s.rule] = true
+	}
 	for rule, ok := range covered {
 		if !ok {
 			t.Errorf("the rule %s has no scenario", rule)

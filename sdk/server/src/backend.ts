@@ -4,6 +4,7 @@ import { badRequest, segment } from './input.js'
 import { type ListedRoom, listRooms, type RoomKeysOptions, type RoomPrefix, type RoomWithEntries } from './list-rooms.js'
 import { checkOptions } from './options.js'
 import { ServerRoom } from './room.js'
+import { type RoomHandler, type ServeRoomsOptions, serveRooms } from './serve-rooms.js'
 import { backendTokens, type Claims, type SigningKey, secretOf, signToken } from './token.js'
 import { Transport } from './transport.js'
 import { type RoomUpdate, type WatchRoomsOptions, watchRooms } from './watch-rooms.js'
@@ -50,6 +51,22 @@ export interface Backend {
    * loop closes the connection.
    */
   watchRooms(prefix: RoomPrefix, options?: WatchRoomsOptions): AsyncGenerator<RoomUpdate, void, undefined>
+  /**
+   * Shares the live rooms with a prefix among all replicas that call it. Each room has one handler, which runs under a
+   * `passive` lock. If a replica dies or pauses, one with space takes over within 5 s.
+   *
+   * A handler's signal aborts when its room ends, its lock is lost, or the call is cancelled. A handler that returns or
+   * throws before that passes the room on, and this replica waits for 1 to 30 s before it takes that room again. Errors
+   * go to the console. The call never ends a room: a handler does that with `held.room().end()`.
+   *
+   * It runs until it is drained or cancelled, or its watch throws as `watchRooms` would. In any case, all handlers have
+   * returned by then, and their locks are released.
+   */
+  serveRooms<S extends object = Record<string, any>>(
+    prefix: RoomPrefix,
+    handler: RoomHandler<S>,
+    options: ServeRoomsOptions,
+  ): Promise<void>
   /** Signs a user's token with the backend's `key`. */
   signToken(claims: Claims): Promise<string>
   /** Like {@link verifyWebhook}, but also fetches a state that was too large for the request (`state_url`). */
@@ -84,6 +101,8 @@ export function createBackend(options: BackendOptions): Backend {
     rooms: (prefix: RoomPrefix, options?: RoomKeysOptions) => listRooms(transport, prefix, options),
 
     watchRooms: (prefix, options) => watchRooms(transport, prefix, options),
+
+    serveRooms: (prefix, handler, options) => serveRooms(transport, prefix, handler, options),
 
     async signToken(claims) {
       if (!key) throw badRequest('key: createBackend needs one to sign tokens')

@@ -2,6 +2,7 @@ import { type RoomOptions } from './api.js';
 import type { Fetch } from './fetch.js';
 import { type ListedRoom, type RoomKeysOptions, type RoomPrefix, type RoomWithEntries } from './list-rooms.js';
 import { ServerRoom } from './room.js';
+import { type RoomHandler, type ServeRoomsOptions } from './serve-rooms.js';
 import { type Claims, type SigningKey } from './token.js';
 import { type RoomUpdate, type WatchRoomsOptions } from './watch-rooms.js';
 import { type Delivery, type VerifyOptions, type WebhookEvent } from './webhook.js';
@@ -45,6 +46,18 @@ export interface Backend {
      * loop closes the connection.
      */
     watchRooms(prefix: RoomPrefix, options?: WatchRoomsOptions): AsyncGenerator<RoomUpdate, void, undefined>;
+    /**
+     * Shares the live rooms with a prefix among all replicas that call it. Each room has one handler, which runs under a
+     * `passive` lock. If a replica dies or pauses, one with space takes over within 5 s.
+     *
+     * A handler's signal aborts when its room ends, its lock is lost, or the call is cancelled. A handler that returns or
+     * throws before that passes the room on, and this replica waits for 1 to 30 s before it takes that room again. Errors
+     * go to the console. The call never ends a room: a handler does that with `held.room().end()`.
+     *
+     * It runs until it is drained or cancelled, or its watch throws as `watchRooms` would. In any case, all handlers have
+     * returned by then, and their locks are released.
+     */
+    serveRooms<S extends object = Record<string, any>>(prefix: RoomPrefix, handler: RoomHandler<S>, options: ServeRoomsOptions): Promise<void>;
     /** Signs a user's token with the backend's `key`. */
     signToken(claims: Claims): Promise<string>;
     /** Like {@link verifyWebhook}, but also fetches a state that was too large for the request (`state_url`). */

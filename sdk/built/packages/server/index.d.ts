@@ -12,6 +12,7 @@ export { ALL_ROOMS, type ListedRoom, type RoomKeysOptions, type RoomPrefix, type
 export type { LockHolder, LockOptions } from './lock.js';
 export type { Checked } from './options.js';
 export type { OpenOptions, RoomInfo, ServerRoom } from './room.js';
+export type { RoomHandler, ServeRoomsOptions } from './serve-rooms.js';
 export type { AcquiredLock, HeldLock, ServerStore } from './store.js';
 export { type Claims, type SigningKey, signToken } from './token.js';
 export type { RevOption, ServerTx, SetOptions, StoreOption } from './transaction.js';

@@ -16,7 +16,7 @@ import {
 } from "./chunk-TT3GEQ6E.js";
 
 // src/index.ts
-import { ConclaveError as ConclaveError13, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError14, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -2183,57 +2183,101 @@ var ServerRoom = class extends ServerStore {
 };
 _api2 = new WeakMap();
 
-// src/token.ts
-var day = 864e5;
-var utf8 = (text) => new TextEncoder().encode(text);
-var hmacKey = (secret) => crypto.subtle.importKey("raw", secret, { name: "HMAC", hash: "SHA-256" }, false, ["sign", "verify"]);
-var base64url = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")).replace(/=/g, "").replace(/\+/g, "-").replace(/\//g, "_");
-function secretOf(key) {
-  if (typeof key?.id !== "string" || !key.id) throw badRequest("key.id: must be the key's id in the keys file");
-  const secret = typeof key.secret === "string" ? key.secret.trim() : "";
-  if (secret.startsWith("whsec_"))
-    throw badRequest("key.secret: one that begins with whsec_ signs webhooks, not tokens");
-  if (utf8(secret).length < 32) throw badRequest("key.secret: must be a string of at least 32 bytes");
-  return secret;
-}
-async function signToken(key, claims) {
-  const secret = secretOf(key);
-  checkOptions("signToken", claims, ["user", "room", "role", "name", "ref", "vars", "profile", "audience", "ttl"]);
-  const { user, audience, ttl = 6e5, ...rest } = claims;
-  const rooms2 = [claims.room].flat();
-  for (const [name, values] of Object.entries({ user: [user], role: [claims.role], room: rooms2 })) {
-    if (!values.length || values.some((value) => typeof value !== "string" || !value)) {
-      throw badRequest(`${name}: must be a string that is not empty`);
+// src/vacancies.ts
+import { ConclaveError as ConclaveError11 } from "../client/index.js";
+var pauseAfterRefusal = 250;
+var pauseAfterPass = 1e3;
+var longestPause3 = 3e4;
+var Vacancies = class {
+  constructor(onPauseEnd) {
+    __publicField(this, "onPauseEnd", onPauseEnd);
+    __publicField(this, "sessions", /* @__PURE__ */ new Map());
+    /** The rooms that are free, and have neither a turn nor a pause. */
+    __publicField(this, "vacant", []);
+  }
+  get size() {
+    return this.vacant.length;
+  }
+  note(update) {
+    if (update.type === "synced" || update.type === "missed") return;
+    const { room: name, session } = update;
+    const room = this.sessions.get(session) ?? { name, session, isFree: true, refusals: 0, passes: 0 };
+    this.sessions.set(session, room);
+    if (update.type === "state") {
+      setFree(room, !update.locks.some((lock) => lock.holders.length > 0));
+    } else if (update.type === "events") {
+      for (const event of update.events) {
+        if (event.type === "lock" && event.state !== "queue") setFree(room, event.state !== "acquired");
+      }
+    } else {
+      this.sessions.delete(session);
+      room.isFree = false;
+      endPause(room);
+      room.turn?.abort(new ConclaveError11("session_ended", sessionOver));
+    }
+    this.file(room);
+  }
+  /** Begins a turn in a random vacant room, so that replicas seldom ask for the same one. */
+  take(turn) {
+    const room = this.vacant[Math.floor(Math.random() * this.vacant.length)];
+    room.turn = turn;
+    this.file(room);
+    return room;
+  }
+  /** Ends a turn. */
+  giveBack(room, outcome) {
+    room.turn = void 0;
+    if (outcome === "passed" && this.sessions.has(room.session)) {
+      this.pause(room, pauseAfterPass * 2 ** room.passes++);
+      room.refusals = 0;
+    } else if (outcome === "refused" && room.isFree) {
+      this.pause(room, pauseAfterRefusal * 2 ** room.refusals++);
+    }
+    this.file(room);
+  }
+  stopTurns(reason) {
+    for (const room of this.sessions.values()) room.turn?.abort(reason);
+  }
+  endPauses() {
+    for (const room of this.sessions.values()) endPause(room);
+  }
+  pause(room, ms) {
+    const end = () => {
+      room.pause = void 0;
+      this.file(room);
+      this.onPauseEnd();
+    };
+    room.pause = setTimeout(end, Math.min(ms, longestPause3));
+  }
+  /** Adds a room to the vacant ones, or removes it, according to its state. */
+  file(room) {
+    if (room.isFree && !room.turn && room.pause === void 0) {
+      room.index ?? (room.index = this.vacant.push(room) - 1);
+    } else if (room.index !== void 0) {
+      const last = this.vacant.pop();
+      if (last !== room) this.vacant[room.index] = last;
+      last.index = room.index;
+      room.index = void 0;
     }
   }
-  if (!(ttl >= 1e3 && ttl <= day)) throw badRequest(`ttl: must be from 1000 to ${day} milliseconds, not ${ttl}`);
-  const iat = Math.floor(Date.now() / 1e3);
-  const header2 = { alg: "HS256", typ: "JWT", kid: key.id };
-  const payload = { ...rest, sub: user, aud: audience, iat, exp: iat + Math.floor(ttl / 1e3) };
-  const signed = [header2, payload].map((part) => base64url(utf8(JSON.stringify(part)))).join(".");
-  const signature = await crypto.subtle.sign("HMAC", await hmacKey(utf8(secret)), utf8(signed));
-  return `${signed}.${base64url(new Uint8Array(signature))}`;
+};
+function setFree(room, isFree) {
+  if (room.refusals > 0) endPause(room);
+  room.isFree = isFree;
+  room.refusals = 0;
 }
-function backendTokens(key) {
-  let recent = { second: 0 };
-  return () => {
-    const second = Math.floor(Date.now() / 1e3);
-    if (second !== recent.second) recent = { second };
-    const cache = recent;
-    if (cache.token) return cache.token;
-    const signing = signToken(key, { user: "backend", role: "server", room: "*" }).then((token) => cache.token = token);
-    if (canShare()) cache.token = signing;
-    return signing;
-  };
+function endPause(room) {
+  clearTimeout(room.pause);
+  room.pause = void 0;
 }
 
 // src/watch-rooms.ts
-import { ConclaveError as ConclaveError11, parseJSON as parseJSON3 } from "../client/index.js";
+import { ConclaveError as ConclaveError12, parseJSON as parseJSON3 } from "../client/index.js";
 var responseTimeout2 = 6e3;
 var longestSilence2 = 45e3;
 var mostUnreadable = 5;
 var promptResume = 2e3;
-var Silence = class extends ConclaveError11 {
+var Silence = class extends ConclaveError12 {
 };
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
@@ -2294,7 +2338,7 @@ var RoomsWatch = class {
   /** Yields the updates of one connection, and returns why it has ended. */
   async *follow(server) {
     const headers = await this.headers();
-    if (headers instanceof ConclaveError11) return headers;
+    if (headers instanceof ConclaveError12) return headers;
     const send = senderFor(this.transport.options.fetch, server);
     const attempt = send({ method: "GET", path: this.path, headers, mayWait: true });
     const hangUp = () => attempt.abort();
@@ -2330,15 +2374,15 @@ var RoomsWatch = class {
         }
         timer = setTimeout(giveUp, longestSilence2);
       }
-      return new ConclaveError11("unavailable", `${server} has ended the stream`, "safe");
+      return new ConclaveError12("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
       if (isSilent) {
         return new Silence("unavailable", `${server} has sent nothing for ${longestSilence2 / 1e3} s`, "safe");
       }
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
-        return new ConclaveError11("internal", `the stream from ${server} is garbled: ${error}`, "never");
+        return new ConclaveError12("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
-      return new ConclaveError11("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
+      return new ConclaveError12("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
     } finally {
       clearTimeout(timer);
       this.signal.removeEventListener("abort", hangUp);
@@ -2353,7 +2397,7 @@ var RoomsWatch = class {
       return token ? { ...headers, Authorization: bearer(token) } : headers;
     } catch (error) {
       if (!this.lastId || hasCode(error, "forbidden")) throw error;
-      return new ConclaveError11("unavailable", `no token: ${error}`, "safe");
+      return new ConclaveError12("unavailable", `no token: ${error}`, "safe");
     }
   }
 };
@@ -2421,8 +2465,155 @@ var Sessions = class {
   }
 };
 
+// src/serve-rooms.ts
+var ownerTtl = 3e3;
+var mostAsking = 16;
+async function serveRooms(transport, prefix, handler, options) {
+  checkOptions("serveRooms", options, ["capacity", "key", "drain", "signal"]);
+  const { capacity, key = "owner", drain, signal } = options ?? {};
+  if (typeof handler !== "function") throw badRequest("serveRooms: the handler must be a function");
+  if (!Number.isInteger(capacity) || capacity < 1) throw badRequest(`capacity: must be at least 1, not ${capacity}`);
+  if (segment("key", key).includes("*")) throw badRequest('key: must not have a "*"');
+  for (const [name, given] of Object.entries({ drain, signal })) {
+    if (given !== void 0 && !(given instanceof AbortSignal)) throw badRequest(`${name}: must be an AbortSignal`);
+  }
+  await new Replica(transport, handler, { capacity, key, drain, signal }).run(prefix);
+}
+var Replica = class {
+  constructor(transport, handler, options) {
+    __publicField(this, "transport", transport);
+    __publicField(this, "handler", handler);
+    __publicField(this, "options", options);
+    __publicField(this, "rooms", new Vacancies(() => this.fill()));
+    /** The rooms whose lock this replica holds or asks for. */
+    __publicField(this, "turns", /* @__PURE__ */ new Set());
+    __publicField(this, "asking", 0);
+    __publicField(this, "watchEnd", new AbortController());
+    /** Aborts when the handlers must stop. */
+    __publicField(this, "stopped");
+    /** Aborts when the replica takes no more rooms. */
+    __publicField(this, "closed");
+    this.stopped = AbortSignal.any([options.signal ?? [], this.watchEnd.signal].flat());
+    this.closed = AbortSignal.any([options.drain ?? [], this.stopped].flat());
+  }
+  async run(prefix) {
+    const { stopped, closed } = this;
+    const stopTurns = () => this.rooms.stopTurns(stopped.reason);
+    stopped.addEventListener("abort", stopTurns, { once: true });
+    const watch = this.follow(prefix).catch((error) => this.watchEnd.abort(error));
+    if (!closed.aborted) await new Promise((resolve) => closed.addEventListener("abort", resolve, { once: true }));
+    await Promise.all(this.turns);
+    const isDrained = !stopped.aborted;
+    this.watchEnd.abort();
+    await watch;
+    this.rooms.endPauses();
+    if (!isDrained) throw stopped.reason;
+  }
+  async follow(prefix) {
+    for await (const update of watchRooms(this.transport, prefix, { keys: [this.options.key], signal: this.stopped })) {
+      this.rooms.note(update);
+      this.fill();
+    }
+  }
+  /** Asks for vacant rooms while there is space. */
+  fill() {
+    const { rooms: rooms2, turns, closed, options } = this;
+    while (rooms2.size > 0 && turns.size < options.capacity && this.asking < mostAsking && !closed.aborted) {
+      const stop = new AbortController();
+      const room = rooms2.take(stop);
+      const turn = this.serve(room, stop).then((outcome) => {
+        turns.delete(turn);
+        rooms2.giveBack(room, outcome);
+        this.fill();
+      });
+      turns.add(turn);
+    }
+  }
+  /** Runs the handler under the room's lock, unless another replica was faster. */
+  async serve(room, stop) {
+    this.asking++;
+    const lock = await this.ask(room, stop.signal);
+    this.asking--;
+    if (!lock) return "refused";
+    this.fill();
+    const { fence, signal: lost, store } = lock;
+    lost.addEventListener("abort", () => stop.abort(lost.reason));
+    const mayStart = !(this.closed.aborted || stop.signal.aborted || lost.aborted);
+    const held = { fence, store, room: lock.room, signal: stop.signal };
+    const outcome = mayStart ? await this.handle(room.name, held) : "stopped";
+    await lock.release().catch(() => void 0);
+    return outcome;
+  }
+  async ask({ name, session }, signal) {
+    try {
+      const room = new ServerRoom(new RoomApi(this.transport, name, { session }));
+      return await room.acquire(this.options.key, { passive: true, ttl: ownerTtl, wait: 0, signal });
+    } catch (error) {
+      const isExpected = signal.aborted || hasCode(error, "locked", "no_session", "session_ended");
+      if (!isExpected) console.warn("conclave: cannot take the room %s:", JSON.stringify(name), error);
+      return void 0;
+    }
+  }
+  async handle(room, held) {
+    const { signal } = held;
+    try {
+      await this.handler(room, held, signal);
+    } catch (error) {
+      const reportsStop = [error, Object(error).cause].includes(signal.reason) || hasCode(error, "stale_fence");
+      if (!(signal.aborted && reportsStop)) {
+        console.error("conclave: the handler of the room %s has failed:", JSON.stringify(room), error);
+      }
+    }
+    return signal.aborted ? "stopped" : "passed";
+  }
+};
+
+// src/token.ts
+var day = 864e5;
+var utf8 = (text) => new TextEncoder().encode(text);
+var hmacKey = (secret) => crypto.subtle.importKey("raw", secret, { name: "HMAC", hash: "SHA-256" }, false, ["sign", "verify"]);
+var base64url = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")).replace(/=/g, "").replace(/\+/g, "-").replace(/\//g, "_");
+function secretOf(key) {
+  if (typeof key?.id !== "string" || !key.id) throw badRequest("key.id: must be the key's id in the keys file");
+  const secret = typeof key.secret === "string" ? key.secret.trim() : "";
+  if (secret.startsWith("whsec_"))
+    throw badRequest("key.secret: one that begins with whsec_ signs webhooks, not tokens");
+  if (utf8(secret).length < 32) throw badRequest("key.secret: must be a string of at least 32 bytes");
+  return secret;
+}
+async function signToken(key, claims) {
+  const secret = secretOf(key);
+  checkOptions("signToken", claims, ["user", "room", "role", "name", "ref", "vars", "profile", "audience", "ttl"]);
+  const { user, audience, ttl = 6e5, ...rest } = claims;
+  const rooms2 = [claims.room].flat();
+  for (const [name, values] of Object.entries({ user: [user], role: [claims.role], room: rooms2 })) {
+    if (!values.length || values.some((value) => typeof value !== "string" || !value)) {
+      throw badRequest(`${name}: must be a string that is not empty`);
+    }
+  }
+  if (!(ttl >= 1e3 && ttl <= day)) throw badRequest(`ttl: must be from 1000 to ${day} milliseconds, not ${ttl}`);
+  const iat = Math.floor(Date.now() / 1e3);
+  const header2 = { alg: "HS256", typ: "JWT", kid: key.id };
+  const payload = { ...rest, sub: user, aud: audience, iat, exp: iat + Math.floor(ttl / 1e3) };
+  const signed = [header2, payload].map((part) => base64url(utf8(JSON.stringify(part)))).join(".");
+  const signature = await crypto.subtle.sign("HMAC", await hmacKey(utf8(secret)), utf8(signed));
+  return `${signed}.${base64url(new Uint8Array(signature))}`;
+}
+function backendTokens(key) {
+  let recent = { second: 0 };
+  return () => {
+    const second = Math.floor(Date.now() / 1e3);
+    if (second !== recent.second) recent = { second };
+    const cache = recent;
+    if (cache.token) return cache.token;
+    const signing = signToken(key, { user: "backend", role: "server", room: "*" }).then((token) => cache.token = token);
+    if (canShare()) cache.token = signing;
+    return signing;
+  };
+}
+
 // src/webhook.ts
-import { ConclaveError as ConclaveError12, parseJSON as parseJSON4 } from "../client/index.js";
+import { ConclaveError as ConclaveError13, parseJSON as parseJSON4 } from "../client/index.js";
 async function verifyWebhook(delivery, options) {
   checkOptions("verifyWebhook", options, ["secret", "tolerance"]);
   const { secret, tolerance = 3e5 } = options;
@@ -2444,7 +2635,7 @@ async function verifyWebhook(delivery, options) {
   }
   return { ...parseJSON4(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError12("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError13("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -2498,6 +2689,7 @@ function createBackend(options) {
     },
     rooms: (prefix, options2) => listRooms(transport, prefix, options2),
     watchRooms: (prefix, options2) => watchRooms(transport, prefix, options2),
+    serveRooms: (prefix, handler, options2) => serveRooms(transport, prefix, handler, options2),
     async signToken(claims) {
       if (!key) throw badRequest("key: createBackend needs one to sign tokens");
       return signToken(key, claims);
@@ -2514,7 +2706,7 @@ function createBackend(options) {
 }
 export {
   ALL_ROOMS,
-  ConclaveError13 as ConclaveError,
+  ConclaveError14 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
@@ -25,6 +26,7 @@ from ._model import Entry, KeptMessage, LockHolder, Peer, RoomInfo, Tally, to_en
 from ._operations import WriteOptions, at_field, item_list
 from ._remote import Remote
 from ._room_updates import RoomUpdate
+from ._serve_rooms import RoomServer
 from ._transaction import AsyncTransaction
 from ._watch_rooms import RoomsWatch
 
@@ -424,6 +426,36 @@ class AsyncClient:
             types: Watch only these types of events. The start and end of a session always arrive.
         """
         return RoomsWatch(self._transport, selection(prefix, store, keys=keys, topics=topics, types=types)).updates()
+
+    async def serve_rooms(
+        self,
+        prefix: str | AllRooms,
+        handler: Callable[[str, AsyncFenced], Awaitable[object]],
+        *,
+        capacity: int,
+        key: str = "owner",
+        drain: asyncio.Event | None = None,
+    ) -> None:
+        """Share the live rooms with a prefix among all replicas that call this.
+
+        Each room has one handler, which runs under a `passive` lock. If a replica dies or pauses, one with space takes
+        over within 5 s. The call never ends a room: a handler does that with `held.end()`.
+
+        A handler is cancelled, once, when its room ends, its lock is lost, or this call is cancelled. A handler that
+        returns or raises before that passes the room on, and this replica waits for 1 to 30 s before it takes that room
+        again. Errors go to the logger `conclave`.
+
+        The call runs until it is drained or cancelled, or its watch raises as `watch_rooms` would. In any case, all
+        handlers have returned by then, and their locks are released.
+
+        Args:
+            prefix: The beginning of the rooms' names, which must not be empty, or `ALL_ROOMS`.
+            handler: Gets a room's name, and the handle through which it makes all its changes.
+            capacity: The maximum number of rooms that this replica serves at once.
+            key: The key of the lock in each room.
+            drain: Once it is set, the replica takes no more rooms, and the call returns when its handlers have.
+        """
+        await RoomServer(self, handler, capacity, key, drain).run(prefix)
 
     async def close(self) -> None:
         """Wait for the releases of locks that are under way, and close the connections of this event loop."""

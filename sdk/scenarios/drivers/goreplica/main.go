@@ -1,0 +1,105 @@
+// Command goreplica is the Go program of TestReplicas, which describes what it does.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"path"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"conclave/client"
+)
+
+func main() {
+	if err := run(os.Args[1], os.Args[2]); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		say("failed", "-")
+	}
+}
+
+func say(event, room string) { fmt.Println(event, room, time.Now().UnixMilli()) }
+
+func run(prefix, capacityText string) error {
+	capacity, err := strconv.Atoi(capacityText)
+	if err != nil {
+		return err
+	}
+	key := client.SigningKey{ID: os.Getenv("CONCLAVE_KEY"), Secret: os.Getenv("CONCLAVE_SECRET")}
+	servers := strings.Split(os.Getenv("CONCLAVE_SERVER"), ",")
+	h, err := client.NewHTTP(client.Config{Servers: servers, Token: client.ServerToken(key)})
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	ctx, stopCancel := signal.NotifyContext(context.Background(), syscall.SIGINT)
+	defer stopCancel()
+	drain, stopDrain := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stopDrain()
+	defer context.AfterFunc(drain, func() { say("draining", "-") })()
+	hangUp, stopHangUp := signal.NotifyContext(context.Background(), syscall.SIGUSR2)
+	defer stopHangUp()
+
+	say("ready", "-")
+	err = h.ServeRooms(ctx, prefix, func(ctx context.Context, room string, held *client.Fenced) error {
+		return handle(ctx, room, held, hangUp.Done())
+	}, client.ServeOptions{Capacity: capacity, Key: os.Getenv("LOCK_KEY"), Drain: drain.Done()})
+	switch {
+	case err == nil:
+		say("drained", "-")
+	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
+		say("cancelled", "-")
+	default:
+		return err
+	}
+	return nil
+}
+
+func handle(ctx context.Context, room string, held *client.Fenced, hangUp <-chan struct{}) error {
+	say("serving", room)
+	write := func(ctx context.Context) error {
+		_, err := held.Put(ctx, "agent", map[string]any{"pid": os.Getpid(), "fence": held.Lock().Fence()})
+		return err
+	}
+	switch path.Base(room) {
+	case "returns":
+		return nil
+	case "fails":
+		return errors.New("out of order")
+	case "crashes":
+		panic("out of order")
+	case "stalls":
+		<-hangUp
+		if errors.Is(held.EndRoom(context.WithoutCancel(ctx)), client.ErrStaleFence) {
+			say("refused", room)
+		}
+		return nil
+	case "quiet":
+		<-ctx.Done()
+		say("stopped", room)
+		return ctx.Err()
+	case "polite":
+		<-ctx.Done()
+		say("stopped", room)
+		<-hangUp
+		return write(context.WithoutCancel(ctx))
+	}
+	for {
+		if err := write(ctx); err != nil && ctx.Err() == nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			say("stopped", room)
+			return context.Cause(ctx)
+		case <-hangUp:
+			return held.EndRoom(ctx)
+		case <-time.After(5 * time.Second):
+		}
+	}
+}
