@@ -43,8 +43,8 @@ type ServeOptions struct {
 // that passes the room on, and this replica waits for 1 to 30 s before it takes that room again. Errors go to
 // Config.Logger, or without one to slog.Default. ServeRooms never ends a room: a handler does that with Fenced.EndRoom.
 //
-// Unless it is drained, it runs until ctx ends or a server refuses its watch, and returns that error. In any case, all
-// handlers have returned by then, and their locks are released.
+// Unless it is drained, it runs until ctx ends, the client is closed or a server refuses its watch, and returns that
+// error. All handlers have returned by then, and unless the client was closed, their locks are released.
 func (h *HTTP) ServeRooms(ctx context.Context, prefix string, handler RoomHandler, opts ServeOptions) error {
 	switch {
 	case prefix == "":
@@ -78,6 +78,7 @@ type replica struct {
 
 func (r *replica) run(ctx context.Context, prefix string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
+	defer context.AfterFunc(r.h.ctx, func() { cancel(ErrClosed) })()
 	var watch sync.WaitGroup
 	watch.Go(func() {
 		for u, err := range r.h.WatchRooms(ctx, prefix, Keys(r.opts.Key)) {
@@ -139,8 +140,12 @@ func (r *replica) serve(ctx, turn context.Context, room *sharedRoom) {
 		return nil
 	}, Passive(), InSession(room.session), TTL(ownerTTL), Wait(0))
 	isExpected := errors.Is(err, ErrLocked) || errors.Is(err, ErrNoSession) || errors.Is(err, ErrSessionEnded)
-	if outcome == turnRefused && !isExpected && turn.Err() == nil {
+	switch {
+	case err == nil || isExpected || turn.Err() != nil:
+	case outcome == turnRefused:
 		r.log.Warn("cannot take a room", "room", room.name, "err", err)
+	default:
+		r.log.Warn("lost a room", "room", room.name, "err", err)
 	}
 	r.update(ctx, func() {
 		r.serving--

@@ -5,6 +5,7 @@ package scenarios
 import (
 	"bytes"
 	"crypto/rand"
+	"errors"
 	"net/http"
 	"net/url"
 	"os"
@@ -72,7 +73,8 @@ var replicaScenarios = map[string]struct {
 // when it notices that it is told to. What else it does depends on the last part of its room's name:
 //
 //   - returns: it returns at once.
-//   - fails, crashes: it fails with "out of order". The latter is a panic in Go, and a synchronous throw in Node.
+//   - fails, crashes: it fails with "out of order". The latter is a panic in Go, a synchronous throw in Node, and
+//     a stray CancelledError in Python.
 //   - quiet: it waits for the stop.
 //   - polite: it waits for the stop and then for the hang-up, writes "agent", and returns.
 //   - stalls: it ignores the stop, ends its room after the hang-up, and prints refused if its lock was lost.
@@ -175,6 +177,12 @@ func (f *fleet) stallBeforeEnd() {
 	former.tell(syscall.SIGUSR2)
 	former.signal(syscall.SIGCONT)
 	former.awaitSaid("refused", "stalls", 1)
+	f.await(func() error {
+		if !bytes.Contains(former.logTail(), []byte("lost")) {
+			return errors.New("the former owner has not logged its loss")
+		}
+		return nil
+	})
 	_, err := f.http.Peers(f.t.Context(), f.prefix+"stalls")
 	must(f.t, err)
 	successor.tell(syscall.SIGUSR2)

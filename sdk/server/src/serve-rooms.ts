@@ -1,5 +1,6 @@
 import { RoomApi } from './api.js'
 import { badRequest, hasCode, segment } from './input.js'
+import { sessionOver } from './lease.js'
 import type { RoomPrefix } from './list-rooms.js'
 import { checkOptions } from './options.js'
 import { ServerRoom } from './room.js'
@@ -120,11 +121,16 @@ class Replica {
     if (!lock) return 'refused'
     this.fill()
     const { fence, signal: lost, store } = lock
-    lost.addEventListener('abort', () => stop.abort(lost.reason))
+    lost.addEventListener('abort', () => {
+      const { message } = lost.reason
+      const isExpected = stop.signal.aborted || message.endsWith(sessionOver)
+      if (!isExpected) console.warn('conclave: lost the room %s: %s', JSON.stringify(room.name), message)
+      stop.abort(lost.reason)
+    })
     const mayStart = !(this.closed.aborted || stop.signal.aborted || lost.aborted)
     const held = { fence, store, room: lock.room, signal: stop.signal }
     const outcome = mayStart ? await this.handle(room.name, held) : 'stopped'
-    await lock.release().catch(() => undefined) // it only reports a loss
+    await lock.release().catch(() => undefined) // it only repeats the loss
     return outcome
   }
 

@@ -2537,7 +2537,12 @@ var Replica = class {
     if (!lock) return "refused";
     this.fill();
     const { fence, signal: lost, store } = lock;
-    lost.addEventListener("abort", () => stop.abort(lost.reason));
+    lost.addEventListener("abort", () => {
+      const { message } = lost.reason;
+      const isExpected = stop.signal.aborted || message.endsWith(sessionOver);
+      if (!isExpected) console.warn("conclave: lost the room %s: %s", JSON.stringify(room.name), message);
+      stop.abort(lost.reason);
+    });
     const mayStart = !(this.closed.aborted || stop.signal.aborted || lost.aborted);
     const held = { fence, store, room: lock.room, signal: stop.signal };
     const outcome = mayStart ? await this.handle(room.name, held) : "stopped";

@@ -1,7 +1,7 @@
 import type { RoomUpdate } from './watch-rooms.js';
 /**
- * How a replica's turn in a room has ended: it has not got the lock, the handler was told to stop or has not started, or
- * the handler has returned by itself.
+ * How a replica's turn in a room has ended: it has not got the lock, the handler was told to stop or has not started,
+ * or the handler has returned by itself.
  */
 export type TurnOutcome = 'refused' | 'stopped' | 'passed';
 export interface SharedRoom {

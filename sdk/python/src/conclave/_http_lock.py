@@ -25,6 +25,7 @@ from ._model import Place
 from ._time import now
 from ._with_statement import Statement
 
+SESSION_OVER = "the room's session has ended"
 _LONGEST_WAIT = 15  # of one request
 _ROUND = 13  # after this long, a longer wait sends its next request
 MAX_WAITS = 4096  # of one client
@@ -358,5 +359,5 @@ class HttpLock:
                 self._lose(failure)
 
     def _lose(self, error: ConclaveError) -> None:
-        self._loss = self._loss or ("the room's session has ended" if error.code == "no_session" else error.message)
+        self._loss = self._loss or (SESSION_OVER if error.code == "no_session" else error.message)
         self._tell_forks()

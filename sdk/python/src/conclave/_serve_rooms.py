@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from ._arguments import segment
 from ._errors import ConclaveError, LockLost, bad_request, log
+from ._http_lock import SESSION_OVER
 from ._list_rooms import AllRooms
 from ._tasks import stop
 from ._vacancies import SharedRoom, TurnOutcome, Vacancies
@@ -114,8 +115,11 @@ class RoomServer:
             await _until(self._handle(room.name, held, told), told.wait(), held.wait_lost())
             return "stopped" if told.is_set() or held.lost else "passed"
         finally:
-            with contextlib.suppress(LockLost):
+            try:
                 await held.release()
+            except LockLost as loss:
+                if not (told.is_set() or loss.message.endswith(SESSION_OVER)):
+                    log.warning("lost the room %r: %s", room.name, loss.message)
 
     async def _ask(self, room: SharedRoom) -> AsyncHeld | None:
         try:
@@ -129,8 +133,10 @@ class RoomServer:
     async def _handle(self, name: str, held: AsyncFenced, told: asyncio.Event) -> None:
         try:
             await self._handler(name, held)
-        except Exception as error:
-            if not (isinstance(error, LockLost) and (told.is_set() or held.lost)):
+        except (Exception, asyncio.CancelledError) as error:
+            task = asyncio.current_task()
+            is_stopped = told.is_set() or held.lost or (task and task.cancelling())
+            if not (is_stopped and isinstance(error, LockLost | asyncio.CancelledError)):
                 log.exception("the handler of the room %r has failed", name)
 
 

@@ -38,11 +38,13 @@ async def stall(room: str, held: conclave.AsyncFenced) -> None:
 async def handle(room: str, held: conclave.AsyncFenced) -> None:
     say("serving", room)
     kind = room.rpartition("/")[2]
+    if kind == "crashes":
+        raise asyncio.CancelledError("out of order")
     try:
         match kind:
             case "returns":
                 pass
-            case "fails" | "crashes":
+            case "fails":
                 raise RuntimeError("out of order")
             case "stalls":
                 await stall(room, held)
