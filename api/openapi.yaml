@@ -2557,6 +2557,11 @@ components:
       description: |
         How many messages each topic keeps for late joiners. A name may end in `*`. It needs the `open` permission, also
         applies to a live session, and is ignored for topics that the policy names.
+
+        A topic keeps up to `messages` and up to `bytes`, where a message counts as its data plus about 450 bytes. All
+        topics together keep up to a quarter of `session_bytes`, in addition to the entries. Beyond that, the largest rule
+        loses its oldest message, or that of a topic with over half of its bytes. Kept messages count towards the limits
+        of the policy and the cluster.
       type: object
       minProperties: 1
       maxProperties: 64
@@ -2786,6 +2791,16 @@ components:
           required: [prefix, count, max_rev]
           additionalProperties: false
     Txn:
+      description: |
+        A transaction. If other rooms are only read, it is an ordinary one of the URL's room. If it writes nothing at all,
+        that room needs no session either. If either branch writes another room, these rules apply:
+
+        * `acquire` and `release` are refused.
+        * All conditions are checked first. Then each room's operations run together, in the order in which the branch
+          first names the rooms, under that room's limits, locks and quotas. Results keep the order of the request.
+        * Each changed room gets a revision of its own, so the result of a write has the `rev` that a condition on its key
+          needs next. The response's own `rev` is that of the last room.
+        * It counts as a write for the rate limits of the URL's room and of each written room.
       type: object
       properties:
         <<: &txn
@@ -3314,7 +3329,12 @@ components:
           properties:
             ephemeral: {type: array, items: {$ref: "#/components/schemas/Ephemeral"}}
           required: [ephemeral]
-        - description: A reset. Discard the local state, because a snapshot follows.
+        - description: >-
+            A reset. Discard the local state, because a snapshot follows. `compacted`: the node no longer has the missed
+            events. `slow`: the client is behind by more than a megabyte, and by more than the size of a snapshot.
+            `session`: another session has begun. `restored`: the node's whole state was replaced. `policy`: what the
+            watcher may see has changed. A client that has not caught up after three consecutive resets is closed with
+            4001, and one that reads nothing for 15 s is disconnected.
           type: object
           properties:
             reset: {type: string, enum: [compacted, session, restored, policy, slow]}
@@ -3341,7 +3361,11 @@ components:
       type: object
       additionalProperties: {$ref: "#/components/schemas/ID"}
     PrefixFrame:
-      description: One frame of the stream of all rooms with a prefix.
+      description: >-
+        One frame of the stream of all rooms with a prefix. A resume sends the remaining events of the sessions that have
+        ended, then `live`, then the missed events of each live room or its reset and snapshot, and then `synced`. An
+        unchanged room sends nothing. Nodes keep a session's events for a minute after its end, within their memory for
+        events. A reader that is too slow for a room gets a reset, and one that falls far behind is disconnected.
       oneOf:
         - description: >-
             A page of a room's snapshot. Only the last one has `rev`. A null `session` says that the room's session has
@@ -3455,9 +3479,16 @@ components:
       required: [not_renewed]
     LiveKitEvent: {type: object, description: LiveKit's `WebhookEvent`.}
     Delta:
-      description: >-
-        `[v]` is the new value, and `[]` removes a field. An object has the deltas of fields, or of an array's items by
-        index. `[from, to, [items], ...]` makes an array of ranges of the old one and new items.
+      description: |
+        The change of a value. Snapshots and responses always contain whole values, and so does a `put` if the value is
+        shorter than 256 bytes or a delta would save little.
+
+        * `[v]`: the new value is `v`.
+        * `[]`: remove this field.
+        * `{"name": delta, …}`: apply each delta to that field of an object. Existing fields keep their position, and new
+          fields are appended in the order given. For an array, the names are the indexes of existing items.
+        * `[from, to, [items], …]`: build a new array. For each group of three, copy the old items from index `from` up to
+          but excluding `to`, then append the `items`.
       oneOf: [{type: object}, {type: array, items: {}}]
     Tally:
       type: object
@@ -3493,7 +3524,11 @@ components:
           items: {$ref: "#/components/schemas/MessageEvent"}
       required: [session, stores, peers, locks]
     Ephemeral:
-      description: A message that is not logged and has no revision.
+      description: >-
+        A message that is not logged and has no revision. For a slow watcher, only the latest one per sender, topic and
+        `to` stays queued, up to 1,024 messages or 256 KiB. Likewise, only the latest is delivered while the sender is over
+        its share of CPU time. A node keeps up to 8 MiB of presence per session, where each value counts as twice its size
+        plus 1 KiB.
       type: object
       properties:
         topic: {$ref: "#/components/schemas/Key"}
@@ -3694,7 +3729,7 @@ components:
         kept_last: &keptLast {type: integer, format: int64, minimum: 1, maximum: 10000, description: "Like `kept`, but snapshots have only the last so many messages of each topic."}
         keep: {$ref: "#/components/schemas/Keep"}
         deltas: {type: boolean, description: A put of a large value may have `delta` in place of `value`.}
-        interval_ms: {type: integer, format: int64, minimum: 10, maximum: 10000, description: "At most one frame of events per interval, with only the last change of each key."}
+        interval_ms: {type: integer, format: int64, minimum: 10, maximum: 10000, description: "At most one frame of events per interval, with only the last change of each key. A frame comes early before a response, for events of the own peer, its locks, the policy and the session, and after 256 KiB of changes."}
         peer_count: {type: boolean, description: Send the number of peers in place of the other peers.}
         own_locks: {type: boolean, description: Send only the locks that this peer holds or waits for.}
         rights: {type: boolean, description: "Send the rules of the caller's role in the response, and again when they change."}
@@ -3747,7 +3782,7 @@ components:
       required: [id, do, key, value]
       additionalProperties: false
     UpdateRequest:
-      description: Appends to an array, merges into an object, or replaces any other value.
+      description: Appends to an array, merges into an object, or replaces any other value. Creates the key if it is absent.
       type: object
       properties:
         <<: *update
@@ -3759,7 +3794,7 @@ components:
       required: [id, do, key, value]
       additionalProperties: false
     AppendRequest:
-      description: Appends items to an array.
+      description: Appends items to an array. An absent key counts as `[]`.
       type: object
       properties:
         <<: *append
@@ -3770,7 +3805,7 @@ components:
       required: [id, do, key, values]
       additionalProperties: false
     RemoveRequest:
-      description: Removes items from an array.
+      description: Removes items from an array. An absent key stays absent, and the result is `[]` with version 0.
       type: object
       properties:
         <<: *remove
@@ -3838,7 +3873,7 @@ components:
       anyOf: [{required: [set]}, {required: [delete]}]
       additionalProperties: false
     ReplaceRequest:
-      description: Replaces the contents of a store.
+      description: Replaces the contents of a store. Entries whose value is equal are left unchanged.
       type: object
       properties:
         <<: *replace

@@ -151,7 +151,6 @@ func (w appWorkload) with(c appClient) workload {
 	return workload{
 		name: "defaults-" + w.name + "-" + c.name, detail: c.detail + ": " + w.detail, better: w.better,
 		defaults: true, secure: w.name == "put-tls", oneRound: w.better == bySeconds || w.better == byCores,
-		withP99:   w.better == byRate || w.name == "put-independent",
 		skipsNATS: w.name != "put-64" && w.name != "put-independent",
 		run: func(ctx context.Context, r *running, p timing) (figures, error) {
 			a := appRun{running: r, timing: p, callers: appGoroutines}

@@ -109,7 +109,7 @@ func bench(ctx context.Context) error {
 		if err := read(res, *raw); err != nil {
 			return err
 		}
-		return res.publish(*raw, *page, *plot)
+		return res.publish(*page, *plot)
 	}
 
 	var err error
@@ -145,7 +145,7 @@ func bench(ctx context.Context) error {
 			return err
 		}
 	}
-	return res.publish(*raw, *page, *plot)
+	return res.publish(*page, *plot)
 }
 
 // measure lets the systems take turns at a workload.

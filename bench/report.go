@@ -151,8 +151,9 @@ func (r *results) table() string {
 	for _, peer := range names[1:] {
 		head = append(head, "against "+peer)
 	}
+	head = append(head, "p99, ms", "CPU time of the nodes, µs", "of the client, µs")
 	b.WriteString(r.origin() + tableHead(head...))
-	for _, w := range rows() {
+	for _, w := range allWorkloads() {
 		if len(r.of(w, names[0])) == 0 {
 			continue
 		}
@@ -167,8 +168,12 @@ func (r *results) table() string {
 			}
 			cells = append(cells, cell)
 		}
+		for _, figure := range []func(figures) float64{figures.p99, figures.cpu, figures.client} {
+			cells = append(cells, strings.Join(r.medians(w, figure), "/"))
+		}
 		b.WriteString(tableRow(cells...))
 	}
+	fmt.Fprintf(&b, "\nThe last three columns are %s. CPU time is per operation.\n", strings.Join(names, "/"))
 	return b.String() + r.failures()
 }
 
@@ -183,41 +188,11 @@ func (r *results) failures() string {
 	return b.String()
 }
 
-// rows returns the workloads, and after some of them the p99 of the same runs.
-func rows() (list []workload) {
-	for _, w := range allWorkloads() {
-		list = append(list, w)
-		if w.withP99 {
-			w.detail, w.better = "the same runs", byP99
-			list = append(list, w)
-		}
-	}
-	return list
-}
-
 func allWorkloads() (list []workload) {
 	for _, w := range workloads() {
 		list = append(list, w.withEachClient()...)
 	}
 	return list
-}
-
-// costs returns the CPU time and the tail latency of the same runs as Markdown.
-func (r *results) costs() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "In the order %s:\n\n", strings.Join(r.systems(), " / "))
-	b.WriteString(tableHead("workload", "CPU time of the nodes per operation, µs", "of the client, µs", "p99, ms"))
-	for _, w := range allWorkloads() {
-		if len(r.figures(w, r.systems()[0], figures.cpu)) == 0 {
-			continue
-		}
-		cells := []string{w.detail}
-		for _, figure := range []func(figures) float64{figures.cpu, figures.client, figures.p99} {
-			cells = append(cells, strings.Join(r.medians(w, figure), " / "))
-		}
-		b.WriteString(tableRow(cells...))
-	}
-	return b.String()
 }
 
 // medians returns a cell for each system.
@@ -254,8 +229,8 @@ func number(v float64) string {
 	return fmt.Sprintf("%.2f", v)
 }
 
-// publish writes the comparison and the plot. With a page, the costs go into a file beside the raw results.
-func (r *results) publish(raw, page, plotFile string) error {
+// publish writes the comparison and the plot.
+func (r *results) publish(page, plotFile string) error {
 	if len(r.Runs) == 0 {
 		return errors.New("no workload has run")
 	}
@@ -263,14 +238,6 @@ func (r *results) publish(raw, page, plotFile string) error {
 		if err := r.plot(plotFile); err != nil {
 			return fmt.Errorf("plot: %w", err)
 		}
-	}
-	if page == "" {
-		fmt.Print(r.table(), "\n", r.costs())
-		return nil
-	}
-	costs := "# CPU time and tail latency\n\n" + r.origin() + r.costs()
-	if err := os.WriteFile(strings.TrimSuffix(raw, ".json")+".md", []byte(costs), 0o644); err != nil {
-		return err
 	}
 	table := tableOf(r.Runs[len(r.Runs)-1].Workload)
 	return writePage(page, "<!-- "+table+": begin -->", "<!-- "+table+": end -->", r.table())

@@ -53,7 +53,6 @@ type workload struct {
 	defaults  bool          // it runs on system.defaults
 	secure    bool          // it runs on system.secure instead
 	oneRound  bool          // it takes too long for more
-	withP99   bool          // the report has a row for the p99 of the same runs
 	skipsNATS bool
 
 	otherClients []workload // the same with other clients of Conclave, which share the runs of the other systems

@@ -54,8 +54,7 @@ function serve(id: string, http: string, peer: string, ...flags: string[]): Prom
 }
 
 function startProxy(): Promise<void> {
-  const site = /```nginx\n(.*?)```/s
-    .exec(readFileSync(join(import.meta.dirname, '../../docs/proxy.md'), 'utf8'))![1]!
+  const site = readFileSync(join(import.meta.dirname, '../../deploy/proxies/nginx.conf'), 'utf8')
     .replaceAll(/n\d\.internal:7400/g, plain!)
     .replace('listen 443', `listen ${proxy}`)
     .replaceAll(/\/etc\/ssl\/rooms\.\w+/g, 'n1.pem')

@@ -13,11 +13,11 @@ var (
 	quoted    = regexp.MustCompile("`(Test\\w+)`")
 )
 
-// Who moves here reads docs/migrating.md: every row of its tables has a test that
+// Every row of the tables in docs/contributing/vendors.md has a test that
 // shows it, and every test that bears a vendor's name has its row.
 func TestMigrating_rows_and_tests_match(t *testing.T) {
 	t.Chdir(root)
-	page, err := os.ReadFile("docs/migrating.md")
+	page, err := os.ReadFile("docs/contributing/vendors.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,12 +45,12 @@ func TestMigrating_rows_and_tests_match(t *testing.T) {
 	tests := declaredTests(t)
 	for name, path := range tests {
 		if ofVendors.MatchString(name) && !named[name] {
-			t.Errorf("%s: docs/migrating.md has no row for %s", path, name)
+			t.Errorf("%s: docs/contributing/vendors.md has no row for %s", path, name)
 		}
 	}
 	for name := range named {
 		if tests[name] == "" {
-			t.Errorf("docs/migrating.md names %s, which does not exist", name)
+			t.Errorf("docs/contributing/vendors.md names %s, which does not exist", name)
 		}
 	}
 }

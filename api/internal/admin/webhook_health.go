@@ -159,17 +159,18 @@ func (s *Handlers) webhookProblems(advice bool) (all []wire.WebhookProblem) {
 }
 
 func webhookDesc(name, help string, labels ...string) *prometheus.Desc {
-	return prometheus.NewDesc("conclave_webhook_"+name, help, append([]string{"webhook"}, labels...), nil)
+	return prometheus.NewDesc(name, help, append([]string{"webhook"}, labels...), nil)
 }
 
 var (
-	descWebhookPaused    = webhookDesc("paused", "1 while a webhook sends nothing, as after a restore.")
-	descWebhookWaiting   = webhookDesc("waiting", "Deliveries that wait.")
-	descWebhookWaited    = webhookDesc("waiting_seconds", "How long the oldest delivery has waited.")
-	descWebhookBytes     = webhookDesc("bytes", "Bytes that the webhook keeps.")
-	descWebhookLimit     = webhookDesc("bytes_limit", "Above so many bytes, deliveries are dropped.")
-	descWebhookDelivered = webhookDesc("delivered_total", "Deliveries that the receiver has taken.")
-	descWebhookDropped   = webhookDesc("dropped_total", "Results that the receiver will never get.", "reason")
+	descWebhookPaused    = webhookDesc("conclave_webhook_paused", "1 while a webhook sends nothing, as after a restore.")
+	descWebhookWaiting   = webhookDesc("conclave_webhook_waiting", "Deliveries that wait.")
+	descWebhookWaited    = webhookDesc("conclave_webhook_waiting_seconds", "How long the oldest delivery has waited.")
+	descWebhookBytes     = webhookDesc("conclave_webhook_bytes", "Bytes that the webhook keeps.")
+	descWebhookLimit     = webhookDesc("conclave_webhook_bytes_limit", "Above so many bytes, deliveries are dropped.")
+	descWebhookDelivered = webhookDesc("conclave_webhook_delivered_total", "Deliveries that the receiver has taken.")
+	descWebhookDropped   = webhookDesc("conclave_webhook_dropped_total",
+		"Results that the receiver will never get.", "reason")
 )
 
 // webhookCollector reports the webhooks of the node's state. So all nodes have the same figures.

@@ -173,13 +173,13 @@ func TestDeploy_the_names_of_metrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page := readFile(t, "../../../docs/monitoring.md")
+	page := readFile(t, "../../../docs/reference/metrics.md")
 	served, ours := map[string]bool{}, 0
 	for _, m := range regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)`).FindAllStringSubmatch(string(metrics), -1) {
 		name := m[1]
 		if strings.HasPrefix(name, "conclave_") {
 			if ours++; !strings.Contains(page, "`"+name+"`") {
-				t.Errorf("docs/monitoring.md does not have %s", name)
+				t.Errorf("docs/reference/metrics.md does not have %s", name)
 			}
 		}
 		if m[2] == "histogram" {

@@ -93,7 +93,7 @@ func (e dayEvent) play(t *testing.T, calls, percent int) burstResult {
 	}
 	l := startLimited(t, 3, strings.Fields(flags)...)
 	if e.proxy != "" {
-		config := proxyBlocks(t, e.proxy)[0]
+		config := proxyConfig(t, e.proxy)
 		if e.proxy == "haproxy" { // the recipe's limits are those for one core
 			config = "global\n nbthread 1\n" + config
 		}

@@ -72,10 +72,10 @@ func TestBenchOverload(t *testing.T) {
 		factors                                  []int
 	}{
 		{name: "direct", factors: []int{1, 2, 5, 10}},
-		{"nginx", "nginx", proxyBlocks(t, "nginx")[0], "https", "/conclave", trustsProxy, []int{2, 5}},
+		{"nginx", "nginx", proxyConfig(t, "nginx"), "https", "/conclave", trustsProxy, []int{2, 5}},
 		// Clients reach these two without TLS, whose handshakes would take more CPU time than a small machine has left.
-		{"traefik", "traefik", proxyBlocks(t, "yaml")[0], "http", "/conclave", trustsProxy, []int{5}},
-		{"haproxy", "haproxy", proxyBlocks(t, "haproxy")[0], "http", "/conclave", trustsProxy, []int{2, 5}},
+		{"traefik", "traefik", proxyConfig(t, "traefik"), "http", "/conclave", trustsProxy, []int{5}},
+		{"haproxy", "haproxy", proxyConfig(t, "haproxy"), "http", "/conclave", trustsProxy, []int{2, 5}},
 		{"tcp", "haproxy", proxyProtocol, "https", "", "--proxy-protocol 127.0.0.1/32", []int{5}},
 	} {
 		t.Run(setUp.name, func(t *testing.T) {

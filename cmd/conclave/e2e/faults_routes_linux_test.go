@@ -60,7 +60,7 @@ func startForRoutes(t *testing.T, nodes int, flags ...string) *limited {
 // startBehindNginx uses the manual's recipe, with another method of balancing the sockets.
 func startBehindNginx(t *testing.T, method string) *limited {
 	const upstream = "upstream conclave_sockets {"
-	config := proxyBlocks(t, "nginx")[0]
+	config := proxyConfig(t, "nginx")
 	if !strings.Contains(config, upstream) {
 		t.Fatal("the recipe has no upstream for sockets")
 	}

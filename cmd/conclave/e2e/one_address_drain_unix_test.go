@@ -39,7 +39,7 @@ func TestProxy_HAProxy_tells_a_stopping_node_from_a_failed_one(t *testing.T) {
 		" ssl crt /etc/ssl/rooms.pem alpn http/1.1", "", "port 7600 check-ssl inter 2s", "inter 500ms",
 		"default-server ssl ca-file /etc/conclave/ca.crt sni str(localhost) verifyhost localhost", "",
 		"    option httpchk\n", "    option httpchk\n    timeout check 1m\n",
-	).Replace(proxyBlocks(t, "haproxy")[0]), "")
+	).Replace(proxyConfig(t, "haproxy")), "")
 
 	failing.Store(true)
 	c.nodes[0].signal(syscall.SIGTERM)

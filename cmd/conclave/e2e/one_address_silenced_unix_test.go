@@ -37,7 +37,7 @@ func TestProduction_behind_HAProxy_with_automatic_SNI(t *testing.T) {
 	tier.Exhaustive(t)
 	t.Parallel()
 	// No certificate has this name. The line applies to the WebSocket too.
-	config := strings.Replace(proxyBlocks(t, "haproxy")[0], "option forwardfor",
+	config := strings.Replace(proxyConfig(t, "haproxy"), "option forwardfor",
 		"http-request set-header Host rooms.localhost", 1)
 	b := startBalanced(t, "haproxy", automaticSNI+config)
 	b.awaitProxy()
@@ -54,15 +54,15 @@ func TestProduction_behind_one_address_open_connections_fall_silent(t *testing.T
 	}
 	// The proxies get a certificate instead of obtaining one, and the nodes have no admin port.
 	for program, config := range map[string]string{
-		"nginx":   proxyBlocks(t, "nginx")[0],
-		"haproxy": proxyBlocks(t, "haproxy")[0],
+		"nginx":   proxyConfig(t, "nginx"),
+		"haproxy": proxyConfig(t, "haproxy"),
 		"caddy": strings.NewReplacer(
 			"tls {", "tls /etc/ssl/rooms.crt /etc/ssl/rooms.key {", "health_port 7600", "",
-		).Replace(proxyBlocks(t, "caddyfile")[0]),
+		).Replace(proxyConfig(t, "caddy")),
 		"traefik": strings.NewReplacer(
 			"tls:\n", "tls:\n  certificates: [{certFile: /etc/ssl/rooms.crt, keyFile: /etc/ssl/rooms.key}]\n",
 			"certResolver: acme, ", "", "port: 7600, ", "", "rooms.example.com", "localhost",
-		).Replace(proxyBlocks(t, "yaml")[0]),
+		).Replace(proxyConfig(t, "traefik")),
 	} {
 		t.Run(program, func(t *testing.T) {
 			t.Parallel()

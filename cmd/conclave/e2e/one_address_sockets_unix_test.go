@@ -21,7 +21,7 @@ func TestProduction_behind_one_address_sockets_keep_their_locks(t *testing.T) {
 	tier.Long(t)
 	tier.Exhaustive(t)
 	tier.OnlyGo(t)
-	nginx := proxyBlocks(t, "nginx")[0]
+	nginx := proxyConfig(t, "nginx")
 	faults := map[string]func(*balanced){
 		"rolling restart": func(b *balanced) {
 			for _, n := range b.nodes {
@@ -32,7 +32,7 @@ func TestProduction_behind_one_address_sockets_keep_their_locks(t *testing.T) {
 		"frozen": func(b *balanced) { b.other(b.leader()).signal(syscall.SIGSTOP) },
 	}
 	for _, setUp := range []struct{ name, program, config string }{
-		{"HAProxy", "haproxy", proxyBlocks(t, "haproxy")[0]},
+		{"HAProxy", "haproxy", proxyConfig(t, "haproxy")},
 		{"nginx", "nginx", nginx},
 		{"nginx without TLS", "nginx", strings.ReplaceAll(nginx, "https://", "http://")},
 	} {
@@ -67,7 +67,7 @@ func TestProduction_behind_nginx_the_script_loads_while_a_node_is_down(t *testin
 	tier.Long(t)
 	tier.Exhaustive(t)
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
-		b := startBalanced(t, "nginx", strings.ReplaceAll(proxyBlocks(t, "nginx")[0], "https://", "http://"))
+		b := startBalanced(t, "nginx", strings.ReplaceAll(proxyConfig(t, "nginx"), "https://", "http://"))
 		b.other(b.leader()).signal(signal)
 		browser := &http.Client{Transport: &http.Transport{TLSClientConfig: trusting(t, b.ca)}, Timeout: patience}
 		t.Cleanup(browser.CloseIdleConnections)
@@ -88,7 +88,7 @@ func TestProduction_behind_nginx_the_script_loads_while_a_node_is_down(t *testin
 func TestProxy_behind_HAProxy_a_room_is_exported_with_a_CA(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	b := startBalanced(t, "haproxy", proxyBlocks(t, "haproxy")[0])
+	b := startBalanced(t, "haproxy", proxyConfig(t, "haproxy"))
 	if _, err := b.visit().Put(t.Context(), "lunch", "pizza"); err != nil {
 		t.Fatal(err)
 	}

@@ -124,7 +124,6 @@ func TestProduction_behind_one_address_a_node_fails(t *testing.T) {
 	tier.Long(t)
 	tier.Exhaustive(t)
 	tier.OnlyGo(t)
-	block := func(name string) string { return proxyBlocks(t, name)[0] }
 	faults := map[string]func(b *balanced, n *testNode){
 		"killed":  func(_ *balanced, n *testNode) { n.kill() },
 		"cut off": func(b *balanced, n *testNode) { b.t.Cleanup(b.links[n].hold()) },
@@ -134,9 +133,9 @@ func TestProduction_behind_one_address_a_node_fails(t *testing.T) {
 		name, program, config, prefix string
 		limit                         time.Duration
 	}{
-		{"HAProxy", "haproxy", block("haproxy"), "/conclave", 5 * time.Second},
+		{"HAProxy", "haproxy", proxyConfig(t, "haproxy"), "/conclave", 5 * time.Second},
 		{"HAProxy for TCP", "haproxy", tcpBalancer, "", 10 * time.Second},
-		{"nginx", "nginx", block("nginx"), "/conclave", 15 * time.Second},
+		{"nginx", "nginx", proxyConfig(t, "nginx"), "/conclave", 15 * time.Second},
 	} {
 		for name, fail := range faults {
 			t.Run(setUp.name+", "+name, func(t *testing.T) {

@@ -173,7 +173,7 @@ tee -a pebble/root.crt "$SSL_CERT_FILE" </srv/ca.crt >/dev/null
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := findProxy(t, strings.ToLower(name))
-			block := strings.ReplaceAll(commandsUnder(t, "../../../docs/proxy.md", name)[0], "/etc/conclave/", "/srv/")
+			block := strings.ReplaceAll(proxyConfig(t, strings.ToLower(name)), "/etc/conclave/", "/srv/")
 			// Only n2 runs, so the proxy must also avoid the nodes that are down.
 			inWorld(t, "proxy="+path+"\ncat >block.yaml <<'END'\n"+block+`END
 install_conclave

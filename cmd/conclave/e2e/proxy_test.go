@@ -19,13 +19,12 @@ import (
 	"conclave/internal/tier"
 )
 
-// proxyBlocks returns the blocks of docs/proxy.md in one language.
-func proxyBlocks(t *testing.T, language string) (blocks []string) {
-	page := readFile(t, "../../../docs/proxy.md")
-	for _, match := range regexp.MustCompile("(?s)```"+language+"(.*?)```").FindAllStringSubmatch(page, -1) {
-		blocks = append(blocks, match[1])
+// proxyConfig returns the configuration that deploy/proxies has for a proxy.
+func proxyConfig(t *testing.T, proxy string) string {
+	files := map[string]string{
+		"nginx": "nginx.conf", "haproxy": "haproxy.cfg", "caddy": "Caddyfile", "traefik": "traefik.yaml",
 	}
-	return blocks
+	return readFile(t, "../../../deploy/proxies/"+files[proxy])
 }
 
 // startNginx runs nginx with the manual's limits and the content of an http block until the test ends. It returns
@@ -36,7 +35,7 @@ func startNginx(t *testing.T, program, block, addr string) (log *lockedBuffer) {
 		block += kind + "_temp_path " + kind + ";\n"
 	}
 	saveFile(t, filepath.Join(dir, "nginx.conf"),
-		"daemon off; master_process off; pid pid; error_log stderr warn;"+proxyBlocks(t, "nginx")[1]+
+		"daemon off; master_process off; pid pid; error_log stderr warn;"+commandsUnder(t, "../../../docs/proxy.md", "nginx")[0]+
 			"http { access_log off;\n"+block+"}")
 	log = new(lockedBuffer)
 	nginx := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf")
@@ -76,7 +75,7 @@ func startEchoingNginx(t *testing.T) (addr string, log *lockedBuffer) {
 	}))
 	t.Cleanup(echo.Close)
 	block := regexp.MustCompile(`proxy_read_timeout (\w+);`).
-		ReplaceAllString(proxyBlocks(t, "nginx")[0], "$0 add_header Read-Timeout $1;")
+		ReplaceAllString(proxyConfig(t, "nginx"), "$0 add_header Read-Timeout $1;")
 	block = regexp.MustCompile(`(?m)^ *(ssl_|proxy_ssl_(verify|trusted)).*`).ReplaceAllString(block, "")
 	block = regexp.MustCompile(`n\d\.internal:7400`).ReplaceAllString(block, echo.Listener.Addr().String())
 	addr = freeAddr(t)
@@ -145,7 +144,7 @@ func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
 	n.ca = filepath.Join(certs, trustedFile)
 	n.start()
 	n.ready()
-	block := proxyBlocks(t, "nginx")[0]
+	block := proxyConfig(t, "nginx")
 	block = regexp.MustCompile(`n\d\.internal:7400`).ReplaceAllString(block, n.http)
 	addr := freeAddr(t)
 	startNginx(t, program, strings.NewReplacer(

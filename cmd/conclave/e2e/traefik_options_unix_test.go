@@ -19,7 +19,7 @@ func TestProduction_the_block_for_Traefik_keeps_client_certificates(t *testing.T
 	tier.Long(t)
 	tier.Exhaustive(t)
 	t.Parallel()
-	block := proxyBlocks(t, "yaml")[0]
+	block := proxyConfig(t, "traefik")
 	advice := regexp.MustCompile(`# (clientAuth: .*)`).FindStringSubmatch(block)
 	if advice == nil {
 		t.Fatal("the block does not show where to copy clientAuth")
