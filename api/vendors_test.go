@@ -14,7 +14,7 @@ import (
 	"conclave/internal/memnet"
 )
 
-// These tests check on the wire what users of other vendors' stores rely on, and what they ask for. docs/migrating.md
+// These tests check on the wire what users of other vendors' stores rely on, and what they ask for. docs/contributing/vendors.md
 // names them.
 
 // Test100ms_ListenersGetInitialValuesAndAllChanges: a key change listener is called

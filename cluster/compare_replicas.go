@@ -193,7 +193,8 @@ func (d *divergence) judge(p *hashPoint, servers []raft.Server) error {
 	case right == "" && said == voters && len(count) > 1 && !p.reported[""]:
 		p.reported[""] = true
 		d.disagreements++
-		d.log.Error("the replicas' states differ, and no majority has the same state", "index", p.index)
+		d.log.Error("the replicas' states differ, and no majority has the same state; stop writing, and "+
+			"recover the cluster from the node with the most complete data (docs/troubleshooting.md)", "index", p.index)
 	case right == "" || p.own == "":
 		return nil
 	case p.own != right:

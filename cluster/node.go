@@ -137,7 +137,9 @@ func Open(cfg Config) (*Node, error) {
 	}
 	if old.any && !old.ended && n.machine.View().Rules() == fsm.FirstRules {
 		n.env.log.Warn("this directory is from release 0.1.0: as soon as a majority runs this version, " +
-			"that release cannot read the data any more; to keep a way back, stop all nodes and copy their directories")
+			"that release cannot read the data any more; to keep a way back, stop all nodes and copy their directories; " +
+			"the two releases cannot share a cluster, so start all nodes with the same one, and empty no directory; " +
+			"a retry older than a client's last 192 responses then gets unknown_outcome")
 	}
 	events := make(chan raft.Observation, 64)
 	n.observer = raft.NewObserver(events, false, func(o *raft.Observation) bool {

@@ -8,7 +8,7 @@ import (
 )
 
 // What users of in-call stores ask for and none of these has, where it is up to
-// the state. docs/migrating.md names these tests; the guarantees' own go deeper.
+// the state. docs/contributing/vendors.md names these tests; the guarantees' own go deeper.
 
 func TestUsersAsk_CompareAndSet(t *testing.T) {
 	w := newWorld(t)

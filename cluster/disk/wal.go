@@ -32,7 +32,8 @@ func (d *Folder) convertWAL() error {
 	}
 	dir := filepath.Join(d.dir, walDir)
 	if string(store) == "wal" {
-		d.options.Logger.Warn("moving the log from wal/ to raft.db, once; --log-store wal cannot read it afterwards")
+		d.options.Logger.Warn("moving the log from wal/ to raft.db, once, which needs space for a second copy; " +
+			"--log-store wal cannot read it afterwards")
 		if err := copyWAL(dir, d.db); err != nil {
 			return err
 		}

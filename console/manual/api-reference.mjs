@@ -91,7 +91,7 @@ function describeOperation(resolve, path, method, operation, shared) {
     request && `Request body: ${request}.`,
     table(['field', 'type', 'description'], requestFields),
     table(['status', 'description', 'body'], successes),
-    errors.length && `[Errors](../errors.md#errors): ${errors.join(', ')}.`,
+    errors.length && `[Errors](errors.md): ${errors.join(', ')}.`,
   ]
 }
 

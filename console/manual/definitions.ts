@@ -4,7 +4,7 @@ import type { Definition, Found, Section } from './search.js'
 import { stemsOf } from './words.js'
 
 /** The pages that define error codes, limits and the words of a policy. Many of those names are plain words. */
-const dictionaries = /^(errors|limits|policies)\./
+const dictionaries = /^(reference\/(errors|limits)|policies)\./
 
 /** Other pages repeat a name after the page that defines it. */
 function rank(url: string, name: string): number {

@@ -3,10 +3,6 @@ import { decorate, markFlag } from './code.js'
 import { connectSearch } from './search-box.js'
 import { labelCells, markLongNames } from './tables.js'
 
-// A link with an id stands for a section that has moved to another page.
-const moved = document.getElementById(location.hash.slice(1))
-if (moved instanceof HTMLAnchorElement) location.replace(moved.href)
-
 const narrow = matchMedia('(max-width: 860px)')
 const pages = document.querySelector('details')!
 const foldIfNarrow = () => (pages.open = !narrow.matches)

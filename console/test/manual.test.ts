@@ -89,8 +89,6 @@ test.skipIf(!hasBrowser)(
     page.on('console', message => message.type() === 'error' && faults.push(message.text()))
     page.on('pageerror', error => faults.push(error.message))
 
-    await page.goto(`${site}operations.html#memory`, { waitUntil: 'commit' })
-    await page.waitForURL(`${site}sizing.html#memory`)
     await page.goto(site)
     await page.keyboard.press('/')
     await page.keyboard.insertText('kept messages <img src=x>')
@@ -113,7 +111,7 @@ test.skipIf(!hasBrowser)(
     expect(await page.$eval('.table', table => table.scrollWidth - table.clientWidth)).toBe(0)
 
     await page.setViewportSize(narrow)
-    for (const url of ['errors.html', 'reference/server.html', 'benchmarks.html']) {
+    for (const url of ['reference/errors.html', 'reference/server.html', 'benchmarks.html']) {
       await page.goto(site + url)
       const cutOff = await page.$$eval('.table, pre', all =>
         all.filter(block => block.scrollWidth > block.clientWidth).map(block => block.textContent),
@@ -173,6 +171,6 @@ test.skipIf(!hasBrowser)('Enter waits for the index, Back keeps the search, and 
   await page.goto(`${site}design.html`)
   expect(await page.locator('main').innerText()).not.toContain('in the source')
   await page.locator('.footnote').first().click()
-  await page.locator('.footnotes li:target', { hasText: /\.go$/ }).waitFor()
+  await page.locator('.footnotes li:target', { hasText: /\.md$/ }).waitFor()
   await expectAccessible(page)
 })

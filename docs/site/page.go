@@ -49,7 +49,6 @@ func parse(manual fs.FS, source string, markup []byte) (*page, error) {
 	p := &page{URL: urlOf(source), source: source}
 	document := markdown.Parser().Parse(text.NewReader(markup))
 	p.outline(document, markup)
-	keepMovedAnchors(document, markup)
 	p.resolveLinks(manual, document)
 	var html bytes.Buffer
 	if err := markdown.Renderer().Render(&html, markup, document); err != nil {
@@ -101,28 +100,6 @@ func (p *page) addToGroup(block ast.Node, markup []byte) {
 			g.Links = append(g.Links, link{plainText(first, markup), urlOf(target)})
 		}
 	}
-}
-
-var movedAnchor = regexp.MustCompile(`^<a id="([\w-]+)">$`)
-
-// keepMovedAnchors handles `<a id="old"></a>[Title](new.md#title)`, which stands for a section that has moved. The link
-// gets the old anchor, and the page's script follows it for a reader who arrives there.
-func keepMovedAnchors(document ast.Node, markup []byte) {
-	anchor := ""
-	_ = ast.Walk(document, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
-		switch n := n.(type) {
-		case *ast.RawHTML:
-			if m := movedAnchor.FindSubmatch(n.Segments.Value(markup)); m != nil {
-				anchor = string(m[1])
-			}
-		case *ast.Link:
-			if entering && anchor != "" {
-				n.SetAttributeString("id", anchor)
-				anchor = ""
-			}
-		}
-		return ast.WalkContinue, nil
-	})
 }
 
 // resolveLinks points relative links at the site. A link to a file of the source tree that the site does not have

@@ -14,17 +14,13 @@ var (
 	fencedCode   = regexp.MustCompile("(?ms)^ *```.*?^ *```|`[^`\n]*`")
 	markdownLink = regexp.MustCompile(`\]\(([^)\s:]+)\)`) // without a scheme
 	anyHeading   = regexp.MustCompile(`(?m)^#+ (.*)$`)
-	movedAnchor  = regexp.MustCompile(`<a id="([^"]+)"></a>\[`) // before the link to a section's new place
 	notInAnchor  = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
-// anchors returns the anchors that GitHub makes of a page's headings, and those of sections that have moved.
+// anchors returns the anchors that GitHub makes of a page's headings.
 func anchors(page []byte) (all []string) {
 	for _, m := range anyHeading.FindAllSubmatch(page, -1) {
 		all = append(all, strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(string(m[1])), ""), " ", "-"))
-	}
-	for _, m := range movedAnchor.FindAllSubmatch(page, -1) {
-		all = append(all, string(m[1]))
 	}
 	return all
 }
@@ -39,7 +35,7 @@ func TestManual_published_anchors_keep_working(t *testing.T) {
 	for _, link := range strings.Fields(string(published)) {
 		file, anchor, _ := strings.Cut(link, "#")
 		if page, _ := os.ReadFile(file); !slices.Contains(anchors(page), anchor) {
-			t.Errorf(`%s is gone: put <a id=%q></a> before a link to its new place`, link, anchor)
+			t.Errorf("%s is gone: keep that heading", link)
 		}
 	}
 }

@@ -59,6 +59,9 @@ func Command() *cobra.Command {
 the time from a request to its response. The run opens its own rooms and ends them
 afterwards. Ctrl-C ends a run early, and prints what was measured until then.
 
+Errors are counted after safe retries, and "no_answer" means no response within --patience.
+"not begun" are operations that were due but had not started at the end: use more connections.
+
 Without --rate each connection sends the next request when the last one has its response,
 so a slow cluster gets fewer requests. With --rate operations are due at that rate,
 however fast the cluster responds, and the time of each counts from when it was due. So
