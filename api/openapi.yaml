@@ -3734,7 +3734,7 @@ components:
         own_locks: {type: boolean, description: Send only the locks that this peer holds or waits for.}
         rights: {type: boolean, description: "Send the rules of the caller's role in the response, and again when they change."}
         floors: {type: boolean, description: "The client's writes will have a `floor`. It then reserves 2 KiB for its responses instead of 16 KiB."}
-        heartbeat_timeout_ms: {type: integer, format: int64, description: "The silence after which the node counts this connection as broken. The node clamps it to between 6000 and three times `ping_ms`, which is the default."}
+        heartbeat_timeout_ms: {type: integer, format: int64, description: "The silence after which the node counts this connection as broken. The node clamps it to between 6000 and three times `ping_ms`, which is the default. It pings after a third of this time. Time in which it does not read the socket does not count, and after a snapshot or a burst of 32 KiB, the timeout applies again from the next pong."}
         lasting: {type: boolean, description: Make the room persistent.}
         silence_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
         grace_ms: {type: integer, format: int64, minimum: 0, maximum: 600000}

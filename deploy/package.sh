@@ -17,7 +17,7 @@ manual() {
   cp --parents --no-preserve=mode -t "$1" LICENSE NOTICE ./*.md api/openapi.yaml docs/*.{md,svg,png} \
     docs/guides/*.{md,go} docs/reference/*.md bench/results/*.md sdk/{,*/}README.md deploy/README.md \
     deploy/systemd/*.{service,env} deploy/{docker,prometheus,kubernetes}/*.yaml deploy/grafana/*.json \
-    deploy/helm/*.{yaml,json} deploy/helm/templates/* deploy/proxies/*
+    deploy/helm/*.{yaml,json} deploy/helm/templates/* deploy/proxies/* deploy/login-services.yaml
 }
 
 archive() {

@@ -1,12 +1,14 @@
 package fsm
 
 import (
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// life is a room whose session and peer ada a transition of docs/lifecycle.md is
+// life is a room whose session and peer ada a transition of docs/reference/transitions.md is
 // about.
 type life struct {
 	*world
@@ -103,7 +105,7 @@ func (l *life) nodeDies() {
 	l.took(l.propose(&LogEntry{Controls: controls}))
 }
 
-// TestLifecycle makes each transition of docs/lifecycle.md happen: the page has
+// TestLifecycle makes each transition of docs/reference/transitions.md happen: the page has
 // these, with these events and reasons, and no others.
 func TestLifecycle(t *testing.T) {
 	const (
@@ -195,27 +197,24 @@ func TestLifecycle(t *testing.T) {
 	l.join = joinCommand("r")
 	transition("the node that serves it dies", l, l.peer, l.joins, l.nodeDies)
 
-	page, err := os.ReadFile("../docs/lifecycle.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	shown := map[string]bool{}
-	for block := range strings.SplitSeq(string(page), "\n\n") {
-		if !strings.HasPrefix(block, "| from ") { // only these tables list transitions
-			continue
-		}
-		for _, row := range strings.Split(strings.TrimSpace(block), "\n")[2:] {
-			shown[row] = true
+	// The page is what has happened here.
+	want := "# State transitions\n\n[Sessions and peers](../lifecycle.md) explains these states. `hello` is the first " +
+		"request on a WebSocket, and 1000 and\n4105 are close codes.\n"
+	for _, heading := range []string{"A session", "A peer"} {
+		want += "\n## " + heading + "\n\n| from | to | cause | events | reason |\n| --- | --- | --- | --- | --- |\n"
+		for _, row := range slices.Sorted(maps.Keys(rows)) {
+			if ofPeer := strings.Contains(row, "tached |"); ofPeer == (heading == "A peer") {
+				want += row + "\n"
+			}
 		}
 	}
-	for row := range rows {
-		if !shown[row] {
-			t.Errorf("this happens, and docs/lifecycle.md does not say so:\n%s", row)
+	const page = "../docs/reference/transitions.md"
+	if os.Getenv("UPDATE") != "" {
+		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
 		}
 	}
-	for row := range shown {
-		if !rows[row] {
-			t.Errorf("docs/lifecycle.md says this, and it did not happen:\n%s", row)
-		}
+	if got, err := os.ReadFile(page); err != nil || strings.ReplaceAll(string(got), "\r", "") != want {
+		t.Errorf("%s differs from what happens (%v). If that is intended, set UPDATE=1. It would be:\n%s", page, err, want)
 	}
 }

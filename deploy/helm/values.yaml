@@ -42,14 +42,15 @@ tls:
     nodes: 5
     # Additional host names under which clients reach the nodes.
     dnsNames: []
-    # While you replace the CA: a secret whose tls.crt has another CA that the nodes also trust.
+    # While you replace the CA: a secret whose tls.crt has another CA that the nodes also trust. Copy the secret
+    # NAME-ca, and name the copy here. Then delete the original, renew the certificates (cmctl renew), and unset this.
     alsoTrustSecret: ""
 
 # The web origins whose pages may connect, such as https://app.example.com.
 corsOrigins: []
 # The networks (CIDR) of HTTP proxies, such as the ingress controller, whose X-Forwarded-For header is trusted.
 trustedProxies: []
-# The networks (CIDR) of TCP load balancers that send the PROXY protocol.
+# The networks (CIDR) of TCP load balancers that send the PROXY protocol. They must not contain your pods.
 proxyProtocol: []
 # How long idle HTTP connections stay open. It must exceed the keep-alive time of your load balancer.
 idleTimeoutSeconds: 120
@@ -91,7 +92,8 @@ httpRoute:
   # The gateways, as {name, namespace, sectionName}.
   parentRefs: []
   hostnames: []
-  # A config map with the ca.crt that verifies the nodes. The default is NAME-ca.
+  # A config map with the ca.crt that verifies the nodes. The default is NAME-ca. Create it with
+  #   kubectl create configmap conclave-ca -n conclave --from-file certs/ca.crt
   caConfigMap: ""
 
 # Each node writes scheduled backups. Without a url, they stay in the cluster. To save one outside of it, run
@@ -168,8 +170,10 @@ nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 podAnnotations: {}
+# Beside Istio, add sidecar.istio.io/inject: "false", because the nodes must connect directly.
 podLabels: {}
 
+# On OpenShift, which refuses a fixed user id, set runAsUser, runAsGroup and fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

@@ -133,6 +133,9 @@ export const isInexact = (o: unknown) => isRounded([o], 0)
 /**
  * Returns the digits that the servers have for a member of an object or array, if JavaScript has rounded that number.
  * Otherwise it returns `undefined`. The object must be one of a room, such as an entry, or of `parseJSON`.
+ *
+ * `change` keeps those digits while you edit other fields of the draft. A fraction that you copy, as in `{ ...value }`,
+ * is written as the double that you saw. `change` refuses to read a rounded integer, and `add` returns `NaN` for one.
  */
 export const exactNumber = (holder: object, member: string): string | undefined => inexact.get(holder)?.get(member)
 

@@ -109,7 +109,14 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     return this.core.connection.lastError
   }
 
-  /** True while one of the app's writes has no outcome: it has neither been applied nor failed. */
+  /**
+   * True while one of the app's writes has no outcome: it has neither been applied nor failed.
+   *
+   * When the user follows a link, reloads or closes the page, a connected client sends all waiting writes at once. If
+   * the navigation is cancelled or the user comes back, a conflicting write is retried, possibly after later writes. It
+   * fails with `conflict` instead if their order matters: they share a key, one uses a prefix, or the later one releases
+   * a lock. Messages and atomic operations that went with it are never applied after later writes either.
+   */
   get saving(): boolean {
     return this.core.writer.unsaved > 0
   }

@@ -134,7 +134,12 @@ export class Store<S extends object> {
     return this.getState()
   }
 
-  /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
+  /**
+   * Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes.
+   *
+   * Keys that are created in the same revision are sorted by name. That applies to one `transact`, and can apply to a
+   * burst of more than ten new keys, or more than 200 with `deadline: Infinity`.
+   */
   entries<P extends PrefixOf<S>>(prefix: P): Items<S, P> {
     if (this.core.writer.running) {
       return this.list(prefix).map(item => this.lazily(item, 'value', item.key)) as readonly Item[] as Items<S, P>
@@ -239,7 +244,12 @@ export class Store<S extends object> {
     }
   }
 
-  /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
+  /**
+   * Writes a value, whatever is there. Use `change` if the new value depends on the old one.
+   *
+   * If several waiting calls set the same key, the client may send only the last value. If that is accepted, they all
+   * succeed, and the policy never sees the earlier values.
+   */
   set<K extends KeyOf<S>>(key: K, value: S[K], options: SetOptions & CallOptions & WhileOption<S> = {}): Promise<void> {
     return this.attempt(async () => {
       const own = copy(value, key)
@@ -413,6 +423,9 @@ export class Store<S extends object> {
    * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
    * any key are applied only while the lock is held. Nothing else can write the locked key, not even this room. If the
    * lock is lost, `signal` aborts and the call rejects with `stale_fence`.
+   *
+   * If Chromium freezes a background tab that holds a lock or waits for one, the client disconnects, so that nobody
+   * waits for it. A waiter asks again when it wakes.
    *
    * The servers keep the lock while this peer is in the room. Locks are not reentrant: take further ones through the
    * handle, which refuses a key that it already holds.
