@@ -228,6 +228,9 @@ type Under<S, P extends string> = {
 /**
  * Returns the digits that the servers have for a member of an object or array, if JavaScript has rounded that number.
  * Otherwise it returns `undefined`. The object must be one of a room, such as an entry, or of `parseJSON`.
+ *
+ * `change` keeps those digits while you edit other fields of the draft. A fraction that you copy, as in `{ ...value }`,
+ * is written as the double that you saw. `change` refuses to read a rounded integer, and `add` returns `NaN` for one.
  */
 export declare const exactNumber: (holder: object, member: string) => string | undefined;
 /** Parses an object in JSON, such as an HTTP response, and notes the numbers that it has to round. */
@@ -479,7 +482,14 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
     get status(): Status;
     /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
     get error(): ConclaveError | undefined;
-    /** True while one of the app's writes has no outcome: it has neither been applied nor failed. */
+    /**
+     * True while one of the app's writes has no outcome: it has neither been applied nor failed.
+     *
+     * When the user follows a link, reloads or closes the page, a connected client sends all waiting writes at once. If
+     * the navigation is cancelled or the user comes back, a conflicting write is retried, possibly after later writes. It
+     * fails with `conflict` instead if their order matters: they share a key, one uses a prefix, or the later one releases
+     * a lock. Messages and atomic operations that went with it are never applied after later writes either.
+     */
     get saving(): boolean;
     /** Calls the listener when `saving` changes. Returns a function that ends this. */
     onSaving(listener: (saving: boolean) => void): () => void;
@@ -618,7 +628,12 @@ declare class Store<S extends object> {
     getState(): Readonly<S>;
     /** `JSON.stringify` writes the state, for example when an app keeps this object in Redux. */
     toJSON(): Readonly<S>;
-    /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
+    /**
+     * Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes.
+     *
+     * Keys that are created in the same revision are sorted by name. That applies to one `transact`, and can apply to a
+     * burst of more than ten new keys, or more than 200 with `deadline: Infinity`.
+     */
     entries<P extends PrefixOf<S>>(prefix: P): Items<S, P>;
     /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
     subscribe<K extends KeyOf<S>>(key: K, listener: (value: S[K]) => void): () => void;
@@ -638,7 +653,12 @@ declare class Store<S extends object> {
      * @returns A function that ends the subscription.
      */
     onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void, options?: TallyOptions): () => void;
-    /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
+    /**
+     * Writes a value, whatever is there. Use `change` if the new value depends on the old one.
+     *
+     * If several waiting calls set the same key, the client may send only the last value. If that is accepted, they all
+     * succeed, and the policy never sees the earlier values.
+     */
     set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions & CallOptions & WhileOption<S>): Promise<void>;
     /** Deletes a key. */
     delete<K extends KeyOf<S>>(key: K, options?: CallOptions & WhileOption<S>): Promise<void>;
@@ -673,6 +693,9 @@ declare class Store<S extends object> {
      * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
      * any key are applied only while the lock is held. Nothing else can write the locked key, not even this room. If the
      * lock is lost, `signal` aborts and the call rejects with `stale_fence`.
+     *
+     * If Chromium freezes a background tab that holds a lock or waits for one, the client disconnects, so that nobody
+     * waits for it. A waiter asks again when it wakes.
      *
      * The servers keep the lock while this peer is in the room. Locks are not reentrant: take further ones through the
      * handle, which refuses a key that it already holds.

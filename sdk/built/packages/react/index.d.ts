@@ -38,6 +38,10 @@ export interface RoomHooks<S extends object> {
     /**
      * Joins a room for its children, and leaves it one second after it unmounts. It renders `fallback` until the state
      * has loaded. If the servers refuse the client, it throws the error to the nearest error boundary.
+     *
+     * Waiting writes keep a former room open. They fail if the app supplies another user's token, or `token={undefined}`
+     * without a change of `room`. If a provider joins the same room anew, as after a change of `watch`, its writes wait for
+     * those of the old room, up to their deadline.
      */
     RoomProvider: (props: RoomProviderProps<S>) => JSX.Element;
     /** Returns the room itself, for everything that has no hook, such as `add`, `append`, `transact` and `send`. */
