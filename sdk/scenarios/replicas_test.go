@@ -120,17 +120,17 @@ func (f *fleet) checkTime(what string, took, limit time.Duration) {
 
 // fillCapacity has a key of its own, so the lock with the default key means nothing.
 func (f *fleet) fillCapacity() {
-	f.open("1", "2")
+	f.open("1", "2", "3")
 	_, err := f.http.Acquire(f.t.Context(), f.prefix+"1", "owner", conclave.TTL(time.Hour))
 	must(f.t, err)
 	r := f.start(2)
 	f.awaitServed(2, time.Time{}, r)
-	f.open("3")
+	served := f.roomsOf(r)
 	ended := time.Now()
-	must(f.t, f.http.EndRoom(f.t.Context(), f.prefix+"2"))
-	stopped := r.awaitSaid("stopped", "2", 1)[0]
+	must(f.t, f.http.EndRoom(f.t.Context(), f.prefix+served[0]))
+	stopped := r.awaitSaid("stopped", served[0], 1)[0]
 	f.checkTime("the handler of an ended room was stopped", stopped.Sub(ended), time.Second)
-	if started := r.awaitSaid("serving", "3", 1)[0]; started.Before(stopped) {
+	if started := r.awaitSaid("serving", "", 3)[2]; started.Before(stopped) {
 		f.t.Error("the replica has served three rooms at once")
 	}
 	if log := r.logTail(); len(log) > 0 {
