@@ -113,6 +113,20 @@ class Client:
         sums = await asyncio.gather(*(run(self._room.add, c["key"], 1) for _ in range(c["count"])))
         return {"span": max(sums) - min(sums) + 1}
 
+    async def series(self, c: Fields) -> Fields:
+        key = c["key"]
+
+        async def append(item: int) -> None:
+            try:
+                await self._room.append(key, [item])
+            except conclave.ConclaveError as error:
+                if error.code != "unknown_result":  # it was applied, and only the resulting list is unknown
+                    raise
+
+        await asyncio.gather(self._room.set(key, []), *map(append, range(c["count"])))
+        items = await self._room.get(key)
+        return {"length": len(items), "misplaced": sum(item != i for i, item in enumerate(items))}
+
     async def cancel(self, _: Fields) -> None:
         if self._scope:
             self._scope.cancel()

@@ -76,6 +76,12 @@ class Client {
       const sums = await Promise.all(Array.from({ length: c.count }, () => this.room.add(c.key, 1)))
       return { span: Math.max(...sums) - Math.min(...sums) + 1 }
     },
+    series: async ({ key, count }) => {
+      const emptied = this.room.set(key, [])
+      await Promise.all([emptied, ...Array.from({ length: count }, (_, i) => this.room.append(key, [i]))])
+      const list: number[] = await this.room.get(key)
+      return { length: list.length, misplaced: list.filter((item, i) => item !== i).length }
+    },
     cancel: async () => void this.waiting.abort(new ConclaveError('unavailable', 'the call was cancelled', 'safe')),
     check: async c => ({ value: JSON.stringify(await this.room.transact(tx => tx.get(c.key))) }),
     spend: async ({ key, alone }) => {
