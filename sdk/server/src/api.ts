@@ -54,6 +54,7 @@ export class RoomApi {
     readonly room: string,
     readonly options: RoomOptions = {},
     readonly held?: Holdings,
+    private readonly order = transport.orderOfHandle(),
     private readonly sawSession?: Call['sawSession'],
   ) {
     this.path = `/v1/rooms/${segment('room', room)}`
@@ -61,26 +62,26 @@ export class RoomApi {
 
   /** Returns the same routes for the holder of some locks. */
   holding(held: Holdings): RoomApi {
-    return new RoomApi(this.transport, this.room, this.options, held)
+    return new RoomApi(this.transport, this.room, this.options, held, this.order)
   }
 
   /** Returns the routes of another room, for the holder of these locks, if any. */
   other(room: string, options: RoomOptions = {}, held?: Holdings): RoomApi {
     if (options.session !== undefined) segment('session', options.session)
-    return new RoomApi(this.transport, room, options, held)
+    return new RoomApi(this.transport, room, options, held, this.order)
   }
 
   /** Returns the same routes with the options of `tx.room`, which add to those of the handle. */
   with({ session, lasting }: RoomOptions): RoomApi {
     if (!session && !lasting) return this
     const options = mergeOptions(this.room, this.options, { session, lasting })
-    return new RoomApi(this.transport, this.room, options, this.held, this.sawSession)
+    return new RoomApi(this.transport, this.room, options, this.held, this.order, this.sawSession)
   }
 
   /** Returns routes that stay in the session of their first read. */
   inOneSession(): RoomApi {
     const options = { ...this.options }
-    return new RoomApi(this.transport, this.room, options, this.held, session => {
+    return new RoomApi(this.transport, this.room, options, this.held, this.order, session => {
       options.session ??= session
     })
   }
@@ -139,13 +140,19 @@ export class RoomApi {
     return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 }
   }
 
-  /** Applies one operation, and returns its result. */
+  /** Applies one operation after the earlier ones of its key, and returns its result. */
   async write(operation: Clause): Promise<Clause> {
-    return (await this.txn({ operations: [operation] })).results[0] ?? {}
+    const { store, key } = operation
+    const name = typeof key === 'string' && `${this.room}\n${store}\n${key}`
+    const ordered = name ? { order: this.order, key: name, isAdd: operation.do === 'add' } : undefined
+    return (await this.txn({ operations: [operation] }, ordered)).results[0] ?? {}
   }
 
   /** Sends a transaction. Writes to held keys get their fences. */
-  txn({ conditions, operations, otherwise, rooms }: Transaction): Promise<{ applied: boolean; results: Clause[] }> {
+  txn(
+    { conditions, operations, otherwise, rooms }: Transaction,
+    ordered?: Call['ordered'],
+  ): Promise<{ applied: boolean; results: Clause[] }> {
     // biome-ignore lint/suspicious/noThenProperty: the protocol names this field
     const body = { if: conditions, then: operations.map(operation => this.fenced(operation)), else: otherwise, rooms }
     const query = { owner: this.held?.owner }
@@ -153,6 +160,7 @@ export class RoomApi {
     const kind = repeatable ? 'reads' : this.held ? 'locked' : 'writes'
     const spansRooms = operations.some(operation => operation.room !== undefined)
     const call: Call = { method: 'POST', path: '/txn', query, body, repeatable, spansRooms, returns: 'applied', kind }
+    call.ordered = ordered
     return this.change(call, { opens: !repeatable })
   }
 

@@ -10,8 +10,8 @@ import { canShare } from './runtime.js'
 /** The calls in flight fill several batches, so that the nodes work on one while this process reads another. */
 export const maxParts = 64
 /** In UTF-16 code units, of which each takes up to three bytes. A node refuses a part of more than 32 KiB. */
-const maxPartLength = 8 << 10
-const maxBatchLength = 128 << 10
+export const maxPartLength = 8 << 10
+export const maxBatchLength = 128 << 10
 /** After a batch has failed, requests go alone for a pause that grows with each failure in a row. */
 const firstPause = 250
 const longestPause = 60_000
@@ -27,6 +27,7 @@ export const batchKinds: Record<Kind, BatchKind> = {
 
 /** The requests of one kind with one token. */
 interface Group {
+  name: string
   /** The next batch, and the length of its parts. */
   parts: Part[]
   length: number
@@ -36,20 +37,20 @@ interface Group {
 
 const batchers = new WeakMap<Fetch, Map<string, Batcher>>()
 
-/** Returns the function that sends requests to a server. Backends share it, because an app may create many of them. */
-export function batchingSender(fetch: Fetch, server: string): Send {
-  if (!canShare()) return senderFor(fetch, server)
+/** Returns what sends requests to a server. Backends share it, because an app may create many of them. */
+export function batchingSender(fetch: Fetch, server: string): Batcher | { send: Send } {
+  if (!canShare()) return { send: senderFor(fetch, server) }
   const ofFetch = batchers.get(fetch) ?? new Map<string, Batcher>()
   const batcher = ofFetch.get(server) ?? new Batcher(senderFor(fetch, server))
   batchers.set(fetch, ofFetch.set(server, batcher))
-  return request => batcher.send(request)
+  return batcher
 }
 
 /**
  * Batches the requests to one server. It does not ask for the feature `batch`, because a proxy may refuse the route, or
  * spread requests over old and new nodes. Instead, it follows the rule H8 of writing-a-client.md.
  */
-class Batcher {
+export class Batcher {
   /** By kind and token. Only groups with open requests are here. */
   private readonly groups = new Map<string, Group>()
   /** The last pause of each kind, until one of its batches succeeds. */
@@ -60,27 +61,48 @@ class Batcher {
   send(request: Outgoing): Attempt {
     const isLarge = request.path.length + (request.body?.length ?? 0) > maxPartLength
     if (!request.batch || isLarge || this.isPaused(request.batch)) return this.sendAlone(request)
-    const name = `${request.batch} ${request.headers.Authorization}`
-    const group = this.groups.get(name) ?? { parts: [], length: 0, open: 0 }
+    const group = this.groupOf(request)
     // A lone request does not even wait for the end of the turn.
-    const attempt = group.open ? this.join(group, request) : this.sendAlone(request)
-    if (group.open++ === 0) this.groups.set(name, group)
+    if (!group.open) return this.track(group, this.sendAlone(request))
+    const part = new Part(request, encodePart(request), this.sendAlone)
+    this.join(group, [part])
+    return part
+  }
+
+  /** Sends some parts with one token in the same batch, and in this order. */
+  sendTogether(parts: Part[]): void {
+    if (!parts[0]) return
+    const group = this.groupOf(parts[0].request)
+    const length = parts.reduce((sum, part) => sum + part.json.length, group.length)
+    if (group.parts.length + parts.length > maxParts || length > maxBatchLength) this.flush(group)
+    this.join(group, parts)
+  }
+
+  private groupOf({ batch, headers }: Outgoing): Group {
+    const name = `${batch} ${headers.Authorization}`
+    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0 }
+  }
+
+  private track(group: Group, attempt: Attempt): Attempt {
+    if (group.open++ === 0) this.groups.set(group.name, group)
     const ended = () => {
       group.open--
-      if (group.open === 0) this.groups.delete(name)
+      if (group.open === 0) this.groups.delete(group.name)
       else if (group.open === group.parts.length) this.flush(group) // an app's tests may have faked setImmediate
     }
     attempt.response.then(ended, ended)
     return attempt
   }
 
-  private join(group: Group, request: Outgoing): Part {
-    const part = new Part(request, encodePart(request), this.sendAlone)
-    group.length += part.json.length
-    const count = group.parts.push(part)
-    if (count === maxParts || group.length > maxBatchLength) this.flush(group)
-    else if (count === 1) Object(globalThis).setImmediate(() => this.flush(group))
-    return part
+  private join(group: Group, parts: Part[]): void {
+    for (const part of parts) {
+      this.track(group, part)
+      group.parts.push(part)
+      group.length += part.json.length
+    }
+    const isFull = group.parts.length >= maxParts || group.length > maxBatchLength
+    if (isFull || group.open === group.parts.length) this.flush(group)
+    else if (group.parts.length === parts.length) Object(globalThis).setImmediate(() => this.flush(group))
   }
 
   private flush(group: Group): void {
@@ -131,7 +153,7 @@ class Batcher {
     }
   }
 
-  private isPaused(kind: BatchKind): boolean {
+  isPaused(kind: BatchKind): boolean {
     const pause = this.pauses.get(kind)
     return !!pause && performance.now() < pause.until
   }

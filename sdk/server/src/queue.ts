@@ -1,4 +1,5 @@
 import { ConclaveError } from '@conclave/client'
+import { maxParts } from './batch.js'
 import { canShare } from './runtime.js'
 
 /** The kinds of calls that queue. `locked` are the writes under a lock, and `acquires` those that do not wait. */
@@ -19,6 +20,9 @@ export const maxWaits = 4_096
 /** A call leaves the queue this long before its timeout. Sent any later, it would risk an unknown outcome. */
 const timeToRespond = 2_000
 
+/** Returns how many of its `left` milliseconds a call may spend in a queue. */
+export const patienceFor = (left: number) => Math.floor(left - Math.min(timeToRespond, left / 2))
+
 export const tooManyCalls = () =>
   new ConclaveError(
     'unavailable',
@@ -35,7 +39,7 @@ const tooManyWaits = () =>
   )
 
 /** A queue whose operations take constant time, which `Array.shift` does not. */
-class Fifo<T> {
+export class Fifo<T> {
   private incoming: T[] = []
   private outgoing: T[] = []
 
@@ -105,7 +109,7 @@ class CallQueue {
 /** One call's claim to slots. */
 export class Ticket {
   private readonly room: RoomQueue
-  private hasSlot = false
+  hasSlot = false
   private hasStarted = false
   private hasEnded = false
 
@@ -127,14 +131,12 @@ export class Ticket {
     if (this.hasSlot) return true
     if (signal?.aborted) return false
     const { queue, room } = this
-    const patience = Math.floor(left - Math.min(timeToRespond, left / 2))
+    const patience = patienceFor(left)
     let wait: { until: number; end: (granted: boolean) => void } | undefined
     const line = this.hasStarted ? queue.retries : room.waiting
     line.push(() => {
       if (wait && performance.now() >= wait.until) return false // a busy event loop runs the timer late
-      queue.inFlight++
-      if (!this.hasStarted) room.started++
-      this.hasSlot = this.hasStarted = true
+      this.occupy()
       wait?.end(true)
       return true
     })
@@ -152,6 +154,23 @@ export class Ticket {
       signal?.addEventListener('abort', giveUp)
       wait = { until: performance.now() + patience, end }
     })
+  }
+
+  /**
+   * Takes a slot without waiting, to fill a batch whose first call has one. The bounds allow one batch more for this, or
+   * a full queue would make the writes of a key go one by one.
+   */
+  takeSpareSlot(): boolean {
+    const isRoomFull = !this.hasStarted && this.room.started >= maxStarted + maxParts
+    if (isRoomFull || this.queue.inFlight >= maxInFlight + maxParts) return false
+    this.occupy()
+    return true
+  }
+
+  private occupy(): void {
+    this.queue.inFlight++
+    if (!this.hasStarted) this.room.started++
+    this.hasSlot = this.hasStarted = true
   }
 
   /** Follows each attempt. */

@@ -23,6 +23,12 @@ export class Sequence {
   }
 }
 
+/** A sequence that one write uses until it has ended. */
+export interface Loan {
+  keys: Sequence
+  giveBack(): void
+}
+
 /** All backends share these, because an app may create one for each request. */
 const sequences: Sequence[] = []
 /** For each room with running writes: which sequences they use, by index, and how many those are. */
@@ -34,17 +40,16 @@ const rooms = new Map<string, { lent: boolean[]; count: number }>()
  * sequence would not do, because a long wait for a lock would keep its floor from advancing. All
  * transactions that write other rooms count as one more room, whose name is empty.
  */
-export async function withSequence<T>(name: string, write: (keys: Sequence) => Promise<T>): Promise<T> {
+export function borrowSequence(name: string): Loan {
   const room = rooms.get(name) ?? { lent: [], count: 0 }
   rooms.set(name, room)
   const index = room.count === room.lent.length ? room.count : room.lent.indexOf(false)
   room.lent[index] = true
   room.count++
   sequences[index] ??= new Sequence()
-  try {
-    return await write(sequences[index])
-  } finally {
+  const giveBack = () => {
     room.lent[index] = false
     if (--room.count === 0) rooms.delete(name)
   }
+  return { keys: sequences[index], giveBack }
 }

@@ -10,15 +10,18 @@ import {
   type Send,
   timeoutHint,
 } from './attempt.js'
-import { batchingSender, batchKinds } from './batch.js'
+import { Batcher, batchingSender, batchKinds, maxPartLength } from './batch.js'
+import { OrderedBatch, returned } from './batch-ordered.js'
 import type { Fetch } from './fetch.js'
 import { badRequest, hasCode, toJSON } from './input.js'
 import { withDigits } from './numbers.js'
 import { Liveness } from './liveness.js'
+import { type Candidate, type QueuedWrite, type Turn, WriteOrder } from './order.js'
 import { interpret, isFinalRefusal, unknownOutcome, verdict, withdrawn } from './outcome.js'
 import { type Kind, type Queues, queuesFor, type Ticket, tooManyCalls } from './queue.js'
 import { type Renewal, Repeats } from './repeats.js'
-import { type Sequence, withSequence } from './sequences.js'
+import { canShare } from './runtime.js'
+import { borrowSequence, type Loan } from './sequences.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
 
 /** One request to the HTTP API. */
@@ -56,6 +59,8 @@ export interface Call {
   session?: string
   /** The request applies only while these locks are held: the header `Conclave-Fences`. */
   fences?: string
+  /** The call writes one key, and keeps its place among the other such writes. */
+  ordered?: { order: WriteOrder; key: string; isAdd: boolean }
   /** Called with the session that a read has found, even if it has no such key. */
   sawSession?: (session: string) => void
 }
@@ -77,6 +82,10 @@ interface Running {
   age: () => number
   /** Absent if the call does not queue. */
   ticket?: Ticket
+  /** Absent if the call has no order. */
+  write?: QueuedWrite
+  /** A write borrows a sequence only once it has a slot, because its room stores a floor for each. */
+  loan?: Loan
 }
 
 /** How many milliseconds an attempt gets for its response. */
@@ -108,6 +117,14 @@ const shortestRetry = (timeout: number) => Math.min(timeout / 10, 500)
 /** Returns the error of a call that has got no slot. */
 const unsent = (call: Call) => (call.withdraw?.aborted ? withdrawn() : tooManyCalls())
 
+/** Returns the error of a write that gets no turn among those of its key. */
+function missedTurn(turn: 'late' | 'overtaken', previous?: ConclaveError): ConclaveError {
+  const late = 'the write timed out before its turn among the writes of its key; the nodes may be slow or down'
+  const message = turn === 'late' ? late : 'the write was not retried, because a later one of its key has succeeded'
+  if (!previous) return new ConclaveError('unavailable', message, 'safe')
+  return new ConclaveError(previous.code, `${message}: ${previous.message}`, previous.retry, previous.details)
+}
+
 /** Reports whether an attempt has ended because its node fell silent. */
 export const isSilence = (error: unknown) => error instanceof ConclaveError && error.details.reason === 'silent'
 
@@ -122,8 +139,9 @@ export class Transport {
   current: number
   private readonly liveness: Liveness
   readonly queues?: Queues
+  private readonly order = canShare() ? new WriteOrder() : undefined
   readonly repeats = new Repeats()
-  private readonly senders: Send[] = []
+  private readonly senders: ReturnType<typeof batchingSender>[] = []
   /** When each node has last served a request. */
   private readonly servedAt: number[] = []
   /** When the present turn of a retry on each node ends. See `takeTurn`. */
@@ -147,6 +165,11 @@ export class Transport {
     this.queues = queuesFor(this.servers)
   }
 
+  /** Returns the order of a new handle's writes. On edge runtimes, one request must not wait for another's write. */
+  orderOfHandle(): WriteOrder {
+    return this.order ?? new WriteOrder()
+  }
+
   /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
   async request<T>(room: string, roomPath: string, call: Call): Promise<T> {
     const open: OpenAttempts = new Set()
@@ -159,30 +182,32 @@ export class Transport {
     }
   }
 
-  /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
+  /** Waits for the call's first slot. A write behind others of its key gets one only with its turn. */
   private async start<T>(room: string, roomPath: string, call: Call, open: OpenAttempts): Promise<T> {
-    const isRepeatable = call.method === 'GET' || call.repeatable
     const ticket = call.kind && this.queues?.ticket(room, call.kind)
-    const running = { open, ticket, age: stopwatch() }
-    const repeat = (keys?: Sequence) => this.repeat<T>(room, roomPath, call, running, keys)
+    const write = call.ordered?.order.enter(call.ordered.key, call.ordered.isAdd)
+    const running: Running = { open, ticket, write, age: stopwatch() }
+    const timeout = call.timeout ?? this.options.timeout
     try {
-      const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout, call.withdraw) ?? true
+      if (write?.isInBacklog && (await write.wait(timeout)) === 'late') throw missedTurn('late')
+      const slot = !ticket || write?.mustWait || ticket.takeSlot(timeout - running.age(), call.withdraw)
       if (slot !== true && !(await slot)) throw unsent(call)
-      return await (isRepeatable ? repeat() : withSequence(call.spansRooms ? '' : room, repeat))
+      return await this.repeat<T>(room, roomPath, call, running)
     } finally {
+      running.loan?.giveBack()
       ticket?.end()
+      write?.end()
     }
   }
 
-  /** Only a write has `keys`. */
-  private async repeat<T>(room: string, roomPath: string, call: Call, running: Running, keys?: Sequence): Promise<T> {
+  private async repeat<T>(room: string, roomPath: string, call: Call, running: Running): Promise<T> {
     const { method, wait = 0, timeout = this.options.timeout, settledBy } = call
-    const { open, age, ticket } = running
+    const { open, age, ticket, write } = running
+    const needsKey = method !== 'GET' && !call.repeatable
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1_000))
     const path = `${roomPath}${call.path ?? ''}${queryString(call.query)}`
     let body = call.body && !wait ? withDigits(toJSON(call.body)) : undefined
     const headers: Record<string, string> = call.body ? { 'Content-Type': 'application/json' } : {}
-    if (!wait) keys?.number(headers)
     if (call.session) headers['Conclave-Session'] = call.session
     if (call.fences) headers['Conclave-Fences'] = call.fences
     const batch = call.kind && !call.goesAlone ? batchKinds[call.kind] : undefined
@@ -194,41 +219,61 @@ export class Transport {
       if (ticket && !(await ticket.takeSlot(timeout - age(), call.withdraw))) throw verdict(unsent(call), unsure)
     }
     for (let failures = 0; ; ) {
-      const node = this.current
+      let node = this.current
       // `nodeFetch` shares its lookups, so its retries need no turns.
       const takesTurns = previous?.details.reason === 'slow_connection' && !(direct in this.options.fetch)
       const endTurn = takesTurns ? await this.takeTurn(node, (retryFor - age()) / 2) : undefined
       let result: object | undefined
       try {
-        const token = await this.token(room, ticket)
+        const token = await this.token(room, running, timeout)
         if (token) headers.Authorization = bearer(token)
       } catch (error) {
         if (!unsure && !queued) throw error
         if (hasCode(error, 'forbidden')) throw verdict(error, true) // the token function has said stop
         result = new ConclaveError('unauthenticated', `no token for a retry: ${error}`, 'safe')
       }
-      await regainSlot()
+      let together: OrderedBatch | undefined
+      if (write && !result) {
+        const length = path.length + (body?.length ?? 0)
+        const lasting = !!call.query?.lasting
+        const own = { token: headers.Authorization, lasting, length: length > maxPartLength ? Infinity : length, ticket }
+        const next = write.wait(timeout - age(), own)
+        const turn = next instanceof Promise ? await next : next
+        if (turn === 'again') continue
+        if (turn === 'late' || turn === 'overtaken') throw verdict(missedTurn(turn, previous), unsure)
+        if (!ticket?.hasSlot) await regainSlot()
+        together = this.batchFor(write, turn, own)
+        node = together?.node ?? this.current
+      } else if (!write) await regainSlot()
       call.signal?.throwIfAborted()
       if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure)
       // Even "not applied" may be the response to a proxy's own repeat, so no write is retried this late.
-      if (previous && keys && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy)
+      if (previous && needsKey && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy)
       const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait)
       const asked = Math.min(left, longestRequest)
-      if (wait) {
-        body = toJSON({ ...call.body, wait_ms: asked })
-        keys?.number(headers) // the servers remember how the last wait has ended
+      if (wait) body = toJSON({ ...call.body, wait_ms: asked })
+      // Each request of a wait has a new key, because the servers remember how the last one has ended.
+      if (needsKey && (wait || !running.loan)) {
+        running.loan ??= borrowSequence(call.spansRooms ? '' : room)
+        running.loan.keys.number(headers)
       }
       if (!result) {
         const most = Math.max(1, timeout + wait - age()) + (call.isLarge ? wholeListTime : 0)
         const patience = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most }
         const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw }
-        const send = (to: number) => this.exchange(to, request, patience, call, open)
+        const inBatch = write && together?.send.bind(together, write)
+        const send = (to: number) => this.exchange(to, request, patience, call, open, inBatch)
         const attempt = call.renewal ? this.renew(call.renewal, node, send) : send(node)
         result = await this.follow(attempt, left > asked).catch(error => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error
         })
       }
       endTurn?.()
+      write?.landed(result === returned ? 'returned' : result instanceof ConclaveError ? 'failed' : 'applied')
+      if (result === returned) {
+        ticket?.freeSlot()
+        continue
+      }
       call.signal?.throwIfAborted()
       if (!result) {
         queued = true
@@ -241,10 +286,12 @@ export class Transport {
       // A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === 'limit_exceeded')
       if (result.retry === 'never' && !waitsOn) throw verdict(result, unsure, settledBy)
-      unsure ||= !!keys && result.retry === 'unknown'
+      unsure ||= needsKey && result.retry === 'unknown'
       if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure)
       if (blamesNode(result)) this.leave(node)
-      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++)
+      // Only the first write of a batch backs off, so that the others are ready to share its next one.
+      const pause = Number(result.details.retry_after_ms ?? 0) + (together && write?.follows ? 0 : backoff(failures))
+      failures++
       if (age() + pause + shortestRetry(timeout) >= retryFor) {
         const { code, message, retry, details } = result
         const last = new ConclaveError(code, `no success within ${retryFor} ms: ${message}`, retry, details)
@@ -253,15 +300,36 @@ export class Transport {
       previous = result
       ticket?.freeSlot()
       await sleep(pause)
-      await regainSlot()
+      if (!write?.mustWait) await regainSlot()
     }
   }
 
-  /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
-  private token(room: string, ticket?: Ticket): ReturnType<TransportOptions['token']> {
+  /** Returns the batch in which a write's attempt travels with others of its key, if there is one. */
+  private batchFor(write: QueuedWrite, turn: Turn, own: Candidate): OrderedBatch | undefined {
+    if (turn !== 'first') return turn instanceof OrderedBatch ? turn : undefined
+    return write.lead(own, () => {
+      const sender = this.senderTo(this.current)
+      const takesBatches = sender instanceof Batcher && !sender.isPaused('writes')
+      return takesBatches ? new OrderedBatch(sender, this.current, write) : undefined
+    })
+  }
+
+  private senderTo(node: number): ReturnType<typeof batchingSender> {
+    this.senders[node] ??= batchingSender(this.options.fetch, this.servers[node]!)
+    return this.senders[node]
+  }
+
+  /**
+   * Returns the token for an attempt. If that takes long, the call gives its slot to the others, and at its timeout also
+   * its place among the writes of its key.
+   */
+  private token(room: string, { ticket, write, age }: Running, timeout: number): ReturnType<TransportOptions['token']> {
     const token = this.options.token(room)
-    if (!ticket || typeof token !== 'object') return token
-    const timer = setTimeout(() => ticket.end(), slowToken)
+    if (!(ticket || write) || typeof token !== 'object') return token
+    let timer = setTimeout(() => {
+      if (ticket?.hasSlot) ticket.end()
+      if (write) timer = setTimeout(() => write.end(), Math.max(0, timeout - age()))
+    }, slowToken)
     return Promise.resolve(token).finally(() => clearTimeout(timer))
   }
 
@@ -316,6 +384,7 @@ export class Transport {
     patience: Patience,
     call: Call,
     open: OpenAttempts,
+    inBatch?: Send,
   ): Promise<object> {
     const server = this.servers[node]!
     const began = performance.now()
@@ -337,8 +406,7 @@ export class Transport {
       attempt?.abort()
     })
     try {
-      this.senders[node] ??= batchingSender(this.options.fetch, server)
-      attempt = this.senders[node](request)
+      attempt = inBatch ? inBatch(request) : this.senderTo(node).send(request)
       open.add(attempt)
       const response = await attempt.response
       this.liveness.heardFrom(node)
@@ -347,6 +415,7 @@ export class Transport {
       if (response.ok) this.servedAt[node] = performance.now()
       return interpret(server, response, await response.text(), call.returns ?? 'rev')
     } catch (error) {
+      if (error === returned) return returned
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? 'safe' : 'unknown'
       if (gaveUp === 'silent') {
         return new ConclaveError('unavailable', `${server} has fallen silent`, retry, { reason: 'silent' })

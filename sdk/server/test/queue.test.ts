@@ -50,7 +50,7 @@ function crowded(respond: (key: string) => ReturnType<typeof reply> = () => repl
   const backend = (options?: Partial<BackendOptions>) =>
     createBackend({ servers, fetch, token: () => `t${++tokens}`, ...options })
   const start = (count: number, room: string, key: string, from?: ReturnType<typeof backend>) => {
-    for (let i = 0; i < count; i++) calls.push((from ?? backend()).room(room).set(key, 1))
+    for (let i = 0; i < count; i++) calls.push((from ?? backend()).room(room).store(`s${i}`).set(key, 1))
     return pass()
   }
   const finish = async () => {

@@ -57,7 +57,7 @@ function recording(header: string, options: Partial<BackendOptions>) {
 test('a room sees only as many sequences as it has concurrent writes', async () => {
   const { values, backend } = recording('Idempotency-Key', { token: 'token' })
   const write = async (_: unknown, writer: number) => {
-    for (let i = 0; i < 10; i++) await backend.room(`room ${writer % 8}`).set('k', i)
+    for (let i = 0; i < 10; i++) await backend.room(`room ${writer % 8}`).set(`k${writer}`, i)
   }
   await Promise.all(Array.from({ length: 16 }, write))
   expect(new Set(values).size).toBe(160)

@@ -1,0 +1,219 @@
+// Keeps the writes of each key in the order of their calls, by the rule H13 of writing-a-client.md. Every write runs its
+// own retries, and asks for its turn before each attempt. A key has one request in flight, which may be a batch.
+import { maxBatchLength, maxParts } from './batch.js'
+import type { OrderedBatch } from './batch-ordered.js'
+import { Fifo, patienceFor, type Ticket } from './queue.js'
+
+/** So many writes of a key get their tokens ahead of their turn: the batch in flight, and the next one. */
+const maxActive = 2 * maxParts
+/** A write that has waited longer than this for its turn asks for a new token. */
+const freshToken = 1_000
+
+/** What decides whether the next attempt of a write can share a batch. */
+export interface Candidate {
+  token?: string
+  lasting: boolean
+  /** The length of its path and body. It is `Infinity` if the write must go alone. */
+  length: number
+  ticket?: Ticket
+}
+
+/**
+ * How a wait ends. `free`: the write has no order to keep. `first`: it takes a slot, and then calls `lead`. A batch: it
+ * has a slot, and follows the first. `again`: it needs a token. `late`: its time is up. `overtaken`: a later write of
+ * the key has succeeded, so this one must not be sent again.
+ */
+export type Turn = 'free' | 'first' | OrderedBatch | 'again' | 'late' | 'overtaken'
+
+/** The unfinished writes of one key. */
+interface KeyQueue {
+  /** The oldest writes, in order. */
+  active: QueuedWrite[]
+  /** Those behind them, including some that have given up. */
+  backlog?: Fifo<QueuedWrite>
+  /** How many of all these are no `add`s. At 0, both lists are empty. */
+  ordered: number
+  /** The `add`s that run without order, ahead of both lists. */
+  free: number
+  /** The writes whose attempts have no outcome yet. */
+  inFlight: number
+  /** The last batch has handed writes back, so the first of them goes alone. */
+  goesAlone: boolean
+}
+
+/** The order of one client's writes. It holds nothing for a key without unfinished writes. */
+export class WriteOrder {
+  readonly keys = new Map<string, KeyQueue>()
+
+  /** Puts a write behind the earlier ones of its key. The caller must `end` it. */
+  enter(key: string, isAdd: boolean): QueuedWrite {
+    let queue = this.keys.get(key)
+    if (!queue) {
+      queue = { active: [], ordered: 0, free: 0, inFlight: 0, goesAlone: false }
+      this.keys.set(key, queue)
+    }
+    return new QueuedWrite(this, key, queue, isAdd)
+  }
+}
+
+/** One write's position among those of its key. */
+export class QueuedWrite {
+  private state: 'backlog' | 'active' | 'free' | 'ended' = 'active'
+  private isInFlight = false
+  private isOvertaken = false
+  private batch?: OrderedBatch
+  private waiting?: { candidate?: Candidate; since: number; until: number; wake: (turn: Turn) => void }
+
+  constructor(
+    private readonly order: WriteOrder,
+    private readonly key: string,
+    private readonly queue: KeyQueue,
+    private readonly isAdd: boolean,
+  ) {
+    if (!isAdd) queue.ordered++
+    if (!queue.ordered) this.setFree()
+    else if (queue.active.length < maxActive) queue.active.push(this)
+    else {
+      this.state = 'backlog'
+      queue.backlog ??= new Fifo()
+      queue.backlog.push(this)
+    }
+  }
+
+  get isInBacklog(): boolean {
+    return this.state === 'backlog'
+  }
+
+  get follows(): boolean {
+    return this.state === 'active' && this.queue.active[0] !== this
+  }
+
+  /** Reports whether other writes of the key come first. Such a write must hold no slot, which they may need. */
+  get mustWait(): boolean {
+    const { active, free, inFlight } = this.queue
+    return this.state !== 'free' && (active[0] !== this || free > 0 || inFlight > 0)
+  }
+
+  /** Waits for the turn of an attempt, or without a candidate until the write has left the backlog. */
+  wait(left: number, candidate?: Candidate): Turn | Promise<Turn> {
+    if (this.state === 'ended') return 'late'
+    if (!this.mustWait) return this.ownTurn()
+    return new Promise(resolve => {
+      const wake = (turn: Turn) => {
+        this.waiting = undefined
+        clearTimeout(timer)
+        resolve(turn)
+      }
+      const [since, patience] = [performance.now(), Math.max(0, patienceFor(left))]
+      const timer = setTimeout(wake, patience, 'late')
+      this.waiting = { candidate, since, until: since + patience, wake }
+    })
+  }
+
+  /** Starts the attempt of the first write. Returns a batch from `open` if others follow it. */
+  lead(first: Candidate, open: () => OrderedBatch | undefined): OrderedBatch | undefined {
+    if (this.state !== 'active') return undefined // it was freed while it waited for its slot
+    const { queue } = this
+    const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxParts)
+    queue.goesAlone = false
+    let batch: OrderedBatch | undefined
+    let { length } = first
+    for (let i = 1; i < limit; i++) {
+      const write = queue.active[i]!
+      const next = write.isOvertaken ? undefined : write.readyCandidate()
+      if (!next || next.token !== first.token || (next.lasting && !first.lasting)) break
+      length += next.length
+      if (length > maxBatchLength) break
+      batch ??= open()
+      if (!batch || !next.ticket?.takeSpareSlot()) break
+      batch.expect(write)
+      write.takeOff(batch)
+      write.waiting?.wake(batch)
+    }
+    this.takeOff(batch)
+    return batch
+  }
+
+  /** Follows each attempt. `returned` means that its batch has handed it back unsent. */
+  landed(outcome: 'applied' | 'failed' | 'returned'): void {
+    if (!this.isInFlight) return
+    const { queue } = this
+    this.isInFlight = false
+    this.batch?.leave(this)
+    this.batch = undefined
+    queue.inFlight--
+    if (outcome === 'returned') queue.goesAlone = true
+    if (outcome === 'applied' && this.state === 'active') {
+      for (const earlier of queue.active) {
+        if (earlier === this) break
+        earlier.isOvertaken ||= !(earlier.isAdd && this.isAdd)
+      }
+    }
+    this.advance()
+  }
+
+  /** Lets the later writes go on. This one gets no further turn. */
+  end(): void {
+    const { queue, state } = this
+    if (state === 'ended') return
+    this.state = 'ended'
+    if (state === 'free') queue.free--
+    if (state === 'active') queue.active.splice(queue.active.indexOf(this), 1)
+    if (!this.isAdd) queue.ordered--
+    this.landed('failed')
+    this.refill()
+    if (queue.ordered || queue.free) this.advance()
+    else this.order.keys.delete(this.key)
+  }
+
+  private takeOff(batch?: OrderedBatch): void {
+    this.isInFlight = true
+    this.queue.inFlight++
+    this.batch = batch
+  }
+
+  private ownTurn(): Turn {
+    if (this.isOvertaken) return 'overtaken'
+    return this.state === 'free' ? 'free' : 'first'
+  }
+
+  private setFree(): void {
+    this.state = 'free'
+    this.queue.free++
+  }
+
+  /** Returns the attempt with which the write waits, unless it is too old. */
+  private readyCandidate(): Candidate | undefined {
+    const { waiting } = this
+    const now = performance.now()
+    if (waiting && now >= waiting.until) waiting.wake('late') // a busy event loop runs the timer late
+    else if (waiting && now - waiting.since > freshToken) waiting.wake('again')
+    return this.waiting?.candidate
+  }
+
+  /** Moves writes up from the backlog. If only `add`s are left, it frees them all. */
+  private refill(): void {
+    const { queue } = this
+    while (queue.backlog && !queue.backlog.isEmpty && (queue.active.length < maxActive || !queue.ordered)) {
+      const next = queue.backlog.shift()!
+      if (next.state === 'ended') continue
+      next.state = 'active'
+      queue.active.push(next)
+      next.waiting?.wake('again')
+    }
+    if (queue.ordered) return
+    for (const add of queue.active.splice(0)) {
+      add.setFree()
+      if (add.readyCandidate()) add.waiting?.wake(add.ownTurn())
+    }
+  }
+
+  /** Wakes the first write if its turn has come. */
+  private advance(): void {
+    const { active } = this.queue
+    const first = active[0]
+    if (!first?.waiting || first.mustWait) return
+    if (first.readyCandidate()) first.waiting.wake(first.ownTurn())
+    else for (const write of active) write.readyCandidate() // they get their new tokens together
+  }
+}
