@@ -65,7 +65,7 @@ async def test_each_call_has_its_own_outcome(front: Front, http: AsyncRoom, back
     outcomes = [getattr(each, "code", each) for each in await asyncio.gather(*calls, return_exceptions=True)]
     assert outcomes == [None, "bad_request", "bad_request", "wrong_type", "conflict", "no_session", None, 2]
     values = await asyncio.gather(http.get("é/?\\"), http.get("absent", 7), http.get("half"), http.to_dict("n"))
-    assert (values, front.sizes) == ([{'"': 10**30}, 7, "\ud800", {"n": 2}], [7, 4])
+    assert (values, front.sizes) == ([{'"': 10**30}, 7, "\ud800", {"n": 2}], [6, 1, 4])
 
 
 async def test_a_change_keeps_to_the_session_that_its_part_has_read(front: Front, http: AsyncRoom) -> None:

@@ -40,7 +40,8 @@ class Crowded:
         return self.client._transport._pool().queue
 
     async def start(self, count, room, key):
-        self.calls += [asyncio.create_task(self.client.room(room).set(key, 1)) for _ in range(count)]
+        stores = [self.client.room(room).store(f"s{len(self.calls) + i}") for i in range(count)]
+        self.calls += [asyncio.create_task(store.set(key, 1)) for store in stores]
         await asyncio.sleep(0)
 
     async def finish(self):
@@ -192,7 +193,7 @@ async def test_the_token_is_fetched_after_the_slot_and_a_hanging_function_keeps_
         return "token"
 
     async with conclave.AsyncClient(crowded.url, token=token, timeout=PATIENCE) as client:
-        first = [asyncio.create_task(client.room("r").set("k", 1)) for _ in range(2 * BOUND)]
+        first = [asyncio.create_task(client.room("r").store(f"s{i}").set("k", 1)) for i in range(2 * BOUND)]
         await asyncio.sleep(0)
         assert len(asked) == BOUND
         await until(lambda: len(asked) == 2 * BOUND)

@@ -378,9 +378,11 @@ class AsyncClient:
 
     A call that is cancelled makes no further attempt, but a write that it has already sent may still be applied.
 
-    Simultaneous calls share requests, but each has its own outcome, and they are applied in no order. Each event loop
-    has at most 256 calls in flight. The others wait in a queue, which counts towards their timeouts. A call that runs
-    out of time there is not sent. Renewals and the waits for taken locks bypass that queue.
+    Simultaneous calls share requests, but each has its own outcome. The writes of a key take effect in the order in
+    which their calls begin to run, except for `change`, `mutate` and `transact`.
+
+    Each event loop has about 256 calls in flight. The others wait in a queue, which counts towards their timeouts. A
+    call that runs out of time there is not sent. Renewals and the waits for taken locks bypass that queue.
     """
 
     def __init__(

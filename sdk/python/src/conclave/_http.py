@@ -17,13 +17,16 @@ from ._arguments import query_text, token_text
 from ._connection import AGENT
 from ._credentials import FetchedToken, Token, bearer, token_failure
 from ._errors import ConclaveError, retry_after
-from ._http_keys import Keys, borrowed_keys
+from ._http_batch import Message, fits_batch
+from ._http_keys import Keys, LaterKeys, borrowed_keys
 from ._http_kinds import Kind, kind_of
 from ._http_liveness import Liveness, patience
 from ._http_names import Names
+from ._http_order import Candidate, Key, QueuedWrite, Turn
 from ._http_outcome import SESSION, NotSentError, blames_node, is_final_refusal, is_silence, verdict, wrong_shape
 from ._http_queue import Ticket, too_many_calls
 from ._http_repeats import Attempts, Renewal, Repeats
+from ._http_request import OrderedBatch
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object, dumps
 from ._signals import is_from_signal
@@ -33,6 +36,10 @@ CONNECT_TIMEOUT = 3
 _RESPONSE_TIMEOUT = 6  # a node gives up on a request after 4 s
 _WHOLE_LIST_TIME = 60  # how much longer than the timeout its response may take
 _REPEAT_LIMIT = 300  # the servers remember a response for ten minutes, and would apply a later copy again
+_MISSED_TURNS: dict[Turn, str] = {
+    "late": "the write timed out before its turn among the writes of its key",
+    "overtaken": "the write was not retried, because a later one of its key has succeeded",
+}
 
 
 @dataclass
@@ -51,7 +58,7 @@ class Target:
 
 
 @dataclass
-class _Call:
+class Call:
     """The arguments of `Transport.request`."""
 
     method: str
@@ -67,10 +74,22 @@ class _Call:
     begun: float
     is_large: bool
     renewal: Renewal | None
+    write: QueuedWrite | None = None  # None if the call has no order
+
+    def left(self) -> float:
+        return self.begun + self.timeout - now()
 
     async def take_slot(self, unsure: bool) -> None:
-        if self.ticket and not await self.ticket.take_slot(self.begun + self.timeout - now()):
+        """Wait for a slot. A write behind others of its key gets one only with its turn."""
+        if not self.ticket or self.ticket.has_slot or (self.write and self.write.must_wait):
+            return
+        if not await self.ticket.take_slot(self.left()):
             raise verdict(too_many_calls(), unsure)
+
+
+def _missed_turn(turn: Turn, last: ConclaveError | None) -> ConclaveError:
+    last = last or ConclaveError("unavailable", "the nodes may be slow or down", "safe")
+    return ConclaveError(last.code, f"{_MISSED_TURNS[turn]}: {last.message}", last.retry, last.details)
 
 
 class _Age:
@@ -119,12 +138,20 @@ class Transport(abc.ABC):
     @abc.abstractmethod
     def _new_attempts(self) -> Attempts: ...
 
-    async def _resolve(self, token: object, ticket: Ticket | None) -> object:
+    async def _resolve(self, token: object, call: Call | None) -> object:
         """Return the token that the application's function has returned or promised."""
         return token
 
     def _ticket_for(self, path: str, kind: Kind) -> Ticket | None:
         """Return None if the call does not queue. Blocking calls never do, because their threads bound them."""
+        return None
+
+    def _queue_write(self, key: Key, is_add: bool, ticket: Ticket) -> QueuedWrite | None:
+        """Put a write behind the earlier ones of its key. Return None if calls have no order."""
+        return None
+
+    def _ordered_batch(self, token: str | None, first: QueuedWrite) -> OrderedBatch | None:
+        """Return None if the writes of a key must go one by one."""
         return None
 
     async def request(
@@ -143,12 +170,15 @@ class Transport(abc.ABC):
         kind: Kind | None = None,
         is_large: bool = False,
         renewal: Renewal | None = None,
+        key: Key | None = None,
+        is_add: bool = False,
     ) -> Object:
         """Repeat a request until it has a final response, by the rules H1 to H5 of writing-a-client.md.
 
         `returns` is a field that every success of this request has. `wait` and `rounds` are those of an acquire.
         `kind` replaces the one that the request has by its route. With `is_large`, the response is a whole list.
         With `renewal`, an attempt that goes unanswered is repeated at the next node.
+        With `key`, the call writes that key, and keeps its place among the other such calls.
         The response has `repeated` if an earlier copy of the request may have been applied.
         """
         timeout = self.timeout if timeout is None else timeout
@@ -159,7 +189,7 @@ class Transport(abc.ABC):
         idempotent = idempotent or method == "GET"
         kind = kind or (None if wait else kind_of(method, path, query or {}, idempotent))
         ticket = self._ticket_for(path, kind) if kind else None
-        call = _Call(
+        call = Call(
             method,
             whole_path,
             body,
@@ -175,57 +205,93 @@ class Transport(abc.ABC):
             renewal,
         )
         try:
+            call.write = self._queue_write(key, is_add, ticket) if key and ticket else None
+            if call.write and call.write.must_wait:
+                if call.write.is_in_backlog and await call.write.wait(timeout) == "late":
+                    raise _missed_turn("late", None)
+                with LaterKeys(path) as later:
+                    return await self._repeat(call, later)
             await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
             with contextlib.nullcontext() if idempotent else borrowed_keys("" if target.spans_rooms else path) as keys:
                 return await self._repeat(call, keys)
         finally:
             if call.ticket:
                 call.ticket.end()
+            if call.write:
+                call.write.end()
 
-    async def _repeat(self, call: _Call, keys: Keys | None) -> Object:
-        body, wait, target = call.body, call.wait, call.target
+    async def _repeat(self, call: Call, keys: Keys | LaterKeys | None) -> Object:
+        body, wait, target, write = call.body, call.wait, call.target, call.write
         begun, retry_for = call.begun, max(call.timeout, wait + min(call.timeout, 1))
         until, deadline = begun + wait, begun + call.timeout + wait
         data = None if body is None else (body if isinstance(body, str) else dumps(body)).encode()
         headers = {"User-Agent": AGENT, **({"Content-Type": "application/json"} if data else {})}
-        headers |= (keys.next() if keys else {}) | ({SESSION: target.session} if target.session else {})
+        headers |= {SESSION: target.session} if target.session else {}
         headers |= {"Conclave-Fences": target.fences} if target.fences else {}
         failures, refreshed = 0, False
         unsure = False  # an attempt may have been applied
         first_sent: _Age | None = None  # of a write; even "not applied" may be the response to a proxy's own repeat
         untrusted: set[str] = set()
+        previous: ConclaveError | None = None  # of the latest attempt
+        turn: Turn = "free"
         while True:
             await call.take_slot(unsure)
-            server, moves, sent = self._server, self._moves, None
+            server, moves, sent, batch = self._server, self._moves, None, None
             try:
-                signed = headers | await self._authorization(call.ticket)
-                if call.ticket and not await call.ticket.take_slot(deadline - now()):  # the token was slow
+                authorization = await self._authorization(call)
+                if write:
+                    own = Candidate(authorization.get("Authorization"), target.lasting, fits_batch(call.path, data))
+                    turn = await write.wait(call.left(), own)
+                    if turn == "again":
+                        continue
+                    if turn in _MISSED_TURNS:
+                        break
+                # The token was slow, or the write has waited for its turn.
+                if call.ticket and not call.ticket.has_slot and not await call.ticket.take_slot(deadline - now()):
                     error = too_many_calls()
                     break
                 if first_sent and first_sent.seconds() >= _REPEAT_LIMIT:
                     retry_for = _REPEAT_LIMIT
                     break
+                if write:
+                    batch = self._batch_for(write, turn, own)
+                    server, moves = batch.server if batch else self._server, self._moves
+                if keys and "Idempotency-Key" not in headers:
+                    headers |= keys.next()
+                signed = headers | authorization
                 sent = _Age()
                 limit = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
                 if call.is_large:
                     limit = max(0, deadline - now()) + _WHOLE_LIST_TIME
                 if call.renewal:
                     ok = await self._renew(call, call.renewal, data, signed)
+                elif write and batch:
+                    carried = await batch.carry(write, Message(call.method, call.path, data, signed), now() + limit)
+                    if carried is None:
+                        write.landed("returned")
+                        continue
+                    ok = carried
                 else:
                     ok = await self._exchange(
                         server, call.method, call.path, data, signed, limit, call.rounds, call.kind
                     )
                 if call.returns not in ok:
                     raise wrong_shape(server, ok)
+                if write:
+                    write.landed("applied")
                 target.saw(ok.pop(SESSION, None))
                 return ok | {"repeated": True} if unsure else ok
             except ConclaveError as failure:
-                error = failure
+                error = previous = failure
+            if write:
+                write.landed("failed")
             if keys and not wait and not isinstance(error, NotSentError):
                 first_sent = first_sent or sent
             target.saw(error.details.get(SESSION))
             if error.code == "unauthenticated" and self._source and not refreshed and error.retry == "never":
                 self._fetched, refreshed = None, True
+                if write:
+                    write.refresh_tokens()
                 continue
             if error.retry == "never" and (is_final_refusal(error) or not (wait and unsure)):
                 raise verdict(error, unsure)
@@ -239,7 +305,8 @@ class Transport(abc.ABC):
                     raise ConclaveError(error.code, error.message, "never", error.details) from error.__cause__
             if blames_node(error):
                 self._leave(server, moves)
-            pause = retry_after(error) + backoff(failures, 0.01, 1)
+            # Only the first write of a batch backs off, so that the others are ready to share its next one.
+            pause = retry_after(error) + (0 if batch and write and write.follows else backoff(failures, 0.01, 1))
             failures += 1
             # A retry with too little time could be cut off, which would turn a clear refusal into an unknown outcome.
             if now() + pause + min(call.timeout / 10, 0.5) >= begun + retry_for:
@@ -251,10 +318,18 @@ class Transport(abc.ABC):
                 # A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
                 wait = max(0.001, until - now())
                 data, headers = dumps(body | {"wait_ms": round(wait * 1000)}).encode(), headers | keys.next()
+        if turn in _MISSED_TURNS:
+            raise verdict(_missed_turn(turn, previous), unsure)
         message = f"no success within {retry_for:g} s: {error.message}"
         raise verdict(ConclaveError(error.code, message, error.retry, error.details), unsure) from error.__cause__
 
-    async def _renew(self, call: _Call, renewal: Renewal, data: bytes | None, headers: dict[str, str]) -> Object:
+    def _batch_for(self, write: QueuedWrite, turn: Turn, own: Candidate) -> OrderedBatch | None:
+        """Return the batch in which a write's attempt travels with others of its key, if there is one."""
+        if turn == "first":
+            return write.lead(own, lambda first: self._ordered_batch(own.token, first))
+        return turn if isinstance(turn, OrderedBatch) else None
+
+    async def _renew(self, call: Call, renewal: Renewal, data: bytes | None, headers: dict[str, str]) -> Object:
         """Send an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot."""
         server, moves = self._server, self._moves
 
@@ -308,17 +383,17 @@ class Transport(abc.ABC):
         self._tls = self._tls or ssl.create_default_context()
         return http.client.HTTPSConnection(url.netloc, timeout=timeout, context=self._tls)
 
-    async def _authorization(self, ticket: Ticket | None) -> dict[str, str]:
-        return bearer(await self._token_for_caller(ticket))
+    async def _authorization(self, call: Call | None) -> dict[str, str]:
+        return bearer(await self._token_for_caller(call))
 
-    async def _token_for_caller(self, ticket: Ticket | None) -> str | None:
+    async def _token_for_caller(self, call: Call | None) -> str | None:
         if not self._source:
             return self._token
         fetched = self._fetched
         if fetched and fetched.text and fetched.fits_caller():
             return fetched.text
         try:
-            fresh = await self._resolve(self._source(), ticket)
+            fresh = await self._resolve(self._source(), call)
         except Exception as error:
             if is_from_signal(error):
                 raise

@@ -16,15 +16,16 @@ import aiohttp
 from yarl import URL
 
 from ._credentials import Token
-from ._http import CONNECT_TIMEOUT, Transport
+from ._http import CONNECT_TIMEOUT, Call, Transport
 from ._http_batch import Message, Pauses
 from ._http_kinds import Kind
 from ._http_names import Names
+from ._http_order import Key, KeyQueue, QueuedWrite
 from ._http_outcome import NotSentError, no_connection, no_response
 from ._http_queue import CallQueue, Ticket
 from ._http_renewer import Renewer
 from ._http_repeats import Attempts, TaskAttempts
-from ._http_request import Request, Response
+from ._http_request import OrderedBatch, Request, Response
 from ._http_rounds import Rounds
 from ._json import Object
 from ._resolver import Order, Resolver
@@ -63,6 +64,7 @@ class _Pool:
         self._moves = 0
         self.queue = CallQueue()
         self.renewals = CallQueue()  # they bypass the log, so they must get through while all writes are stalled
+        self.writes: dict[Key, KeyQueue] = {}  # only the keys with unfinished writes
         self.newest: dict[Kind, Request] = {}  # the request that the next call of a kind tries to join
         self.sockets: WeakSet[socket.socket] = WeakSet()
         self._requests: Counter[aiohttp.ClientSession] = Counter()  # has all open sessions
@@ -104,17 +106,36 @@ class AsyncTransport(Transport):
     def _new_attempts(self) -> Attempts:
         return TaskAttempts()
 
-    async def _resolve(self, token: object, ticket: Ticket | None) -> object:
+    async def _resolve(self, token: object, call: Call | None) -> object:
         if not inspect.isawaitable(token):
             return token
         with contextlib.ExitStack() as stack:
-            if ticket:
-                stack.callback(asyncio.get_running_loop().call_later(_SLOW_TOKEN, ticket.end).cancel)
+            loop = asyncio.get_running_loop()
+            if call and call.ticket and call.ticket.has_slot:
+                stack.callback(loop.call_later(_SLOW_TOKEN, call.ticket.end).cancel)
+            if call and call.write:  # a function that hangs must not hold up the key for ever
+                stack.callback(loop.call_later(max(_SLOW_TOKEN, call.left()), call.write.end).cancel)
             return await token
 
     def _ticket_for(self, path: str, kind: Kind) -> Ticket:
         pool = self._pool()
         return Ticket(pool.renewals if kind == "renewals" else pool.queue, path, kind)
+
+    def _queue_write(self, key: Key, is_add: bool, ticket: Ticket) -> QueuedWrite:
+        return QueuedWrite(self._pool().writes, key, is_add, ticket)
+
+    def _ordered_batch(self, token: str | None, first: QueuedWrite) -> OrderedBatch | None:
+        server = self._server
+        if self._pauses.applies(server, "writes"):
+            return None
+        return OrderedBatch(server, first, lambda count: self._request_for(server, token, "writes", count))
+
+    def _request_for(self, server: str, token: str | None, kind: Kind, count: int) -> Request:
+        """Return a request that has not been sent, and has room for so many calls."""
+        newest = self._pool().newest
+        if kind not in newest or not newest[kind].takes(server, token, count):
+            newest[kind] = Request(self, server, token, kind)
+        return newest[kind]
 
     async def _exchange(
         self,
@@ -132,10 +153,7 @@ class AsyncTransport(Transport):
         # A batch is as slow as its slowest part. Every POST goes through the log, even one that only reads.
         kind = "writes" if kind and method == "POST" else kind
         if kind and message.is_small and not self._pauses.applies(server, kind):
-            newest = self._pool().newest
-            if kind not in newest or not newest[kind].takes(server, token):
-                newest[kind] = Request(self, server, token, kind)
-            ok = await newest[kind].carry(message, began + timeout, rounds)
+            ok = await self._request_for(server, token, kind, 1).carry(message, began + timeout, rounds)
         while ok is None:
             ok = await Request(self, server, token).carry(message, began + timeout, rounds)
         return ok

@@ -31,7 +31,11 @@ class Message:
 
     @property
     def is_small(self) -> bool:
-        return len(self.path) + len(self.data or b"") <= _MAX_PART_BYTES
+        return fits_batch(self.path, self.data)
+
+
+def fits_batch(path: str, data: bytes | None) -> bool:
+    return len(path) + len(data or b"") <= _MAX_PART_BYTES
 
 
 def join(parts: Sequence[Message]) -> Message:

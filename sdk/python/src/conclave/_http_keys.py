@@ -59,6 +59,17 @@ def borrowed_keys(path: str) -> Iterator[Keys]:
         raise
 
 
+class LaterKeys(contextlib.ExitStack):
+    """Like `borrowed_keys`, but only from the first request on. It is for a write that waits for others of its key."""
+
+    def __init__(self, path: str) -> None:
+        super().__init__()
+        self._path = path
+
+    def next(self) -> dict[str, str]:
+        return self.enter_context(borrowed_keys(self._path)).next()
+
+
 def _give_back(room: str, index: int, write: object) -> None:
     if _borrowers.get((room, index)) is write:
         del _borrowers[room, index]

@@ -7,6 +7,7 @@ from collections import deque
 from dataclasses import dataclass, field
 
 from ._errors import ConclaveError
+from ._http_batch import MAX_PARTS
 from ._http_kinds import Kind, room_of
 
 # The largest backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
@@ -16,6 +17,11 @@ MAX_IN_FLIGHT = 256
 MAX_STARTED = 2 * MAX_IN_FLIGHT
 # A call leaves the queue this long before its timeout. If it were sent later, its outcome would probably be unknown.
 _TIME_TO_RESPOND = 2
+
+
+def patience_for(left: float) -> float:
+    """Return how many of its `left` seconds a call may spend in a queue."""
+    return left - min(_TIME_TO_RESPOND, left / 2)
 
 
 def too_many_calls() -> ConclaveError:
@@ -71,45 +77,59 @@ class Ticket:
         self._queue, self._name = queue, name
         self._room = queue.rooms.get(name) or queue.rooms.setdefault(name, _Room(kind == "releases"))
         self._room.calls += 1
-        self._has_slot = self._has_started = self._has_ended = False
+        self.has_slot = self._has_started = self._has_ended = False
         self._loop = asyncio.get_running_loop()
         self._wait: asyncio.Future[None] | None = None  # None until the call has to wait
         self._until = 0.0  # the end of that wait, on the loop's clock
 
     async def take_slot(self, left: float) -> bool:
         """Wait for a slot, unless the call has one. Return False once too few of its `left` seconds remain."""
-        if not self._has_slot:
+        if not self.has_slot:
             self._wait = None
             (self._queue.retries if self._has_started else self._room.waiting).append(self)
             self._queue.grant(self._room)
-        if not self._has_slot:
+        if not self.has_slot:
             self._wait = self._loop.create_future()
-            self._until = self._loop.time() + left - min(_TIME_TO_RESPOND, left / 2)
+            self._until = self._loop.time() + patience_for(left)
             timer = self._loop.call_at(self._until, self._wake)
             try:
                 await self._wait
             finally:
                 timer.cancel()
-        return self._has_slot
+        return self.has_slot
 
     def accept(self) -> bool:
         """Take the slot that the queue offers, unless the call no longer wants one. A busy loop runs timers late."""
         if self._wait and (self._wait.done() or self._loop.time() >= self._until or self._loop.is_closed()):
             return False
+        self._occupy()
+        self._wake()
+        return True
+
+    def take_spare_slot(self) -> bool:
+        """Take a slot without waiting, to fill a batch whose first call has one.
+
+        The bounds allow one batch more for this, or a full queue would make the writes of a key go one by one.
+        """
+        is_room_full = not self._has_started and self._room.started >= MAX_STARTED + MAX_PARTS
+        if is_room_full or self._queue.in_flight >= MAX_IN_FLIGHT + MAX_PARTS:
+            return False
+        self._occupy()
+        return True
+
+    def _occupy(self) -> None:
         self._queue.in_flight += 1
         if not self._has_started:
             self._room.started += 1
-        self._has_slot = self._has_started = True
-        self._wake()
-        return True
+        self.has_slot = self._has_started = True
 
     def _wake(self) -> None:
         if self._wait and not self._wait.done():
             self._wait.set_result(None)
 
     def free_slot(self) -> None:
-        if self._has_slot:
-            self._has_slot = False
+        if self.has_slot:
+            self.has_slot = False
             self._queue.in_flight -= 1
             self._queue.grant(self._room)
 

@@ -44,6 +44,15 @@ class Attempt:
     deadline: float
     rounds: Rounds | None
     outcome: asyncio.Future[Object | None]
+    request: Request | None = None  # None while it waits for the others of its `OrderedBatch`
+
+    async def result(self) -> Object | None:
+        try:
+            return await self.outcome
+        except asyncio.CancelledError:
+            if self.request:
+                self.request.cancelled()
+            raise
 
     def settle(self, outcome: Object | BaseException | None) -> None:
         if self.rounds and isinstance(outcome, dict):
@@ -54,6 +63,39 @@ class Attempt:
             self.outcome.set_exception(outcome)
         else:
             self.outcome.set_result(outcome)
+
+
+class OrderedBatch:
+    """Collects the attempts of several writes of one key, so that they travel in one batch and in order."""
+
+    def __init__(self, server: str, first: object, request_for: Callable[[int], Request]) -> None:
+        self.server = server
+        self._request_for = request_for  # returns one that has room for so many attempts
+        self._attempts: dict[object, Attempt | None] = {}  # by their writes, in order; None until a write has made it
+        self._missing = 0
+        self.expect(first)
+
+    def expect(self, write: object) -> None:
+        self._attempts[write] = None
+        self._missing += 1
+
+    async def carry(self, write: object, message: Message, deadline: float) -> Object | None:
+        """Return the response, or None if the write was not applied. Sent alone at once, it could overtake others."""
+        attempt = self._attempts[write] = Attempt(message, deadline, None, asyncio.get_running_loop().create_future())
+        self._arrived()
+        return await attempt.result()
+
+    def leave(self, write: object) -> None:
+        """Stop waiting for a write, unless it has made its attempt."""
+        if self._attempts[write] is None:
+            self._arrived()
+
+    def _arrived(self) -> None:
+        self._missing -= 1
+        if not self._missing and (attempts := [each for each in self._attempts.values() if each]):
+            request = self._request_for(len(attempts))
+            for attempt in attempts:
+                request.add(attempt)
 
 
 class Request:
@@ -68,22 +110,27 @@ class Request:
         self._task = asyncio.Task(self._run(), name="conclave request")
         self._task.add_done_callback(self._ended)
 
-    def takes(self, server: str, token: str | None) -> bool:
-        """Report whether another call can join."""
-        return self._is_open and len(self._attempts) < MAX_PARTS and server == self._server and token == self._token
+    def takes(self, server: str, token: str | None, count: int) -> bool:
+        """Report whether so many more calls can join."""
+        has_room = self._is_open and len(self._attempts) + count <= MAX_PARTS
+        return has_room and server == self._server and token == self._token
 
-    async def carry(self, message: Message, deadline: float, rounds: Rounds | None) -> Object | None:
+    def add(self, attempt: Attempt) -> None:
+        attempt.request = self
+        self._attempts.append(attempt)
+
+    def carry(self, message: Message, deadline: float, rounds: Rounds | None) -> Awaitable[Object | None]:
         """Return the response to a call, or None if the call must be sent alone."""
         attempt = Attempt(message, deadline, rounds, self._task.get_loop().create_future())
-        self._attempts.append(attempt)
-        try:
-            return await attempt.outcome
-        except asyncio.CancelledError:
-            if not self._is_open:
-                self._abandon()
-                with contextlib.suppress(ConclaveError):  # so that callers with a short timeout move too
-                    self._transport._fail_if_silent(self._server, self._sent_at)
-            raise
+        self.add(attempt)
+        return attempt.result()
+
+    def cancelled(self) -> None:
+        """React to the cancellation of one of the calls."""
+        if not self._is_open:
+            self._abandon()
+            with contextlib.suppress(ConclaveError):  # so that callers with a short timeout move too
+                self._transport._fail_if_silent(self._server, self._sent_at)
 
     def _waiting(self) -> list[Attempt]:
         return [attempt for attempt in self._attempts if not attempt.outcome.done()]

@@ -17,6 +17,7 @@ from ._errors import ConclaveError, bad_request, contention, is_stale
 from ._http import Target, Transport
 from ._http_kinds import room_of
 from ._http_lock import HttpLock, fences_of, held_in
+from ._http_order import Key
 from ._http_reads import Known, Reads
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, LockHolder, Peer, Place, RoomInfo, Tally, to_holder, to_info, to_kept, to_peer
@@ -163,20 +164,29 @@ class Remote:
         return Tally(dict(counts), other, len(entries), rev, len(users))
 
     async def write(self, do: str, key: str, options: WriteOptions, **fields: object) -> Object:
+        """Write a key, after the earlier such writes of it."""
+        return await self._write(do, key, options, fields, is_ordered=True)
+
+    def _write(self, do: str, key: str, options: WriteOptions, fields: Object, is_ordered: bool) -> Awaitable[Object]:
         segment("key", key)
         place, remote = (self.store, key), self.under(lock_of(options))
         write = Operation.of(operation(do, place, options, remote.fences().get(place), fields))
-        return await remote._write_one(write, self._timeout(options.get("timeout")))
+        ordered = (self.room_path, self.store, key) if is_ordered else None
+        return remote._write_one(write, self._timeout(options.get("timeout")), ordered, is_add=do == "add")
 
-    async def _write_one(self, write: Operation, timeout: float) -> Object:
-        ok = await self.txn([write], {}, timeout)
+    async def _write_one(
+        self, write: Operation, timeout: float, key: Key | None = None, is_add: bool = False
+    ) -> Object:
+        ok = await self.txn([write], {}, timeout, key, is_add)
         return {**ok["results"][0], "repeated": ok.get("repeated")}
 
     async def compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
         return computed(do, key, fields, await self.write(do, key, options, **fields))
 
-    async def txn(self, operations: list[Operation], fields: Object, timeout: float) -> Object:
-        """Send a transaction under the locks. `fields` are the other fields of its body."""
+    async def txn(
+        self, operations: list[Operation], fields: Object, timeout: float, key: Key | None = None, is_add: bool = False
+    ) -> Object:
+        """Send a transaction under the locks. `fields` are the other fields of its body. `key` gives it an order."""
         rooms = dict.fromkeys(op.room for op in operations)
         written = [
             lock
@@ -192,7 +202,16 @@ class Remote:
         body = check_size(f'{{{head}"then":[{",".join(op.text for op in operations)}]}}')
         send, path, query = self.transport.request, f"{self.room_path}/txn", present(owner=owner)
         return await send(
-            "POST", path, body, query, timeout=timeout, idempotent=not operations, target=target, returns="applied"
+            "POST",
+            path,
+            body,
+            query,
+            timeout=timeout,
+            idempotent=not operations,
+            target=target,
+            returns="applied",
+            key=key,
+            is_add=is_add,
         )
 
     async def change(self, key: str, function: Callable[[Any], object], default: Any, options: WriteOptions) -> Any:
@@ -206,11 +225,11 @@ class Remote:
             if result is not KEEP:
                 once: WriteOptions = {**options, "if_rev": entry["rev"] if entry else 0, "timeout": left()}
                 if result is DELETE:
-                    await remote.write("delete", key, {**once, "ttl": None})
+                    await remote._write("delete", key, {**once, "ttl": None}, {}, is_ordered=False)
                 elif may_end(entry):
-                    await remote.write("patch", key, once, **replacing(result))
+                    await remote._write("patch", key, once, replacing(result), is_ordered=False)
                 else:
-                    await remote.write("put", key, once, value=result)
+                    await remote._write("put", key, once, {"value": result}, is_ordered=False)
             return returned(result, old)
 
         return await self._until_no_conflict(attempt, options.get("timeout"), f"the key {key!r}")
