@@ -10,7 +10,7 @@ import { canShare } from './runtime.js'
 /** The calls in flight fill several batches, so that the nodes work on one while this process reads another. */
 export const maxParts = 64
 /** In UTF-16 code units, of which each takes up to three bytes. A node refuses a part of more than 32 KiB. */
-export const maxPartLength = 8 << 10
+const maxPartLength = 8 << 10
 export const maxBatchLength = 128 << 10
 /** After a batch has failed, requests go alone for a pause that grows with each failure in a row. */
 const firstPause = 250
@@ -23,6 +23,12 @@ export const batchKinds: Record<Kind, BatchKind> = {
   acquires: 'writes',
   renewals: 'renewals',
   releases: 'releases',
+}
+
+/** Returns the length of a request in a batch, or `Infinity` if it is too large for one. */
+export function partLength(path: string, body = ''): number {
+  const length = path.length + body.length
+  return length > maxPartLength ? Infinity : length
 }
 
 /** The requests of one kind with one token. */
@@ -59,7 +65,7 @@ export class Batcher {
   constructor(private readonly sendAlone: Send) {}
 
   send(request: Outgoing): Attempt {
-    const isLarge = request.path.length + (request.body?.length ?? 0) > maxPartLength
+    const isLarge = partLength(request.path, request.body) === Infinity
     if (!request.batch || isLarge || this.isPaused(request.batch)) return this.sendAlone(request)
     const group = this.groupOf(request)
     // A lone request does not even wait for the end of the turn.

@@ -1,5 +1,5 @@
-// Keeps the writes of each key in the order of their calls, by the rule H13 of writing-a-client.md. Every write runs its
-// own retries, and asks for its turn before each attempt. A key has one request in flight, which may be a batch.
+// Keeps the writes of each key in the order of their calls, by the rule H13 of writing-a-client.md. Every write runs
+// its own retries, and asks for its turn before each attempt. A key has one request in flight, which may be a batch.
 import { maxBatchLength, maxParts } from './batch.js'
 import type { OrderedBatch } from './batch-ordered.js'
 import { Fifo, patienceFor, type Ticket } from './queue.js'

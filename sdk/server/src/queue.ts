@@ -157,8 +157,8 @@ export class Ticket {
   }
 
   /**
-   * Takes a slot without waiting, to fill a batch whose first call has one. The bounds allow one batch more for this, or
-   * a full queue would make the writes of a key go one by one.
+   * Takes a slot without waiting, to fill a batch whose first call has one. The bounds allow one batch more for this,
+   * or a full queue would make the writes of a key go one by one.
    */
   takeSpareSlot(): boolean {
     const isRoomFull = !this.hasStarted && this.room.started >= maxStarted + maxParts

@@ -10,7 +10,7 @@ import {
   type Send,
   timeoutHint,
 } from './attempt.js'
-import { Batcher, batchingSender, batchKinds, maxPartLength } from './batch.js'
+import { Batcher, batchingSender, batchKinds, partLength } from './batch.js'
 import { OrderedBatch, returned } from './batch-ordered.js'
 import type { Fetch } from './fetch.js'
 import { badRequest, hasCode, toJSON } from './input.js'
@@ -234,9 +234,8 @@ export class Transport {
       }
       let together: OrderedBatch | undefined
       if (write && !result) {
-        const length = path.length + (body?.length ?? 0)
-        const lasting = !!call.query?.lasting
-        const own = { token: headers.Authorization, lasting, length: length > maxPartLength ? Infinity : length, ticket }
+        const length = partLength(path, body)
+        const own = { token: headers.Authorization, lasting: !!call.query?.lasting, length, ticket }
         const next = write.wait(timeout - age(), own)
         const turn = next instanceof Promise ? await next : next
         if (turn === 'again') continue
@@ -320,8 +319,8 @@ export class Transport {
   }
 
   /**
-   * Returns the token for an attempt. If that takes long, the call gives its slot to the others, and at its timeout also
-   * its place among the writes of its key.
+   * Returns the token for an attempt. If that takes long, the call gives its slot to the others, and at its timeout
+   * also its place among the writes of its key.
    */
   private token(room: string, { ticket, write, age }: Running, timeout: number): ReturnType<TransportOptions['token']> {
     const token = this.options.token(room)

@@ -25,7 +25,7 @@ interface Script {
   after?: () => unknown
 }
 
-/** Returns a node that applies each idempotency key once. A write is known by its value, or by the amount of its `add`. */
+/** Returns a node that applies each idempotency key once. A write is known by its value or amount. */
 function fakeNode({ before = turn, refuse = () => [], after }: Script = {}) {
   const requests: unknown[][] = []
   const tokens: string[] = []
