@@ -44,9 +44,10 @@ export declare class RoomApi {
     readonly room: string;
     readonly options: RoomOptions;
     readonly held?: Holdings | undefined;
+    private readonly order;
     private readonly sawSession?;
     private readonly path;
-    constructor(transport: Transport, room: string, options?: RoomOptions, held?: Holdings | undefined, sawSession?: Call['sawSession']);
+    constructor(transport: Transport, room: string, options?: RoomOptions, held?: Holdings | undefined, order?: import("./order.js").WriteOrder, sawSession?: Call['sawSession']);
     /** Returns the same routes for the holder of some locks. */
     holding(held: Holdings): RoomApi;
     /** Returns the routes of another room, for the holder of these locks, if any. */
@@ -68,10 +69,10 @@ export declare class RoomApi {
     entry(store: string, key: string): Promise<Entry | undefined>;
     /** Lists entries at one revision (H10 of writing-a-client.md), in the order of their creation, as the client does. */
     entries(store: string, prefix: string): Promise<List<Entry>>;
-    /** Applies one operation, and returns its result. */
+    /** Applies one operation after the earlier ones of its key, and returns its result. */
     write(operation: Clause): Promise<Clause>;
     /** Sends a transaction. Writes to held keys get their fences. */
-    txn({ conditions, operations, otherwise, rooms }: Transaction): Promise<{
+    txn({ conditions, operations, otherwise, rooms }: Transaction, ordered?: Call['ordered']): Promise<{
         applied: boolean;
         results: Clause[];
     }>;

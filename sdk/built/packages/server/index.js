@@ -16,7 +16,7 @@ import {
 } from "./chunk-TT3GEQ6E.js";
 
 // src/index.ts
-import { ConclaveError as ConclaveError14, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError15, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -77,34 +77,35 @@ function refuseGenerator(work) {
 // src/api.ts
 var formatFences = (grants) => grants.map(({ room, store, key, fence }) => `${[room, store, key].map(encodeURIComponent).join("/")}=${fence}`).join(", ");
 var RoomApi = class _RoomApi {
-  constructor(transport, room, options = {}, held, sawSession) {
+  constructor(transport, room, options = {}, held, order = transport.orderOfHandle(), sawSession) {
     __publicField(this, "transport", transport);
     __publicField(this, "room", room);
     __publicField(this, "options", options);
     __publicField(this, "held", held);
+    __publicField(this, "order", order);
     __publicField(this, "sawSession", sawSession);
     __publicField(this, "path");
     this.path = `/v1/rooms/${segment("room", room)}`;
   }
   /** Returns the same routes for the holder of some locks. */
   holding(held) {
-    return new _RoomApi(this.transport, this.room, this.options, held);
+    return new _RoomApi(this.transport, this.room, this.options, held, this.order);
   }
   /** Returns the routes of another room, for the holder of these locks, if any. */
   other(room, options = {}, held) {
     if (options.session !== void 0) segment("session", options.session);
-    return new _RoomApi(this.transport, room, options, held);
+    return new _RoomApi(this.transport, room, options, held, this.order);
   }
   /** Returns the same routes with the options of `tx.room`, which add to those of the handle. */
   with({ session, lasting }) {
     if (!session && !lasting) return this;
     const options = mergeOptions(this.room, this.options, { session, lasting });
-    return new _RoomApi(this.transport, this.room, options, this.held, this.sawSession);
+    return new _RoomApi(this.transport, this.room, options, this.held, this.order, this.sawSession);
   }
   /** Returns routes that stay in the session of their first read. */
   inOneSession() {
     const options = { ...this.options };
-    return new _RoomApi(this.transport, this.room, options, this.held, (session) => {
+    return new _RoomApi(this.transport, this.room, options, this.held, this.order, (session) => {
       options.session ?? (options.session = session);
     });
   }
@@ -154,18 +155,24 @@ var RoomApi = class _RoomApi {
     for (const entry of items) entry.store = store;
     return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 };
   }
-  /** Applies one operation, and returns its result. */
+  /** Applies one operation after the earlier ones of its key, and returns its result. */
   async write(operation) {
-    return (await this.txn({ operations: [operation] })).results[0] ?? {};
+    const { store, key } = operation;
+    const name = typeof key === "string" && `${this.room}
+${store}
+${key}`;
+    const ordered = name ? { order: this.order, key: name, isAdd: operation.do === "add" } : void 0;
+    return (await this.txn({ operations: [operation] }, ordered)).results[0] ?? {};
   }
   /** Sends a transaction. Writes to held keys get their fences. */
-  txn({ conditions, operations, otherwise, rooms: rooms2 }) {
+  txn({ conditions, operations, otherwise, rooms: rooms2 }, ordered) {
     const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)), else: otherwise, rooms: rooms2 };
     const query = { owner: this.held?.owner };
     const repeatable = !operations.length;
     const kind = repeatable ? "reads" : this.held ? "locked" : "writes";
     const spansRooms = operations.some((operation) => operation.room !== void 0);
     const call = { method: "POST", path: "/txn", query, body, repeatable, spansRooms, returns: "applied", kind };
+    call.ordered = ordered;
     return this.change(call, { opens: !repeatable });
   }
   fenced(operation) {
@@ -256,7 +263,7 @@ import {
 } from "../client/index.js";
 
 // src/acquire.ts
-import { ConclaveError as ConclaveError7 } from "../client/index.js";
+import { ConclaveError as ConclaveError8 } from "../client/index.js";
 
 // src/outcome.ts
 import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
@@ -314,7 +321,7 @@ function stopwatch() {
 }
 
 // src/transport.ts
-import { ConclaveError as ConclaveError6 } from "../client/index.js";
+import { ConclaveError as ConclaveError7 } from "../client/index.js";
 
 // src/batch-format.ts
 import { parseJSON as parseJSON2 } from "../client/index.js";
@@ -444,13 +451,17 @@ var batchKinds = {
   renewals: "renewals",
   releases: "releases"
 };
+function partLength(path, body = "") {
+  const length = path.length + body.length;
+  return length > maxPartLength ? Infinity : length;
+}
 var batchers = /* @__PURE__ */ new WeakMap();
 function batchingSender(fetch2, server) {
-  if (!canShare()) return senderFor(fetch2, server);
+  if (!canShare()) return { send: senderFor(fetch2, server) };
   const ofFetch = batchers.get(fetch2) ?? /* @__PURE__ */ new Map();
   const batcher = ofFetch.get(server) ?? new Batcher(senderFor(fetch2, server));
   batchers.set(fetch2, ofFetch.set(server, batcher));
-  return (request) => batcher.send(request);
+  return batcher;
 }
 var Batcher = class {
   constructor(sendAlone) {
@@ -461,27 +472,45 @@ var Batcher = class {
     __publicField(this, "pauses", /* @__PURE__ */ new Map());
   }
   send(request) {
-    const isLarge = request.path.length + (request.body?.length ?? 0) > maxPartLength;
+    const isLarge = partLength(request.path, request.body) === Infinity;
     if (!request.batch || isLarge || this.isPaused(request.batch)) return this.sendAlone(request);
-    const name = `${request.batch} ${request.headers.Authorization}`;
-    const group = this.groups.get(name) ?? { parts: [], length: 0, open: 0 };
-    const attempt = group.open ? this.join(group, request) : this.sendAlone(request);
-    if (group.open++ === 0) this.groups.set(name, group);
+    const group = this.groupOf(request);
+    if (!group.open) return this.track(group, this.sendAlone(request));
+    const part = new Part(request, encodePart(request), this.sendAlone);
+    this.join(group, [part]);
+    return part;
+  }
+  /** Sends some parts with one token in the same batch, and in this order. */
+  sendTogether(parts) {
+    if (!parts[0]) return;
+    const group = this.groupOf(parts[0].request);
+    const length = parts.reduce((sum, part) => sum + part.json.length, group.length);
+    if (group.parts.length + parts.length > maxParts || length > maxBatchLength) this.flush(group);
+    this.join(group, parts);
+  }
+  groupOf({ batch, headers }) {
+    const name = `${batch} ${headers.Authorization}`;
+    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0 };
+  }
+  track(group, attempt) {
+    if (group.open++ === 0) this.groups.set(group.name, group);
     const ended = () => {
       group.open--;
-      if (group.open === 0) this.groups.delete(name);
+      if (group.open === 0) this.groups.delete(group.name);
       else if (group.open === group.parts.length) this.flush(group);
     };
     attempt.response.then(ended, ended);
     return attempt;
   }
-  join(group, request) {
-    const part = new Part(request, encodePart(request), this.sendAlone);
-    group.length += part.json.length;
-    const count = group.parts.push(part);
-    if (count === maxParts || group.length > maxBatchLength) this.flush(group);
-    else if (count === 1) Object(globalThis).setImmediate(() => this.flush(group));
-    return part;
+  join(group, parts) {
+    for (const part of parts) {
+      this.track(group, part);
+      group.parts.push(part);
+      group.length += part.json.length;
+    }
+    const isFull = group.parts.length >= maxParts || group.length > maxBatchLength;
+    if (isFull || group.open === group.parts.length) this.flush(group);
+    else if (group.parts.length === parts.length) Object(globalThis).setImmediate(() => this.flush(group));
   }
   flush(group) {
     const parts = group.parts.filter((part) => part.isWanted());
@@ -538,6 +567,40 @@ var Batcher = class {
   }
 };
 var kindOf = (parts) => parts[0].request.batch;
+
+// src/batch-ordered.ts
+import { ConclaveError as ConclaveError4 } from "../client/index.js";
+var returned = new ConclaveError4("unavailable", "the batch did not carry the write", "safe");
+var handBack = () => {
+  throw returned;
+};
+var OrderedBatch = class {
+  constructor(batcher, node, first) {
+    __publicField(this, "batcher", batcher);
+    __publicField(this, "node", node);
+    /** By their writes, in order. A write that has not made its attempt yet has none. */
+    __publicField(this, "parts", /* @__PURE__ */ new Map());
+    __publicField(this, "missing", 0);
+    this.expect(first);
+  }
+  expect(write) {
+    this.parts.set(write, void 0);
+    this.missing++;
+  }
+  send(write, request) {
+    const part = new Part(request, encodePart(request), handBack);
+    this.parts.set(write, part);
+    this.arrived();
+    return part;
+  }
+  /** Stops waiting for a write, unless it has made its attempt. */
+  leave(write) {
+    if (!this.parts.get(write) && this.parts.delete(write)) this.arrived();
+  }
+  arrived() {
+    if (--this.missing === 0) this.batcher.sendTogether([...this.parts.values()]);
+  }
+};
 
 // src/numbers.ts
 import { exactNumber } from "../client/index.js";
@@ -661,17 +724,18 @@ var Liveness = class {
 };
 
 // src/queue.ts
-import { ConclaveError as ConclaveError4 } from "../client/index.js";
+import { ConclaveError as ConclaveError5 } from "../client/index.js";
 var maxInFlight = 256;
 var maxStarted = 2 * maxInFlight;
 var maxWaits = 4096;
 var timeToRespond = 2e3;
-var tooManyCalls = () => new ConclaveError4(
+var patienceFor = (left) => Math.floor(left - Math.min(timeToRespond, left / 2));
+var tooManyCalls = () => new ConclaveError5(
   "unavailable",
   "too many calls were started at once, and this one timed out in the client's queue; the nodes may be slow or down",
   "safe"
 );
-var tooManyWaits = () => new ConclaveError4(
+var tooManyWaits = () => new ConclaveError5(
   "limit_exceeded",
   `${maxWaits} calls of this client already wait for locks; start fewer at once, or pass wait: 0 and retry later`,
   "never",
@@ -743,14 +807,12 @@ var Ticket = class {
     if (this.hasSlot) return true;
     if (signal?.aborted) return false;
     const { queue, room } = this;
-    const patience2 = Math.floor(left - Math.min(timeToRespond, left / 2));
+    const patience2 = patienceFor(left);
     let wait;
     const line = this.hasStarted ? queue.retries : room.waiting;
     line.push(() => {
       if (wait && performance.now() >= wait.until) return false;
-      queue.inFlight++;
-      if (!this.hasStarted) room.started++;
-      this.hasSlot = this.hasStarted = true;
+      this.occupy();
       wait?.end(true);
       return true;
     });
@@ -768,6 +830,21 @@ var Ticket = class {
       signal?.addEventListener("abort", giveUp);
       wait = { until: performance.now() + patience2, end };
     });
+  }
+  /**
+   * Takes a slot without waiting, to fill a batch whose first call has one. The bounds allow one batch more for this,
+   * or a full queue would make the writes of a key go one by one.
+   */
+  takeSpareSlot() {
+    const isRoomFull = !this.hasStarted && this.room.started >= maxStarted + maxParts;
+    if (isRoomFull || this.queue.inFlight >= maxInFlight + maxParts) return false;
+    this.occupy();
+    return true;
+  }
+  occupy() {
+    this.queue.inFlight++;
+    if (!this.hasStarted) this.room.started++;
+    this.hasSlot = this.hasStarted = true;
   }
   /** Follows each attempt. */
   freeSlot() {
@@ -816,8 +893,171 @@ function queuesFor(servers) {
   return queues.get(name);
 }
 
+// src/order.ts
+var maxActive = 2 * maxParts;
+var freshToken = 1e3;
+var WriteOrder = class {
+  constructor() {
+    __publicField(this, "keys", /* @__PURE__ */ new Map());
+  }
+  /** Puts a write behind the earlier ones of its key. The caller must `end` it. */
+  enter(key, isAdd) {
+    let queue = this.keys.get(key);
+    if (!queue) {
+      queue = { active: [], ordered: 0, free: 0, inFlight: 0, goesAlone: false };
+      this.keys.set(key, queue);
+    }
+    return new QueuedWrite(this, key, queue, isAdd);
+  }
+};
+var QueuedWrite = class {
+  constructor(order, key, queue, isAdd) {
+    __publicField(this, "order", order);
+    __publicField(this, "key", key);
+    __publicField(this, "queue", queue);
+    __publicField(this, "isAdd", isAdd);
+    __publicField(this, "state", "active");
+    __publicField(this, "isInFlight", false);
+    __publicField(this, "isOvertaken", false);
+    __publicField(this, "batch");
+    __publicField(this, "waiting");
+    if (!isAdd) queue.ordered++;
+    if (!queue.ordered) this.setFree();
+    else if (queue.active.length < maxActive) queue.active.push(this);
+    else {
+      this.state = "backlog";
+      queue.backlog ?? (queue.backlog = new Fifo());
+      queue.backlog.push(this);
+    }
+  }
+  get isInBacklog() {
+    return this.state === "backlog";
+  }
+  get follows() {
+    return this.state === "active" && this.queue.active[0] !== this;
+  }
+  /** Reports whether other writes of the key come first. Such a write must hold no slot, which they may need. */
+  get mustWait() {
+    const { active, free, inFlight } = this.queue;
+    return this.state !== "free" && (active[0] !== this || free > 0 || inFlight > 0);
+  }
+  /** Waits for the turn of an attempt, or without a candidate until the write has left the backlog. */
+  wait(left, candidate) {
+    if (this.state === "ended") return "late";
+    if (!this.mustWait) return this.ownTurn();
+    return new Promise((resolve) => {
+      const wake = (turn) => {
+        this.waiting = void 0;
+        clearTimeout(timer);
+        resolve(turn);
+      };
+      const [since, patience2] = [performance.now(), Math.max(0, patienceFor(left))];
+      const timer = setTimeout(wake, patience2, "late");
+      this.waiting = { candidate, since, until: since + patience2, wake };
+    });
+  }
+  /** Starts the attempt of the first write. Returns a batch from `open` if others follow it. */
+  lead(first, open) {
+    if (this.state !== "active") return void 0;
+    const { queue } = this;
+    const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxParts);
+    queue.goesAlone = false;
+    let batch;
+    let { length } = first;
+    for (let i = 1; i < limit; i++) {
+      const write = queue.active[i];
+      const next = write.isOvertaken ? void 0 : write.readyCandidate();
+      if (!next || next.token !== first.token || next.lasting && !first.lasting) break;
+      length += next.length;
+      if (length > maxBatchLength) break;
+      batch ?? (batch = open());
+      if (!batch || !next.ticket?.takeSpareSlot()) break;
+      batch.expect(write);
+      write.takeOff(batch);
+      write.waiting?.wake(batch);
+    }
+    this.takeOff(batch);
+    return batch;
+  }
+  /** Follows each attempt. `returned` means that its batch has handed it back unsent. */
+  landed(outcome) {
+    if (!this.isInFlight) return;
+    const { queue } = this;
+    this.isInFlight = false;
+    this.batch?.leave(this);
+    this.batch = void 0;
+    queue.inFlight--;
+    if (outcome === "returned") queue.goesAlone = true;
+    if (outcome === "applied" && this.state === "active") {
+      for (const earlier of queue.active) {
+        if (earlier === this) break;
+        earlier.isOvertaken || (earlier.isOvertaken = !(earlier.isAdd && this.isAdd));
+      }
+    }
+    this.advance();
+  }
+  /** Lets the later writes go on. This one gets no further turn. */
+  end() {
+    const { queue, state } = this;
+    if (state === "ended") return;
+    this.state = "ended";
+    if (state === "free") queue.free--;
+    if (state === "active") queue.active.splice(queue.active.indexOf(this), 1);
+    if (!this.isAdd) queue.ordered--;
+    this.landed("failed");
+    this.refill();
+    if (queue.ordered || queue.free) this.advance();
+    else this.order.keys.delete(this.key);
+  }
+  takeOff(batch) {
+    this.isInFlight = true;
+    this.queue.inFlight++;
+    this.batch = batch;
+  }
+  ownTurn() {
+    if (this.isOvertaken) return "overtaken";
+    return this.state === "free" ? "free" : "first";
+  }
+  setFree() {
+    this.state = "free";
+    this.queue.free++;
+  }
+  /** Returns the attempt with which the write waits, unless it is too old. */
+  readyCandidate() {
+    const { waiting } = this;
+    const now = performance.now();
+    if (waiting && now >= waiting.until) waiting.wake("late");
+    else if (waiting && now - waiting.since > freshToken) waiting.wake("again");
+    return this.waiting?.candidate;
+  }
+  /** Moves writes up from the backlog. If only `add`s are left, it frees them all. */
+  refill() {
+    const { queue } = this;
+    while (queue.backlog && !queue.backlog.isEmpty && (queue.active.length < maxActive || !queue.ordered)) {
+      const next = queue.backlog.shift();
+      if (next.state === "ended") continue;
+      next.state = "active";
+      queue.active.push(next);
+      next.waiting?.wake("again");
+    }
+    if (queue.ordered) return;
+    for (const add of queue.active.splice(0)) {
+      add.setFree();
+      if (add.readyCandidate()) add.waiting?.wake(add.ownTurn());
+    }
+  }
+  /** Wakes the first write if its turn has come. */
+  advance() {
+    const { active } = this.queue;
+    const first = active[0];
+    if (!first?.waiting || first.mustWait) return;
+    if (first.readyCandidate()) first.waiting.wake(first.ownTurn());
+    else for (const write of active) write.readyCandidate();
+  }
+};
+
 // src/repeats.ts
-import { ConclaveError as ConclaveError5 } from "../client/index.js";
+import { ConclaveError as ConclaveError6 } from "../client/index.js";
 var longestSilence = 5e3;
 var Repeats = class {
   constructor() {
@@ -846,7 +1086,7 @@ var Repeats = class {
         timer = setTimeout(() => renewal.isOver() || attempt(true), this.pause(renewal.ttl, isRepeat));
         send(isRepeat).then((result) => {
           open--;
-          if (result instanceof ConclaveError5) {
+          if (result instanceof ConclaveError6) {
             if (open && result.code !== "rate_limited" && !isFinalRefusal(result)) return;
           } else {
             this.roundTrip = age();
@@ -883,19 +1123,18 @@ var Sequence = class {
 };
 var sequences = [];
 var rooms = /* @__PURE__ */ new Map();
-async function withSequence(name, write) {
+function borrowSequence(name) {
   const room = rooms.get(name) ?? { lent: [], count: 0 };
   rooms.set(name, room);
   const index = room.count === room.lent.length ? room.count : room.lent.indexOf(false);
   room.lent[index] = true;
   room.count++;
   sequences[index] ?? (sequences[index] = new Sequence());
-  try {
-    return await write(sequences[index]);
-  } finally {
+  const giveBack = () => {
     room.lent[index] = false;
     if (--room.count === 0) rooms.delete(name);
-  }
+  };
+  return { keys: sequences[index], giveBack };
 }
 
 // src/transport.ts
@@ -908,7 +1147,13 @@ var longestTurn = 1e3;
 var slowToken = 1e3;
 var shortestRetry = (timeout) => Math.min(timeout / 10, 500);
 var unsent = (call) => call.withdraw?.aborted ? withdrawn() : tooManyCalls();
-var isSilence = (error) => error instanceof ConclaveError6 && error.details.reason === "silent";
+function missedTurn(turn, previous) {
+  const late = "the write timed out before its turn among the writes of its key; the nodes may be slow or down";
+  const message = turn === "late" ? late : "the write was not retried, because a later one of its key has succeeded";
+  if (!previous) return new ConclaveError7("unavailable", message, "safe");
+  return new ConclaveError7(previous.code, `${message}: ${previous.message}`, previous.retry, previous.details);
+}
+var isSilence = (error) => error instanceof ConclaveError7 && error.details.reason === "silent";
 var blamesNode = ({ code, details }) => code !== "rate_limited" && details.reason !== "slow_connection" && details.reason !== "no_files";
 var Transport = class {
   constructor(options) {
@@ -918,6 +1163,7 @@ var Transport = class {
     __publicField(this, "current");
     __publicField(this, "liveness");
     __publicField(this, "queues");
+    __publicField(this, "order", canShare() ? new WriteOrder() : void 0);
     __publicField(this, "repeats", new Repeats());
     __publicField(this, "senders", []);
     /** When each node has last served a request. */
@@ -937,6 +1183,10 @@ var Transport = class {
     this.liveness = new Liveness(this.servers, options.fetch);
     this.queues = queuesFor(this.servers);
   }
+  /** Returns the order of a new handle's writes. On edge runtimes, one request must not wait for another's write. */
+  orderOfHandle() {
+    return this.order ?? new WriteOrder();
+  }
   /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
   async request(room, roomPath, call) {
     const open = /* @__PURE__ */ new Set();
@@ -947,29 +1197,31 @@ var Transport = class {
       if (!call.renewal?.hasLaterAttempts) for (const attempt of open) attempt.abort();
     }
   }
-  /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
+  /** Waits for the call's first slot. A write behind others of its key gets one only with its turn. */
   async start(room, roomPath, call, open) {
-    const isRepeatable = call.method === "GET" || call.repeatable;
     const ticket = call.kind && this.queues?.ticket(room, call.kind);
-    const running = { open, ticket, age: stopwatch() };
-    const repeat = (keys) => this.repeat(room, roomPath, call, running, keys);
+    const write = call.ordered?.order.enter(call.ordered.key, call.ordered.isAdd);
+    const running = { open, ticket, write, age: stopwatch() };
+    const timeout = call.timeout ?? this.options.timeout;
     try {
-      const slot = ticket?.takeSlot(call.timeout ?? this.options.timeout, call.withdraw) ?? true;
+      if (write?.isInBacklog && await write.wait(timeout) === "late") throw missedTurn("late");
+      const slot = !ticket || write?.mustWait || ticket.takeSlot(timeout - running.age(), call.withdraw);
       if (slot !== true && !await slot) throw unsent(call);
-      return await (isRepeatable ? repeat() : withSequence(call.spansRooms ? "" : room, repeat));
+      return await this.repeat(room, roomPath, call, running);
     } finally {
+      running.loan?.giveBack();
       ticket?.end();
+      write?.end();
     }
   }
-  /** Only a write has `keys`. */
-  async repeat(room, roomPath, call, running, keys) {
+  async repeat(room, roomPath, call, running) {
     const { method, wait = 0, timeout = this.options.timeout, settledBy } = call;
-    const { open, age, ticket } = running;
+    const { open, age, ticket, write } = running;
+    const needsKey = method !== "GET" && !call.repeatable;
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1e3));
     const path = `${roomPath}${call.path ?? ""}${queryString(call.query)}`;
     let body = call.body && !wait ? withDigits(toJSON(call.body)) : void 0;
     const headers = call.body ? { "Content-Type": "application/json" } : {};
-    if (!wait) keys?.number(headers);
     if (call.session) headers["Conclave-Session"] = call.session;
     if (call.fences) headers["Conclave-Fences"] = call.fences;
     const batch = call.kind && !call.goesAlone ? batchKinds[call.kind] : void 0;
@@ -980,70 +1232,109 @@ var Transport = class {
       if (ticket && !await ticket.takeSlot(timeout - age(), call.withdraw)) throw verdict(unsent(call), unsure);
     };
     for (let failures = 0; ; ) {
-      const node = this.current;
+      let node = this.current;
       const takesTurns = previous?.details.reason === "slow_connection" && !(direct in this.options.fetch);
       const endTurn = takesTurns ? await this.takeTurn(node, (retryFor - age()) / 2) : void 0;
       let result;
       try {
-        const token = await this.token(room, ticket);
+        const token = await this.token(room, running, timeout);
         if (token) headers.Authorization = bearer(token);
       } catch (error) {
         if (!unsure && !queued) throw error;
         if (hasCode(error, "forbidden")) throw verdict(error, true);
-        result = new ConclaveError6("unauthenticated", `no token for a retry: ${error}`, "safe");
+        result = new ConclaveError7("unauthenticated", `no token for a retry: ${error}`, "safe");
       }
-      await regainSlot();
+      let together;
+      if (write && !result) {
+        const length = partLength(path, body);
+        const own = { token: headers.Authorization, lasting: !!call.query?.lasting, length, ticket };
+        const next = write.wait(timeout - age(), own);
+        const turn = next instanceof Promise ? await next : next;
+        if (turn === "again") continue;
+        if (turn === "late" || turn === "overtaken") throw verdict(missedTurn(turn, previous), unsure);
+        if (!ticket?.hasSlot) await regainSlot();
+        together = this.batchFor(write, turn, own);
+        node = together?.node ?? this.current;
+      } else if (!write) await regainSlot();
       call.signal?.throwIfAborted();
       if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure);
-      if (previous && keys && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy);
+      if (previous && needsKey && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy);
       const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait);
       const asked = Math.min(left, longestRequest);
-      if (wait) {
-        body = toJSON({ ...call.body, wait_ms: asked });
-        keys?.number(headers);
+      if (wait) body = toJSON({ ...call.body, wait_ms: asked });
+      if (needsKey && (wait || !running.loan)) {
+        running.loan ?? (running.loan = borrowSequence(call.spansRooms ? "" : room));
+        running.loan.keys.number(headers);
       }
       if (!result) {
         const most = Math.max(1, timeout + wait - age()) + (call.isLarge ? wholeListTime : 0);
         const patience2 = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most };
         const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw };
-        const send = (to) => this.exchange(to, request, patience2, call, open);
+        const inBatch = write && together?.send.bind(together, write);
+        const send = (to) => this.exchange(to, request, patience2, call, open, inBatch);
         const attempt = call.renewal ? this.renew(call.renewal, node, send) : send(node);
         result = await this.follow(attempt, left > asked).catch((error) => {
           throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
         });
       }
       endTurn?.();
+      write?.landed(result === returned ? "returned" : result instanceof ConclaveError7 ? "failed" : "applied");
+      if (result === returned) {
+        ticket?.freeSlot();
+        continue;
+      }
       call.signal?.throwIfAborted();
       if (!result) {
         queued = true;
         failures = 0;
         continue;
       }
-      if (!(result instanceof ConclaveError6)) return result;
+      if (!(result instanceof ConclaveError7)) return result;
       if (wait && isSilence(result)) throw result;
       if (call.renewal?.isOver()) throw verdict(result, false);
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === "limit_exceeded");
       if (result.retry === "never" && !waitsOn) throw verdict(result, unsure, settledBy);
-      unsure || (unsure = !!keys && result.retry === "unknown");
+      unsure || (unsure = needsKey && result.retry === "unknown");
       if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure);
       if (blamesNode(result)) this.leave(node);
-      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++);
+      const pause = Number(result.details.retry_after_ms ?? 0) + (together && write?.follows ? 0 : backoff(failures));
+      failures++;
       if (age() + pause + shortestRetry(timeout) >= retryFor) {
         const { code, message, retry, details } = result;
-        const last = new ConclaveError6(code, `no success within ${retryFor} ms: ${message}`, retry, details);
+        const last = new ConclaveError7(code, `no success within ${retryFor} ms: ${message}`, retry, details);
         throw verdict(last, unsure || queued, settledBy);
       }
       previous = result;
       ticket?.freeSlot();
       await sleep(pause);
-      await regainSlot();
+      if (!write?.mustWait) await regainSlot();
     }
   }
-  /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
-  token(room, ticket) {
+  /** Returns the batch in which a write's attempt travels with others of its key, if there is one. */
+  batchFor(write, turn, own) {
+    if (turn !== "first") return turn instanceof OrderedBatch ? turn : void 0;
+    return write.lead(own, () => {
+      const sender = this.senderTo(this.current);
+      const takesBatches = sender instanceof Batcher && !sender.isPaused("writes");
+      return takesBatches ? new OrderedBatch(sender, this.current, write) : void 0;
+    });
+  }
+  senderTo(node) {
+    var _a;
+    (_a = this.senders)[node] ?? (_a[node] = batchingSender(this.options.fetch, this.servers[node]));
+    return this.senders[node];
+  }
+  /**
+   * Returns the token for an attempt. If that takes long, the call gives its slot to the others, and at its timeout
+   * also its place among the writes of its key.
+   */
+  token(room, { ticket, write, age }, timeout) {
     const token = this.options.token(room);
-    if (!ticket || typeof token !== "object") return token;
-    const timer = setTimeout(() => ticket.end(), slowToken);
+    if (!(ticket || write) || typeof token !== "object") return token;
+    let timer = setTimeout(() => {
+      if (ticket?.hasSlot) ticket.end();
+      if (write) timer = setTimeout(() => write.end(), Math.max(0, timeout - age()));
+    }, slowToken);
     return Promise.resolve(token).finally(() => clearTimeout(timer));
   }
   /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
@@ -1087,8 +1378,7 @@ var Transport = class {
     if (this.current === node) this.current = (node + 1) % this.servers.length;
   }
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  async exchange(node, request, patience2, call, open) {
-    var _a;
+  async exchange(node, request, patience2, call, open, inBatch) {
     const server = this.servers[node];
     const began = performance.now();
     let attempt;
@@ -1109,8 +1399,7 @@ var Transport = class {
       attempt?.abort();
     });
     try {
-      (_a = this.senders)[node] ?? (_a[node] = batchingSender(this.options.fetch, server));
-      attempt = this.senders[node](request);
+      attempt = inBatch ? inBatch(request) : this.senderTo(node).send(request);
       open.add(attempt);
       const response = await attempt.response;
       this.liveness.heardFrom(node);
@@ -1119,9 +1408,10 @@ var Transport = class {
       if (response.ok) this.servedAt[node] = performance.now();
       return interpret(server, response, await response.text(), call.returns ?? "rev");
     } catch (error) {
+      if (error === returned) return returned;
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? "safe" : "unknown";
       if (gaveUp === "silent") {
-        return new ConclaveError6("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
+        return new ConclaveError7("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
       }
       if (isForFramework(error) || !canBuild(server, request)) throw error;
       const step = attempt?.resolvedAt === Infinity ? "the lookup of its name" : "it";
@@ -1129,7 +1419,7 @@ var Transport = class {
       const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : Object(error).cause ?? error;
       const slow = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: "slow_connection" } : void 0;
       const details = lacksFiles(error) ? { reason: "no_files" } : slow;
-      return new ConclaveError6("unavailable", `no response from ${server}: ${reason}`, retry, details);
+      return new ConclaveError7("unavailable", `no response from ${server}: ${reason}`, retry, details);
     } finally {
       clearTimeout(timer);
       if (attempt) open.delete(attempt);
@@ -1221,7 +1511,7 @@ var Acquisition = class {
       try {
         return await this.askNow();
       } catch (error) {
-        if (!(error instanceof ConclaveError7) || this.timing.signal?.aborted) throw error;
+        if (!(error instanceof ConclaveError8) || this.timing.signal?.aborted) throw error;
         const goesOn = error.retry !== "never" && this.timeLeft() > this.api.transport.options.timeout;
         if (!goesOn) throw unsure ? verdict(error, true, settleLocks) : error;
         unsure || (unsure = error.retry === "unknown");
@@ -1312,7 +1602,7 @@ var Grant = class {
 };
 
 // src/lease.ts
-import { ConclaveError as ConclaveError8 } from "../client/index.js";
+import { ConclaveError as ConclaveError9 } from "../client/index.js";
 var sessionOver = "the room's session has ended";
 var Lease = class {
   constructor(name, ttl, grant, renewer) {
@@ -1384,7 +1674,7 @@ var Lease = class {
     if (this.ended) return;
     if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
     if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
-    if (isFinalRefusal(error) || !(error instanceof ConclaveError8)) this.whyUnrenewed = `${Object(error).message}`;
+    if (isFinalRefusal(error) || !(error instanceof ConclaveError9)) this.whyUnrenewed = `${Object(error).message}`;
   }
   /** A tenth of the TTL is a margin for late timers. */
   left() {
@@ -1402,7 +1692,7 @@ var Lease = class {
     this.end();
     const { key } = this.name;
     this.lost.abort(
-      new ConclaveError8("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+      new ConclaveError9("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
     );
   }
   end() {
@@ -1419,7 +1709,7 @@ var Lease = class {
 };
 
 // src/renewer.ts
-import { ConclaveError as ConclaveError9 } from "../client/index.js";
+import { ConclaveError as ConclaveError10 } from "../client/index.js";
 var maxBytes = 32 * 1024;
 var envelope = '{"locks":[]}';
 var shortestStep = 62.5;
@@ -1626,7 +1916,7 @@ var Renewer = class {
       open.add(attempt);
       const response = await attempt.response;
       const result = interpret(server, response, await response.text(), "not_renewed");
-      if (result instanceof ConclaveError9) {
+      if (result instanceof ConclaveError10) {
         return response.status === 503 && result.retry === "safe" ? "unavailable" : void 0;
       }
       const { not_renewed } = result;
@@ -1691,7 +1981,7 @@ async function hold(api, { store, key, guardsAll }, options) {
 
 // src/transaction.ts
 import {
-  ConclaveError as ConclaveError10
+  ConclaveError as ConclaveError11
 } from "../client/index.js";
 function storeOf(options) {
   const store = "store" in options ? options.store : "default";
@@ -1914,7 +2204,7 @@ async function transact(api, store, work) {
       return outcome.result;
     }
     if (conflicts > 1 && Date.now() >= deadline) {
-      throw new ConclaveError10(
+      throw new ConclaveError11(
         "conflict",
         `others changed what the transaction read, ${conflicts} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
@@ -2184,7 +2474,7 @@ var ServerRoom = class extends ServerStore {
 _api2 = new WeakMap();
 
 // src/vacancies.ts
-import { ConclaveError as ConclaveError11 } from "../client/index.js";
+import { ConclaveError as ConclaveError12 } from "../client/index.js";
 var pauseAfterRefusal = 250;
 var pauseAfterPass = 1e3;
 var longestPause3 = 3e4;
@@ -2213,7 +2503,7 @@ var Vacancies = class {
       this.sessions.delete(session);
       room.isFree = false;
       endPause(room);
-      room.turn?.abort(new ConclaveError11("session_ended", sessionOver));
+      room.turn?.abort(new ConclaveError12("session_ended", sessionOver));
     }
     this.file(room);
   }
@@ -2272,12 +2562,12 @@ function endPause(room) {
 }
 
 // src/watch-rooms.ts
-import { ConclaveError as ConclaveError12, parseJSON as parseJSON3 } from "../client/index.js";
+import { ConclaveError as ConclaveError13, parseJSON as parseJSON3 } from "../client/index.js";
 var responseTimeout2 = 6e3;
 var longestSilence2 = 45e3;
 var mostUnreadable = 5;
 var promptResume = 2e3;
-var Silence = class extends ConclaveError12 {
+var Silence = class extends ConclaveError13 {
 };
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
@@ -2338,7 +2628,7 @@ var RoomsWatch = class {
   /** Yields the updates of one connection, and returns why it has ended. */
   async *follow(server) {
     const headers = await this.headers();
-    if (headers instanceof ConclaveError12) return headers;
+    if (headers instanceof ConclaveError13) return headers;
     const send = senderFor(this.transport.options.fetch, server);
     const attempt = send({ method: "GET", path: this.path, headers, mayWait: true });
     const hangUp = () => attempt.abort();
@@ -2374,15 +2664,15 @@ var RoomsWatch = class {
         }
         timer = setTimeout(giveUp, longestSilence2);
       }
-      return new ConclaveError12("unavailable", `${server} has ended the stream`, "safe");
+      return new ConclaveError13("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
       if (isSilent) {
         return new Silence("unavailable", `${server} has sent nothing for ${longestSilence2 / 1e3} s`, "safe");
       }
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
-        return new ConclaveError12("internal", `the stream from ${server} is garbled: ${error}`, "never");
+        return new ConclaveError13("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
-      return new ConclaveError12("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
+      return new ConclaveError13("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
     } finally {
       clearTimeout(timer);
       this.signal.removeEventListener("abort", hangUp);
@@ -2397,7 +2687,7 @@ var RoomsWatch = class {
       return token ? { ...headers, Authorization: bearer(token) } : headers;
     } catch (error) {
       if (!this.lastId || hasCode(error, "forbidden")) throw error;
-      return new ConclaveError12("unavailable", `no token: ${error}`, "safe");
+      return new ConclaveError13("unavailable", `no token: ${error}`, "safe");
     }
   }
 };
@@ -2618,7 +2908,7 @@ function backendTokens(key) {
 }
 
 // src/webhook.ts
-import { ConclaveError as ConclaveError13, parseJSON as parseJSON4 } from "../client/index.js";
+import { ConclaveError as ConclaveError14, parseJSON as parseJSON4 } from "../client/index.js";
 async function verifyWebhook(delivery, options) {
   checkOptions("verifyWebhook", options, ["secret", "tolerance"]);
   const { secret, tolerance = 3e5 } = options;
@@ -2640,7 +2930,7 @@ async function verifyWebhook(delivery, options) {
   }
   return { ...parseJSON4(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError13("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError14("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -2711,7 +3001,7 @@ function createBackend(options) {
 }
 export {
   ALL_ROOMS,
-  ConclaveError14 as ConclaveError,
+  ConclaveError15 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

@@ -13,9 +13,11 @@ export declare const maxInFlight = 256;
 export declare const maxStarted: number;
 /** Bounds the calls that wait for locks that others hold. Each has a connection of its own. */
 export declare const maxWaits = 4096;
+/** Returns how many of its `left` milliseconds a call may spend in a queue. */
+export declare const patienceFor: (left: number) => number;
 export declare const tooManyCalls: () => ConclaveError;
 /** A queue whose operations take constant time, which `Array.shift` does not. */
-declare class Fifo<T> {
+export declare class Fifo<T> {
     private incoming;
     private outgoing;
     get isEmpty(): boolean;
@@ -54,7 +56,7 @@ export declare class Ticket {
     private readonly queue;
     private readonly name;
     private readonly room;
-    private hasSlot;
+    hasSlot: boolean;
     private hasStarted;
     private hasEnded;
     constructor(queue: CallQueue, name: string, isUrgent: boolean);
@@ -63,6 +65,12 @@ export declare class Ticket {
      * the signal aborts.
      */
     takeSlot(left: number, signal?: AbortSignal): boolean | Promise<boolean>;
+    /**
+     * Takes a slot without waiting, to fill a batch whose first call has one. The bounds allow one batch more for this,
+     * or a full queue would make the writes of a key go one by one.
+     */
+    takeSpareSlot(): boolean;
+    private occupy;
     /** Follows each attempt. */
     freeSlot(): void;
     /** Lets the other calls go on as if this one had ended. If it asks for a slot again, it counts as a retry. */

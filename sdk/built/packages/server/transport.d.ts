@@ -1,4 +1,5 @@
 import type { Fetch } from './fetch.js';
+import { WriteOrder } from './order.js';
 import { type Kind, type Queues } from './queue.js';
 import { type Renewal, Repeats } from './repeats.js';
 /** One request to the HTTP API. */
@@ -36,6 +37,12 @@ export interface Call {
     session?: string;
     /** The request applies only while these locks are held: the header `Conclave-Fences`. */
     fences?: string;
+    /** The call writes one key, and keeps its place among the other such writes. */
+    ordered?: {
+        order: WriteOrder;
+        key: string;
+        isAdd: boolean;
+    };
     /** Called with the session that a read has found, even if it has no such key. */
     sawSession?: (session: string) => void;
 }
@@ -57,6 +64,7 @@ export declare class Transport {
     current: number;
     private readonly liveness;
     readonly queues?: Queues;
+    private readonly order;
     readonly repeats: Repeats;
     private readonly senders;
     /** When each node has last served a request. */
@@ -69,13 +77,20 @@ export declare class Transport {
         endedHere: boolean;
     }>;
     constructor(options: TransportOptions);
+    /** Returns the order of a new handle's writes. On edge runtimes, one request must not wait for another's write. */
+    orderOfHandle(): WriteOrder;
     /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
     request<T>(room: string, roomPath: string, call: Call): Promise<T>;
-    /** Waits for the call's first slot. Only then does a write take a sequence, for which its room stores a floor. */
+    /** Waits for the call's first slot. A write behind others of its key gets one only with its turn. */
     private start;
-    /** Only a write has `keys`. */
     private repeat;
-    /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
+    /** Returns the batch in which a write's attempt travels with others of its key, if there is one. */
+    private batchFor;
+    private senderTo;
+    /**
+     * Returns the token for an attempt. If that takes long, the call gives its slot to the others, and at its timeout
+     * also its place among the writes of its key.
+     */
     private token;
     /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
     private renew;
