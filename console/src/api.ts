@@ -40,14 +40,18 @@ interface Request {
   /** An object, or a text that is JSON already. */
   body?: object | string
   headers?: Record<string, string>
+  /** A token to try, in place of the console's own. */
+  bearer?: string
   /** In ms. The default is longer than a node takes to refuse a request that it cannot serve. */
   patience?: number
 }
 
+/** The node's messages for these codes are advice for programs, such as a query parameter to add. */
+const ownWords: Record<string, string> = { no_session: 'the room has ended', session_ended: 'the room has ended' }
+
 /** Sends a request, and returns the answer as it came. It rejects with a ConclaveError. */
 export async function send(target: string, request: Request = {}): Promise<{ text: string; headers: Headers }> {
-  const { method = 'GET', body, headers, patience = 10_000 } = request
-  const bearer = token.get()
+  const { method = 'GET', body, headers, patience = 10_000, bearer = token.get() } = request
   let answer: Response | undefined
   let text = ''
   try {
@@ -73,7 +77,12 @@ export async function send(target: string, request: Request = {}): Promise<{ tex
   if (!isProblem)
     throw new ConclaveError('bad_request', `a proxy has responded with ${answer.status} ${answer.statusText}`)
   const problem = JSON.parse(text)
-  const error = new ConclaveError(problem.code, problem.detail, problem.retry, problem.details)
+  const error = new ConclaveError(
+    problem.code,
+    ownWords[problem.code] ?? problem.detail,
+    problem.retry,
+    problem.details,
+  )
   if (error.code === 'unauthenticated' && bearer === token.get()) refusal.set(error)
   throw error
 }

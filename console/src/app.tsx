@@ -1,9 +1,10 @@
-import { type ReactNode, useLayoutEffect, useRef, useState } from 'react'
-import { SWRConfig } from 'swr'
+import { type ReactNode, useEffect, useLayoutEffect, useRef, useState } from 'react'
+import { SWRConfig, useSWRConfig } from 'swr'
 import { reading, refusal, useRead } from './api.js'
 import { Bar, type Page } from './bar.js'
 import { CallerContext, useCaller } from './caller.js'
 import { ClusterPage } from './cluster/page.js'
+import { lastCaller } from './new-token.js'
 import { PoliciesPage } from './policies/page.js'
 import { RoomPage } from './room/page.js'
 import { RoomsPage } from './rooms/page.js'
@@ -13,9 +14,10 @@ import { SignIn } from './sign-in.js'
 import { useSignal } from './signal.js'
 import { signIns, token } from './token.js'
 import { Trouble } from './trouble.js'
-import { Acts, hasTyped } from './ui/acts.js'
+import { Acts } from './ui/acts.js'
 import { Boundary } from './ui/boundary.js'
 import { Empty, Failure } from './ui/parts.js'
+import { hasTyped } from './unsaved.js'
 import { WebhooksPage } from './webhooks/page.js'
 
 const pages: (Page & { needs: Caller['may'][number]; show: (route: Route) => ReactNode })[] = [
@@ -42,6 +44,8 @@ export function App() {
 /** Asks the node who the caller is, and lets in those who may see something. */
 function Gate() {
   const { data: caller, error } = useRead<Caller>('/v1/caller')
+  useEffect(() => lastCaller.set(caller), [caller])
+  useRereadAfterRenewal()
   const refused = useSignal(refusal)
   const keepsText = useSignal(hasTyped) // the dialog then asks for a new token itself
   const failure = refused ?? (!caller && token.get() ? error : undefined)
@@ -59,6 +63,15 @@ function Gate() {
       <Console />
     </CallerContext>
   )
+}
+
+/** A renewed token may be another user's, and what was refused with the old one can be read now. */
+function useRereadAfterRenewal(): void {
+  const { mutate } = useSWRConfig()
+  useEffect(() => {
+    const signedIn = signIns.get()
+    return token.subscribe(() => signIns.get() === signedIn && void mutate(() => true))
+  }, [mutate])
 }
 
 function Console() {

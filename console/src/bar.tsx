@@ -2,11 +2,11 @@ import { useEffect, useState } from 'react'
 import { useCaller, useMay } from './caller.js'
 import { isUp, useCluster } from './cluster/status.js'
 import { clock, some } from './format.js'
-import { drafts } from './policies/drafts.js'
+import { signOut } from './new-token.js'
 import { link } from './route.js'
 import { useSignal } from './signal.js'
 import { nodeAnswers } from './api.js'
-import { setToken, token } from './token.js'
+import { token } from './token.js'
 import { Text } from './ui/text.js'
 
 export interface Page {
@@ -101,9 +101,4 @@ function User() {
       </button>
     </span>
   )
-}
-
-function signOut(): void {
-  const unset = drafts.get().size
-  if (unset === 0 || confirm(`Sign out, and discard ${some(unset, 'policy draft')}?`)) setToken('')
 }

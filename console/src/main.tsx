@@ -1,13 +1,13 @@
 import { createRoot } from 'react-dom/client'
 import { App } from './app.js'
-import { drafts } from './policies/drafts.js'
-import { takeTokenFromAddress } from './token.js'
-import { hasTyped, ignoreSecondClick } from './ui/acts.js'
+import { takeTokenFromAddress } from './new-token.js'
+import { ignoreSecondClick } from './ui/acts.js'
+import { hasUnsaved } from './unsaved.js'
 
 takeTokenFromAddress()
-addEventListener('hashchange', takeTokenFromAddress)
+addEventListener('hashchange', takeTokenFromAddress, { capture: true }) // before the page follows the address
 addEventListener('click', ignoreSecondClick, { capture: true })
 addEventListener('beforeunload', event => {
-  if (hasTyped.get() || drafts.get().size > 0) event.preventDefault() // the browser then asks first
+  if (hasUnsaved()) event.preventDefault() // the browser then asks first
 })
 createRoot(document.getElementById('root')!).render(<App />)

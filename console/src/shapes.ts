@@ -7,6 +7,8 @@ export interface Caller {
   role?: string
   expires_at?: string
   may: ('monitor' | 'inspect' | 'operate')[]
+  /** The names and prefixes of the rooms that the token covers. */
+  rooms?: string[]
   /** Users are refused in rooms without a policy. Otherwise the built-in roles apply there. */
   needs_policy?: boolean
   /** The limits of each profile, by its name. */

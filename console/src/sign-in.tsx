@@ -1,10 +1,13 @@
 import type { ConclaveError } from '@conclave/client'
 import { type FormEvent, useState } from 'react'
 import { server } from './api.js'
-import { sentence } from './format.js'
+import { sentence, some } from './format.js'
+import { acceptToken, addressRefusal, signOut } from './new-token.js'
+import { drafts } from './policies/drafts.js'
 import { useTitle } from './route.js'
 import type { Caller } from './shapes.js'
-import { pastedToken, signIn, token } from './token.js'
+import { useSignal } from './signal.js'
+import { pastedToken, token } from './token.js'
 import { Field } from './ui/parts.js'
 import { Text } from './ui/text.js'
 
@@ -12,15 +15,18 @@ import { Text } from './ui/text.js'
 export function SignIn({ failure, caller }: { failure?: ConclaveError; caller?: Caller }) {
   useTitle('Sign in')
   const [mistake, setMistake] = useState('')
-  const submit = (event: FormEvent<HTMLFormElement>) => {
+  const submit = async (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault()
+    addressRefusal.set(undefined)
     try {
-      signIn(pastedToken(String(new FormData(event.currentTarget).get('token')).trim()))
+      await acceptToken(pastedToken(String(new FormData(event.currentTarget).get('token')).trim()))
     } catch (error) {
-      setMistake((error as Error).message)
+      setMistake(sentence((error as Error).message))
     }
   }
-  const why = mistake || whyNot(failure, caller)
+  const refused = useSignal(addressRefusal)
+  const unset = useSignal(drafts).size
+  const why = (refused && sentence(refused.message)) || mistake || whyNot(failure, caller)
   return (
     <main className="alone">
       <form className="card form" onSubmit={submit}>
@@ -32,6 +38,14 @@ export function SignIn({ failure, caller }: { failure?: ConclaveError; caller?: 
           <p className="note bad" role="alert">
             <Text>{why}</Text>
           </p>
+        )}
+        {unset > 0 && (
+          <div className="note warn">
+            <p>This tab keeps {some(unset, 'policy draft')} for a token that may do what yours could.</p>
+            <button type="button" onClick={signOut}>
+              Sign out
+            </button>
+          </div>
         )}
         <p>This cluster checks tokens. This command opens the console with a token that is valid for an hour:</p>
         <pre>conclave console --server {server} --keys keys.yaml --key ops --private-key ops.key</pre>

@@ -1,5 +1,5 @@
 // The token of this tab. It lasts through a reload, and ends with the tab.
-import { link, parseRoute, replaceRoute } from './route.js'
+import { parseRoute } from './route.js'
 import { Signal } from './signal.js'
 
 const stored = 'conclave-console-token'
@@ -16,14 +16,10 @@ function withStorage<T>(use: (storage: Storage) => T): T | undefined {
 export const token = new Signal<string>(withStorage(storage => storage.getItem(stored)) ?? '')
 
 /** Reports whether a text has the form of a bearer token. Other texts cannot be sent in a header. */
-const isToken = (text: string): boolean => /^[\w.~+/-]+=*$/.test(text)
+export const isToken = (text: string): boolean => /^[\w.~+/-]+=*$/.test(text)
 
 /** Counts the tokens with which the console has begun anew. */
 export const signIns = new Signal(0)
-
-export function setToken(text: string): void {
-  if (text !== token.get()) signIn(text)
-}
 
 /** Begins anew, also with the same token: what has failed before may work now. */
 export function signIn(text: string): void {
@@ -42,14 +38,4 @@ export function pastedToken(pasted: string): string {
   const text = parseRoute(pasted.split('#')[1] ?? '').query.get('token') ?? pasted
   if (!isToken(text)) throw new Error('This is not a token. Paste only the token: one line, without spaces or quotes.')
   return text
-}
-
-/** Moves ?token= out of the fragment, so that nobody copies it with the address or finds it with the Back button. */
-export function takeTokenFromAddress(): void {
-  const { page, name, query } = parseRoute(location.hash)
-  const given = query.get('token')
-  if (given === null) return
-  query.delete('token')
-  replaceRoute(link(page, name, Object.fromEntries(query)))
-  if (isToken(given)) setToken(given)
 }

@@ -6,7 +6,8 @@ import { link, useRoute } from './route.js'
 import type { Cluster } from './shapes.js'
 import { useSignal } from './signal.js'
 import { token } from './token.js'
-import { Text } from './ui/text.js'
+import { printable, Text } from './ui/text.js'
+import { hasUnsaved, mayDiscard } from './unsaved.js'
 
 /** Without a leader, the status is read this often, in ms. The banner must go soon after an election. */
 const leaderlessEvery = 3000
@@ -84,9 +85,10 @@ function OtherConsole({ id, address }: { id: string; address: string }) {
   const to = (more = {}) => address + link(page, name, { ...Object.fromEntries(query), ...more })
   // The token is not in the link, where it could be copied by mistake. It never goes from TLS to plain text.
   const go = (event: MouseEvent) => {
-    if (!token.get() || (location.protocol === 'https:' && url.protocol !== 'https:')) return
+    const bearer = location.protocol === 'https:' && url.protocol !== 'https:' ? '' : token.get()
+    if (!bearer && !hasUnsaved()) return
     event.preventDefault()
-    location.assign(to({ token: token.get() }))
+    if (mayDiscard(`Continue on ${printable(id)}`)) location.assign(to({ token: bearer }))
   }
   return (
     <a href={to()} onClick={go}>

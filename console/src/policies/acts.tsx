@@ -1,9 +1,11 @@
 import type { ConclaveError } from '@conclave/client'
 import { act, withQuery } from '../api.js'
 import { oneLine } from '../json.js'
+import type { Rule } from '../shapes.js'
 import { Ask } from '../ui/acts.js'
-import { Field, verbatim } from '../ui/parts.js'
+import { Failure, Field, verbatim } from '../ui/parts.js'
 import { Text } from '../ui/text.js'
+import { LockoutWarning, useEffectOfChange } from './lockout.js'
 import { checkPolicy } from './reads.js'
 
 /** A change counts only if the policy is still the one that the operator has seen. Revision 0 means none. */
@@ -35,12 +37,13 @@ interface SetPolicyProps {
   rooms: string
   text: string
   rev: number
-  /** No role has a right in the policy. */
-  closes: boolean
+  rules: Rule[]
   done(): void
 }
 
-export function SetPolicy({ rooms, text, rev, closes, done }: SetPolicyProps) {
+export function SetPolicy({ rooms, text, rev, rules, done }: SetPolicyProps) {
+  const { lockout, error } = useEffectOfChange(rooms, rules)
+  const closes = lockout?.closes
   const run = async () => {
     const body = oneLine([await checkPolicy(text), 'policy'], Infinity)
     await act('PUT', withQuery('/v1/policy', { rooms }), { body, headers: ifStill(rev) }).catch(explain)
@@ -53,15 +56,23 @@ export function SetPolicy({ rooms, text, rev, closes, done }: SetPolicyProps) {
     </>
   )
   return (
-    <Ask title={title} confirm={closes ? 'Close the rooms' : 'Set the policy'} danger={closes} run={run}>
-      {closes && <p className="note warn">No role has a right in this policy. Everybody has to leave, hosts too.</p>}
-      <p>It takes effect at once, on all nodes. People whose role may no longer join are disconnected.</p>
+    <Ask
+      title={title}
+      confirm={closes ? 'Close the rooms' : 'Set the policy'}
+      danger={closes}
+      disabled={!lockout}
+      run={run}
+    >
+      <LockoutWarning lockout={lockout} />
+      <Failure error={error} />
+      <p>It takes effect at once, on all nodes.</p>
       <p>The nodes keep no comments, and sort the lines.</p>
     </Ask>
   )
 }
 
 export function DeletePolicy({ rooms, rev }: { rooms: string; rev: number }) {
+  const { lockout, fallback, error } = useEffectOfChange(rooms)
   const run = async () => {
     await act('DELETE', withQuery('/v1/policy', { rooms }), { headers: ifStill(rev) }).catch(explain)
     return 'The policy is deleted.'
@@ -72,11 +83,23 @@ export function DeletePolicy({ rooms, rev }: { rooms: string; rev: number }) {
     </>
   )
   return (
-    <Ask title={title} confirm="Delete the policy" danger run={run}>
-      <p>
-        Its rooms get the policy of the next shorter pattern, which may allow more. If there is none, their users are
-        refused.
-      </p>
+    <Ask title={title} confirm="Delete the policy" danger disabled={!lockout} run={run}>
+      <LockoutWarning lockout={lockout} />
+      <Failure error={error} />
+      {lockout && !fallback && <p>No other policy covers its rooms.</p>}
+      {fallback && (
+        <p>
+          Its rooms get{' '}
+          {fallback.rev ? (
+            <>
+              the policy of <Rooms pattern={fallback.rooms} />
+            </>
+          ) : (
+            'the built-in policy'
+          )}
+          , which may allow more.
+        </p>
+      )}
     </Ask>
   )
 }

@@ -80,7 +80,7 @@ export function Document({ rooms, patterns, choose, policy, draft, deciding }: P
           <Empty title="No user may do anything">Without a policy, only servers and operators have rights.</Empty>
         </Card>
       ) : (
-        <Rights key={rooms} check={check} isDraft={!!draft} deciding={draft ? undefined : deciding} />
+        <Rights key={`${!!draft} ${rooms}`} check={current} isDraft={!!draft} deciding={draft ? undefined : deciding} />
       )}
     </div>
   )
@@ -95,7 +95,7 @@ function Buttons(props: { rooms: string; policy?: Policy; draft?: Draft; check?:
           <ActButton
             kind="primary"
             disabled={!check?.policy}
-            opens={<SetPolicy rooms={rooms} {...draft} closes={!check?.rules?.length} done={() => setDraft(rooms)} />}
+            opens={<SetPolicy rooms={rooms} {...draft} rules={check?.rules ?? []} done={() => setDraft(rooms)} />}
           >
             Set the policy
           </ActButton>

@@ -1,5 +1,4 @@
 import { Signal } from '../signal.js'
-import { token } from '../token.js'
 
 /** A text that is not set yet, with the revision of the policy that it began as. */
 export interface Draft {
@@ -9,7 +8,6 @@ export interface Draft {
 
 /** By their patterns. They outlast a visit to another page and a new token, and end when the operator signs out. */
 export const drafts = new Signal<ReadonlyMap<string, Draft>>(new Map())
-token.subscribe(() => token.get() || drafts.set(new Map()))
 
 export function setDraft(rooms: string, draft?: Draft): void {
   const next = new Map(drafts.get())

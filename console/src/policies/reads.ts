@@ -5,7 +5,7 @@ import { ask, stale, useRead } from '../api.js'
 import type { Policy, PolicyCheck } from '../shapes.js'
 
 /** All policies by their patterns. The first is that of all rooms: one that is set, or the built-in one. */
-export function usePolicies(): { policies?: Policy[]; error?: ConclaveError } {
+export function usePolicies(): { policies?: Policy[]; builtIn?: Policy; error?: ConclaveError } {
   const set = useRead<{ policies: Policy[] }>(stale('/v1/policy'), 30_000)
   const builtIn = useSWRImmutable<Policy, ConclaveError>('/v1/policy/default')
   const policies = useMemo(() => {
@@ -13,7 +13,7 @@ export function usePolicies(): { policies?: Policy[]; error?: ConclaveError } {
     const ofAll = set.data.policies.find(({ rooms }) => rooms === '*') ?? builtIn.data
     return [ofAll, ...set.data.policies.filter(({ rooms }) => rooms !== '*')]
   }, [set.data, builtIn.data])
-  return { policies, error: set.error ?? builtIn.error }
+  return { policies, builtIn: builtIn.data, error: set.error ?? builtIn.error }
 }
 
 /** The policy that decides in a room: that of its very name, or that of the longest prefix. */

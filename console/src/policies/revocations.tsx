@@ -11,6 +11,8 @@ import { Ago, useSettled } from '../ui/time.js'
 
 const sessionsOf = (user: string): string => stale('/v1/sessions', { user })
 
+const useRevocations = (every: number) => useRead<{ revocations: Revocation[] }>(stale('/v1/policy/revocations'), every)
+
 const connectedIn = ({ sessions }: Sessions): string[] => sessions.filter(s => s.present).map(s => s.room)
 
 export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
@@ -60,33 +62,57 @@ export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
 
 const namedRooms = 3
 
+const notListed = 'Observers and callers over HTTP are not listed, but are revoked too.'
+
 /** Any text can be revoked, so this shows where it is the id of a peer. The nodes keep no list of other callers. */
 function Whereabouts({ user }: { user: string }) {
   const { data, error } = useRead<Sessions>(useSettled(user, 200) === user ? sessionsOf(user) : null, 3000)
-  if (!data) return <ReadFailure error={error} />
+  const revoked = useRevocations(3000)
+  if (!data || !revoked.data) return <ReadFailure error={error ?? revoked.error} />
   const rooms = connectedIn(data)
-  if (rooms.length === 0) {
-    return (
-      <p className="note warn">
-        <strong>
-          No participant with the id <Text>{user}</Text> was found.
-        </strong>{' '}
-        Observers and callers over HTTP are not listed, but are revoked too. The id is the subject of the token, not the
-        display name, and capitals count.
-      </p>
-    )
-  }
+  const until = revoked.data.revocations.find(revocation => revocation.user === user)?.until
   const more = rooms.length - namedRooms
-  return (
-    <p className="note good">
-      <Text>{user}</Text> is in{' '}
+  const where = (
+    <>
       {rooms.slice(0, namedRooms).map((room, i) => (
         <strong key={room}>
           {i > 0 && ', '}
           <Text>{room}</Text>
         </strong>
       ))}
-      {more > 0 && ` and ${data.more ? 'at least ' : ''}${some(more, 'other room')}`}.
+      {more > 0 && ` and ${data.more ? 'at least ' : ''}${some(more, 'other room')}`}
+    </>
+  )
+  if (until) {
+    return (
+      <p className="note warn">
+        <strong>
+          The tokens of <Text>{user}</Text> are already revoked,
+        </strong>{' '}
+        until {moment(until)}.{' '}
+        {rooms.length === 0 ? (
+          `No participant has this id. ${notListed}`
+        ) : (
+          <>
+            The user is still listed in {where}: disconnected and within the grace period, or back with a newer token.
+          </>
+        )}
+      </p>
+    )
+  }
+  if (rooms.length === 0) {
+    return (
+      <p className="note warn">
+        <strong>
+          No participant with the id <Text>{user}</Text> was found.
+        </strong>{' '}
+        {notListed} The id is the subject of the token, not the display name, and capitals count.
+      </p>
+    )
+  }
+  return (
+    <p className="note good">
+      <Text>{user}</Text> is in {where}.
     </p>
   )
 }
@@ -97,7 +123,7 @@ const keyOf = (revocation: Revocation): string => `${revocation.user ? 'user' : 
 
 /** The revocations that are in force. */
 export function Revocations() {
-  const { data, error } = useRead<{ revocations: Revocation[] }>(stale('/v1/policy/revocations'), 30_000)
+  const { data, error } = useRevocations(30_000)
   return (
     <Card title="Revoked tokens" total={data?.revocations.length} className="part">
       <ReadFailure error={error} />

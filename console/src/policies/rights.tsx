@@ -1,7 +1,7 @@
 import { useRef } from 'react'
 import { oneLine } from '../json.js'
 import type { PolicyCheck, Rule } from '../shapes.js'
-import { Card } from '../ui/parts.js'
+import { Card, Empty } from '../ui/parts.js'
 import { Json, Text } from '../ui/text.js'
 import { restrictions, rulesFor } from './rules.js'
 
@@ -27,13 +27,24 @@ export const actions: Record<string, 'Key' | 'Topic' | 'Role' | ''> = {
   set_role: 'Role',
 }
 
-/** A table of roles and actions. While the text has a mistake, it shows the last one without. */
+/** A table of roles and actions. While a draft has a mistake, it shows the draft's last valid text, if any. */
 export function Rights({ check, isDraft, deciding }: { check?: PolicyCheck; isDraft: boolean; deciding?: string }) {
   const valid = useRef<PolicyCheck>(undefined)
+  const hasMistake = useRef(false) // `check` is absent while the node checks the latest text
+  if (check) hasMistake.current = !!check.problem
   if (check?.policy) valid.current = check
-  const roles = Object.keys(valid.current?.policy?.roles ?? {})
-  const rules = valid.current?.rules ?? []
-  const when = check?.problem ? 'in your draft, before the mistake' : 'once your draft is set'
+  if (!valid.current) {
+    return (
+      <Card title="Who may do what">
+        {hasMistake.current && (
+          <Empty title="Your draft has a mistake">The table appears once the draft is valid.</Empty>
+        )}
+      </Card>
+    )
+  }
+  const roles = Object.keys(valid.current.policy?.roles ?? {})
+  const rules = valid.current.rules ?? []
+  const when = hasMistake.current ? 'in your draft, before the mistake' : 'once your draft is set'
   return (
     <Card title="Who may do what" tools={isDraft && <span className="soft">{when}</span>}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the arrow keys scroll what has the focus */}

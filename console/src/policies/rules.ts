@@ -16,3 +16,22 @@ export function restrictions(rule: object, action: string): string[] {
   if (action === 'change') return fields.filter(field => field !== 'max_keys' && field !== 'max_total')
   return fields
 }
+
+/** What a change of the policy takes from users. */
+export interface Lockout {
+  /** No role may join or observe afterwards. */
+  closes: boolean
+  /** Each role is listed once, under the most that it loses. */
+  roles: { everything: string[]; join: string[]; observe: string[] }
+}
+
+export function lockoutOf(before: Rule[], after: Rule[]): Lockout {
+  const roles: Lockout['roles'] = { everything: [], join: [], observe: [] }
+  for (const role of new Set(before.map(rule => rule.role))) {
+    const loses = (action: string) => rulesFor(before, role, action).length > 0 && !rulesFor(after, role, action).length
+    if (!after.some(rule => rule.role === role)) roles.everything.push(role)
+    else if (loses('join')) roles.join.push(role)
+    else if (loses('observe')) roles.observe.push(role)
+  }
+  return { closes: !after.some(({ actions }) => actions.includes('join') || actions.includes('observe')), roles }
+}

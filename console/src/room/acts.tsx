@@ -2,19 +2,12 @@
 import type { ConclaveError, Peer } from '@conclave/client'
 import { act, ask, path, stale, useRead, withQuery } from '../api.js'
 import { useCaller } from '../caller.js'
-import type { Holder, Lock, Locks, Owner, RoomInfo, Sessions } from '../shapes.js'
-import { Ask, checkedJson } from '../ui/acts.js'
+import type { Holder, Lock, Locks, Owner, PolicyTest, Sessions } from '../shapes.js'
+import { checkedJson } from '../ui/acts.js'
 import { Check, Failure, Field, verbatim } from '../ui/parts.js'
 import { Key, printable, Text } from '../ui/text.js'
+import { AskInRoom, type InRoom, inSession, useSession } from './dialog.js'
 import { nameOf } from './watch.js'
-
-export interface InRoom {
-  room: string
-  session: string
-}
-
-/** An act is meant for the session that the operator has seen, and not for the next one of the room. */
-export const inSession = (session: string): Record<string, string> => ({ 'Conclave-Session': session })
 
 /** Backends often share a user or an address, so their names end with the start of the id that the API shows. */
 export function ownerName({ owner, name, user, peer, address }: Omit<Owner, 'since'>): string {
@@ -39,38 +32,51 @@ const asAnotherPeer = 'is now in the room as another peer'
 
 /** Without a peer, the message is for everybody. */
 export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {
+  const { tokens, may } = useCaller()
+  // The nodes accept a message that the policy lets nobody receive. Only an operator may test the policy.
+  const testsPolicy = tokens && !!to && may.includes('operate')
+  const caveat = tokens && !testsPolicy ? ' Only those whom the policy allows receive it.' : ''
   const run = async (field: (name: string) => string) => {
     const data = field('json') ? checkedJson(field('data')) : JSON.stringify(field('data'))
     const rest = JSON.stringify({ topic: field('topic'), to: to && { peers: [to.peer] } })
     const body = `{"data":${data},${rest.slice(1)}` // the data goes as it was typed, with all its digits
     const headers = inSession(session)
-    // The nodes accept a message for a peer that is not there.
+    const question = { room, as_peer: to?.peer, action: 'receive', key: field('topic') }
+    const test = testsPolicy && (await ask<PolicyTest>('/v1/policy/test', { method: 'POST', body: question }))
+    // The nodes accept a message for a peer that is not there. The test says no to it, so this check comes second.
     const present = to && (await ask<Peer>(path`/v1/rooms/${room}/peers/${to.peer}`, { headers }).catch(unlessGone))
     if (to && !present) {
       const why = (await isStillIn(room, to)) ? asAnotherPeer : 'has left the room'
       throw new Error(`The message was not sent, because ${nameOf(to)} ${why}.`)
     }
+    if (to && test && !test.allowed) {
+      const why = `the policy does not let ${nameOf(to)} receive the topic ${field('topic')}`
+      throw new Error(`The message was not sent, because ${why}.`)
+    }
     await act('POST', path`/v1/rooms/${room}/messages`, { body, headers })
-    if (present?.state !== 'detached') return 'The message is sent.'
-    return `The message is sent, but ${printable(nameOf(present))} has lost the connection and may never get it.`
+    if (present?.state !== 'detached') return `The message is sent.${caveat}`
+    return `The message is sent, but ${printable(nameOf(present))} has lost the connection and may never get it.${caveat}`
   }
   const title = <>Send a message to {to ? <Text>{nameOf(to)}</Text> : 'everybody'}</>
   return (
-    <Ask title={title} confirm="Send" run={run}>
-      <Field label="Topic" hint="People see the message only if their app listens to this topic.">
+    <AskInRoom room={room} session={session} title={title} confirm="Send" run={run}>
+      <Field
+        label="Topic"
+        hint="People see the message only if their app listens to this topic, and the policy lets them receive it."
+      >
         <input name="topic" dir="auto" required {...verbatim} />
       </Field>
       <Field label="Message">
         <textarea name="data" dir="auto" rows={3} required />
       </Field>
       <Check name="json">The message is JSON, not plain text</Check>
-    </Ask>
+    </AskInRoom>
   )
 }
 
 export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
   const { tokens } = useCaller()
-  const { data: info, error } = useRead<RoomInfo>(stale(path`/v1/rooms/${room}`))
+  const { data: info, error } = useSession({ room, session })
   // All instances of a service share one user, so the nodes never ban it.
   const isBackend = tokens && (peer.role === 'server' || peer.role === 'operator')
   const run = async (field: (name: string) => string) => {
@@ -91,18 +97,20 @@ export function RemovePeer({ room, session, peer }: InRoom & { peer: Peer }) {
     </>
   )
   return (
-    <Ask title={title} confirm="Remove" danger disabled={!info} run={run}>
-      <p>The connection of peer {peer.peer} is closed. Its locks are released, and the entries bound to it go.</p>
+    <AskInRoom room={room} session={session} title={title} confirm="Remove" danger disabled={!info} run={run}>
+      {info !== null && (
+        <p>The connection of peer {peer.peer} is closed. Its locks are released, and the entries bound to it go.</p>
+      )}
       <Failure error={error} />
-      {isBackend && <p>A backend cannot be banned, so it can join again. To keep it out, revoke its tokens.</p>}
-      {!peer.user && <p>This peer has no token, so it can join again.</p>}
-      {peer.user && !isBackend && (
+      {info && isBackend && <p>A backend cannot be banned, so it can join again. To keep it out, revoke its tokens.</p>}
+      {info && !peer.user && <p>This peer has no token, so it can join again.</p>}
+      {info !== null && peer.user && !isBackend && (
         <Check name="bar" on>
           Also remove all other peers of the user <Text>{peer.user}</Text>, and keep the user out{' '}
           {info && (info.lasting ? 'for 24 hours' : 'until the session ends')}
         </Check>
       )}
-    </Ask>
+    </AskInRoom>
   )
 }
 
@@ -141,7 +149,7 @@ export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock
     </>
   )
   return (
-    <Ask title={title} confirm="Break the lock" danger run={run}>
+    <AskInRoom room={room} session={session} title={title} confirm="Break the lock" danger run={run}>
       <p>
         {holder ? (
           <>
@@ -162,6 +170,6 @@ export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock
       <div role="status">
         {hasPassedOn && <p className="note warn">The lock has a new holder, who would keep it. Look at it again.</p>}
       </div>
-    </Ask>
+    </AskInRoom>
   )
 }

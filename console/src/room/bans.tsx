@@ -1,11 +1,12 @@
 import { act, path, stale, useRead } from '../api.js'
 import { moment } from '../format.js'
 import type { Ban } from '../shapes.js'
-import { ActButton, Ask } from '../ui/acts.js'
+import { ActButton } from '../ui/acts.js'
 import { List } from '../ui/list.js'
 import { Card } from '../ui/parts.js'
 import { printable, Text } from '../ui/text.js'
-import { type InRoom, inSession, unlessGone } from './acts.js'
+import { unlessGone } from './acts.js'
+import { AskInRoom, type InRoom, inSession } from './dialog.js'
 
 const keyOf = (ban: Ban): string => ban.user
 
@@ -46,8 +47,8 @@ function AdmitUser({ room, session, user }: InRoom & { user: string }) {
     </>
   )
   return (
-    <Ask title={title} confirm="Unban" run={run}>
+    <AskInRoom room={room} session={session} title={title} confirm="Unban" run={run}>
       <p>The user can join this session again.</p>
-    </Ask>
+    </AskInRoom>
   )
 }

@@ -4,11 +4,11 @@ import { useCallback, useEffect, useId, useState } from 'react'
 import useSWR from 'swr'
 import { act, ask, now, path, send, withQuery } from '../api.js'
 import { depthOf, indent, oneLine } from '../json.js'
-import { Ask, checkedJson } from '../ui/acts.js'
+import { checkedJson } from '../ui/acts.js'
 import { Failure, Field, verbatim } from '../ui/parts.js'
 import { Key, printable, Text } from '../ui/text.js'
 import { Tree } from '../ui/tree.js'
-import { type InRoom, inSession } from './acts.js'
+import { AskInRoom, type InRoom, inSession } from './dialog.js'
 import type { RoomWatch } from './watch.js'
 
 interface Target extends InRoom {
@@ -63,7 +63,7 @@ function usePresent(address: string, session: string, first: Entry): Entry | nul
 }
 
 export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry; watch: RoomWatch }) {
-  const { store, name, session } = target
+  const { room, store, name, session } = target
   const [text, setText] = useState('')
   /** The revision of the entry that the operator has seen, 0 for none. Unlike its version, that never comes again. */
   const [rev, setRev] = useState<number>()
@@ -103,7 +103,16 @@ export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry
     </>
   )
   return (
-    <Ask title={title} confirm={rev === 0 ? 'Create' : 'Write'} wide disabled={rev === undefined} basis={rev} run={run}>
+    <AskInRoom
+      room={room}
+      session={session}
+      title={title}
+      confirm={rev === 0 ? 'Create' : 'Write'}
+      wide
+      disabled={rev === undefined}
+      basis={rev}
+      run={run}
+    >
       <Field label="Value, as JSON" hint="It is written only if nobody else has changed it meanwhile.">
         <textarea
           rows={12}
@@ -138,7 +147,7 @@ export function ChangeValue({ entry, watch, ...target }: Target & { entry: Entry
           </div>
         </div>
       )}
-    </Ask>
+    </AskInRoom>
   )
 }
 
@@ -150,7 +159,7 @@ export function AddKey({ room, session }: InRoom) {
     return `${field('key')} is added.`
   }
   return (
-    <Ask title="Add a key" confirm="Add" wide run={run}>
+    <AskInRoom room={room} session={session} title="Add a key" confirm="Add" wide run={run}>
       <div className="pair">
         <Field label="Key">
           <input name="key" dir="auto" required pattern="(?!\.\.?$).*" {...verbatim} />
@@ -162,7 +171,7 @@ export function AddKey({ room, session }: InRoom) {
       <Field label="Value, as JSON">
         <textarea name="value" rows={6} required {...verbatim} />
       </Field>
-    </Ask>
+    </AskInRoom>
   )
 }
 
@@ -182,8 +191,8 @@ export function DeleteKey({ rev, ...target }: Target & { rev: number }) {
     </>
   )
   return (
-    <Ask title={title} confirm="Delete the key" danger run={run}>
+    <AskInRoom room={target.room} session={target.session} title={title} confirm="Delete the key" danger run={run}>
       <p>Everybody in the room sees it go. It is deleted only if it still has the value that you have seen.</p>
-    </Ask>
+    </AskInRoom>
   )
 }

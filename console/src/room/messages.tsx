@@ -1,12 +1,12 @@
 import { useMemo, useState } from 'react'
 import { act, path } from '../api.js'
 import { oneLine } from '../json.js'
-import { ActButton, Ask } from '../ui/acts.js'
+import { ActButton } from '../ui/acts.js'
 import { List } from '../ui/list.js'
 import { Card, Empty, matches, Search } from '../ui/parts.js'
 import { Json, Key, Text } from '../ui/text.js'
 import { Ago } from '../ui/time.js'
-import { type InRoom, inSession } from './acts.js'
+import { AskInRoom, type InRoom, inSession } from './dialog.js'
 import type { Kept } from './kept.js'
 import type { Seen } from './watch.js'
 
@@ -74,8 +74,15 @@ function DeleteMessage({ room, session, item }: InRoom & { item: Kept }) {
     return existed ? 'The message is deleted.' : 'The message was already gone.'
   }
   return (
-    <Ask title="Delete this message for everybody?" confirm="Delete" danger run={run}>
+    <AskInRoom
+      room={room}
+      session={session}
+      title="Delete this message for everybody?"
+      confirm="Delete"
+      danger
+      run={run}
+    >
       <Message item={item} />
-    </Ask>
+    </AskInRoom>
   )
 }

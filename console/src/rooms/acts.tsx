@@ -1,10 +1,10 @@
 import type { ConclaveError } from '@conclave/client'
 import { useRef, useState } from 'react'
 import useSWR from 'swr'
-import { act, ask, path, stale, useRead } from '../api.js'
+import { act, ask, path } from '../api.js'
 import { useCaller } from '../caller.js'
 import { some } from '../format.js'
-import { type InRoom, inSession } from '../room/acts.js'
+import { AskInRoom, type InRoom, inSession, useSession } from '../room/dialog.js'
 import { link } from '../route.js'
 import type { Caller, RoomInfo } from '../shapes.js'
 import { Ask } from '../ui/acts.js'
@@ -95,8 +95,8 @@ const toleratedGrowth = 1.1
 
 export function EndRoom({ room, session, peers }: InRoom & { peers: number }) {
   const target = path`/v1/rooms/${room}`
-  const live = useRead<RoomInfo>(stale(target), 1000).data
-  const people = live?.session === session ? live.counts.peers : peers
+  const live = useSession({ room, session }).data
+  const people = live?.counts.peers ?? peers
   /** The count that the operator has certainly seen. The live one may have changed just before the click. */
   const confirmed = useRef(peers)
   const run = async () => {
@@ -117,11 +117,13 @@ export function EndRoom({ room, session, peers }: InRoom & { peers: number }) {
     </>
   )
   return (
-    <Ask title={title} confirm="End the room" danger run={run}>
-      <p>
-        {people ? `${some(people, 'person is', 'people are')} in it, and will be disconnected.` : 'Nobody is in it.'}{' '}
-        All its keys and locks are deleted. This cannot be undone.
-      </p>
-    </Ask>
+    <AskInRoom room={room} session={session} title={title} confirm="End the room" danger run={run}>
+      {live !== null && (
+        <p>
+          {people ? `${some(people, 'person is', 'people are')} in it, and will be disconnected.` : 'Nobody is in it.'}{' '}
+          All its keys and locks are deleted. This cannot be undone.
+        </p>
+      )}
+    </AskInRoom>
   )
 }

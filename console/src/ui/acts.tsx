@@ -13,12 +13,12 @@ import {
   useState,
 } from 'react'
 import { useSWRConfig } from 'swr'
-import { ask, refusal } from '../api.js'
-import { useCaller } from '../caller.js'
+import { refusal } from '../api.js'
 import { sentence } from '../format.js'
-import type { Caller } from '../shapes.js'
+import { addressRefusal, renewChecked } from '../new-token.js'
 import { Signal, useSignal } from '../signal.js'
-import { pastedToken, renewToken, signIns } from '../token.js'
+import { pastedToken, signIns, token } from '../token.js'
+import { hasTyped } from '../unsaved.js'
 import { Boundary } from './boundary.js'
 import { Failure, Field } from './parts.js'
 import { printable, Text } from './text.js'
@@ -39,9 +39,6 @@ type ActError = Error & { retry?: Retry }
 const lastSuccess = new Signal<{ text: string } | undefined>(undefined)
 const lateFailures = new Signal<readonly { title: ReactNode; error: ActError }[]>([])
 signIns.subscribe(() => lateFailures.set([]))
-
-/** Somebody has typed into the open dialog. Nothing but their own decision may close it then. */
-export const hasTyped = new Signal(false)
 
 export function Acts({ on, place, children }: { on: boolean; place: string; children: ReactNode }) {
   const [dialog, show] = useState<ReactNode>()
@@ -70,11 +67,27 @@ export function Acts({ on, place, children }: { on: boolean; place: string; chil
             </button>
           </div>
         )}
+        {!dialog && <AddressRefusal />}
         <div role="status">{success && <p>{printable(success.text)}</p>}</div>
       </div>
       {children}
       {on && dialog && <Boundary instead={error => <Failure error={error} />}>{dialog}</Boundary>}
     </ActingContext>
+  )
+}
+
+function AddressRefusal() {
+  const error = useSignal(addressRefusal)
+  if (!error) return null
+  return (
+    <div className="note bad" role="alert">
+      <p>
+        <strong>The token in the URL was not accepted.</strong> <Text>{sentence(error.message)}</Text>
+      </p>
+      <button type="button" onClick={() => addressRefusal.set(undefined)}>
+        Dismiss
+      </button>
+    </div>
   )
 }
 
@@ -115,7 +128,7 @@ export function ActButton({ opens, on, kind, disabled, children }: ButtonProps) 
   )
 }
 
-interface AskProps {
+export interface AskProps {
   title: ReactNode
   /** The text of the button that does it. */
   confirm: string
@@ -132,7 +145,6 @@ interface AskProps {
 
 /** Asks once, does it, and stays open with the reason if the node refuses. */
 export function Ask({ title, confirm, danger, wide, disabled, basis, run, children }: AskProps) {
-  const caller = useCaller()
   const { show } = useContext(ActingContext)
   const { mutate } = useSWRConfig()
   const id = useId()
@@ -147,7 +159,11 @@ export function Ask({ title, confirm, danger, wide, disabled, basis, run, childr
     return () => hasTyped.set(false)
   }, [])
   // biome-ignore lint/correctness/useExhaustiveDependencies: it runs for each new basis
-  useEffect(() => setError(error => (error?.retry === 'unknown' ? error : undefined)), [basis])
+  useEffect(() => {
+    const forgetRefusal = () => setError(error => (error?.retry === 'unknown' ? error : undefined))
+    forgetRefusal()
+    return token.subscribe(forgetRefusal) // a renewed token is a new basis too
+  }, [basis])
 
   const typed = ({ target }: FormEvent) => {
     if ((target as Element).matches('textarea, input:not([type=checkbox])')) hasTyped.set(true)
@@ -165,9 +181,10 @@ export function Ask({ title, confirm, danger, wide, disabled, basis, run, childr
     const field = fieldsOf(event.currentTarget)
     setBusy(true)
     setError(undefined)
+    addressRefusal.set(undefined)
     lastSuccess.set(undefined) // it would look like the outcome of this act
     try {
-      if (needsToken) renewToken(await checkedToken(pastedToken(field('token')), caller))
+      if (needsToken) await renewChecked(pastedToken(field('token')))
       lastSuccess.set({ text: await run(field) })
       dialog.current?.close()
     } catch (thrown) {
@@ -197,6 +214,7 @@ export function Ask({ title, confirm, danger, wide, disabled, basis, run, childr
             {mayBeDone && error.retry !== 'unknown' && <strong> Your earlier attempt may have worked.</strong>}
           </p>
         )}
+        <AddressRefusal />
         {needsToken && (
           <Field
             label="New token"
@@ -236,13 +254,6 @@ export function ignoreSecondClick(click: MouseEvent): void {
   if (click.detail <= 1 || !(click.target as Element).closest('button, a, .check')) return
   click.preventDefault()
   click.stopPropagation()
-}
-
-/** Returns a token that may do all that the present one could. A weaker one would close the page behind the dialog. */
-async function checkedToken(text: string, present: Caller): Promise<string> {
-  const { may, role } = await ask<Caller>('/v1/caller', { headers: { Authorization: `Bearer ${text}` } })
-  if (present.may.every(part => may.includes(part))) return text
-  throw new Error(`This token ${role ? `has the role ${role}, and ` : ''}may do less than yours. Paste another.`)
 }
 
 /** A pasted name often has a space at its end, and would then name something else. A longer text stays as it is. */

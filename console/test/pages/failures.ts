@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { expectAccessible, open, part, press, sees, stage, test } from './shared.js'
+import { expectAccessible, open, part, press, sees, stage, switchToAct, test, type } from './shared.js'
 
 test('a node that replays its log shows no writes', async () => {
   const { cluster } = stage
@@ -58,6 +58,12 @@ test('a room misses nothing when the leader is killed, and leads to another node
   await page.emulateMedia({ colorScheme: 'dark' })
   await expectAccessible(page)
   await page.goBack()
+  await press(page.getByRole('link', { name: 'Policies' }))
+  await switchToAct(page)
+  const editor = page.getByLabel('The policy in YAML')
+  await expect.poll(() => editor.isEditable()).toBe(true)
+  await type(editor, 'roles: {} # mine')
+  await page.goBack()
   await sees(page.getByRole('status'), /^Live on/)
 
   cluster.kill(own)
@@ -66,6 +72,12 @@ test('a room misses nothing when the leader is killed, and leads to another node
   expect(await way.getAttribute('href')).toBe(`${cluster.servers[third]}/console/#/rooms/storm`)
   expect(await page.getByRole('link', { name: /^Continue on/ }).count()).toBe(1)
   await expectAccessible(page)
+  stage.leavesUnsaved = false
+  const question = page.waitForEvent('dialog').then(dialog => dialog.dismiss().then(() => dialog.message()))
+  await press(way)
+  expect(await question).toBe(`Continue on n${third + 1}, and discard 1 policy draft?`)
+  expect(page.url()).toContain(cluster.servers[own])
+  stage.leavesUnsaved = true
   await press(way)
   await sees(page.getByRole('alert'), `n${third + 1} has no leader`)
   await sees(page.getByRole('main'), new RegExp(`own copy.*version ${writes}Ada.*${writes - 1}→${writes}`))

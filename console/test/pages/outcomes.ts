@@ -193,3 +193,85 @@ test('a lock or a ban that has ended meanwhile is reported in plain words', asyn
   await press(button(page, 'Break the lock'))
   await sees(page.getByRole('alert'), /Nothing was broken, because olga \S+ no longer holds the lock\./)
 })
+
+test('a message that the policy keeps from its recipient is not reported as delivered', async () => {
+  await stage.api('PUT', '/v1/policy?rooms=deaf', { roles: { guest: { join: true, receive: 'chat' } } })
+  onTestFinished(() => stage.api('DELETE', '/v1/policy?rooms=deaf'))
+  const received: unknown[] = []
+  const gus = await stage.join('deaf', 'Gus')
+  gus.onMessage('chat', data => received.push(data))
+  const page = await open('rooms/deaf')
+  const dialog = page.getByRole('dialog')
+  const send = async (topic: string) => {
+    await type(dialog.getByLabel('Topic'), topic)
+    await type(dialog.getByRole('textbox', { name: 'Message', exact: true }), 'Hello')
+    await press(button(dialog, 'Send'))
+  }
+  const writeToGus = async () => {
+    await switchToAct(page)
+    await press(button(part(page, 'People'), /^Gus/))
+    await press(button(page, 'Message: Gus'))
+    await send('notice')
+  }
+  await writeToGus()
+  await sees(dialog.getByRole('alert'), 'not sent, because the policy does not let Gus receive the topic notice.')
+  await shot(page, 'message-refused')
+  await send('chat')
+  await sees(toast(page), /^The message is sent\.$/)
+  await expect.poll(() => received).toEqual(['Hello'])
+  await press(button(page, 'Send a message'))
+  await send('notice')
+  await sees(toast(page), 'The message is sent. Only those whom the policy allows receive it.')
+
+  // A server's token may not test the policy.
+  await page.goto('about:blank')
+  await open('rooms/deaf', { token: stage.token('app', 'server') })
+  await writeToGus()
+  await sees(toast(page), 'The message is sent. Only those whom the policy allows receive it.')
+})
+
+test('the Revoke dialog shows that its user is already revoked', async () => {
+  onTestFinished(() => stage.api('POST', '/v1/policy/unrevoke', { user: 'max' }))
+  for (const name of ['Max', 'Mia']) await stage.join('b-12', name)
+  const page = await open('rooms/b-12')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(part(page, 'People'), /^Max/))
+  await press(button(page, 'Revoke: Max'))
+  await sees(dialog, 'max is in b-12.')
+  await confirm(page, 'Revoke', { action: 'revoke_tokens', of_user: 'max' })
+  await press(button(part(page, 'People'), /^Mia/))
+  await press(button(page, 'Revoke: Mia')) // the row of Max may go at any moment
+  await type(dialog.getByLabel('User', { exact: true }), 'max')
+  await sees(dialog, 'The tokens of max are already revoked, until')
+  expect(await dialog.locator('.good').count()).toBe(0)
+  await shot(page, 'revoked-already')
+})
+
+test('an open dialog shows that its room has ended', async () => {
+  await stage.join('b-13', 'Mia')
+  const page = await open('rooms/b-13')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await press(button(part(page, 'People'), /^Mia/))
+  await press(button(page, 'Remove: Mia'))
+  await sees(dialog, 'until the session ends')
+  await stage.api('DELETE', '/v1/rooms/b-13')
+  await sees(dialog, 'The room has ended.')
+  expect(await button(dialog, 'Remove').isDisabled()).toBe(true)
+  expect(await dialog.textContent()).not.toMatch(/lasting|is closed/)
+  await expectAccessible(page)
+  await shot(page, 'room-ended')
+})
+
+test('an act that comes just after the end of its room is refused in plain words', async () => {
+  await stage.api('PUT', '/v1/rooms/late')
+  const page = await open('rooms/late')
+  const dialog = page.getByRole('dialog')
+  await switchToAct(page)
+  await page.route('**/v1/rooms/late?consistency=stale', () => undefined) // the dialog does not learn of the end
+  await press(button(page, 'End the room'))
+  await stage.api('DELETE', '/v1/rooms/late')
+  await press(button(dialog, 'End the room'))
+  await sees(dialog.getByRole('alert'), /^The room has ended\.$/)
+})

@@ -112,7 +112,7 @@ test('without a policy for all rooms, the page shows no rights, and a user can g
   await sees(rights, 'yes')
   await switchToAct(page)
   await press(button(page, 'Delete the policy'))
-  await sees(page.getByRole('dialog'), 'If there is none, their users are refused')
+  await sees(page.getByRole('dialog'), /Everybody has to leave.*No other policy covers its rooms/)
   await confirm(page, 'Delete the policy', { action: 'delete_policy' })
   await sees(page.getByRole('main'), 'No policy is set for all rooms, so users are refused')
   await sees(rights, 'No user may do anything')
@@ -122,6 +122,16 @@ test('without a policy for all rooms, the page shows no rights, and a user can g
   expect(await question.textContent()).not.toContain('decides')
   await expectAccessible(page)
   await shot(page, 'no-policy')
+
+  const editor = page.getByLabel('The policy in YAML')
+  await type(editor, text)
+  await sees(rights, 'Your draft has a mistake')
+  expect(await rights.getByRole('table').count()).toBe(0)
+  await shot(page, 'draft-typo')
+  await type(editor, 'roles: {viewer: {join: true}}')
+  await sees(rights, /once your draft is set.*viewer/)
+  await type(editor, text)
+  await sees(rights, /before the mistake.*viewer/)
 
   const signIn = async (token: string) => {
     await type(page.getByLabel("operator's token"), token)
@@ -147,4 +157,41 @@ test('a policy for a name of only spaces is refused', async () => {
   await page.keyboard.press('Enter')
   await sees(page.getByRole('dialog').getByRole('alert'), 'A name must have more than spaces')
   expect(await page.getByLabel('Rooms of the policy').locator('option').allTextContents()).not.toContain('')
+})
+
+test('each change of a policy says whom it locks out', async () => {
+  const roles = { host: { all: true }, guest: { join: true }, viewer: { observe: true, read: true } }
+  await stage.api('PUT', '/v1/policy?rooms=lock-*', { roles: { host: { all: true } } })
+  await stage.api('PUT', '/v1/policy?rooms=lock-a*', { roles })
+  onTestFinished(() => stage.api('DELETE', '/v1/policy?rooms=lock-*'))
+  const guest = await stage.join('lock-a', 'Gus')
+  const page = await open('policies?rooms=lock-a*')
+  const [dialog, editor] = [page.getByRole('dialog'), page.getByLabel('The policy in YAML')]
+  await switchToAct(page)
+  await expect.poll(() => editor.isEditable()).toBe(true)
+  const warningsFor = async (roles: object, action = 'Set the policy') => {
+    await type(editor, JSON.stringify({ roles }))
+    await press(button(page, 'Set the policy'))
+    await button(dialog, action).and(page.locator(':enabled')).waitFor()
+    const warnings = await dialog.getByRole('status').allTextContents()
+    await shot(page, `lockout-${warnings.length}`)
+    await press(button(dialog, 'Cancel'))
+    return warnings
+  }
+  expect(await warningsFor({ ...roles, more: { join: true } })).toEqual([])
+  expect(await warningsFor({ ...roles, guest: { read: true }, viewer: { read: true } })).toEqual([
+    'Users with the role guest may no longer join, and are disconnected.',
+    'Users with the role viewer may no longer observe, so their observers are disconnected.',
+  ])
+  expect(await warningsFor({ host: { read: true } }, 'Close the rooms')).toEqual([
+    expect.stringContaining('Everybody has to leave'),
+  ])
+
+  await press(button(page, 'Discard the draft'))
+  await press(button(page, 'Delete the policy'))
+  await sees(dialog, /roles guest, viewer lose all their rights.*get the policy of lock-\*/)
+  await expectAccessible(page)
+  await shot(page, 'lockout-delete')
+  await confirm(page, 'Delete the policy', { action: 'delete_policy', rooms: 'lock-a*' })
+  await expect.poll(() => guest.status).toBe('closed')
 })
