@@ -17,6 +17,10 @@ export function useWrites(stopped: boolean): [write: Write, problem: string] {
     setProblem(`${error.retry === 'unknown' ? 'Perhaps not' : 'Not'} saved: ${error.message}.`)
   }, [])
   useEffect(() => room.onError(fail), [room, fail])
+  const isBack = hooks.useStatus() === 'connected' && !stopped
+  useEffect(() => {
+    if (isBack) setProblem(problem => (problem === devHasStopped ? '' : problem))
+  }, [isBack])
 
   const write: Write = async make => {
     // The client would show the write and wait for the nodes. A new dev has other nodes, without this room.

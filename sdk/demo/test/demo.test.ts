@@ -194,7 +194,7 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     expect(await page.getByText('longest pause').count()).toBe(0)
   })
 
-  test('when dev has stopped, the page says so, and a vote does not count', async () => {
+  test('when dev has stopped, a vote does not count, and the page says so until dev is back', async () => {
     const { page, ada } = await visit()
     const pizza = ada.getByRole('button', { name: /^Pizza/ })
     const before = await pizza.innerText()
@@ -203,5 +203,10 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     await pizza.click()
     await ada.getByText('Not saved: conclave dev has stopped.').waitFor()
     expect(await pizza.innerText()).toBe(before)
+
+    dev = await dev.again()
+    await ada.getByText('Not saved').waitFor({ state: 'detached' })
+    await pizza.click()
+    await expect.poll(votes, { timeout: 120_000 }).toMatchObject({ Ada: 'Pizza' })
   })
 })

@@ -8,13 +8,19 @@ export interface Dev {
   /** That of its first node. */
   server: string
   stop(): Promise<void>
+  /** Runs the same command again, after `stop`. */
+  again(): Promise<Dev>
 }
 
 /** Runs `conclave dev` on free ports, and resolves when it is ready. */
 export async function startDev(...flags: string[]): Promise<Dev> {
   // dev wants four ports in a row, and three more.
   const [http, peer] = await freePorts(2, 4)
-  const dev = spawn(binary(), ['dev', '--http-port', `${http}`, '--peer-port', `${peer}`, ...flags], {
+  return runDev(http!, ['--peer-port', `${peer}`, ...flags])
+}
+
+async function runDev(http: number, flags: string[]): Promise<Dev> {
+  const dev = spawn(binary(), ['dev', '--http-port', `${http}`, ...flags], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const ended = once(dev, 'exit')
@@ -28,5 +34,6 @@ export async function startDev(...flags: string[]): Promise<Dev> {
     dev.kill()
     await ended
   }
-  return { url: `http://127.0.0.1:${http! + 3}/`, server: `http://127.0.0.1:${http}`, stop }
+  const again = () => runDev(http, flags)
+  return { url: `http://127.0.0.1:${http + 3}/`, server: `http://127.0.0.1:${http}`, stop, again }
 }
