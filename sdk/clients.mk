@@ -41,10 +41,11 @@ sdk-build: $(NPM_CI) $(CONSOLE_CI) ## lints and builds them; fails if the commit
 test-typescript: bin/conclave $(NPM_CI) ## the TypeScript packages as they are built: types, tests in Node and a browser
 	cd sdk && npm run check && CONCLAVE=$(CURDIR)/bin/conclave npm test
 
-test-typescript-core: bin/conclave $(NPM_CI) $(CONSOLE_CI) ## the types of all TypeScript, and the tests of the clients
+test-typescript-core: bin/conclave $(NPM_CI) $(CONSOLE_CI) ## the types of all TypeScript, the clients' tests, the starters' output
 	cd console && npm run check
 	cd sdk && npm run check && BROWSERS=firefox CONCLAVE=$(CURDIR)/bin/conclave npm test -- \
 	  --project @conclave/client --project @conclave/react --project @conclave/server
+	cd sdk && CONCLAVE=$(CURDIR)/bin/conclave npm test -w templates -- output
 
 # The console's types are checked while its nodes elect a leader.
 test-console: bin/conclave $(CONSOLE_CI) ## the console as it is built, in a browser

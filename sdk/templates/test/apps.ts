@@ -1,12 +1,18 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
-import { afterAll, expect, onTestFinished } from 'vitest'
+import { afterAll, onTestFinished } from 'vitest'
 import { binary, freePorts, sleep } from '../../test/cluster.js'
+
+/** With SHOTS=DIRECTORY, the test saves screenshots there. */
+export async function shot(page: Page, name: string) {
+  if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${name}.png`), fullPage: true })
+}
 
 /** Uses the line for the shell and the link to the console that an app has printed. Neither may ask for a token. */
 export async function expectConsole(page: Page, output: string) {
@@ -14,6 +20,13 @@ export async function expectConsole(page: Page, output: string) {
   await page.goto(/Conclave's console.*: (\S+)/.exec(output)![1]!)
   await page.getByRole('switch', { name: 'Allow changes' }).waitFor()
   await page.getByRole('heading', { level: 1, name: 'Rooms' }).waitFor()
+}
+
+/** Rejects with EADDRINUSE if something still listens on a port. */
+async function expectFree(port: number) {
+  const listener = createServer().listen(port, '127.0.0.1')
+  await once(listener, 'listening')
+  await once(listener.close(), 'close')
 }
 
 /** Returns functions that generate and run apps in a temporary directory, as a user would in a terminal. */
@@ -39,13 +52,12 @@ export function workbench() {
     const [http, peer] = await freePorts(2, 4)
     const settings = { CONCLAVE_HTTP_PORT: `${http}`, CONCLAVE_PEER_PORT: `${peer}`, LIVEKIT_URL: '' }
     const child = spawn(program, args, { cwd, env: { ...env, ...settings }, detached: true })
-    const closed = once(child, 'close')
-    const isUp = (port: number) => fetch(`http://127.0.0.1:${port}/livez`).then(Boolean, () => false)
+    const exited = once(child, 'exit')
     async function stop() {
       if (child.exitCode === null && !child.signalCode) process.kill(-child.pid!, 'SIGINT') // Ctrl-C
-      await closed
-      const nodes = () => Promise.all([0, 1, 2].map(i => isUp(http! + i)))
-      await expect.poll(nodes, { timeout: 60_000 }).toEqual([false, false, false])
+      await exited
+      // The shell's prompt is back now, so the next start must find the ports free.
+      for (const first of [http!, peer!]) for (const i of [0, 1, 2]) await expectFree(first + i)
     }
     onTestFinished(stop)
     let output = ''

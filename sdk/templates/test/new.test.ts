@@ -1,10 +1,10 @@
-import { cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../test/browser.js'
 import { binary, freePorts } from '../../test/cluster.js'
-import { expectConsole, workbench } from './apps.js'
+import { expectConsole, shot, workbench } from './apps.js'
 
 const { folder, run, write, start } = workbench()
 
@@ -61,8 +61,16 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     await button(duplicate, 'Seat 1 Yours, in another tab').click()
     await button(loser, 'Seat 1 Yours, in another tab').click()
     await button(duplicate, 'Seat 1 Yours, in another tab').waitFor()
+    expect(await loser.getByRole('status').innerText()).not.toContain('no longer')
+    await button(duplicate, 'Seat 1 Yours, in another tab').click()
+    await button(loser, 'Seat 1 Yours, in another tab').waitFor()
     await duplicate.close()
     await loser.getByText('People here: 2').waitFor()
+    await loser.getByText('You no longer have seat 1, which you had in another tab.').waitFor()
+    await shot(loser, 'seat-lost')
+    await button(loser, 'Seat 1 Free').click()
+    await button(loser, 'Seat 1 Yours').waitFor()
+    expect(await loser.getByRole('status').innerText()).not.toContain('no longer')
 
     const withoutStorage = await context.newPage()
     await withoutStorage.addInitScript(`Object.defineProperty(window, 'sessionStorage', {
@@ -154,8 +162,16 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     const flags = '--keys .conclave/data/keys.yaml --key dev --user ada --role host --room lobby'.split(' ')
     const host = await run(app, binary(), 'token', 'new', ...flags)
     await expectToSurviveOddValues(page, servers[0], host.stdout.trim())
-    await expectConsole(page, output())
-    await stop()
+    await expectConsole(await browser.newPage(), output())
+    expect(output()).not.toContain('(!)')
+    if (script === 'dev') {
+      // Vite restarts when its configuration changes, and the nodes keep running.
+      appendFileSync(join(app, 'vite.config.ts'), '\n')
+      await expect.poll(output, { timeout: 60_000 }).toContain('server restarted')
+      expect(await put(servers[0], 'vote/later', 'Soup', host.stdout.trim())).toBe(201)
+      await button(page, 'Soup 3').waitFor()
+    }
+    await stop() // with a page open, for which the nodes wait
     if (template === 'react') await expectUsualWorkflows(app)
   })
 

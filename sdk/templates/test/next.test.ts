@@ -1,17 +1,11 @@
-import { join } from 'node:path'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../test/browser.js'
 import { binary, freePorts } from '../../test/cluster.js'
-import { expectConsole, workbench } from './apps.js'
+import { expectConsole, shot, workbench } from './apps.js'
 
 const { run, write, start } = workbench()
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
-
-/** With SHOTS=DIRECTORY, the test saves screenshots there. */
-async function shot(page: Page, name: string) {
-  if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${name}.png`), fullPage: true })
-}
 
 /** Opens a page in a browser profile of its own, and enters a name. */
 async function enter(browser: Browser, url: string, name: string, errors: string[], options?: BrowserContextOptions) {
@@ -35,6 +29,21 @@ async function startRound(host: Page, story: string, time: string) {
   await host.getByLabel('Story').fill(story)
   await host.getByLabel('Time').selectOption(time)
   await button(host, 'Start').click()
+}
+
+/** A second tab waits for the token route, takes a seat, and is closed. */
+async function expectToHearOfOtherTab(page: Page) {
+  const copy = await page.context().newPage()
+  await copy.route('**/api/token?*', route => route.fulfill({ status: 500 }))
+  await copy.goto(page.url())
+  await copy.getByText('Waiting for the server to let you in. Trying again…').waitFor()
+  await shot(copy, 'token-fails')
+  await copy.unrouteAll()
+  await button(copy, 'Take seat 1').click()
+  await page.getByText('Your cards').waitFor()
+  await copy.close()
+  await page.getByText('You no longer have seat 1, which you had in another tab.').waitFor()
+  await shot(page, 'seat-lost-next')
 }
 
 async function killLeader(app: string, output: string) {
@@ -72,6 +81,7 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
   const cy = await enter(browser, ada.url(), 'Cy', errors, { viewport: { width: 375, height: 740 }, isMobile: true })
   await cy.getByRole('log').getByText('Ada Welcome!').waitFor()
   expect(await cy.getByText('watches').count()).toBe(0)
+  await expectToHearOfOtherTab(cy)
   const everybody = [ada, bob, cy]
   for (const [i, page] of everybody.entries()) await button(page, `Take seat ${[2, 3, 6][i]}`).click()
 
@@ -146,7 +156,14 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
   await expect.poll(saved, { timeout: 120_000, interval: 500 }).toContain('Export as CSV')
   await cy.reload()
   await cy.getByText('Ada: 3').waitFor()
+  await cy.getByText('The newest rounds can take a minute').waitFor()
   await shot(cy, 'saved')
+  expect((await cy.goto(ada.url().slice(0, -1)))!.status()).toBe(404)
+  await cy.getByRole('heading', { name: 'There is no such table' }).waitFor()
+  await shot(cy, 'no-table')
+  await cy.goto(`${url}/table/${crypto.randomUUID()}`)
+  await cy.getByText('The newest rounds can take a minute').waitFor()
+  await shot(cy, 'nothing-saved')
   expect((await fetch(`${url}/api/webhook`, { method: 'POST', body: '{}' })).status).toBe(401)
   expect(errors).toEqual([])
 })

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { AccessToken } from 'livekit-server-sdk'
-import { type User, userOf } from './user'
+import { type User, userOf } from './user.ts'
 
 /** The route /api/token. */
 export async function tokenRoute(request: IncomingMessage, response: ServerResponse) {

@@ -2,6 +2,7 @@
 import { createRoot } from 'react-dom/client'
 import { App } from './App'
 import { Call, Cameras } from './Call'
+import { joining } from './explain'
 import { firstLogin, getToken } from './login'
 import { ConclaveRoom } from './room'
 
@@ -16,7 +17,7 @@ const root = createRoot(document.getElementById('root')!, { onUncaughtError: sho
 firstLogin(text => root.render(<p role="status">{text}</p>)).then(({ token, servers, livekit }) => {
   root.render(
     <Call url={livekit} token={token}>
-      <ConclaveRoom servers={servers} token={getToken} fallback={error => error?.message ?? 'Joining…'}>
+      <ConclaveRoom servers={servers} token={getToken} fallback={joining}>
         <App />
         <Cameras />
       </ConclaveRoom>

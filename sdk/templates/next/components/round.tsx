@@ -16,6 +16,7 @@ export function Round({ onError }: { onError: (error: ConclaveError) => void }) 
   const result = useResult()
   const seconds = useCountdown(open?.expires_at ? Date.parse(open.expires_at) : undefined) / 1000
   const running = round && !result
+  const isVoting = open && seconds > 0
 
   // A host reveals when the time is up, and finishes a reveal that a reload or an outage has interrupted.
   const due = isHost && connected && running && !open && round.number
@@ -28,7 +29,8 @@ export function Round({ onError }: { onError: (error: ConclaveError) => void }) 
   return (
     <div className="felt">
       <h2>{round?.story ?? (isHost ? 'What do you want to estimate?' : 'Waiting for the host to start a round')}</h2>
-      {running && <p role="timer"><b>{seconds}</b> seconds left</p>}
+      {running && isVoting && <p role="timer"><b>{seconds}</b> {seconds === 1 ? 'second' : 'seconds'} left</p>}
+      {running && !isVoting && <p>Voting has ended.{!isHost && ' Waiting for the host to reveal the cards.'}</p>}
       {result && <p><b>{result.average ?? '?'}</b> on average</p>}
       {isHost && running && <button type="button" onClick={revealNow}>Reveal the cards</button>}
       {isHost && !running && (

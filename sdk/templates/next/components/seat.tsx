@@ -1,3 +1,4 @@
+import { useEffect, useRef } from 'react'
 import { useCan, useClaim, useEntries, useResult, useRoom, useSelf, useValue } from '@/lib/hooks'
 
 /** Reports whether this user has a seat. */
@@ -7,7 +8,7 @@ export function useSeated() {
 }
 
 /** Only one person gets a seat. It stays theirs through a reload, and is free again when they leave. */
-export function Seat({ number }: { number: number }) {
+export function Seat({ number, tell }: { number: number; tell: (notice?: string) => void }) {
   const room = useRoom()
   const { holder, mine, take, release } = useClaim(`seat/${number}`)
   const [seated, canClaim, canPromote] = [useSeated(), useCan('claim', `seat/${number}`), useCan('set_role')]
@@ -15,11 +16,27 @@ export function Seat({ number }: { number: number }) {
   const [voted] = useValue(`voted/${holder?.user}`)
   const card = useResult()?.votes.find(vote => vote.user === holder?.user)?.card
 
+  // A seat belongs to the tab that took it, and becomes free when that tab is closed.
+  const [self] = useSelf()
+  const isInOtherTab = !!self && holder?.user === self.user && holder?.peer !== self.peer
+  const wasInOtherTab = useRef(false)
+  useEffect(() => {
+    if (wasInOtherTab.current && !isInOtherTab && !mine) {
+      tell(`You no longer have seat ${number}, which you had in another tab.`)
+    }
+    wasInOtherTab.current = isInOtherTab
+  }, [isInOtherTab, mine, number, tell])
+
+  function sit() {
+    tell(undefined)
+    void take()
+  }
+
   if (!holder) {
     const label = `Take seat ${number}`
     return (
       <div className="seat">
-        <button type="button" className="card free" aria-label={label} disabled={!canSit} onClick={() => take()}>
+        <button type="button" className="card free" aria-label={label} disabled={!canSit} onClick={sit}>
           {canSit ? 'Sit' : ''}
         </button>
       </div>

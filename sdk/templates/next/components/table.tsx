@@ -1,7 +1,7 @@
 'use client'
 import { ConclaveError } from '@conclave/client'
 import { type MouseEvent, useCallback, useEffect, useState } from 'react'
-import { explain } from '@/lib/explain'
+import { explain, joining } from '@/lib/explain'
 import { RoomProvider, useCan, useEntries, useOthers, useRoom, useStatus } from '@/lib/hooks'
 import { Chat } from './chat'
 import { Cursors } from './cursors'
@@ -15,12 +15,12 @@ export function JoinTable({ id, user, servers }: { id: string; user: string; ser
     const response = await fetch(`/api/token?table=${id}`, { method: 'POST' })
     // `forbidden` closes the room. After any other error, the client asks again.
     if (response.status === 403) throw new ConclaveError('forbidden', await response.text())
-    if (!response.ok) throw new Error(await response.text())
+    if (!response.ok) throw new Error(`/api/token responds with ${response.status}`)
     return response.text()
   }
-  const joining = (error?: Error) => <main className="panel narrow">{error?.message ?? 'Joining…'}</main>
+  const fallback = (error?: ConclaveError) => <main className="panel narrow">{joining(error)}</main>
   return (
-    <RoomProvider room={id} servers={servers} token={token} tokenUser={user} fallback={joining}>
+    <RoomProvider room={id} servers={servers} token={token} tokenUser={user} fallback={fallback}>
       <Table />
     </RoomProvider>
   )
@@ -61,9 +61,9 @@ export function Table() {
       </header>
       <section>
         <Cursors>
-          {[1, 2, 3, 4].map(number => <Seat key={number} number={number} />)}
+          {[1, 2, 3, 4].map(number => <Seat key={number} number={number} tell={setProblem} />)}
           <Round onError={showError} />
-          {[5, 6, 7, 8].map(number => <Seat key={number} number={number} />)}
+          {[5, 6, 7, 8].map(number => <Seat key={number} number={number} tell={setProblem} />)}
         </Cursors>
         <Hand />
         {problem && (

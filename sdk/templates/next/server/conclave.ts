@@ -13,7 +13,7 @@ export const backend = () =>
 
 /** A table's id is the name of its room. Everybody who knows it may join. */
 export const newTableId = () => crypto.randomUUID()
-export const isTableId = (id: string) => /^[0-9a-f-]{36}$/.test(id)
+export const isTableId = (id: string) => /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id)
 
 /** Returns the user who created a table, or `undefined` if the table has ended or never existed. */
 export const ownerOf = async (id: string) => (isTableId(id) ? backend().room<Poker>(id).get('owner') : undefined)

@@ -2,7 +2,7 @@
 import { joinRoom } from '@conclave/client'
 import { startConclave } from '@conclave/testing'
 import { cleanup, configure, fireEvent, render, screen, waitFor } from '@testing-library/react'
-import { afterAll, afterEach, expect, test } from 'vitest'
+import { afterAll, afterEach, expect, test, vi } from 'vitest'
 import { Table } from '@/components/table'
 import { RoomProvider } from '@/lib/hooks'
 import { type Poker, reveal, startRound } from '@/lib/poker'
@@ -29,8 +29,10 @@ test('a vote that is cast offline does not count for the next story, and the pag
   await screen.findByText('Saving…')
   await waitFor(() => expect(warnsBeforeClosing()).toBe(true))
 
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {}) // the page logs the error behind its notice
   link.restore()
   await screen.findByText(/Not saved: that round is over/)
+  expect(warn).toHaveBeenCalledOnce()
   expect(await ada.read('vote/bob')).toBeUndefined()
   await waitFor(() => expect(warnsBeforeClosing()).toBe(false))
 

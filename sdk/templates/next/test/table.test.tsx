@@ -31,6 +31,12 @@ test('a guest sees who has voted, reads the chat, and plays a card', async () =>
   await waitFor(() => expect(onWrite).toHaveBeenCalledWith(expect.objectContaining({ key: 'vote/bob', value: '8' })))
 })
 
+test('a guest is told what she waits for when the time is up and no host is there', async () => {
+  render(<FixedRoom state={{ round }}><Table /></FixedRoom>)
+  await screen.findByText(/Waiting for the host to reveal the cards/)
+  expect(screen.queryByRole('timer')).toBeNull()
+})
+
 test('a host reveals the cards when the time is up', async () => {
   const onWrite = vi.fn()
   render(<FixedRoom state={{ round }} self={{ user: 'ada', role: 'host' }} onWrite={onWrite}><Table /></FixedRoom>)

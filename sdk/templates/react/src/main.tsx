@@ -1,6 +1,7 @@
 /// <reference types="vite/client" />
 import { createRoot } from 'react-dom/client'
 import { App } from './App'
+import { joining } from './explain'
 import { firstLogin, getToken } from './login'
 import { RoomProvider } from './room'
 
@@ -11,7 +12,6 @@ function showError(error: unknown) {
 }
 
 const root = createRoot(document.getElementById('root')!, { onUncaughtError: showError })
-const joining = (error?: Error) => error?.message ?? 'Joining…'
 
 firstLogin(text => root.render(<p role="status">{text}</p>)).then(({ user, room, servers }) => {
   root.render(

@@ -3,7 +3,7 @@
 import { joinRoom } from '@conclave/client'
 import { startConclave } from '@conclave/testing'
 import { cleanup, configure, fireEvent, render, screen, waitFor } from '@testing-library/react'
-import { afterAll, afterEach, expect, test } from 'vitest'
+import { afterAll, afterEach, expect, test, vi } from 'vitest'
 import { App } from '../src/App'
 import { RoomProvider } from '../src/room'
 
@@ -33,8 +33,10 @@ test('somebody who is offline loses the race for a seat, but their vote is saved
   await waitFor(() => expect(warnsBeforeClosing()).toBe(false))
   expect(await ada.read('vote/bob')).toBe('Soup')
 
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {}) // the page logs the error behind its notice
   await ada.end()
   await screen.findByText(/connection is closed/)
   fireEvent.click(screen.getByText('Pizza'))
   await screen.findByText(/Not saved: the room has ended/)
+  expect(warn).toHaveBeenCalledWith(expect.objectContaining({ code: 'session_ended' }))
 })

@@ -1,5 +1,5 @@
 import type { ConclaveError } from '@conclave/client'
-import { type Dispatch, type MouseEvent, type SetStateAction, useEffect, useState } from 'react'
+import { type Dispatch, type MouseEvent, type SetStateAction, useEffect, useRef, useState } from 'react'
 import { explain } from './explain'
 import { useCan, useClaim, useEntries, useOthers, useSelf, useStatus, useValue } from './room'
 import { Saving } from './Saving'
@@ -43,7 +43,15 @@ function Seat({ number, tell }: { number: number; tell: Tell }) {
   const canSit = useCan('claim', `seat/${number}`)
   const [self] = useSelf()
   // A duplicated tab is the same user, and can take the seat over.
-  const other = seat.holder?.user === self?.user ? 'Yours, in another tab' : (seat.holder?.name ?? 'Taken')
+  const isInOtherTab = !!self && seat.holder?.user === self.user && seat.holder?.peer !== self.peer
+  const other = isInOtherTab ? 'Yours, in another tab' : (seat.holder?.name ?? 'Taken')
+  const wasInOtherTab = useRef(false)
+  useEffect(() => {
+    if (wasInOtherTab.current && !isInOtherTab && !seat.mine) {
+      tell(`You no longer have seat ${number}, which you had in another tab.`)
+    }
+    wasInOtherTab.current = isInOtherTab
+  }, [isInOtherTab, seat.mine, number, tell])
   const [lost, setLost] = useState('')
   useEffect(() => {
     if (!lost || seat.holder) return

@@ -15,3 +15,10 @@ export function explain(error: ConclaveError): string {
   if (error.retry === 'unknown' || error.code === 'unknown_outcome') return 'Perhaps not saved: the connection broke.'
   return `Not saved: ${reasons[error.code] ?? 'something went wrong'}.`
 }
+
+/** Says what the user waits for while the page joins. `error` is why the last attempt has failed. */
+export function joining(error?: ConclaveError): string {
+  if (!error) return 'Joining…'
+  console.warn(error)
+  return `Waiting for ${error.code === 'unauthenticated' ? 'the server to let you in' : 'a connection'}. Trying again…`
+}
