@@ -35,7 +35,8 @@ export function workbench() {
   afterAll(() => rmSync(folder, { recursive: true }))
   // Apps must find their own copy of the binary, and must not take themselves for a part of this test run.
   const inherited = Object.entries(process.env).filter(([name]) => !/^(CONCLAVE$|VITEST|NODE_ENV$|TEST$)/.test(name))
-  const env = { ...Object.fromEntries(inherited), NO_COLOR: '1', NEXT_TELEMETRY_DISABLED: '1' }
+  const quiet = { NO_COLOR: '1', NEXT_TELEMETRY_DISABLED: '1', npm_config_update_notifier: 'false' }
+  const env = { ...Object.fromEntries(inherited), ...quiet }
 
   const run = (cwd: string, program: string, ...args: string[]) =>
     promisify(execFile)(program, args, { cwd, env }).catch(error => {
