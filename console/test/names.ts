@@ -30,7 +30,12 @@ export function definedNames(): { kind: string; page: string; atLeast: number; n
   // A test of the commands compares that page with the binary.
   const flags = all(read('docs/reference/commands.md'), /^\| `(--[\w-]+)/gm)
   return [
-    { kind: 'error code', page: 'reference/errors', atLeast: 17, names: all(read('client/wire/codes.go'), /Code = "(\w+)"/g) },
+    {
+      kind: 'error code',
+      page: 'reference/errors',
+      atLeast: 17,
+      names: all(read('client/wire/codes.go'), /Code = "(\w+)"/g),
+    },
     { kind: 'limit', page: 'reference/limits', atLeast: 40, names: [...new Set(limits)] },
     { kind: 'flag', page: 'reference/commands', atLeast: 150, names: flags },
     { kind: 'policy word', page: 'policies', atLeast: 38, names: policyWords },
