@@ -62,8 +62,8 @@ quick: test
 ALWAYS = lint $(CLIENTS) upgrade lint-new scenarios apidiff
 
 ci: export CHECKS_kotlin = test
-# The part `test` has run the scenarios of Go's own drivers. The test with 1,000 rooms is for test-all.
-ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$|TestReplicasUnderFaults
+# The part `test` has run the scenarios of Go's own drivers.
+ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$
 ci: ## what .ci/run runs once it has installed the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test -- \
 	  test-race test-typescript-core test-processes test-long $(ALWAYS) -- test-hostile-sample
@@ -71,7 +71,7 @@ ci: ## what .ci/run runs once it has installed the tools
 test-all: ## everything, before a release; `.ci/run test-all` also installs the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-go test-e2e test-typescript test-go-norace test-only-go \
 	  livekit lint-platforms test-kubernetes test-containers test-console test-generated bench-build $(ALWAYS) \
-	  -- test-hostile
+	  -- test-hostile -- scenarios-replicas
 
 # A test says through internal/tier when it runs, and .ci/tier runs the tests of one tier. make lint runs vet.
 GO_TEST    = go test -vet=off -timeout 30m $(TESTFLAGS)

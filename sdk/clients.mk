@@ -54,8 +54,11 @@ test-console: bin/conclave $(CONSOLE_CI) ## the console as it is built, in a bro
 # Go's test cache does not know the files that drivers read. The TypeScript driver uses the committed sdk/built.
 DRIVERS_NEED = $(if $(findstring typescript,$(subst all,typescript,$(or $(DRIVERS),all))),$(NPM_CI))
 scenarios: bin/conclave $(DRIVERS_NEED) ## every client against real nodes: make scenarios DRIVERS=go RUN=go/W3
-	DRIVERS='$(or $(DRIVERS),all)' CONCLAVE=$(CURDIR)/bin/conclave \
+	WITHOUT=Alone DRIVERS='$(or $(DRIVERS),all)' CONCLAVE=$(CURDIR)/bin/conclave \
 	  $(GO_TEST) -count=1 $(if $(RUN),-run 'Scenarios/$(RUN)') -skip "$$SCENARIOS_SKIP" ./sdk/scenarios
+
+scenarios-replicas: bin/conclave $(DRIVERS_NEED) ## replicas that share 1,000 rooms under faults, on an idle machine
+	DRIVERS='$(or $(DRIVERS),all)' CONCLAVE=$(CURDIR)/bin/conclave .ci/tier Alone ./sdk/scenarios -- $(GO_TEST) -count=1
 
 scenarios-distant: ## the same at a round trip of 150 ms: make scenarios-distant DRIVERS=go
 	DISTANT=all $(MAKE) scenarios RUN='$(or $(RUN),.*/@150ms)'

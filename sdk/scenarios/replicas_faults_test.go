@@ -22,7 +22,7 @@ const (
 // TestReplicasUnderFaults lets the programs of TestReplicas share 1,000 rooms, while it kills and pauses replicas,
 // kills the leader, and replaces all replicas.
 func TestReplicasUnderFaults(t *testing.T) {
-	tier.Exhaustive(t)
+	tier.Alone(t) // on a starved machine, leases of 3 s run out by themselves
 	tier.Long(t)
 	eachReplicaLanguage(t, func(t *testing.T, language replicaLanguage) {
 		c, err := newSuite(t).faulty()
@@ -69,10 +69,18 @@ func (f *fleet) surviveFaults() []replica {
 
 	leader, err := f.cluster.leader(f.t.Context())
 	must(f.t, err)
+	stops := func() (n int) {
+		for _, r := range others {
+			n += len(r.said("stopped", ""))
+		}
+		return n
+	}
+	before := stops()
 	f.cluster.nodes[leader].kill()
 	_, err = f.http.Peers(f.t.Context(), f.prefix+f.anyRoom()) // waits for the next leader
 	must(f.t, err)
 	f.awaitServed(sharedRooms, time.Now(), withPaused...)
+	f.t.Logf("the leader's death has stopped %d handlers", stops()-before)
 
 	others[0].kill() // the rest have space only if the replica that was paused takes rooms again
 	f.awaitServed(sharedRooms, time.Now(), withPaused[1:]...)
