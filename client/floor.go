@@ -8,7 +8,7 @@ const floorBytes = 96
 // manyPending is the number of pending requests above which a write leaves out floors that have not risen.
 const manyPending = 16
 
-// floors tell the servers which responses they may drop (docs/writing-a-client.md, W14). They only rise.
+// floors tell the servers which responses they may drop (docs/contributing/writing-a-client.md, W14). They only rise.
 type floors struct {
 	floor     uint64 // below it, every write has had a response, or waits for a lock
 	waitFloor uint64 // below it, the waits have ended too

@@ -15,7 +15,7 @@ trap 'rm -rf "$work"' EXIT
 manual() {
   mkdir -p "$1"
   cp --parents --no-preserve=mode -t "$1" LICENSE NOTICE ./*.md api/openapi.yaml docs/*.{md,svg,png} \
-    docs/guides/*.{md,go} docs/reference/*.md bench/results/*.md sdk/{,*/}README.md deploy/README.md \
+    docs/guides/*.{md,go} docs/{reference,contributing}/*.md bench/results/*.md sdk/{,*/}README.md deploy/README.md \
     deploy/systemd/*.{service,env} deploy/{docker,prometheus,kubernetes}/*.yaml deploy/grafana/*.json \
     deploy/helm/*.{yaml,json} deploy/helm/templates/* deploy/proxies/* deploy/login-services.yaml
 }

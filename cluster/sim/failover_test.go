@@ -9,7 +9,7 @@ import (
 	"conclave/cluster"
 )
 
-// A leader that dies is replaced at once (docs/design.md, "Leader
+// A leader that dies is replaced at once (docs/contributing/design.md, "Leader
 // failure"); these tests also show what does not count as a death. Times
 // are virtual: a bound on them is part of the promise.
 

@@ -345,11 +345,11 @@ func TestArch_the_binary_holds_no_test_code(t *testing.T) {
 	}
 }
 
-// Every module that we import ourselves has a line in docs/decisions.md, which says
+// Every module that we import ourselves has a line in docs/contributing/decisions.md, which says
 // what for, and no line is left when the import goes.
 func TestArch_dependencies_have_reasons(t *testing.T) {
 	t.Chdir(root)
-	page, err := os.ReadFile("docs/decisions.md")
+	page, err := os.ReadFile("docs/contributing/decisions.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -369,7 +369,7 @@ func TestArch_dependencies_have_reasons(t *testing.T) {
 				}
 			}
 			if module == "" {
-				t.Errorf("%s imports %s: its module needs a line in docs/decisions.md that says why", p.ImportPath, path)
+				t.Errorf("%s imports %s: its module needs a line in docs/contributing/decisions.md that says why", p.ImportPath, path)
 				continue
 			}
 			used[module] = true
@@ -377,7 +377,7 @@ func TestArch_dependencies_have_reasons(t *testing.T) {
 	}
 	for module, ok := range used {
 		if !ok {
-			t.Errorf("docs/decisions.md gives a reason for %s, which nothing imports", module)
+			t.Errorf("docs/contributing/decisions.md gives a reason for %s, which nothing imports", module)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func textOf(t *testing.T, files ...string) string {
 // A line of a path has a directory, unless that stays the same, then Type.method, and then what it does.
 func TestDesign_the_functions_of_the_main_paths_exist(t *testing.T) {
 	t.Chdir(root)
-	paths := regexp.MustCompile("(?s)these functions:\n\n```text\n(.*?)```").FindAllStringSubmatch(textOf(t, "docs/design.md"), -1)
+	paths := regexp.MustCompile("(?s)these functions:\n\n```text\n(.*?)```").FindAllStringSubmatch(textOf(t, "docs/contributing/design.md"), -1)
 	if len(paths) != 4 {
 		t.Fatalf("found %d paths, want 4", len(paths))
 	}

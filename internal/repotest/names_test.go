@@ -79,7 +79,7 @@ func scopeOf(file *ast.File, f *ast.FuncDecl) string {
 func TestManual_names_of_functions_and_files_exist(t *testing.T) {
 	t.Chdir(root)
 	paths, declared := sourceNames(t)
-	for _, page := range []string{"docs/design.md", "CONTRIBUTING.md"} {
+	for _, page := range []string{"docs/contributing/design.md", "CONTRIBUTING.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -32,7 +32,7 @@ var featureScenarios = map[string]string{
 
 // A name in the table is in the client's code, and a cell says "no" exactly if the client skips the feature's scenario.
 func TestFeatures_table_is_true(t *testing.T) {
-	page, err := os.ReadFile(root + "/docs/writing-a-client.md")
+	page, err := os.ReadFile(root + "/docs/contributing/writing-a-client.md")
 	must(t, err)
 	scenarios, err := loadScenarios()
 	must(t, err)

@@ -16,21 +16,21 @@ const ruleCount = 36
 
 // Each rule of the manual has a scenario that at least one current client runs, and scenarios name only such rules.
 func TestRules_all_have_scenarios(t *testing.T) {
-	page, err := os.ReadFile(root + "/docs/writing-a-client.md")
+	page, err := os.ReadFile(root + "/docs/contributing/writing-a-client.md")
 	must(t, err)
 	covered := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(?m)^\* \*\*([A-Z]\d+)\.`).FindAllSubmatch(page, -1) {
 		covered[string(m[1])] = false
 	}
 	if len(covered) < ruleCount {
-		t.Fatalf("found %d rules in docs/writing-a-client.md, want at least %d", len(covered), ruleCount)
+		t.Fatalf("found %d rules in docs/contributing/writing-a-client.md, want at least %d", len(covered), ruleCount)
 	}
 	scenarios, err := loadScenarios()
 	must(t, err)
 	for _, s := range scenarios {
 		for _, rule := range s.Rules {
 			if _, known := covered[rule]; !known {
-				t.Errorf("%s names the rule %s, which docs/writing-a-client.md does not have", s.Name, rule)
+				t.Errorf("%s names the rule %s, which docs/contributing/writing-a-client.md does not have", s.Name, rule)
 			}
 			covered[rule] = true
 		}

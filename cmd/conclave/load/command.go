@@ -71,7 +71,11 @@ be for users.
 The rooms have the limits of --profile. With "large" one connection may write 1,000
 times a second, after a burst of 2,000, and then has to wait. So a few connections to a
 fast cluster measure this limit. Use more connections, or your own profile (serve
---profiles).`,
+--profiles).
+
+With --json, it prints {workload, settings, seconds, interrupted, operations, counts?}. An
+operation is {operation, count, per_second, latency_us: {mean, p50, p90, p99, p999, max},
+errors?: {code: n}}.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return cli.Usagef("want one of put, get, cas, txn, lock, mixed, watch, join, ephemeral, crowd, calls")

@@ -72,7 +72,11 @@ and memory from /metrics.
 
 With --plain the people ask for none of this, and count the votes themselves. All
 people connect from this machine, so start the nodes with --address-share 100. The flags
---size, --duration and --warm-up do not apply.`,
+--size, --duration and --warm-up do not apply.
+
+With --json, it prints {people, join_seconds, vote_seconds, result_seconds, join_bytes,
+vote_bytes, most_bytes, quiet_p99_before_ms?, quiet_p99_joining_ms?, quiet_p99_voting_ms?,
+nodes?: {cpu_seconds, memory_bytes}}.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := errors.Join(b.check(cmd), c.check()); err != nil {

@@ -29,7 +29,12 @@ node in a directory that conclave init has written.
 The policy is that of all rooms (*). Nothing is deleted: policies of other patterns and
 webhooks without a file stay as they are, and are listed. The changes are applied
 one at a time, the policy first. If the cluster refuses one, the earlier ones remain: fix the
-file and run apply again.`,
+file and run apply again.
+
+A node can read the same files, with serve --policy and --webhooks. At startup, it sets
+whatever the cluster does not have yet, except webhooks that were deleted. It also applies
+a changed policy file, unless somebody has changed the cluster's policy too. It overwrites
+nothing else, and conclave cluster status reports the difference.`,
 		Example: `  conclave apply
   conclave apply config --yes`,
 		Args: cobra.MaximumNArgs(1),

@@ -42,7 +42,10 @@ Like the logs, the archive contains the names of rooms, users and machines. It c
 no entries, tokens, keys or passwords. If FILE is -, it is written to standard output.
 
 On Kubernetes, keep kubectl port-forward -n conclave conclave-0 7600 running in a second
-terminal, and use the second example.`,
+terminal, and use the second example.
+
+With --json, it prints {file, bytes, nodes}, where nodes has "ok" for each id, or why there
+is no report.`,
 		Example: `  conclave debug --server n1.internal --ca ca.crt
   conclave debug --server localhost:7600 --ca certs/ca.crt --operator-key operator.key`,
 		Args: cobra.MaximumNArgs(1),

@@ -48,7 +48,9 @@ it ends in .backup and so names one. The upload goes through a temporary file if
 is space for one.
 
 Anyone who has the file can read all entries. It contains no locks, tokens or pending
-webhook deliveries.`,
+webhook deliveries.
+
+With --json, it prints {file, bytes, cluster, rev, at, rooms, peers, entries}.`,
 		Example: `  conclave snapshot save rooms.backup
   conclave snapshot save s3://my-bucket/rooms`,
 		Args: cobra.ExactArgs(1),
@@ -109,7 +111,9 @@ func newSnapshotInspect(conn *cli.Connection) *cobra.Command {
 		Use:   "inspect BACKUP",
 		Short: "Verify a backup and summarize its contents",
 		Long: `Read a whole backup and verify its checksum. This needs no server. BACKUP is a file, a
-directory or an s3:// URL. Of several backups, the newest complete one is used.`,
+directory or an s3:// URL. Of several backups, the newest complete one is used.
+
+With --json, it prints {file, bytes, cluster, rev, at, rooms, peers, entries}.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			found, err := backupfile.Find(cmd.Context(), args[0], backupfile.WarnOn(cmd.ErrOrStderr()))

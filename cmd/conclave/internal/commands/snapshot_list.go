@@ -25,7 +25,9 @@ func newSnapshotList(conn *cli.Connection) *cobra.Command {
 		Use:   "list DIRECTORY|URL",
 		Short: "List the backups in a directory or in object storage",
 		Long: `List backups, the newest first, with the time of the last change in each. This needs no
-server, and verifies no checksum.`,
+server, and verifies no checksum.
+
+With --json, it prints {backups: [{file, bytes, cluster, rev, at}]}.`,
 		Example: `  conclave snapshot list s3://my-bucket/rooms`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

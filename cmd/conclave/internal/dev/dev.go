@@ -63,7 +63,10 @@ To see a failover, kill a node (dev prints the command) and keep using the clust
 prints the new leader, and restarts the dead node after --restart.
 
 For tests, --nodes 1 --http-port 0 --peer-port 0 --ready-json starts one node on free
-ports within a second, and prints its address as a line of JSON.`,
+ports within a second, and prints its address as a line of JSON. Log lines can precede it,
+so look for the line that starts with {"ready":. It has servers, nodes (each with id, url
+and pid), data, page if dev serves one, and with --auth also auth (key, operator_key and
+secret_file).`,
 		Example: `  conclave dev
   conclave dev --data my-data --static my-page`,
 		Args: cobra.NoArgs,

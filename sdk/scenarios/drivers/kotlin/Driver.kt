@@ -17,7 +17,7 @@ import kotlinx.serialization.json.Json
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.json.jsonObject
 
-/** The driver of the conformance suite. sdk/scenarios/README.md describes its protocol. */
+/** The driver of the conformance suite. docs/contributing/scenarios.md describes its protocol. */
 fun main() = runBlocking {
     val calls = Channel<JsonObject>()
     val handles = HashMap<String, Handle>()

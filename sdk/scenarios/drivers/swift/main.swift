@@ -1,4 +1,4 @@
-// The conformance driver of the Swift client. See sdk/scenarios/README.md for its protocol.
+// The conformance driver of the Swift client. See docs/contributing/scenarios.md for its protocol.
 import Conclave
 import Foundation
 
