@@ -25,7 +25,7 @@ export const keywords: Record<string, string> = {
   'clients.html#locks': 'lock holder crashes or disconnects, release a lock, deadlock',
   'clients.html#watch-a-part-of-a-room': 'subscribe to only some keys, reduce traffic, filter',
   'concepts.html#concepts':
-    'what is a store, key-value, data model, glossary, terms, difference between room and session, what is a peer, store, revision',
+    'what is a room, what is a store, key-value, data model, glossary, terms, difference between room and session, what is a peer, store, revision',
   'console.html#the-console': 'admin UI, dashboard, web interface, GUI',
   'console.html#a-room': 'see what is in a room, inspect or debug the state, devtools',
   'console.html#refused-writes-and-ended-sessions': 'debug a policy, permission denied, write rejected',
@@ -104,7 +104,7 @@ export const keywords: Record<string, string> = {
   'operations.html#start-a-cluster': 'set up three nodes, bootstrap',
   'operations.html#stop-restart-upgrade': 'graceful shutdown, maintenance, drain',
   'operations.html#high-availability-and-failover':
-    'a node dies, leader dies, redundancy, how many nodes, a node goes down, server crashes, fault tolerance',
+    'the leader crashes, a node dies, leader dies, redundancy, how many nodes, a node goes down, server crashes, fault tolerance',
   'operations.html#system-requirements':
     'do I need a database, dependencies, change the port, listen address, supported platforms, Windows, macOS, ARM, hardware, which ports to open, firewall, disk space, data directory grows',
   'policies.html#actions': 'who can send messages, who can end the room, permissions, read-only',
