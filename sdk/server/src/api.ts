@@ -159,9 +159,10 @@ export class RoomApi {
     const repeatable = !operations.length
     const kind = repeatable ? 'reads' : this.held ? 'locked' : 'writes'
     const spansRooms = operations.some(operation => operation.room !== undefined)
-    const call: Call = { method: 'POST', path: '/txn', query, body, repeatable, spansRooms, returns: 'applied', kind }
-    call.ordered = ordered
-    return this.change(call, { opens: !repeatable })
+    return this.change(
+      { method: 'POST', path: '/txn', query, body, repeatable, spansRooms, returns: 'applied', kind, ordered },
+      { opens: !repeatable },
+    )
   }
 
   private fenced(operation: Clause): Clause {

@@ -35,7 +35,8 @@ function isPlain(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return typeof value !== 'function' && typeof value !== 'bigint'
   const isContainer = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype
   if (!isContainer || depth > 16 || 'toJSON' in value) return false
-  for (const item of Array.isArray(value) ? value : Object.values(value)) if (!isPlain(item, depth + 1)) return false
+  if (Array.isArray(value)) return value.every(item => isPlain(item, depth + 1))
+  for (const field in value) if (!isPlain(value[field as keyof object], depth + 1)) return false
   return true
 }
 

@@ -131,6 +131,11 @@ export class Ticket {
     if (this.hasSlot) return true
     if (signal?.aborted) return false
     const { queue, room } = this
+    // While a slot is free, only the calls of a full room wait.
+    if (queue.inFlight < maxInFlight && room.started < maxStarted) {
+      this.occupy()
+      return true
+    }
     const patience = patienceFor(left)
     let wait: { until: number; end: (granted: boolean) => void } | undefined
     const line = this.hasStarted ? queue.retries : room.waiting
@@ -188,8 +193,8 @@ export class Ticket {
       if (this.hasStarted) this.room.started--
       if (--this.room.calls === 0) this.queue.rooms.delete(this.name)
     }
-    this.freeSlot()
-    this.queue.grant(this.room)
+    if (this.hasSlot) this.freeSlot()
+    else this.queue.grant(this.room)
   }
 }
 

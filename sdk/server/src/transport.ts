@@ -446,9 +446,10 @@ export class Transport {
 
 function queryString(query: Call['query']): string {
   let text = ''
-  for (const [name, value] of Object.entries(query ?? {})) {
+  for (const name in query) {
+    const value = query[name]
     if (value === undefined) continue
-    const isPlain = /^[\w-]*$/.test(`${value}`)
+    const isPlain = value === true || /^[\w-]*$/.test(`${value}`)
     text += (text ? '&' : '?') + (isPlain ? `${name}=${value}` : new URLSearchParams([[name, `${value}`]]))
   }
   return text

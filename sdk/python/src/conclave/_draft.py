@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from ._arguments import check_prefix
 from ._errors import bad_request
@@ -17,8 +16,7 @@ ABSENT: Any = object()
 MAX_STEPS = 128  # the most conditions of a transaction, and the most operations of each branch
 
 
-@dataclass(frozen=True)
-class Operation:
+class Operation(NamedTuple):
     """An encoded write. It no longer changes with the value that the application has passed."""
 
     text: str

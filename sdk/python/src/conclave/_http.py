@@ -81,7 +81,7 @@ class Call:
 
     async def take_slot(self, unsure: bool) -> None:
         """Wait for a slot. A write behind others of its key gets one only with its turn."""
-        if not self.ticket or self.ticket.has_slot or (self.write and self.write.must_wait):
+        if not self.ticket or (self.write and self.write.must_wait):
             return
         if not await self.ticket.take_slot(self.left()):
             raise verdict(too_many_calls(), unsure)
@@ -211,7 +211,8 @@ class Transport(abc.ABC):
                     raise _missed_turn("late", None)
                 with LaterKeys(path) as later:
                     return await self._repeat(call, later)
-            await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
+            if ticket and not ticket.take_free_slot():
+                await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
             with contextlib.nullcontext() if idempotent else borrowed_keys("" if target.spans_rooms else path) as keys:
                 return await self._repeat(call, keys)
         finally:
@@ -235,11 +236,13 @@ class Transport(abc.ABC):
         previous: ConclaveError | None = None  # of the latest attempt
         turn: Turn = "free"
         while True:
-            await call.take_slot(unsure)
+            if call.ticket and not call.ticket.has_slot:
+                await call.take_slot(unsure)
             server, moves, sent, batch = self._server, self._moves, None, None
             try:
                 authorization = await self._authorization(call)
-                if write:
+                own = None
+                if write and not write.go_at_once():
                     own = Candidate(authorization.get("Authorization"), target.lasting, fits_batch(call.path, data))
                     turn = await write.wait(call.left(), own)
                     if turn == "again":
@@ -253,7 +256,7 @@ class Transport(abc.ABC):
                 if first_sent and first_sent.seconds() >= _REPEAT_LIMIT:
                     retry_for = _REPEAT_LIMIT
                     break
-                if write:
+                if write and own:
                     batch = self._batch_for(write, turn, own)
                     server, moves = batch.server if batch else self._server, self._moves
                 if keys and "Idempotency-Key" not in headers:

@@ -85,6 +85,16 @@ class QueuedWrite:
             return queue.active[0] is not self or queue.free > 0 or queue.in_flight > 0
         return self._state != "free"
 
+    def go_at_once(self) -> bool:
+        """Start an attempt that needs no turn, because its key has no other write to keep an order with."""
+        if self._is_overtaken or not self._ticket.has_slot:
+            return False
+        if self._state != "free":
+            if len(self._queue.active) != 1 or self.must_wait:
+                return False
+            self._take_off(None)
+        return True
+
     async def wait(self, left: float, candidate: Candidate | None = None) -> Turn:
         """Wait for the turn of an attempt, or without a candidate until the write has left the backlog."""
         if self._state == "ended":
@@ -129,6 +139,8 @@ class QueuedWrite:
         self._is_in_flight, self._batch = False, None
         queue.in_flight -= 1
         queue.goes_alone |= outcome == "returned"
+        if queue.active == [self]:
+            return
         if outcome == "applied" and self.follows:
             for earlier in queue.active[: queue.active.index(self)]:
                 earlier._is_overtaken |= not (earlier._is_add and self._is_add)
@@ -150,7 +162,8 @@ class QueuedWrite:
         elif state == "active":
             queue.active.remove(self)
         queue.ordered -= not self._is_add
-        self.landed("failed")
+        if self._is_in_flight:
+            self.landed("failed")
         if queue.backlog or queue.active:
             self._refill()
             self._advance()

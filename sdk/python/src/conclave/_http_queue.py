@@ -82,6 +82,13 @@ class Ticket:
         self._wait: asyncio.Future[None] | None = None  # None until the call has to wait
         self._until = 0.0  # the end of that wait, on the loop's clock
 
+    def take_free_slot(self) -> bool:
+        """Take the call's first slot if it need not queue. While a slot is free, only calls of a full room wait."""
+        if self._queue.in_flight >= MAX_IN_FLIGHT or self._room.started >= MAX_STARTED:
+            return False
+        self._occupy()
+        return True
+
     async def take_slot(self, left: float) -> bool:
         """Wait for a slot, unless the call has one. Return False once too few of its `left` seconds remain."""
         if not self.has_slot:
@@ -142,5 +149,7 @@ class Ticket:
                 self._room.started -= 1
             if not self._room.calls:
                 del self._queue.rooms[self._name]
-        self.free_slot()
-        self._queue.grant(self._room)
+        if self.has_slot:
+            self.free_slot()
+        else:
+            self._queue.grant(self._room)

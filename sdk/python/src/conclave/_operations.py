@@ -70,8 +70,9 @@ def operation(do: str, place: Place, options: WriteOptions, fence: int | None, f
         raise bad_request(f"key: must be a string, not {type(place[1]).__name__}")
     if do == "update" and fields["value"] is None:
         raise bad_request(f"update would replace the value of {place[1]!r} with None; use set for that")
-    optional = present(fence=fence, ttl_ms=millis("ttl", options.get("ttl")))
-    write = {"do": do, "store": place[0], "key": place[1], **fields, **optional}
+    write = {"do": do, "store": place[0], "key": place[1], **fields}
+    if options or fence is not None:
+        write |= present(fence=fence, ttl_ms=millis("ttl", options.get("ttl")))
     rev = options.get("if_rev")
     return write if rev is None else conditional(write, rev)
 

@@ -194,7 +194,8 @@ class Remote:
             for place, lock in (self.in_room(room) if room else self).locks().items()
             if any(op.room == room and op.affects(place) for op in operations)
         ]
-        target = replace(self.target, fences=fences_of(self.guards), spans_rooms=any(rooms))
+        own = self.target  # `replace` is slow
+        target = Target(own.session, own.lasting, own.sticky, spans_rooms=any(rooms), fences=fences_of(self.guards))
         for lock in written:
             lock._check_write()
         owner = next((lock._named.name for lock in (*written, *reversed(self.guards))), None)
