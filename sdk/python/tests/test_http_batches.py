@@ -54,6 +54,24 @@ async def test_a_lone_call_goes_alone_and_simultaneous_ones_share_requests(front
     assert (front.seen[0].is_batch, sorted(front.sizes)) == (False, [1, 36, 64])
 
 
+async def test_behind_a_batch_in_flight_writes_gather_and_releases_do_not(
+    front: Front, http: AsyncRoom, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("conclave._http_request._LONGEST_GATHERING", PATIENCE)
+    held = [await http.acquire(key, ttl=PATIENCE) for key in "wxyz"]
+    front.seen.clear()
+    applied, proceed = hold_responses(front)
+    calls = [asyncio.create_task(call) for call in (http.set("a", 1), http.set("b", 1))]
+    await until(lambda: len(applied) == 1)
+    for count, pair in enumerate((held[:2], held[2:]), 2):
+        calls += [asyncio.create_task(call) for call in (http.set(f"k{count}", 1), *(h.release() for h in pair))]
+        await until(lambda count=count: len(applied) == count)
+    assert [seen.parts[0]["method"] for seen in front.seen] == ["POST", "DELETE", "DELETE"]
+    proceed.set()
+    await asyncio.gather(*calls)
+    assert front.sizes == [2, 2, 2, 2]
+
+
 async def test_each_call_has_its_own_outcome(front: Front, http: AsyncRoom, backend: BlockingRoom) -> None:
     backend.set("text", "a")
     deep: Any = 1
