@@ -29,6 +29,8 @@ export declare class Batcher {
     private groupOf;
     private track;
     private join;
+    private schedule;
+    private flushAfterTurn;
     private flush;
     /** Gives each part its outcome. */
     private sendBatch;

@@ -50,7 +50,8 @@ function isPlain(value, depth) {
   if (typeof value !== "object" || value === null) return typeof value !== "function" && typeof value !== "bigint";
   const isContainer2 = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
   if (!isContainer2 || depth > 16 || "toJSON" in value) return false;
-  for (const item of Array.isArray(value) ? value : Object.values(value)) if (!isPlain(item, depth + 1)) return false;
+  if (Array.isArray(value)) return value.every((item) => isPlain(item, depth + 1));
+  for (const field in value) if (!isPlain(value[field], depth + 1)) return false;
   return true;
 }
 var tagOf = (value) => Object.prototype.toString.call(value).slice(8, -1);
@@ -171,9 +172,10 @@ ${key}`;
     const repeatable = !operations.length;
     const kind = repeatable ? "reads" : this.held ? "locked" : "writes";
     const spansRooms = operations.some((operation) => operation.room !== void 0);
-    const call = { method: "POST", path: "/txn", query, body, repeatable, spansRooms, returns: "applied", kind };
-    call.ordered = ordered;
-    return this.change(call, { opens: !repeatable });
+    return this.change(
+      { method: "POST", path: "/txn", query, body, repeatable, spansRooms, returns: "applied", kind, ordered },
+      { opens: !repeatable }
+    );
   }
   fenced(operation) {
     if (!this.held) return operation;
@@ -441,6 +443,7 @@ function captureContext() {
 var maxParts = 64;
 var maxPartLength = 8 << 10;
 var maxBatchLength = 128 << 10;
+var longestGathering = 3;
 var firstPause = 250;
 var longestPause = 6e4;
 var batchKinds = {
@@ -490,7 +493,7 @@ var Batcher = class {
   }
   groupOf({ batch, headers }) {
     const name = `${batch} ${headers.Authorization}`;
-    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0 };
+    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0, batches: 0, gathering: void 0 };
   }
   track(group, attempt) {
     if (group.open++ === 0) this.groups.set(group.name, group);
@@ -510,18 +513,30 @@ var Batcher = class {
     }
     const isFull = group.parts.length >= maxParts || group.length > maxBatchLength;
     if (isFull || group.open === group.parts.length) this.flush(group);
-    else if (group.parts.length === parts.length) Object(globalThis).setImmediate(() => this.flush(group));
+    else if (group.parts.length === parts.length) this.schedule(group);
+  }
+  schedule(group) {
+    const kind = kindOf(group.parts);
+    const gathers = group.batches > 0 && (kind === "reads" || kind === "writes");
+    if (gathers) group.gathering = setTimeout(() => this.flush(group), longestGathering);
+    else this.flushAfterTurn(group);
+  }
+  flushAfterTurn(group) {
+    Object(globalThis).setImmediate(() => this.flush(group));
   }
   flush(group) {
     const parts = group.parts.filter((part) => part.isWanted());
+    clearTimeout(group.gathering);
+    group.gathering = void 0;
     group.parts = [];
     group.length = 0;
-    if (parts.length > 1) void this.sendBatch(parts);
+    if (parts.length > 1) void this.sendBatch(group, parts);
     else parts[0]?.goAlone();
   }
   /** Gives each part its outcome. */
-  async sendBatch(parts) {
+  async sendBatch(group, parts) {
     let attempt;
+    group.batches++;
     try {
       const body = encodeBatch(parts.map((part) => part.json));
       const { Authorization } = parts[0].request.headers;
@@ -537,6 +552,8 @@ var Batcher = class {
         else part.fail(error);
       }
     }
+    group.batches--;
+    if (group.gathering) this.flushAfterTurn(group);
   }
   distribute(response, text, parts) {
     const replies = response.ok ? decodeBatch(text, parts.length) : void 0;
@@ -807,6 +824,10 @@ var Ticket = class {
     if (this.hasSlot) return true;
     if (signal?.aborted) return false;
     const { queue, room } = this;
+    if (queue.inFlight < maxInFlight && room.started < maxStarted) {
+      this.occupy();
+      return true;
+    }
     const patience2 = patienceFor(left);
     let wait;
     const line = this.hasStarted ? queue.retries : room.waiting;
@@ -860,8 +881,8 @@ var Ticket = class {
       if (this.hasStarted) this.room.started--;
       if (--this.room.calls === 0) this.queue.rooms.delete(this.name);
     }
-    this.freeSlot();
-    this.queue.grant(this.room);
+    if (this.hasSlot) this.freeSlot();
+    else this.queue.grant(this.room);
   }
 };
 var Queues = class {
@@ -1437,9 +1458,10 @@ var Transport = class {
 };
 function queryString(query) {
   let text = "";
-  for (const [name, value] of Object.entries(query ?? {})) {
+  for (const name in query) {
+    const value = query[name];
     if (value === void 0) continue;
-    const isPlain2 = /^[\w-]*$/.test(`${value}`);
+    const isPlain2 = value === true || /^[\w-]*$/.test(`${value}`);
     text += (text ? "&" : "?") + (isPlain2 ? `${name}=${value}` : new URLSearchParams([[name, `${value}`]]));
   }
   return text;
