@@ -116,6 +116,7 @@ export class QueuedWrite {
     const { queue } = this
     const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxParts)
     queue.goesAlone = false
+    if (queue.active.length > 1) this.refreshTokens()
     let batch: OrderedBatch | undefined
     let { length } = first
     for (let i = 1; i < limit; i++) {
@@ -210,10 +211,14 @@ export class QueuedWrite {
 
   /** Wakes the first write if its turn has come. */
   private advance(): void {
-    const { active } = this.queue
-    const first = active[0]
+    const first = this.queue.active[0]
     if (!first?.waiting || first.mustWait) return
     if (first.readyCandidate()) first.waiting.wake(first.ownTurn())
-    else for (const write of active) write.readyCandidate() // they get their new tokens together
+    else this.refreshTokens()
+  }
+
+  /** Wakes all writes whose tokens are old. If each found that out at its turn, they would go one by one. */
+  private refreshTokens(): void {
+    for (const write of this.queue.active) write.readyCandidate()
   }
 }

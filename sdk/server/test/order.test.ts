@@ -168,6 +168,24 @@ test('each write gets its token in its own context, and a slow token keeps its p
   expect(tokens).toEqual(['Bearer slow', 'Bearer a', 'Bearer b', 'Bearer a'])
 })
 
+test('writes that have waited long get new tokens together, and still go in full batches', async () => {
+  let [delay, refusals] = [0, 1]
+  const now = performance.now.bind(performance)
+  vi.spyOn(performance, 'now').mockImplementation(() => now() + delay)
+  const refuse = () => {
+    if (refusals-- < 1) return []
+    delay = 2_000
+    return [rateLimited]
+  }
+  const { requests, backend, applied } = fakeNode({ refuse })
+  const token = vi.fn(() => 't')
+  const room = backend({ token }).room('r')
+  await Promise.all(range(100).map(i => room.set('k', i)))
+  expect(applied()).toEqual(range(100))
+  expect(token.mock.calls.length).toBeGreaterThanOrEqual(200)
+  expect(requests.length).toBeLessThan(10)
+})
+
 test('a write whose token comes after its timeout gives up its place', async () => {
   const { backend, applied } = fakeNode()
   let deliver: ((token: string) => void) | undefined

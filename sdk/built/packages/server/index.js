@@ -983,6 +983,7 @@ var QueuedWrite = class {
     const { queue } = this;
     const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxParts);
     queue.goesAlone = false;
+    if (queue.active.length > 1) this.refreshTokens();
     let batch;
     let { length } = first;
     for (let i = 1; i < limit; i++) {
@@ -1069,11 +1070,14 @@ var QueuedWrite = class {
   }
   /** Wakes the first write if its turn has come. */
   advance() {
-    const { active } = this.queue;
-    const first = active[0];
+    const first = this.queue.active[0];
     if (!first?.waiting || first.mustWait) return;
     if (first.readyCandidate()) first.waiting.wake(first.ownTurn());
-    else for (const write of active) write.readyCandidate();
+    else this.refreshTokens();
+  }
+  /** Wakes all writes whose tokens are old. If each found that out at its turn, they would go one by one. */
+  refreshTokens() {
+    for (const write of this.queue.active) write.readyCandidate();
   }
 };
 

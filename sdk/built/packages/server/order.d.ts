@@ -68,5 +68,7 @@ export declare class QueuedWrite {
     private refill;
     /** Wakes the first write if its turn has come. */
     private advance;
+    /** Wakes all writes whose tokens are old. If each found that out at its turn, they would go one by one. */
+    private refreshTokens;
 }
 export {};
