@@ -8,6 +8,8 @@ from nodes import PATIENCE, Cluster, Proxy, eventually, token
 
 import conclave
 from conclave import ConclaveError, LockLost
+from conclave._http_blocking import BlockingTransport
+from conclave._time import now
 
 
 def test_reads_and_writes(backend):
@@ -78,8 +80,17 @@ async def test_a_write_whose_response_is_lost_is_applied_once(node, backend):
 
 
 def test_no_block_starts_if_the_machine_slept_before_it_read_the_confirmation(backend, monkeypatch):
-    clock = iter(range(0, 1_000_000, 600))
-    monkeypatch.setattr("conclave._http_lock.now", clock.__next__)
+    exchange, slept = BlockingTransport._exchange, 0
+
+    async def exchange_and_sleep(*args):
+        nonlocal slept
+        response = await exchange(*args)
+        slept += 600
+        return response
+
+    monkeypatch.setattr(BlockingTransport, "_exchange", exchange_and_sleep)
+    for module in ("_http", "_http_lock", "_http_repeats"):
+        monkeypatch.setattr(f"conclave.{module}.now", lambda: now() + slept)
     with pytest.raises(LockLost), backend.lock("job", ttl=600):
         pytest.fail("the block has started")
     monkeypatch.undo()
