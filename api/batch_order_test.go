@@ -72,6 +72,19 @@ func TestG11_NoWriteOvertakesOneThatIsToBeSentAgain(t *testing.T) {
 	}
 }
 
+func TestG11_NoWriteOvertakesATransactionThatIsTooLargeToRead(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, Config{})
+		s.open("r")
+		large := `{"then":[{"do":"put","room":"r","key":"k","value":"` + strings.Repeat("x", 40<<10) + `"}]}`
+		for _, r := range s.batch([]wire.BatchRequest{partFor("POST", "/v1/rooms/other/txn", large), partFor("PUT", keys+"k", "1")}) {
+			if d := r.refused(wire.LimitExceeded); d["limit"] != "batch_bytes" {
+				t.Errorf("got %s", r.body)
+			}
+		}
+	})
+}
+
 func TestG11_NoWriteOvertakesARateLimitedOne(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		signer := newKeyFile(t)
@@ -129,7 +142,7 @@ func BenchmarkBatch_Puts(b *testing.B) {
 	body := string(protocol.Marshal(wire.Batch{Requests: parts}))
 	b.ReportAllocs()
 	for n := 1; b.Loop(); n++ {
-		req := httptest.NewRequest("POST", "/v1/batch",
+		req := httptest.NewRequestWithContext(b.Context(), "POST", "/v1/batch",
 			strings.NewReader(strings.ReplaceAll(body, "NUMBER", fmt.Sprintf("%016d", n))))
 		req.Header.Set(as[0], as[1])
 		w := httptest.NewRecorder()

@@ -14,7 +14,7 @@ import (
 // fenceOf takes a lock with an awkward name in another room, and returns the header that names its grant.
 func (s *testServer) fenceOf(as ...string) []string {
 	grant := s.do("POST", "/v1/rooms/cron%2F1/locks/default/a=b%2C%20c?lasting=true", `{"ttl_ms":60000}`, as...).want(200)
-	fence := wire.Fence{Room: "cron/1", Store: "default", Key: "a=b, c", Fence: uint64(grant.number("fence"))}
+	fence := wire.Fence{Room: "cron/1", Store: "default", Key: "a=b, c", Fence: grant.number("fence")}
 	return []string{wire.HeaderFences, wire.FormatFences([]wire.Fence{fence})}
 }
 

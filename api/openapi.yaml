@@ -1293,7 +1293,7 @@ paths:
         Each part is authorized, limited, audited, counted and answered as if it had come alone with the batch's token.
         A batch is not atomic. Its writes are applied in order, and its reads and renewals in no order. If a write gets
         `batch_bytes` or an error of the class `safe` in place of being attempted, all later writes of its room get the
-        same. The response is sent when all parts have finished. If the batch itself is refused with a status from 400
+        same. After a transaction that was refused before its body was read, those of all rooms do. The response is sent when all parts have finished. If the batch itself is refused with a status from 400
         to 499, or with 503, no part has run.
 
 
@@ -2045,8 +2045,8 @@ components:
       description: >-
         Applies the request only while all of these locks are held, and otherwise fails with `stale_fence`, which names
         the lock. It lists up to 16 grants, as in `cron/default/report=12, a%2Fb/default/owner=40`: the room, store and
-        key, each percent-encoded, and the fence. It needs rules 14 and the permission to validate each grant. Other
-        rooms are for `server` and `operator` tokens that cover them. A waiting acquire is checked when it is queued. A
+        key, each percent-encoded, and the fence. It needs rules 14. A user may name their own grants, and those that they
+        may read. Other rooms are for `server` and `operator` tokens that cover them. A waiting acquire is checked when it is queued. A
         release takes this header only with `break`.
       schema: {type: string}
     Idempotency-Key:

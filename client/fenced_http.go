@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"net/http"
 	"slices"
 
@@ -166,14 +167,29 @@ func (f *Fenced) Acquire(ctx context.Context, key string, opts ...LockOption) (*
 	return f.h.Acquire(ctx, f.room, key, f.beforeLock(opts)...)
 }
 
-// WithLock takes a lock as TakeLock does, calls work and releases the lock.
+// WithLock takes a lock as TakeLock does, calls work and releases the lock. The context of work also ends if the
+// handle's own lock is lost.
 func (f *Fenced) WithLock(
 	ctx context.Context, key string, work func(ctx context.Context, l *Lock) error, opts ...LockOption,
 ) error {
 	if err := f.checkHTTP("WithLock"); err != nil {
 		return err
 	}
-	return f.h.WithLock(ctx, f.room, key, work, f.beforeLock(opts)...)
+	return f.h.WithLock(ctx, f.room, key, func(ctx context.Context, l *Lock) error {
+		if err := f.checkHeld(); err != nil {
+			return err
+		}
+		for _, outer := range f.locks() {
+			var cancel context.CancelFunc
+			ctx, cancel = outer.Context(ctx)
+			defer cancel()
+		}
+		err := work(ctx, l)
+		if lost := f.checkHeld(); lost != nil && err != nil && !errors.Is(err, ErrStaleFence) {
+			return errors.Join(lost, err)
+		}
+		return err
+	}, f.beforeLock(opts)...)
 }
 
 // WithFencedLock is WithLock for work whose changes depend on both locks. They have one owner, because a write can name

@@ -131,10 +131,18 @@ func (r *replica) takesRooms(ctx context.Context) bool {
 // serve runs the handler under the room's lock, unless another replica was faster. turn ends with ctx or the room.
 func (r *replica) serve(ctx, turn context.Context, room *sharedRoom) {
 	outcome := turnRefused
+	defer r.update(ctx, func() { // also after runtime.Goexit
+		r.serving--
+		if outcome == turnRefused {
+			r.asking--
+		}
+		r.rooms.giveBack(room, outcome, func(change func()) { r.update(ctx, change) })
+	})
 	err := r.h.WithFencedLock(turn, room.name, r.opts.Key, func(locked context.Context, held *Fenced) error {
 		outcome = turnStopped
 		r.update(ctx, func() { r.asking-- })
 		if r.takesRooms(locked) {
+			outcome = turnPassed // unless the handler returns
 			outcome = r.handle(locked, room.name, held)
 		}
 		return nil
@@ -147,13 +155,6 @@ func (r *replica) serve(ctx, turn context.Context, room *sharedRoom) {
 	default:
 		r.log.Warn("lost a room", "room", room.name, "err", err)
 	}
-	r.update(ctx, func() {
-		r.serving--
-		if outcome == turnRefused {
-			r.asking--
-		}
-		r.rooms.giveBack(room, outcome, func(change func()) { r.update(ctx, change) })
-	})
 }
 
 func (r *replica) handle(ctx context.Context, room string, held *Fenced) turnOutcome {

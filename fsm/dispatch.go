@@ -62,7 +62,7 @@ func (c *change) applyOnce(cmd *Command) Result {
 		}
 	}
 	if no != nil {
-		return c.refused(no)
+		return c.refusedBeforehand(cmd, no)
 	}
 	remembers, no := c.willRemember(cmd)
 	if no != nil {
@@ -76,6 +76,18 @@ func (c *change) applyOnce(cmd *Command) Result {
 		return r
 	}
 	return c.applyInRoom(cmd, old != nil, remembers)
+}
+
+// refusedBeforehand is refused, but remembers that there was no session to end. A late copy would end the next one.
+func (c *change) refusedBeforehand(cmd *Command, no *Refusal) Result {
+	r := c.refused(no)
+	if cmd.Kind != CommandEnd || no.Code != CodeNoSession || !c.outlivesSession(cmd) || c.allow(access.End, "", "") != nil {
+		return r
+	}
+	if remembers, _ := c.willRemember(cmd); remembers {
+		c.remember(cmd, r)
+	}
+	return r
 }
 
 // willRemember reports whether the response to a command will be remembered. It refuses a command that could be applied

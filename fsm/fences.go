@@ -10,8 +10,8 @@ import (
 // MaxFences is how many locks a command may depend on.
 const MaxFences = 16
 
-// Fence names a grant on which a command depends. It is only a condition: anybody may name a grant that they may
-// validate, and it gives no right to write the locked key.
+// Fence names a grant on which a command depends. It is only a condition: anybody may name their own grant, or one
+// that they may read, and it gives no right to write the locked key.
 type Fence struct {
 	Room  string `cbor:"1,keyasint,omitempty"` // "" for the room of the command
 	Store string `cbor:"2,keyasint"`
@@ -26,11 +26,11 @@ func (c *change) checkFences(fences []Fence) *Refusal {
 		c.touched += scanCost
 		l := c.sessionOf(f.Room).Lock(f.Store, f.Key)
 		h, reads := l.HolderWith(f.Fence), c.mayRead(f.Store, f.Key)
-		if h != nil && (reads || c.asker != nil && h.Owner == lock.Owner{Peer: c.asker.ID}) || skipFenceCheck {
+		if h != nil && (reads || c.isCaller(h.Owner)) || skipFenceCheck {
 			continue
 		}
 		// Without the right to read, the response must be the same whether or not somebody else holds the lock.
-		if !reads && (c.asker == nil || !c.rights.May(access.Lock, f.Store, f.Key, access.Whatever)) {
+		if !reads && !c.rights.May(access.Lock, f.Store, f.Key, access.Whatever) {
 			return Forbidden(access.Read, f.Store, f.Key)
 		}
 		no := staleFence(f.Store, f.Key, 0)
@@ -41,6 +41,14 @@ func (c *change) checkFences(fences []Fence) *Refusal {
 		return no
 	}
 	return nil
+}
+
+// isCaller reports whether a lock's owner is the calling peer, or a name of the calling user.
+func (c *change) isCaller(owner lock.Owner) bool {
+	if owner.Peer != "" {
+		return c.asker != nil && owner.Peer == c.asker.ID
+	}
+	return owner.Subject != "" && owner.Subject == c.caller.User
 }
 
 // CheckFences refuses a command that bypasses the log, unless all of its grants are held in this view.

@@ -88,7 +88,7 @@ func TestG13_AFenceNeedsTheRightToValidateIt(t *testing.T) {
 		"the holder":       {holder, "", CodeStaleFence},
 		"a reader":         {withToken("r", "reader"), "", CodeStaleFence},
 		"another locker":   {w.joinedAs("a", "other", "locker"), CodeStaleFence, CodeStaleFence},
-		"a locker's token": {withToken("t", "locker"), CodeForbidden, CodeForbidden},
+		"a locker's token": {withToken("t", "locker"), CodeStaleFence, CodeStaleFence},
 		"a writer":         {w.joinedAs("a", "w", "writer"), CodeForbidden, CodeForbidden},
 	} {
 		for named, want := range map[uint64]Code{fence: x.held, fence + 1: x.wrong} {
@@ -104,6 +104,23 @@ func TestG13_AFenceNeedsTheRightToValidateIt(t *testing.T) {
 	cmd.Fences = []Fence{{Room: "a", Store: DefaultStore, Key: "k", Fence: fence}}
 	if r := w.one(cmd); code(r) != CodeBadRequest {
 		t.Errorf("a user who names another room got %+v", r)
+	}
+}
+
+func TestG13_AUserMayNameTheirOwnGrantWithoutReadingIt(t *testing.T) {
+	w := newWorld(t)
+	w.setPolicy("*", `{"roles":{"locker":{"join":true,"lock":["k"],"write":["x"]}}}`)
+	w.joinedAs("a", "first", "locker")
+	ada := withToken("ada", "locker")
+	acquire := acquireCommand("a", ada, 60_000, 0)
+	acquire.Caller.Owner = "a name"
+	fence := w.must(acquire).Fence
+	for user, want := range map[string]Code{"ada": "", "bob": CodeStaleFence} {
+		cmd := single("a", withToken(user, "locker"), putOp("x", "1"))
+		cmd.Fences = []Fence{{Store: DefaultStore, Key: "k", Fence: fence}}
+		if r := w.one(cmd); code(r) != want {
+			t.Errorf("%s got %+v, want %q", user, r.Refusal, want)
+		}
 	}
 }
 

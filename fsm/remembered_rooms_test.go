@@ -52,6 +52,18 @@ func TestG9_AChosenKeyThatNamesItsSessionKeepsItsResponse(t *testing.T) {
 	}
 }
 
+func TestG9_AnEndThatFoundNoSessionSparesTheNextOne(t *testing.T) {
+	w := newWorld(t)
+	end := keyed(endRoom("a"), "k")
+	if r := w.one(end); code(r) != CodeNoSession {
+		t.Fatalf("got %+v", r)
+	}
+	w.must(openFrom("", "a"))
+	if r := w.one(end); code(r) != CodeNoSession || w.s.Publish().Session("a") == nil {
+		t.Errorf("the late copy got %+v", r)
+	}
+}
+
 func TestG9_AFloorOutlivesItsSession(t *testing.T) {
 	w := newWorld(t)
 	write := func(n uint64) Command {

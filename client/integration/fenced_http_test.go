@@ -77,6 +77,26 @@ func TestG4_Fenced_WithFencedLock_depends_on_both_locks(t *testing.T) {
 	})
 }
 
+func TestFenced_WithLock_stops_its_work_when_the_outer_lock_is_lost(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		h, ctx := startServers(t).http(), patience(t)
+		outer, err := h.Lock(ctx, "room", "a", client.OpenLasting(), client.TTL(3*time.Second))
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = h.Fenced(outer).WithLock(ctx, "b", func(work context.Context, _ *client.Lock) error {
+			if err := h.Break(ctx, "room", "a"); err != nil {
+				t.Error(err)
+			}
+			<-work.Done()
+			return context.Cause(work)
+		})
+		if !errors.Is(err, client.ErrStaleFence) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestFenced_wait_that_outlasts_its_fence_leaves_no_grant(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		h, ctx := startServers(t).http(), patience(t)

@@ -59,6 +59,7 @@ type part struct {
 
 	runner     *runner  // nil unless it is in the pipeline
 	otherRooms []string // that its command may write
+	isDecoded  bool     // otherRooms is known
 	call       cluster.Call
 
 	status   int

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,8 +29,11 @@ var errAfterFailure = wire.Errorf(wire.Unavailable, "earlier writes of the batch
 type pipeline struct {
 	waiting []*part                // for the results of their commands, in order
 	debt    time.Duration          // the longest pause that a part has asked for
-	stopped map[string]*wire.Error // by room: the refusal of a write that its client will send again
+	stopped map[string]*wire.Error // by room, or for allRooms: the refusal of a write that its client will send again
 }
+
+// allRooms is no room's name.
+const allRooms = "*"
 
 // begin runs the handler of a write until it has a command, or has responded.
 func (s *Front) begin(p *part, serve func()) {
@@ -103,11 +107,11 @@ func (p *part) isAdmitting() bool { return p != nil && p.runner != nil && p.call
 
 // checkOrder refuses a write that would overtake an earlier one of its batch, in any room that it writes.
 func (p *part) checkOrder(cmd *fsm.Command) *wire.Error {
-	p.otherRooms = cmd.Txn.OtherWrittenRooms()
+	p.otherRooms, p.isDecoded = cmd.Txn.OtherWrittenRooms(), true
 	if p.batch.stopped == nil {
 		return nil
 	}
-	for _, room := range append([]string{cmd.Room}, p.otherRooms...) {
+	for _, room := range append([]string{cmd.Room, allRooms}, p.otherRooms...) {
 		if e := p.batch.stopped[room]; e != nil {
 			return e
 		}
@@ -126,6 +130,9 @@ func noteRefusal(c *gin.Context, e *wire.Error) {
 	}
 	for _, room := range append([]string{roomOf(c)}, p.otherRooms...) {
 		p.batch.stopped[room] = e
+	}
+	if !p.isDecoded && strings.HasSuffix(c.FullPath(), "/txn") { // its body may name any room
+		p.batch.stopped[allRooms] = e
 	}
 }
 

@@ -86,6 +86,9 @@ func listLoads() map[string]loadEntry {
 			return fmt.Sprintf(`"path":["a"],%q:[%s]`, verb, shortNames(20_000, `%d`))
 		})
 	}
+	add("POST /txn with many rooms", func() string {
+		return `"then":[{"do":"delete","key":"k"}],"rooms":{` + shortNames(20_000, `"%x":{}`) + `}`
+	})
 	add("watch with many patterns", func() string {
 		return `"watch":[{"types":["put","message"],"keys":[` + shortNames(500, `"%x"`) + `],"topics":[` + shortNames(500, `"%x"`) + `]}]`
 	})

@@ -60,7 +60,7 @@ func TestFiles_give_the_same_however_they_were_saved(t *testing.T) {
 		}
 		for _, path := range []string{"policy", "-"} {
 			got, err := cli.ReadPolicy(path, strings.NewReader(savedWays(files["policy"])[way]), io.Discard)
-			if string(got) != `{"roles":{"010":{"read":["müde","007","yes"],"write":"no"}}}`+"\n" {
+			if string(got) != `{"roles":{"010":{"read":["müde","007","yes"],"write":"no"}}}` {
 				t.Errorf("%s: policy: %s, %v", way, got, err)
 			}
 		}

@@ -48,7 +48,9 @@ export async function serveRooms(
   checkOptions('serveRooms', options, ['capacity', 'key', 'drain', 'signal'])
   const { capacity, key = 'owner', drain, signal } = options ?? {}
   if (typeof handler !== 'function') throw badRequest('serveRooms: the handler must be a function')
-  if (!Number.isInteger(capacity) || capacity < 1) throw badRequest(`capacity: must be at least 1, not ${capacity}`)
+  if (!Number.isInteger(capacity) || capacity < 1) {
+    throw badRequest(`capacity: must be an integer of at least 1, not the ${typeof capacity} ${capacity}`)
+  }
   if (segment('key', key).includes('*')) throw badRequest('key: must not have a "*"')
   for (const [name, given] of Object.entries({ drain, signal })) {
     if (given !== undefined && !(given instanceof AbortSignal)) throw badRequest(`${name}: must be an AbortSignal`)

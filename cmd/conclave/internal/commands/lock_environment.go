@@ -36,8 +36,10 @@ type grants []grant
 // would mean another thing to the job's writes, so it is removed.
 func lockEnvironment(g grant, mark job.Mark) []string {
 	held := heldLocks()
-	// No name can have a star. The fence tells several grants of a shared lock apart.
-	name := fmt.Sprintf("%s*%s*%s*%s*%d", g.room, g.store, g.key, g.cluster, g.fence)
+	name := strings.Join([]string{g.room, g.store, g.key, g.cluster}, "*") // none of them can have that character
+	if held.Has(name) && grantOf(held, name).fence != g.fence {
+		name = fmt.Sprintf("%s*%d", name, g.fence) // a further grant of a shared lock
+	}
 	if !held.Has(name) {
 		held.Add(g.room+"*order", name)
 	}

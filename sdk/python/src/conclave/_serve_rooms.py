@@ -33,7 +33,7 @@ class RoomServer:
         if not callable(handler):
             raise bad_request("handler: must be an async function")
         if not isinstance(capacity, int) or capacity < 1:
-            raise bad_request(f"capacity: must be at least 1, not {capacity!r}")
+            raise bad_request(f"capacity: must be an integer of at least 1, not {capacity!r}")
         segment("key", key)
         if "*" in key:
             raise bad_request('key: must not have a "*"')
@@ -56,9 +56,12 @@ class RoomServer:
         finally:
             self._is_stopped = True
             self._rooms.stop_turns()
-            await stop(watch, drained)
-            await asyncio.gather(*self._turns)  # another cancellation cuts the handlers' goodbyes short
-            self._rooms.end_pauses()
+            watch.cancel()
+            drained.cancel()
+            try:  # another cancellation cuts the handlers' goodbyes short, but this still waits for them
+                await asyncio.gather(watch, drained, *self._turns, return_exceptions=True)
+            finally:
+                self._rooms.end_pauses()
 
     async def _follow(self, prefix: str | AllRooms) -> None:
         async with contextlib.aclosing(self._client.watch_rooms(prefix, keys=[self._key])) as updates:

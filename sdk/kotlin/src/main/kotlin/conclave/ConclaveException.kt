@@ -22,7 +22,7 @@ public enum class Retry {
  * @property code the server's error code, such as `forbidden` or `limit_exceeded`. Newer servers may add codes.
  * @property details more about the cause, for example `limit`, `max` and `actual`.
  */
-public open class ConclaveException(
+public open class ConclaveException @JvmOverloads constructor(
     public val code: String,
     override val message: String,
     public val retry: Retry = Retry.NEVER,
