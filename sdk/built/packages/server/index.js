@@ -2788,7 +2788,9 @@ async function serveRooms(transport, prefix, handler, options) {
   checkOptions("serveRooms", options, ["capacity", "key", "drain", "signal"]);
   const { capacity, key = "owner", drain, signal } = options ?? {};
   if (typeof handler !== "function") throw badRequest("serveRooms: the handler must be a function");
-  if (!Number.isInteger(capacity) || capacity < 1) throw badRequest(`capacity: must be at least 1, not ${capacity}`);
+  if (!Number.isInteger(capacity) || capacity < 1) {
+    throw badRequest(`capacity: must be an integer of at least 1, not the ${typeof capacity} ${capacity}`);
+  }
   if (segment("key", key).includes("*")) throw badRequest('key: must not have a "*"');
   for (const [name, given] of Object.entries({ drain, signal })) {
     if (given !== void 0 && !(given instanceof AbortSignal)) throw badRequest(`${name}: must be an AbortSignal`);
