@@ -210,11 +210,16 @@ func (c *change) withinLasting(more, callers Totals, hasToken bool) *Refusal {
 	return nil
 }
 
-// tidyLater makes sure that a lasting session is tidied after a command.
+// tidyLater makes sure that a session is tidied after a command, if it lasts or holds responses.
 func (c *change) tidyLater() {
-	if c.ses != nil && c.ses.Lasting {
+	if c.ses != nil && (c.ses.Lasting || c.holdsSharedResponses()) {
 		c.scheduleTidy()
 	}
+}
+
+// holdsSharedResponses reports whether the session has responses that count against their callers in other rooms too.
+func (c *change) holdsSharedResponses() bool {
+	return c.has(responsesOutliveSessions) && c.ses.remembered.idems.len() > 0
 }
 
 // scheduleTidy makes sure that the session is tidied within rememberFor.
@@ -240,7 +245,7 @@ func (c *change) tidy() {
 	c.dropUnusedClients()
 	if !c.ses.Lasting {
 		c.write().tidyAt = 0
-		if c.ses.hasUnusedClient() {
+		if c.ses.hasUnusedClient() || c.holdsSharedResponses() {
 			c.scheduleTidy()
 		}
 		return

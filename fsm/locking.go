@@ -82,7 +82,11 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	}
 	// Locks are immutable: the session's lock changes only with setLock.
 	l, a := old.Acquire(w, wait > 0, c.moment(store, key))
-	if no := c.s.refuseLease(c.ses, c.s.now, w.TTL, w.Passive); no != nil && a.Outcome != lock.Refused {
+	passive := w.Passive
+	if a.Outcome == lock.Held {
+		passive = l.HolderWith(a.Fence).Passive // an ordinary lock stays one
+	}
+	if no := c.s.refuseLease(c.ses, c.s.now, w.TTL, passive); no != nil && a.Outcome != lock.Refused {
 		return a, no
 	}
 	switch a.Outcome {

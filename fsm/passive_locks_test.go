@@ -94,3 +94,15 @@ func TestPassiveLock_LastsUntilAnEndingRoomEnds(t *testing.T) {
 		t.Errorf("the renewal got %v, and the live rooms are %s", no, fmt.Sprint(w.s.rooms.len()))
 	}
 }
+
+func TestPassiveLock_CannotProlongAnOrdinaryOneInAnEndingRoom(t *testing.T) {
+	w := newWorld(t)
+	peer := w.joined("a")
+	w.must(acquireCommand("a", Caller{Owner: "o"}, 3000, 0))
+	w.leave("a", peer)
+	again := acquireCommand("a", Caller{Owner: "o"}, 60_000, 0)
+	again.Acquire.Lock.Passive = true
+	if r := w.one(again); code(r) != CodeLimitExceeded {
+		t.Errorf("got %+v", r)
+	}
+}

@@ -169,6 +169,34 @@ func TestG12_NoCallerFillsTheMemoriesForOthers(t *testing.T) {
 	}
 }
 
+func TestMemory_ATemporaryRoomFreesItsExpiredResponses(t *testing.T) {
+	w, by := newWorld(t), backendOf("acme", "web")
+	open := openFrom("", "a")
+	open.Open.Idle = 86_400_000
+	w.must(open)
+	w.must(coldStart(single("a", by, putOp("k", "1")), by, 1))
+	w.now += rememberFor / 2
+	w.must(coldStart(single("a", by, putOp("k", "2")), by, 2))
+	for range 4 {
+		w.now += rememberFor / 2
+		w.due()
+	}
+	if w.s.backends.bytes != 0 || w.s.Publish().Session("a") == nil {
+		t.Errorf("%d bytes are still charged to the backend", w.s.backends.bytes)
+	}
+}
+
+func TestG12_ABackendsPeerUsesTheShareOfItsKey(t *testing.T) {
+	w := newWorld(t)
+	join := joinCommand("a")
+	join.Caller, join.Join = backendOf("acme", "web"), &Join{Key: "secret", TTL: 60_000}
+	peer := Caller{Kind: CallerPeer, Peer: w.must(join).Peer, User: "web"}
+	w.must(keyed(single("a", peer, putOp("k", "1")), "k"))
+	if used, _ := w.s.backends.shares.get(place("", "acme")); used == 0 {
+		t.Error("the key is not charged for the response")
+	}
+}
+
 func TestSharedMemory_GrowsWithTheCluster(t *testing.T) {
 	for bytes, fits := range map[int]bool{128 << 20: false, 1 << 30: true} {
 		w := limited(t, Totals{Bytes: bytes})

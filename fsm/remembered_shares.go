@@ -9,6 +9,8 @@ import "strings"
 // payer returns whose share of the memory a request uses.
 func (c *change) payer(cmd *Command) string {
 	switch by := &cmd.Caller; {
+	case by.Address == "" && c.asker != nil && c.asker.Token != nil && c.has(responsesOutliveSessions):
+		return place(place("", c.asker.Token.Key), c.asker.User) // a peer's requests carry no token
 	case by.Token == nil:
 	case by.Address == "" && c.has(responsesOutliveSessions):
 		return place(place("", by.Token.Key), by.User)
