@@ -81,7 +81,8 @@ class Acquisition {
         return await this.askNow()
       } catch (error) {
         if (!(error instanceof ConclaveError) || this.timing.signal?.aborted) throw error
-        const goesOn = error.retry !== 'never' && this.timeLeft() > this.api.transport.options.timeout
+        const isOutage = error.retry !== 'never' && error.code !== 'unauthenticated'
+        const goesOn = isOutage && this.timeLeft() > this.api.transport.options.timeout
         if (!goesOn) throw unsure ? verdict(error, true, settleLocks) : error
         unsure ||= error.retry === 'unknown'
       }
@@ -165,14 +166,14 @@ class Grant {
   ) {}
 
   /** It gives up after a TTL, or when `isOver` says that the lock has ended. */
-  readonly renew = async (isOver = () => false) => {
+  readonly renew = async (isOver = () => false, noToken?: (error: Error) => void) => {
     const { api, path, owner, ttl, fence } = this
     const age = stopwatch()
     const call: Call = { method: 'PUT', path, body: { fence, owner }, returns: 'expires_in_ms', repeatable: true }
     const confirmed = (sent: () => number) => {
       if (sent() < this.age()) this.age = sent // a later renewal may have overtaken this one
     }
-    const renewal = { ttl, confirmed, isOver: () => isOver() || age() >= ttl }
+    const renewal = { ttl, confirmed, noToken, isOver: () => isOver() || age() >= ttl }
     await api.call({ ...call, kind: 'renewals', timeout: ttl, renewal })
   }
 

@@ -10,7 +10,7 @@ export const sessionOver = "the room's session has ended"
 interface Renewable {
   /** How long ago the last request was sent that has shown the lock to be held. */
   age: () => number
-  renew: (isOver: () => boolean) => Promise<void>
+  renew: (isOver: () => boolean, noToken: (error: Error) => void) => Promise<void>
 }
 
 /** Names a lock, in the format of `POST /v1/renewals`. */
@@ -88,8 +88,11 @@ export class Lease {
 
   private async renew() {
     const began = performance.now()
+    const noToken = (error: Error) => {
+      this.whyUnrenewed = error.message
+    }
     try {
-      await this.inContext(() => this.grant.renew(() => this.ended))
+      await this.inContext(() => this.grant.renew(() => this.ended, noToken))
     } catch (error) {
       this.failed(error)
       return this.renewIn(began + this.ttl / 4 - performance.now())

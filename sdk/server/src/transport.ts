@@ -23,6 +23,7 @@ import { type Renewal, Repeats } from './repeats.js'
 import { canShare } from './runtime.js'
 import { borrowSequence, type Loan } from './sequences.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
+import { askForToken, type TokenOutcome } from './token-function.js'
 
 /** One request to the HTTP API. */
 export interface Call {
@@ -130,7 +131,10 @@ export const isSilence = (error: unknown) => error instanceof ConclaveError && e
 
 /** Reports whether another node may do better. It has no open connections, and new ones may be slow or impossible. */
 const blamesNode = ({ code, details }: ConclaveError) =>
-  code !== 'rate_limited' && details.reason !== 'slow_connection' && details.reason !== 'no_files'
+  code !== 'rate_limited' &&
+  code !== 'unauthenticated' &&
+  details.reason !== 'slow_connection' &&
+  details.reason !== 'no_files'
 
 /** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
 export class Transport {
@@ -215,6 +219,9 @@ export class Transport {
     let unsure = false // an earlier attempt may have been applied
     let queued = false // a round of the wait has passed
     let previous: ConclaveError | undefined // of the latest attempt
+    // A lock may wait for ever, but not for its token function.
+    const tokenTime = call.renewal ? timeout : Math.min(timeout, this.options.timeout)
+    let tokenDue: number | undefined // the age by which the function must succeed
     const regainSlot = async () => {
       if (ticket && !(await ticket.takeSlot(timeout - age(), call.withdraw))) throw verdict(unsent(call), unsure)
     }
@@ -225,12 +232,18 @@ export class Transport {
       const endTurn = takesTurns ? await this.takeTurn(node, (retryFor - age()) / 2) : undefined
       let result: object | undefined
       try {
-        const token = await this.token(room, running, timeout)
-        if (token) headers.Authorization = bearer(token)
+        tokenDue ??= Math.min(age() + tokenTime, timeout + wait)
+        const token = await this.token(room, ticket, tokenDue - age())
+        if (token instanceof ConclaveError) {
+          result = token
+          call.renewal?.noToken?.(token)
+        } else {
+          tokenDue = undefined
+          if (token) headers.Authorization = bearer(token)
+        }
       } catch (error) {
         if (!unsure && !queued) throw error
-        if (hasCode(error, 'forbidden')) throw verdict(error, true) // the token function has said stop
-        result = new ConclaveError('unauthenticated', `no token for a retry: ${error}`, 'safe')
+        throw hasCode(error, 'forbidden') ? verdict(error, true) : unknownOutcome(`no token for a retry: ${error}`)
       }
       let together: OrderedBatch | undefined
       if (write && !result) {
@@ -243,7 +256,7 @@ export class Transport {
         if (!ticket?.hasSlot) await regainSlot()
         together = this.batchFor(write, turn, own)
         node = together?.node ?? this.current
-      } else if (!write) await regainSlot()
+      } else if (!result) await regainSlot()
       call.signal?.throwIfAborted()
       if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure)
       // Even "not applied" may be the response to a proxy's own repeat, so no write is retried this late.
@@ -252,7 +265,7 @@ export class Transport {
       const asked = Math.min(left, longestRequest)
       if (wait) body = toJSON({ ...call.body, wait_ms: asked })
       // Each request of a wait has a new key, because the servers remember how the last one has ended.
-      if (needsKey && (wait || !running.loan)) {
+      if (needsKey && !result && (wait || !running.loan)) {
         running.loan ??= borrowSequence(call.spansRooms ? '' : room)
         running.loan.keys.number(headers)
       }
@@ -291,6 +304,10 @@ export class Transport {
       // Only the first write of a batch backs off, so that the others are ready to share its next one.
       const pause = Number(result.details.retry_after_ms ?? 0) + (together && write?.follows ? 0 : backoff(failures))
       failures++
+      if (tokenDue !== undefined && age() + pause + shortestRetry(tokenTime) >= tokenDue) {
+        if (!unsure && !queued) throw result
+        tokenDue = undefined
+      }
       if (age() + pause + shortestRetry(timeout) >= retryFor) {
         const { code, message, retry, details } = result
         const last = new ConclaveError(code, `no success within ${retryFor} ms: ${message}`, retry, details)
@@ -318,18 +335,12 @@ export class Transport {
     return this.senders[node]
   }
 
-  /**
-   * Returns the token for an attempt. If that takes long, the call gives its slot to the others, and at its timeout
-   * also its place among the writes of its key.
-   */
-  private token(room: string, { ticket, write, age }: Running, timeout: number): ReturnType<TransportOptions['token']> {
-    const token = this.options.token(room)
-    if (!(ticket || write) || typeof token !== 'object') return token
-    let timer = setTimeout(() => {
-      if (ticket?.hasSlot) ticket.end()
-      if (write) timer = setTimeout(() => write.end(), Math.max(0, timeout - age()))
-    }, slowToken)
-    return Promise.resolve(token).finally(() => clearTimeout(timer))
+  /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
+  private token(room: string, ticket: Ticket | undefined, patience: number): TokenOutcome | Promise<TokenOutcome> {
+    const token = askForToken(() => this.options.token(room), patience)
+    if (!ticket || !(token instanceof Promise)) return token
+    const timer = setTimeout(() => ticket.hasSlot && ticket.end(), slowToken)
+    return token.finally(() => clearTimeout(timer))
   }
 
   /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */

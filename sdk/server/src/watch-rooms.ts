@@ -1,11 +1,12 @@
 import { ConclaveError, type Entry, type Lock, type Peer, parseJSON, type RoomEvent } from '@conclave/client'
 import { senderFor } from './attempt.js'
 import { isEventStream, linesOf } from './event-stream.js'
-import { badRequest, hasCode } from './input.js'
+import { badRequest } from './input.js'
 import { type RoomPrefix, selection } from './list-rooms.js'
 import { checkOptions } from './options.js'
 import { interpret, isFinalRefusal } from './outcome.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
+import { askForToken } from './token-function.js'
 import { bearer, type Transport } from './transport.js'
 
 /** What to watch in each room. Without options, that is everything. The start and end of a session always arrive. */
@@ -119,7 +120,7 @@ class RoomsWatch {
       this.signal.throwIfAborted()
       // The token may have expired on its way, so the token function gets a second chance.
       const mayBeStale: boolean = error.code === 'unauthenticated' && !(wasRefused && this.failures > 0)
-      wasRefused = error.code === 'unauthenticated'
+      wasRefused = error.code === 'unauthenticated' && isFinalRefusal(error)
       if (isFinalRefusal(error) && !mayBeStale) throw error
       const pause = Number(error.details.retry_after_ms ?? 0) + backoff(this.failures++)
       if (!this.lastId && age() + pause >= options.timeout) throw error
@@ -199,16 +200,14 @@ class RoomsWatch {
     }
   }
 
-  /** Once the watch runs, a failure of the token function is an outage like any other, unless it says stop. */
+  /** A failure of the token function is an outage like any other, unless it says stop. */
   private async headers(): Promise<Record<string, string> | ConclaveError> {
     const headers: Record<string, string> = this.lastId ? { 'Last-Event-ID': this.lastId } : {}
-    try {
-      const token = await unlessAborted(this.signal, Promise.resolve(this.transport.options.token(this.pattern)))
-      return token ? { ...headers, Authorization: bearer(token) } : headers
-    } catch (error) {
-      if (!this.lastId || hasCode(error, 'forbidden')) throw error
-      return new ConclaveError('unavailable', `no token: ${error}`, 'safe')
-    }
+    const { options } = this.transport
+    const asked = askForToken(() => options.token(this.pattern), options.timeout)
+    const token = await unlessAborted(this.signal, Promise.resolve(asked))
+    if (token instanceof ConclaveError) return token
+    return token ? { ...headers, Authorization: bearer(token) } : headers
   }
 }
 

@@ -34,6 +34,8 @@ const mistakes: Mistake[] = [
     ['whichever session is live', (_, backend) => backend.room('r', { session })],
     ['is not the name of a store', room => room.store(session)],
   ]),
+  ['lasting: must be true or false', (_, backend) => backend.room('r', { lasting: 'false' })],
+  ['lasting: must be true or false', room => room.open({ lasting: 0 })],
   ['must be an object, not string', room => room.end('s1')],
   ['pass the fence of a holder', room => room.breakLock('k', { fence: undefined })],
   ['use set for that', room => room.update('k', null)],

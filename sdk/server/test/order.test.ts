@@ -197,7 +197,7 @@ test('a write whose token comes after its timeout gives up its place', async () 
   const first = outcomeOf(room.set('k', 'first'))
   await vi.waitFor(() => room.set('k', 'last'), 60_000)
   deliver?.('t')
-  expect(await first).toBe('unavailable safe')
+  expect(await first).toBe('unauthenticated safe')
   expect(new Set(applied())).toEqual(new Set(['last']))
 })
 

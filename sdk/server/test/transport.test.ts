@@ -1,5 +1,5 @@
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { type BackendOptions, createBackend } from '../src/index.js'
+import { type BackendOptions, ConclaveError, createBackend } from '../src/index.js'
 
 afterEach(() => {
   vi.unstubAllGlobals()
@@ -86,4 +86,35 @@ test("the app's token function is called for each request", async () => {
   const { values, backend } = recording('Authorization', { token: () => `t${++calls}` })
   for (const _ of [1, 2]) await backend.room('a').set('k', 1)
   expect(values).toEqual(['Bearer t1', 'Bearer t2'])
+})
+
+test('a token function that throws at the first attempt is called again', async () => {
+  const token = vi.fn<() => string | Promise<string>>(() => 't')
+  token.mockRejectedValueOnce(new Error('down')).mockImplementationOnce(() => JSON.parse('<html>'))
+  const { values, backend } = recording('Authorization', { token })
+  await backend.room('a').set('k', 1)
+  expect(values).toEqual(['Bearer t'])
+})
+
+test.each([
+  ['has not returned in time', () => new Promise<string>(() => undefined)],
+  ['has failed: Error: down', () => Promise.reject(new Error('down'))],
+])('calls time out if the token function %s', async (what, token) => {
+  const { values, backend } = recording('Authorization', { token, timeout: 200 })
+  const room = backend.room('a')
+  const watch = backend.watchRooms('a')[Symbol.asyncIterator]()
+  const message = expect.stringContaining(`the token function ${what}`)
+  const calls = [room.get('k'), room.set('k', 1), room.acquire('k'), watch.next()]
+  const failure = { code: 'unauthenticated', retry: 'safe', message }
+  await Promise.all(calls.map(call => expect(call).rejects.toMatchObject(failure)))
+  expect(values).toEqual([])
+})
+
+test.each([
+  new ConclaveError('forbidden', 'over', 'never'),
+  Object.assign(new Error('dynamic page'), { digest: 'DYNAMIC_SERVER_USAGE' }),
+])('a token function ends its call by throwing %s', async error => {
+  const token = vi.fn(() => Promise.reject(error))
+  await expect(recording('Authorization', { token }).backend.room('a').get('k')).rejects.toBe(error)
+  expect(token).toHaveBeenCalledOnce()
 })
