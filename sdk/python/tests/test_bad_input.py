@@ -117,6 +117,16 @@ async def test_a_token_function_that_keeps_failing(use, node):
         await use(node.servers, "r", token=lambda: 1 / 0, timeout=0.3)
 
 
+def test_lasting_must_be_a_bool(node, backend):
+    for call in (
+        lambda: node.client.room("r", lasting="false"),
+        lambda: conclave.AsyncClient(node.servers).room("r", lasting="false"),
+        lambda: backend.open(lasting=0),
+    ):
+        with pytest.raises(ConclaveError, match="bad_request: lasting: must be True or False"):
+            call()
+
+
 def test_errors_can_be_pickled():
     error = pickle.loads(pickle.dumps(ConclaveError("locked", "taken", "safe", {"key": "k"})))
     assert (str(error), error.retry, error.details) == ("locked: taken", "safe", {"key": "k"})

@@ -99,7 +99,7 @@ def test_no_block_starts_if_the_machine_slept_before_it_read_the_confirmation(ba
 
 
 def test_a_refused_token_is_replaced_once(secure, name):
-    tokens = iter(["not.a.token", token()])
+    tokens = iter(["not.a.token", token(), token()])
     with conclave.Client(secure.servers, token=tokens.__next__, ssl=secure.ssl, timeout=PATIENCE) as client:
         client.room(name).open()
         assert client.room(name).add("n") == 1

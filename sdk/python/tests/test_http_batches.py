@@ -128,11 +128,12 @@ async def test_a_batch_has_one_token(front: Front, backend: BlockingRoom) -> Non
 
 
 async def test_a_batch_with_a_refused_token_gets_a_fresh_one(tmp_path: Path) -> None:
-    tokens = iter(["outdated"])
+    tokens = iter(["outdated"] * 3)
+    fresh = token()
     with Cluster(tmp_path, auth=True) as cluster:
         async with (
             Front(cluster.servers[0]) as front,
-            AsyncClient(front.url, token=lambda: next(tokens, None) or token(), timeout=PATIENCE) as client,
+            AsyncClient(front.url, token=lambda: next(tokens, fresh), timeout=PATIENCE) as client,
         ):
             assert await add_all(client.room("r", lasting=True), 3) == [1, 2, 3]
             assert await add_all(client.room("r"), 3) == [4, 5, 6]

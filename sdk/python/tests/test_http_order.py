@@ -157,7 +157,6 @@ async def test_a_write_whose_token_comes_too_late_gives_up_its_place(front: Fron
         room = client.room(backend.name)
         first = asyncio.create_task(room.set("k", "first", timeout=0.01))
         await asyncio.create_task(room.set("k", "last"))
-        hanging.set_result("t")
-        with pytest.raises(ConclaveError, match="before its turn"):
+        with pytest.raises(ConclaveError, match="token function"):
             await first
     assert sent(front) == [["last"]]

@@ -72,6 +72,13 @@ def millis(what: str, duration: float | None) -> int | None:
     return None if duration is None else math.ceil(round(seconds(what, duration) * 1000, 3))
 
 
+def flag(what: str, value: object) -> bool:
+    """Refuse a value such as "false", which would count as true."""
+    if value is not None and not isinstance(value, bool):
+        raise bad_request(f"{what}: must be True or False, not {value!r}")
+    return bool(value)
+
+
 def token_text(token: object) -> str:
     """Check a token without ever showing it."""
     if not isinstance(token, str):

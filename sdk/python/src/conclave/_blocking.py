@@ -404,9 +404,9 @@ class Client:
 
     Args:
         servers: The URLs of the nodes, as a list or separated by commas.
-        token: A token, or a function that returns a fresh one. It is called again when the servers refuse the token,
-            and for a call whose context variables differ from those of the last one. A lock's renewals run in the
-            context that has taken it. To end a call or a lock, it raises a `ConclaveError` with the code `forbidden`.
+        token: A token, or a function that returns a fresh one. It is called for each request, so a slow one
+            should cache its result. A lock's renewals call it in another thread, with the context variables of the
+            call that took the lock. To end a call or a lock, it raises a `ConclaveError` with the code `forbidden`.
         timeout: How many seconds a call may take.
         ssl: The TLS settings, for example with a private certificate authority.
     """

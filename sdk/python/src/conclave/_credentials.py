@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextvars
 import inspect
 from collections.abc import Awaitable, Callable
 
@@ -21,26 +20,6 @@ def token_failure(error: Exception) -> ConclaveError:
 
 def bearer(token: str | None) -> dict[str, str]:
     return {"Authorization": f"Bearer {token}"} if token else {}
-
-
-def _variables() -> dict[object, object]:
-    """Return the application's context variables. This package's own change with each lock."""
-    return {var: value for var, value in contextvars.copy_context().items() if not var.name.startswith("conclave_")}
-
-
-class FetchedToken:
-    """A result of the token function.
-
-    The function may have read a tenant from context variables, so this serves only calls in which they are the same.
-    """
-
-    def __init__(self, text: str) -> None:
-        self.text = text
-        self._variables = _variables()
-
-    def fits_caller(self) -> bool:
-        here, there = _variables(), self._variables
-        return here.keys() == there.keys() and all(value is there[var] for var, value in here.items())
 
 
 class Credentials:

@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 from ._arguments import query_text, token_text
 from ._connection import AGENT
-from ._credentials import FetchedToken, Token, bearer, token_failure
+from ._credentials import Token, bearer, token_failure
 from ._errors import ConclaveError, retry_after
 from ._http_batch import Message, fits_batch
 from ._http_keys import Keys, LaterKeys, borrowed_keys
@@ -79,6 +79,10 @@ class Call:
     def left(self) -> float:
         return self.begun + self.timeout - now()
 
+    def time_for_token(self) -> float:
+        """A renewal's timeout limits only its retries, so a slow token may take as long as the lease."""
+        return self.renewal.ttl if self.renewal else min(self.timeout, self.left() + self.wait)
+
     async def take_slot(self, unsure: bool) -> None:
         """Wait for a slot. A write behind others of its key gets one only with its turn."""
         if not self.ticket or (self.write and self.write.must_wait):
@@ -110,7 +114,6 @@ class Transport(abc.ABC):
         self._server = random.choice(servers)  # used until it fails
         self._source = token if callable(token) else None
         self._token = None if token is None or callable(token) else token_text(token)
-        self._fetched: FetchedToken | None = None  # the latest result of `_source`, until the servers refuse it
         self._repeats = Repeats()
         self._tls = tls
         self._liveness = Liveness(self._servers)
@@ -292,7 +295,7 @@ class Transport(abc.ABC):
                 first_sent = first_sent or sent
             target.saw(error.details.get(SESSION))
             if error.code == "unauthenticated" and self._source and not refreshed and error.retry == "never":
-                self._fetched, refreshed = None, True
+                refreshed = True
                 if write:
                     write.refresh_tokens()
                 continue
@@ -390,16 +393,13 @@ class Transport(abc.ABC):
         return bearer(await self._token_for_caller(call))
 
     async def _token_for_caller(self, call: Call | None) -> str | None:
+        """Never reuse a result of the token function, which may take its tenant from anywhere."""
         if not self._source:
             return self._token
-        fetched = self._fetched
-        if fetched and fetched.text and fetched.fits_caller():
-            return fetched.text
         try:
             fresh = await self._resolve(self._source(), call)
         except Exception as error:
             if is_from_signal(error):
                 raise
             raise token_failure(error) from error
-        self._fetched = FetchedToken(token_text(fresh))
         return token_text(fresh)

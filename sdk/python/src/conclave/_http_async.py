@@ -110,12 +110,15 @@ class AsyncTransport(Transport):
         if not inspect.isawaitable(token):
             return token
         with contextlib.ExitStack() as stack:
-            loop = asyncio.get_running_loop()
             if call and call.ticket and call.ticket.has_slot:
-                stack.callback(loop.call_later(_SLOW_TOKEN, call.ticket.end).cancel)
-            if call and call.write:  # a function that hangs must not hold up the key for ever
-                stack.callback(loop.call_later(max(_SLOW_TOKEN, call.left()), call.write.end).cancel)
-            return await token
+                stack.callback(asyncio.get_running_loop().call_later(_SLOW_TOKEN, call.ticket.end).cancel)
+            try:
+                async with asyncio.timeout(call.time_for_token() if call else self.timeout) as limit:
+                    return await token
+            except TimeoutError:
+                if limit.expired():
+                    raise TimeoutError("it has not returned in time") from None
+                raise
 
     def _ticket_for(self, path: str, kind: Kind) -> Ticket:
         pool = self._pool()

@@ -213,7 +213,7 @@ class Renewer:
         try:
             token = await transport._token_for_caller(None)
             headers = {"User-Agent": AGENT, "Content-Type": "application/json", **bearer(token)}
-            sent_at, fetched = now(), transport._fetched
+            sent_at = now()
             status, content, got = await transport._send(
                 server, Message("POST", "/v1/renewals", body, headers), timeout
             )
@@ -223,7 +223,6 @@ class Renewer:
             if isinstance(error, NotSentError) or (status, error.retry) == (503, "safe"):
                 raise _NodeUnavailableError from error
             if status and error.code == "unauthenticated" and transport._source and not refreshed:
-                transport._fetched = None if transport._fetched is fetched else transport._fetched
                 return await self._attempt(server, body, timeout, refreshed=True)
             return None
         if not isinstance(listed, list):

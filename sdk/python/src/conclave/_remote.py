@@ -10,7 +10,7 @@ from types import EllipsisType
 from typing import Any
 from urllib.parse import unquote
 
-from ._arguments import millis, present, seconds, segment, user_segment
+from ._arguments import flag, millis, present, seconds, segment, user_segment
 from ._change import DELETE, KEEP, changed, returned
 from ._draft import Draft, Operation
 from ._errors import ConclaveError, bad_request, contention, is_stale
@@ -52,7 +52,7 @@ class Remote:
     def room(cls, transport: Transport, name: str, session: str | EllipsisType, lasting: bool) -> Remote:
         if not session:
             raise bad_request(f"session: it is {session!r}; leave out the argument to use whichever session is live")
-        target = Target(None if session is ... else segment("session", session), lasting)
+        target = Target(None if session is ... else segment("session", session), flag("lasting", lasting))
         return cls(transport, f"/v1/rooms/{segment('room', name)}", target=target)
 
     async def _request(
@@ -313,7 +313,8 @@ class Remote:
             raise bad_request(f"state: must be a dict, not {type(state).__name__}")
         if lasting is None:
             lasting = self.target.lasting and idle_timeout is None and linger is None
-        body = present(lasting=lasting or None, profile=profile, idle_timeout_ms=millis("idle_timeout", idle_timeout))
+        body = present(lasting=flag("lasting", lasting) or None, profile=profile)
+        body |= present(idle_timeout_ms=millis("idle_timeout", idle_timeout))
         body |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger))
         body |= present(silence_ms=millis("silence", silence), stores={"default": dict(state)} if state else None)
         await self._change("PUT", self.room_path, body, returns="session")

@@ -62,7 +62,6 @@ class RoomsWatch:
                 error = ConclaveError("unavailable", f"{server} has ended the stream", "safe")
             except ConclaveError as failure:
                 error = failure
-            transport._fetched = None  # its expiry may be what has ended the stream
             if error.code == "unauthenticated" and transport._source and not was_refused:
                 was_refused = True
             elif is_final_refusal(error):
