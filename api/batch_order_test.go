@@ -114,6 +114,23 @@ func TestBatch_NoGroupFollowsOneThatHasFailed(t *testing.T) {
 	})
 }
 
+func TestG14_ABatchWaitsForTheLeaderOnce(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, unhurried())
+		s.open("r")
+		s.store.breakWith(&cluster.UnavailableError{Reason: "no leader"})
+		put := partFor("PUT", keys+"k", "1")
+		ofStranger := partFor("PUT", "/v1/rooms/other/stores/default/keys/k", "1") // only a read can tell that it is none
+		ofStranger.Headers = map[string]string{"Conclave-Peer": "p1", "Conclave-Peer-Key": "kl1codt1s4dsjiafjq7r8k95krc"}
+		for _, r := range s.batch([]wire.BatchRequest{put, ofStranger, put}) {
+			r.refused(wire.Unavailable)
+		}
+		if n := s.store.groups.Load(); n != 0 {
+			t.Errorf("%d groups were submitted after the read had failed", n)
+		}
+	})
+}
+
 func TestG12_AThrottledBatchWaitsOnceForItsWrites(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newTestServer(t, Config{})

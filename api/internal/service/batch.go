@@ -30,6 +30,17 @@ func WithSharedRead(ctx context.Context) context.Context {
 	return context.WithValue(ctx, sharedReadKey{}, &sharedRead{done: make(chan struct{})})
 }
 
+// SharedReadFailed reports whether a batch has already waited for the leader in vain.
+func SharedReadFailed(ctx context.Context) bool {
+	shared := ctx.Value(sharedReadKey{}).(*sharedRead)
+	select {
+	case <-shared.done:
+		return shared.err != nil
+	default:
+		return false
+	}
+}
+
 // read is Node.Read, but asks the leader only once for all parts of a batch.
 func (s *Service) read(ctx context.Context) (*fsm.View, error) {
 	shared, ok := ctx.Value(sharedReadKey{}).(*sharedRead)

@@ -11,6 +11,7 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
@@ -19,8 +20,8 @@ import (
 // groupBytes of bodies end a group, so that it takes no more of a log entry than one large command does.
 const groupBytes = 128 << 10
 
-// errAfterFailure refuses the commands that follow a group without an outcome.
-var errAfterFailure = wire.Errorf(wire.Unavailable, "earlier writes of the batch have failed, so this one was not attempted")
+// errAfterFailure refuses the commands that follow a failed read, or a group without an outcome.
+var errAfterFailure = wire.Errorf(wire.Unavailable, "earlier parts of the batch have failed, so this write was not attempted")
 
 // pipeline serves the writes of a batch. It runs their handlers in order, each on a coroutine, until they have a command.
 // Then it submits the commands together, and lets the handlers respond.
@@ -57,7 +58,7 @@ func (p *part) submit(ctx context.Context, cmd *fsm.Command) (*fsm.Result, error
 // running.
 func (s *Front) finish(ctx context.Context, pipe *pipeline, running *sync.WaitGroup) {
 	sleep(ctx, pipe.debt)
-	var failed bool
+	failed := service.SharedReadFailed(ctx) // a second wait would exceed the deadline
 	for rest := pipe.waiting; len(rest) > 0; {
 		calls := nextGroup(rest)
 		if !failed {
