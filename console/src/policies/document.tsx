@@ -33,7 +33,10 @@ export function Document({ rooms, patterns, choose, policy, draft, deciding }: P
   const { data: check, error } = useCheck(useSettled(text, draft ? 250 : 0))
   const current = text !== undefined && check?.text === text ? check : undefined
   const line = draft ? undefined : current?.rules?.find(({ path }) => path === deciding)?.line
-  const edit = (text: string) => setDraft(rooms, { text, rev: draft?.rev ?? policy?.rev ?? 0 })
+  const edit = (text: string) => {
+    const isAsSet = !!policy?.rev && stored?.text === json && text === stored?.yaml
+    setDraft(rooms, isAsSet ? undefined : { text, rev: draft?.rev ?? policy?.rev ?? 0 })
+  }
   const select = (
     <select aria-label="Rooms of the policy" value={rooms} onChange={event => choose(event.target.value)}>
       {patterns.map(pattern => (

@@ -1,4 +1,4 @@
-import { useEffect, useRef } from 'react'
+import { type Dispatch, type SetStateAction, useEffect, useRef } from 'react'
 import { useCan, useClaim, useEntries, useResult, useRoom, useSelf, useValue } from '@/lib/hooks'
 
 /** Reports whether this user has a seat. */
@@ -8,7 +8,7 @@ export function useSeated() {
 }
 
 /** Only one person gets a seat. It stays theirs through a reload, and is free again when they leave. */
-export function Seat({ number, tell }: { number: number; tell: (notice?: string) => void }) {
+export function Seat({ number, tell }: { number: number; tell: Dispatch<SetStateAction<string | undefined>> }) {
   const room = useRoom()
   const { holder, mine, take, release } = useClaim(`seat/${number}`)
   const [seated, canClaim, canPromote] = [useSeated(), useCan('claim', `seat/${number}`), useCan('set_role')]
@@ -21,9 +21,9 @@ export function Seat({ number, tell }: { number: number; tell: (notice?: string)
   const isInOtherTab = !!self && holder?.user === self.user && holder?.peer !== self.peer
   const wasInOtherTab = useRef(false)
   useEffect(() => {
-    if (wasInOtherTab.current && !isInOtherTab && !mine) {
-      tell(`You no longer have seat ${number}, which you had in another tab.`)
-    }
+    const gone = `You no longer have seat ${number}, which you had in another tab.`
+    if (wasInOtherTab.current && !isInOtherTab && !mine) tell(gone)
+    if (isInOtherTab) tell(notice => (notice === gone ? undefined : notice))
     wasInOtherTab.current = isInOtherTab
   }, [isInOtherTab, mine, number, tell])
 

@@ -47,9 +47,9 @@ function Seat({ number, tell }: { number: number; tell: Tell }) {
   const other = isInOtherTab ? 'Yours, in another tab' : (seat.holder?.name ?? 'Taken')
   const wasInOtherTab = useRef(false)
   useEffect(() => {
-    if (wasInOtherTab.current && !isInOtherTab && !seat.mine) {
-      tell(`You no longer have seat ${number}, which you had in another tab.`)
-    }
+    const gone = `You no longer have seat ${number}, which you had in another tab.`
+    if (wasInOtherTab.current && !isInOtherTab && !seat.mine) tell(gone)
+    if (isInOtherTab) tell(notice => (notice === gone ? '' : notice))
     wasInOtherTab.current = isInOtherTab
   }, [isInOtherTab, seat.mine, number, tell])
   const [lost, setLost] = useState('')
