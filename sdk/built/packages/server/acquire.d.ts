@@ -24,7 +24,7 @@ declare class Grant {
     /** How long ago the last request was sent that has shown the lock to be held. */
     age: () => number);
     /** It gives up after a TTL, or when `isOver` says that the lock has ended. */
-    readonly renew: (isOver?: () => boolean) => Promise<void>;
+    readonly renew: (isOver?: () => boolean, noToken?: (error: Error) => void) => Promise<void>;
     /** Returns the error of a release that fails. The lock then expires by itself. */
     release(): Promise<unknown>;
 }

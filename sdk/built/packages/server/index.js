@@ -16,7 +16,7 @@ import {
 } from "./chunk-TT3GEQ6E.js";
 
 // src/index.ts
-import { ConclaveError as ConclaveError15, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError16, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -211,6 +211,9 @@ function checkOptions(call, options, known) {
       const hint = name === "while" ? ". For a condition on other keys, read them in transact" : "";
       throw badRequest(`${call}: there is no option ${JSON.stringify(name)}; ${has()}${hint}`);
     }
+    if (name === "lasting" && typeof (value ?? false) !== "boolean") {
+      throw badRequest(`lasting: must be true or false, not a value of the type ${typeof value}`);
+    }
     if ((value ?? "") === "" && name in guards) {
       throw badRequest(`${name}: it is ${JSON.stringify(value)}; ${guards[name]}`);
     }
@@ -265,7 +268,7 @@ import {
 } from "../client/index.js";
 
 // src/acquire.ts
-import { ConclaveError as ConclaveError8 } from "../client/index.js";
+import { ConclaveError as ConclaveError9 } from "../client/index.js";
 
 // src/outcome.ts
 import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
@@ -323,7 +326,7 @@ function stopwatch() {
 }
 
 // src/transport.ts
-import { ConclaveError as ConclaveError7 } from "../client/index.js";
+import { ConclaveError as ConclaveError8 } from "../client/index.js";
 
 // src/batch-format.ts
 import { parseJSON as parseJSON2 } from "../client/index.js";
@@ -1162,6 +1165,27 @@ function borrowSequence(name) {
   return { keys: sequences[index], giveBack };
 }
 
+// src/token-function.ts
+import { ConclaveError as ConclaveError7 } from "../client/index.js";
+var failure = (what) => new ConclaveError7("unauthenticated", `the token function ${what}`, "safe");
+function failed(error) {
+  if (hasCode(error, "forbidden") || isForFramework(error)) throw error;
+  return failure(`has failed: ${error}`);
+}
+function askForToken(ask, patience2) {
+  try {
+    const token = ask();
+    if (typeof token !== "object") return token;
+    let timer;
+    return new Promise((resolve, reject) => {
+      timer = setTimeout(() => resolve(failure("has not returned in time")), Math.max(0, patience2));
+      Promise.resolve(token).catch(failed).then(resolve, reject);
+    }).finally(() => clearTimeout(timer));
+  } catch (error) {
+    return failed(error);
+  }
+}
+
 // src/transport.ts
 var responseTimeout = 6e3;
 var wholeListTime = 6e4;
@@ -1175,11 +1199,11 @@ var unsent = (call) => call.withdraw?.aborted ? withdrawn() : tooManyCalls();
 function missedTurn(turn, previous) {
   const late = "the write timed out before its turn among the writes of its key; the nodes may be slow or down";
   const message = turn === "late" ? late : "the write was not retried, because a later one of its key has succeeded";
-  if (!previous) return new ConclaveError7("unavailable", message, "safe");
-  return new ConclaveError7(previous.code, `${message}: ${previous.message}`, previous.retry, previous.details);
+  if (!previous) return new ConclaveError8("unavailable", message, "safe");
+  return new ConclaveError8(previous.code, `${message}: ${previous.message}`, previous.retry, previous.details);
 }
-var isSilence = (error) => error instanceof ConclaveError7 && error.details.reason === "silent";
-var blamesNode = ({ code, details }) => code !== "rate_limited" && details.reason !== "slow_connection" && details.reason !== "no_files";
+var isSilence = (error) => error instanceof ConclaveError8 && error.details.reason === "silent";
+var blamesNode = ({ code, details }) => code !== "rate_limited" && code !== "unauthenticated" && details.reason !== "slow_connection" && details.reason !== "no_files";
 var Transport = class {
   constructor(options) {
     __publicField(this, "options", options);
@@ -1253,6 +1277,8 @@ var Transport = class {
     let unsure = false;
     let queued = false;
     let previous;
+    const tokenTime = call.renewal ? timeout : Math.min(timeout, this.options.timeout);
+    let tokenDue;
     const regainSlot = async () => {
       if (ticket && !await ticket.takeSlot(timeout - age(), call.withdraw)) throw verdict(unsent(call), unsure);
     };
@@ -1262,12 +1288,18 @@ var Transport = class {
       const endTurn = takesTurns ? await this.takeTurn(node, (retryFor - age()) / 2) : void 0;
       let result;
       try {
-        const token = await this.token(room, running, timeout);
-        if (token) headers.Authorization = bearer(token);
+        tokenDue ?? (tokenDue = Math.min(age() + tokenTime, timeout + wait));
+        const token = await this.token(room, ticket, tokenDue - age());
+        if (token instanceof ConclaveError8) {
+          result = token;
+          call.renewal?.noToken?.(token);
+        } else {
+          tokenDue = void 0;
+          if (token) headers.Authorization = bearer(token);
+        }
       } catch (error) {
         if (!unsure && !queued) throw error;
-        if (hasCode(error, "forbidden")) throw verdict(error, true);
-        result = new ConclaveError7("unauthenticated", `no token for a retry: ${error}`, "safe");
+        throw hasCode(error, "forbidden") ? verdict(error, true) : unknownOutcome(`no token for a retry: ${error}`);
       }
       let together;
       if (write && !result) {
@@ -1280,14 +1312,14 @@ var Transport = class {
         if (!ticket?.hasSlot) await regainSlot();
         together = this.batchFor(write, turn, own);
         node = together?.node ?? this.current;
-      } else if (!write) await regainSlot();
+      } else if (!result) await regainSlot();
       call.signal?.throwIfAborted();
       if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure);
       if (previous && needsKey && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy);
       const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait);
       const asked = Math.min(left, longestRequest);
       if (wait) body = toJSON({ ...call.body, wait_ms: asked });
-      if (needsKey && (wait || !running.loan)) {
+      if (needsKey && !result && (wait || !running.loan)) {
         running.loan ?? (running.loan = borrowSequence(call.spansRooms ? "" : room));
         running.loan.keys.number(headers);
       }
@@ -1303,7 +1335,7 @@ var Transport = class {
         });
       }
       endTurn?.();
-      write?.landed(result === returned ? "returned" : result instanceof ConclaveError7 ? "failed" : "applied");
+      write?.landed(result === returned ? "returned" : result instanceof ConclaveError8 ? "failed" : "applied");
       if (result === returned) {
         ticket?.freeSlot();
         continue;
@@ -1314,7 +1346,7 @@ var Transport = class {
         failures = 0;
         continue;
       }
-      if (!(result instanceof ConclaveError7)) return result;
+      if (!(result instanceof ConclaveError8)) return result;
       if (wait && isSilence(result)) throw result;
       if (call.renewal?.isOver()) throw verdict(result, false);
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === "limit_exceeded");
@@ -1324,9 +1356,13 @@ var Transport = class {
       if (blamesNode(result)) this.leave(node);
       const pause = Number(result.details.retry_after_ms ?? 0) + (together && write?.follows ? 0 : backoff(failures));
       failures++;
+      if (tokenDue !== void 0 && age() + pause + shortestRetry(tokenTime) >= tokenDue) {
+        if (!unsure && !queued) throw result;
+        tokenDue = void 0;
+      }
       if (age() + pause + shortestRetry(timeout) >= retryFor) {
         const { code, message, retry, details } = result;
-        const last = new ConclaveError7(code, `no success within ${retryFor} ms: ${message}`, retry, details);
+        const last = new ConclaveError8(code, `no success within ${retryFor} ms: ${message}`, retry, details);
         throw verdict(last, unsure || queued, settledBy);
       }
       previous = result;
@@ -1349,18 +1385,12 @@ var Transport = class {
     (_a = this.senders)[node] ?? (_a[node] = batchingSender(this.options.fetch, this.servers[node]));
     return this.senders[node];
   }
-  /**
-   * Returns the token for an attempt. If that takes long, the call gives its slot to the others, and at its timeout
-   * also its place among the writes of its key.
-   */
-  token(room, { ticket, write, age }, timeout) {
-    const token = this.options.token(room);
-    if (!(ticket || write) || typeof token !== "object") return token;
-    let timer = setTimeout(() => {
-      if (ticket?.hasSlot) ticket.end();
-      if (write) timer = setTimeout(() => write.end(), Math.max(0, timeout - age()));
-    }, slowToken);
-    return Promise.resolve(token).finally(() => clearTimeout(timer));
+  /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
+  token(room, ticket, patience2) {
+    const token = askForToken(() => this.options.token(room), patience2);
+    if (!ticket || !(token instanceof Promise)) return token;
+    const timer = setTimeout(() => ticket.hasSlot && ticket.end(), slowToken);
+    return token.finally(() => clearTimeout(timer));
   }
   /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
   renew(renewal, first, send) {
@@ -1436,7 +1466,7 @@ var Transport = class {
       if (error === returned) return returned;
       const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? "safe" : "unknown";
       if (gaveUp === "silent") {
-        return new ConclaveError7("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
+        return new ConclaveError8("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
       }
       if (isForFramework(error) || !canBuild(server, request)) throw error;
       const step = attempt?.resolvedAt === Infinity ? "the lookup of its name" : "it";
@@ -1444,7 +1474,7 @@ var Transport = class {
       const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : Object(error).cause ?? error;
       const slow = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: "slow_connection" } : void 0;
       const details = lacksFiles(error) ? { reason: "no_files" } : slow;
-      return new ConclaveError7("unavailable", `no response from ${server}: ${reason}`, retry, details);
+      return new ConclaveError8("unavailable", `no response from ${server}: ${reason}`, retry, details);
     } finally {
       clearTimeout(timer);
       if (attempt) open.delete(attempt);
@@ -1537,8 +1567,9 @@ var Acquisition = class {
       try {
         return await this.askNow();
       } catch (error) {
-        if (!(error instanceof ConclaveError8) || this.timing.signal?.aborted) throw error;
-        const goesOn = error.retry !== "never" && this.timeLeft() > this.api.transport.options.timeout;
+        if (!(error instanceof ConclaveError9) || this.timing.signal?.aborted) throw error;
+        const isOutage = error.retry !== "never" && error.code !== "unauthenticated";
+        const goesOn = isOutage && this.timeLeft() > this.api.transport.options.timeout;
         if (!goesOn) throw unsure ? verdict(error, true, settleLocks) : error;
         unsure || (unsure = error.retry === "unknown");
       }
@@ -1606,14 +1637,14 @@ var Grant = class {
     __publicField(this, "fence", fence);
     __publicField(this, "age", age);
     /** It gives up after a TTL, or when `isOver` says that the lock has ended. */
-    __publicField(this, "renew", async (isOver = () => false) => {
+    __publicField(this, "renew", async (isOver = () => false, noToken) => {
       const { api, path, owner, ttl, fence } = this;
       const age = stopwatch();
       const call = { method: "PUT", path, body: { fence, owner }, returns: "expires_in_ms", repeatable: true };
       const confirmed = (sent) => {
         if (sent() < this.age()) this.age = sent;
       };
-      const renewal = { ttl, confirmed, isOver: () => isOver() || age() >= ttl };
+      const renewal = { ttl, confirmed, noToken, isOver: () => isOver() || age() >= ttl };
       await api.call({ ...call, kind: "renewals", timeout: ttl, renewal });
     });
   }
@@ -1628,7 +1659,7 @@ var Grant = class {
 };
 
 // src/lease.ts
-import { ConclaveError as ConclaveError9 } from "../client/index.js";
+import { ConclaveError as ConclaveError10 } from "../client/index.js";
 var sessionOver = "the room's session has ended";
 var Lease = class {
   constructor(name, ttl, grant, renewer) {
@@ -1688,8 +1719,11 @@ var Lease = class {
   }
   async renew() {
     const began = performance.now();
+    const noToken = (error) => {
+      this.whyUnrenewed = error.message;
+    };
     try {
-      await this.inContext(() => this.grant.renew(() => this.ended));
+      await this.inContext(() => this.grant.renew(() => this.ended, noToken));
     } catch (error) {
       this.failed(error);
       return this.renewIn(began + this.ttl / 4 - performance.now());
@@ -1700,7 +1734,7 @@ var Lease = class {
     if (this.ended) return;
     if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
     if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
-    if (isFinalRefusal(error) || !(error instanceof ConclaveError9)) this.whyUnrenewed = `${Object(error).message}`;
+    if (isFinalRefusal(error) || !(error instanceof ConclaveError10)) this.whyUnrenewed = `${Object(error).message}`;
   }
   /** A tenth of the TTL is a margin for late timers. */
   left() {
@@ -1718,7 +1752,7 @@ var Lease = class {
     this.end();
     const { key } = this.name;
     this.lost.abort(
-      new ConclaveError9("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+      new ConclaveError10("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
     );
   }
   end() {
@@ -1735,7 +1769,7 @@ var Lease = class {
 };
 
 // src/renewer.ts
-import { ConclaveError as ConclaveError10 } from "../client/index.js";
+import { ConclaveError as ConclaveError11 } from "../client/index.js";
 var maxBytes = 32 * 1024;
 var envelope = '{"locks":[]}';
 var shortestStep = 62.5;
@@ -1942,7 +1976,7 @@ var Renewer = class {
       open.add(attempt);
       const response = await attempt.response;
       const result = interpret(server, response, await response.text(), "not_renewed");
-      if (result instanceof ConclaveError10) {
+      if (result instanceof ConclaveError11) {
         return response.status === 503 && result.retry === "safe" ? "unavailable" : void 0;
       }
       const { not_renewed } = result;
@@ -2007,7 +2041,7 @@ async function hold(api, { store, key, guardsAll }, options) {
 
 // src/transaction.ts
 import {
-  ConclaveError as ConclaveError11
+  ConclaveError as ConclaveError12
 } from "../client/index.js";
 function storeOf(options) {
   const store = "store" in options ? options.store : "default";
@@ -2230,7 +2264,7 @@ async function transact(api, store, work) {
       return outcome.result;
     }
     if (conflicts > 1 && Date.now() >= deadline) {
-      throw new ConclaveError11(
+      throw new ConclaveError12(
         "conflict",
         `others changed what the transaction read, ${conflicts} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
@@ -2500,7 +2534,7 @@ var ServerRoom = class extends ServerStore {
 _api2 = new WeakMap();
 
 // src/vacancies.ts
-import { ConclaveError as ConclaveError12 } from "../client/index.js";
+import { ConclaveError as ConclaveError13 } from "../client/index.js";
 var pauseAfterRefusal = 250;
 var pauseAfterPass = 1e3;
 var longestPause3 = 3e4;
@@ -2529,7 +2563,7 @@ var Vacancies = class {
       this.sessions.delete(session);
       room.isFree = false;
       endPause(room);
-      room.turn?.abort(new ConclaveError12("session_ended", sessionOver));
+      room.turn?.abort(new ConclaveError13("session_ended", sessionOver));
     }
     this.file(room);
   }
@@ -2588,12 +2622,12 @@ function endPause(room) {
 }
 
 // src/watch-rooms.ts
-import { ConclaveError as ConclaveError13, parseJSON as parseJSON3 } from "../client/index.js";
+import { ConclaveError as ConclaveError14, parseJSON as parseJSON3 } from "../client/index.js";
 var responseTimeout2 = 6e3;
 var longestSilence2 = 45e3;
 var mostUnreadable = 5;
 var promptResume = 2e3;
-var Silence = class extends ConclaveError13 {
+var Silence = class extends ConclaveError14 {
 };
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
@@ -2630,7 +2664,7 @@ var RoomsWatch = class {
       const error = yield* this.follow(servers[node]);
       this.signal.throwIfAborted();
       const mayBeStale = error.code === "unauthenticated" && !(wasRefused && this.failures > 0);
-      wasRefused = error.code === "unauthenticated";
+      wasRefused = error.code === "unauthenticated" && isFinalRefusal(error);
       if (isFinalRefusal(error) && !mayBeStale) throw error;
       const pause = Number(error.details.retry_after_ms ?? 0) + backoff(this.failures++);
       if (!this.lastId && age() + pause >= options.timeout) throw error;
@@ -2654,7 +2688,7 @@ var RoomsWatch = class {
   /** Yields the updates of one connection, and returns why it has ended. */
   async *follow(server) {
     const headers = await this.headers();
-    if (headers instanceof ConclaveError13) return headers;
+    if (headers instanceof ConclaveError14) return headers;
     const send = senderFor(this.transport.options.fetch, server);
     const attempt = send({ method: "GET", path: this.path, headers, mayWait: true });
     const hangUp = () => attempt.abort();
@@ -2690,31 +2724,29 @@ var RoomsWatch = class {
         }
         timer = setTimeout(giveUp, longestSilence2);
       }
-      return new ConclaveError13("unavailable", `${server} has ended the stream`, "safe");
+      return new ConclaveError14("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
       if (isSilent) {
         return new Silence("unavailable", `${server} has sent nothing for ${longestSilence2 / 1e3} s`, "safe");
       }
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
-        return new ConclaveError13("internal", `the stream from ${server} is garbled: ${error}`, "never");
+        return new ConclaveError14("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
-      return new ConclaveError13("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
+      return new ConclaveError14("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
     } finally {
       clearTimeout(timer);
       this.signal.removeEventListener("abort", hangUp);
       hangUp();
     }
   }
-  /** Once the watch runs, a failure of the token function is an outage like any other, unless it says stop. */
+  /** A failure of the token function is an outage like any other, unless it says stop. */
   async headers() {
     const headers = this.lastId ? { "Last-Event-ID": this.lastId } : {};
-    try {
-      const token = await unlessAborted(this.signal, Promise.resolve(this.transport.options.token(this.pattern)));
-      return token ? { ...headers, Authorization: bearer(token) } : headers;
-    } catch (error) {
-      if (!this.lastId || hasCode(error, "forbidden")) throw error;
-      return new ConclaveError13("unavailable", `no token: ${error}`, "safe");
-    }
+    const { options } = this.transport;
+    const asked = askForToken(() => options.token(this.pattern), options.timeout);
+    const token = await unlessAborted(this.signal, Promise.resolve(asked));
+    if (token instanceof ConclaveError14) return token;
+    return token ? { ...headers, Authorization: bearer(token) } : headers;
   }
 };
 var Sessions = class {
@@ -2936,7 +2968,7 @@ function backendTokens(key) {
 }
 
 // src/webhook.ts
-import { ConclaveError as ConclaveError14, parseJSON as parseJSON4 } from "../client/index.js";
+import { ConclaveError as ConclaveError15, parseJSON as parseJSON4 } from "../client/index.js";
 async function verifyWebhook(delivery, options) {
   checkOptions("verifyWebhook", options, ["secret", "tolerance"]);
   const { secret, tolerance = 3e5 } = options;
@@ -2958,7 +2990,7 @@ async function verifyWebhook(delivery, options) {
   }
   return { ...parseJSON4(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError14("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError15("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -3029,7 +3061,7 @@ function createBackend(options) {
 }
 export {
   ALL_ROOMS,
-  ConclaveError15 as ConclaveError,
+  ConclaveError16 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

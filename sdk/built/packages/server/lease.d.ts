@@ -5,7 +5,7 @@ export declare const sessionOver = "the room's session has ended";
 interface Renewable {
     /** How long ago the last request was sent that has shown the lock to be held. */
     age: () => number;
-    renew: (isOver: () => boolean) => Promise<void>;
+    renew: (isOver: () => boolean, noToken: (error: Error) => void) => Promise<void>;
 }
 /** Names a lock, in the format of `POST /v1/renewals`. */
 type Name = {

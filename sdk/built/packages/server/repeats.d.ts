@@ -5,6 +5,8 @@ export interface Renewal {
     isOver(): boolean;
     /** Called with the age of the attempt that has succeeded. */
     confirmed(age: () => number): void;
+    /** Called if the token function fails. The lock may be lost before the call has given up. */
+    noToken?(error: Error): void;
     /** Set if attempts were sent after that one. They stay open, because on a slow link the lease lasts only through them. */
     hasLaterAttempts?: boolean;
 }

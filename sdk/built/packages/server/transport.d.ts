@@ -87,10 +87,7 @@ export declare class Transport {
     /** Returns the batch in which a write's attempt travels with others of its key, if there is one. */
     private batchFor;
     private senderTo;
-    /**
-     * Returns the token for an attempt. If that takes long, the call gives its slot to the others, and at its timeout
-     * also its place among the writes of its key.
-     */
+    /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
     private token;
     /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
     private renew;
