@@ -1,7 +1,5 @@
 """Checks of the arguments that the servers never see as they were given."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Sequence

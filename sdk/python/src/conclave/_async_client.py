@@ -1,14 +1,12 @@
 """The async HTTP client, for backends that use asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
 from types import EllipsisType, TracebackType
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, Unpack, cast
 
 from ._arguments import present, seconds, server_list
 from ._async_lock import AsyncLock
@@ -29,9 +27,6 @@ from ._room_updates import RoomUpdate
 from ._serve_rooms import RoomServer
 from ._transaction import AsyncTransaction
 from ._watch_rooms import RoomsWatch
-
-if TYPE_CHECKING:
-    from typing import Unpack
 
 
 class AsyncStore:

@@ -1,7 +1,5 @@
 """The lock of the async HTTP client, which a task renews."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars

@@ -1,22 +1,17 @@
 """Writes that have waited together, as one request. The servers give each its own outcome."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from ._draft import MAX_STEPS, Draft, Operation, UndecidedError, check_counts, fence_conditions
 from ._errors import ConclaveError, from_wire, session_ended
 from ._json import Object, check_size, dumps
 from ._model import Place
 from ._tasks import quiet_future
-
-if TYPE_CHECKING:
-    from ._core import Core
-    from ._locks import Lock
+lazy from ._core import Core
+lazy from ._locks import Lock
 
 
 @dataclass(eq=False)

@@ -1,11 +1,9 @@
 """The blocking client, for web backends and scripts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from ssl import SSLContext
 from types import EllipsisType
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, Unpack, cast
 
 from ._arguments import present, seconds, server_list
 from ._blocking_lock import BlockingLock
@@ -21,9 +19,6 @@ from ._operations import WriteOptions, at_field, item_list
 from ._remote import Remote
 from ._transaction import Transaction, run_at_once
 from ._with_statement import Watched, watched
-
-if TYPE_CHECKING:
-    from typing import Unpack
 
 
 class BlockingStore:

@@ -4,8 +4,6 @@ A time limit or Ctrl-C can raise an exception at any line of the caller's thread
 `_ended`, which needs at most one assignment, and everything else at the end of a lock only frees it sooner.
 """
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import threading

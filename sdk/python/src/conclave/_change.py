@@ -1,7 +1,5 @@
 """What the function of `change` has asked for."""
 
-from __future__ import annotations
-
 import enum
 import inspect
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Claims: entries that are bound to the peer that holds them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from ._arguments import millis, present, segment

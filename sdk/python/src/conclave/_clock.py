@@ -1,7 +1,5 @@
 """The room's clock: the servers' time, estimated from the fastest response that had it."""
 
-from __future__ import annotations
-
 import math
 import time
 from datetime import UTC, datetime

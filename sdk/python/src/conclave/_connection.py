@@ -1,7 +1,5 @@
 """One client of a room over all its sockets: connecting, connected, reconnecting, closed."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import secrets

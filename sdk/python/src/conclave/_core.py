@@ -1,7 +1,5 @@
 """The parts of a room, and how the connection's frames reach them."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Collection, Iterable
 from typing import Any

@@ -1,7 +1,5 @@
 """When the application is asked for a token, and whether a refused token ends the room."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable
 

@@ -1,17 +1,13 @@
 """When the claims of this peer expire, by its own clock (L6)."""
 
-from __future__ import annotations
-
 import asyncio
 import math
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from ._json import Object
 from ._model import Place, to_time
 from ._time import now
-
-if TYPE_CHECKING:
-    from ._core import Core
+lazy from ._core import Core
 
 _LAST_MOMENT = 0.25  # a claim with less time left than this and a round trip would be over when a take returns
 

@@ -1,7 +1,5 @@
 """`fenced` as a decorator. The body of a generator or an async function runs only after its call has returned."""
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import contextlib
@@ -11,15 +9,13 @@ import sys
 from collections.abc import AsyncGenerator, Callable, Generator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._errors import bad_request
 from ._functions import innermost, pending_body, wraps_generator
 from ._paused import paused
-
-if TYPE_CHECKING:
-    from ._async_client import AsyncFenced
-    from ._blocking import BlockingFenced
+lazy from ._async_client import AsyncFenced
+lazy from ._blocking import BlockingFenced
 
 Function = Callable[..., Any]
 

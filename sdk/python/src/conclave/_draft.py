@@ -1,7 +1,5 @@
 """One run of an application's function: what it has read, and what it wants to write."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Protocol

@@ -1,7 +1,5 @@
 """The messages that arrive before the application can listen."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from typing import Any

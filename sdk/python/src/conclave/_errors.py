@@ -1,7 +1,5 @@
 """The client's one error type."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """A stream of Server-Sent Events."""
 
-from __future__ import annotations
-
 EVENT_STREAM = "text/event-stream"
 
 

@@ -1,7 +1,5 @@
 """Recognises functions whose body does not run when they are called."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import inspect

@@ -1,7 +1,5 @@
 """HTTP requests with failover. A subclass makes the single exchanges, blocking or with asyncio."""
 
-from __future__ import annotations
-
 import abc
 import contextlib
 import http.client

@@ -1,7 +1,5 @@
 """HTTP requests with aiohttp."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

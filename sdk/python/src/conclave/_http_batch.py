@@ -1,7 +1,5 @@
 """Several calls as the parts of one `POST /v1/batch`, by the rule H8 of writing-a-client.md."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from json.encoder import encode_basestring_ascii as quoted

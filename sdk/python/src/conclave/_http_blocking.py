@@ -4,8 +4,6 @@ The HTTP clients share their logic, which is written as coroutines. On this tran
 runs them without an event loop.
 """
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import io

@@ -4,8 +4,6 @@ Threads share all of this without a lock, which a fork or a signal handler could
 `next` of a counter are atomic.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import os

@@ -1,7 +1,5 @@
 """The kinds of calls that queue and share batches. Each has its own queue, so none waits for another's fault."""
 
-from __future__ import annotations
-
 import re
 from typing import Literal
 

@@ -4,8 +4,6 @@ A server is silent if it ignores a liveness probe that another server, asked a l
 have their own threads, so they delay no request, outlive a cancelled one, and serve any number of event loops.
 """
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import math

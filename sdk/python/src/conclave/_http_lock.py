@@ -1,7 +1,5 @@
 """Locks over HTTP: leases that are renewed while their block runs."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

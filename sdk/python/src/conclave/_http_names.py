@@ -4,8 +4,6 @@ A lookup has its own thread, so it outlives the attempt that began it, and serve
 of a slow lookup is cached for a while. That of a quick one is not, so each connection looks the name up again.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import math
 import os

@@ -4,8 +4,6 @@ Every write runs its own retries, and asks for its turn before each attempt. A k
 be a batch. All of this belongs to one event loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What an HTTP response, or the lack of one, says about a request."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Mapping
 

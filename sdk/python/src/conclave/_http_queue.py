@@ -1,7 +1,5 @@
 """Bounds the calls that one event loop has in flight, and so their connections. Waits for locks do not queue."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from dataclasses import dataclass, field

@@ -1,11 +1,8 @@
 """What one run of a transaction's function reads over HTTP, in all of its rooms, and the commit of that run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from types import EllipsisType
-from typing import TYPE_CHECKING
 
 from ._arguments import present
 from ._draft import Operation, check_counts
@@ -14,10 +11,7 @@ from ._http import Target
 from ._http_blocking import finish
 from ._json import Object
 from ._model import Place
-
-if TYPE_CHECKING:
-    from ._remote import Remote
-
+lazy from ._remote import Remote
 
 # The entries that a failed commit has returned, all of one revision. The transaction's own room is None.
 type Known = dict[tuple[str | None, Place], Object | None]

@@ -3,15 +3,13 @@
 This is only a shortcut: whatever it does not renew, the lock's own task renews.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import functools
 import itertools
 import math
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from ._connection import AGENT
 from ._credentials import bearer
@@ -19,10 +17,8 @@ from ._errors import ConclaveError
 from ._http_batch import Message
 from ._http_outcome import NotSentError, interpret
 from ._time import now
-
-if TYPE_CHECKING:
-    from ._async_lock import AsyncLock
-    from ._http_async import AsyncTransport
+lazy from ._async_lock import AsyncLock
+lazy from ._http_async import AsyncTransport
 
 _MAX_BYTES = 32 * 1024
 _MAX_REQUESTS = 256

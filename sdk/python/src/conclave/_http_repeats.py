@@ -4,8 +4,6 @@ A load balancer may send any attempt to a frozen node, so many attempts must fit
 because a late response still counts.
 """
 
-from __future__ import annotations
-
 import abc
 import asyncio
 import contextlib

@@ -4,8 +4,6 @@ A request is sent in the turn of the event loop after its first call. Until then
 it a batch. So batching does not delay a lone call. While a batch is in flight, the next one gathers a little longer.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import copy

@@ -5,8 +5,6 @@ request gets its owner's grant, or its owner's place in the queue. The rounds ov
 waiter by between two of them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable

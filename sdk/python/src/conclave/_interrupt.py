@@ -4,8 +4,6 @@ One cancellation is not enough, because code can swallow it. But a second one wo
 So the task is cancelled again only while it is not handling a cancellation.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """JSON that keeps what other languages have written: the digits of numbers, and lone surrogates."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Mapping

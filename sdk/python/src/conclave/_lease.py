@@ -5,20 +5,15 @@ client notices. So trust counts from the time at which the last confirmed reques
 the grace period does. While the peer holds something, probes renew the lease after each third of its term.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Hashable
-from typing import TYPE_CHECKING
 
 from ._deadlines import Deadlines
 from ._errors import ConclaveError
 from ._json import Object, dumps
 from ._time import now
-
-if TYPE_CHECKING:
-    from ._core import Core
+lazy from ._core import Core
 
 
 class Lease:

@@ -1,7 +1,5 @@
 """One attempt to connect, and the life of the socket that results from it."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Coroutine

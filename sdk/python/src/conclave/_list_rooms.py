@@ -1,7 +1,5 @@
 """Rooms that are chosen by a prefix, and their list."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable
 from dataclasses import dataclass

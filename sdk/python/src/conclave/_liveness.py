@@ -1,7 +1,5 @@
 """Notices that a socket has fallen silent: it pings, then looks for another server, and at last gives up."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from typing import Protocol

@@ -1,12 +1,9 @@
 """Locks of a peer. The servers see one owner, so the tasks that share a room take turns here first."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from contextvars import ContextVar
 from types import TracebackType
-from typing import TYPE_CHECKING
 
 from ._arguments import seconds, segment
 from ._batch import Write
@@ -18,9 +15,7 @@ from ._nesting import refuse_nesting
 from ._requests import Request
 from ._tasks import finishes
 from ._time import now
-
-if TYPE_CHECKING:
-    from ._core import Core
+lazy from ._core import Core
 
 _LONGEST_WAIT = 24 * 60 * 60  # of one request
 _TURN_CHECK = 0.02  # how often a call with `wait=0` checks whether an earlier task has got the lock or been queued

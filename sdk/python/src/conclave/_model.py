@@ -1,7 +1,5 @@
 """What the application reads from a room."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal

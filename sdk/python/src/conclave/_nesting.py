@@ -1,7 +1,5 @@
 """Detects a task that waits for a lock whose block is waiting for that task."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

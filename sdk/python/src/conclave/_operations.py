@@ -1,7 +1,5 @@
 """The wire form of writes, which the asyncio client and the blocking client share."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from types import EllipsisType
 from typing import Any, Protocol, TypedDict, runtime_checkable

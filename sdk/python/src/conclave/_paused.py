@@ -5,8 +5,6 @@ generator's lock, the next step never comes, and the lease is renewed forever. A
 of the last step for other work, or by ending it. A consumer that is only slow does neither.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Iterator

@@ -1,16 +1,12 @@
 """Presence: a value of each peer that the others see, but that is not stored."""
 
-from __future__ import annotations
-
 import asyncio
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._errors import ConclaveError, log, retry_after
 from ._json import dumps
 from ._operations import message
-
-if TYPE_CHECKING:
-    from ._core import Core
+lazy from ._core import Core
 
 TOPIC = "~presence"
 _INTERVAL = 0.05  # the shortest time between two values of this peer

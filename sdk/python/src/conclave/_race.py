@@ -1,7 +1,5 @@
 """Opens a socket to the first of several servers that responds."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 

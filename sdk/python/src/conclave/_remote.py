@@ -1,7 +1,5 @@
 """A store over HTTP. The blocking and the async client both call this, each with its own transport."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The local copy: the room as the servers have it at one revision."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from ._json import Object

@@ -1,7 +1,5 @@
 """The requests that have no response yet. Each takes effect at most once, over any number of sockets."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import math

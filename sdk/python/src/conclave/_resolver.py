@@ -1,7 +1,5 @@
 """Lets aiohttp use the client's own lookups."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Joining a room with asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import operator

@@ -1,7 +1,5 @@
 """What a watch of many rooms yields, and how that follows from the frames of its stream."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """The locks under which a store of a joined room writes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ._arguments import seconds

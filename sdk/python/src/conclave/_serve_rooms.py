@@ -1,12 +1,10 @@
 """One call of `AsyncClient.serve_rooms` (O1 to O4 of writing-a-client.md)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._arguments import segment
 from ._errors import ConclaveError, LockLost, bad_request, log
@@ -14,9 +12,7 @@ from ._http_lock import SESSION_OVER
 from ._list_rooms import AllRooms
 from ._tasks import stop
 from ._vacancies import SharedRoom, TurnOutcome, Vacancies
-
-if TYPE_CHECKING:
-    from ._async_client import AsyncClient, AsyncFenced, AsyncHeld
+lazy from ._async_client import AsyncClient, AsyncFenced, AsyncHeld
 
 _OWNER_TTL = 3  # how long a room waits for a replica that has died
 # Hundreds of requests for locks at once would delay the renewals of the held ones, and most would go to rooms that

@@ -1,7 +1,5 @@
 """Tells a time limit that is an ordinary exception, such as Celery's soft limit, from the failure of a callback."""
 
-from __future__ import annotations
-
 import traceback
 
 

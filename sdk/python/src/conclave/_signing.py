@@ -1,7 +1,5 @@
 """What a backend does with its secrets: sign tokens, and verify webhook deliveries."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import re

@@ -1,7 +1,5 @@
 """The WebSocket, which an application can replace."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from ssl import SSLContext
 from typing import Any, Protocol

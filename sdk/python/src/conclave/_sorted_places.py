@@ -1,7 +1,5 @@
 """An index for reading the local copy by prefix."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterable
 from operator import itemgetter

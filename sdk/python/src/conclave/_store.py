@@ -1,10 +1,8 @@
 """The keys of one store, for asyncio."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from types import EllipsisType, TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 from ._arguments import check_prefix, present, segment
 from ._batch import Write
@@ -33,10 +31,6 @@ from ._scope import Scope
 from ._streams import Stream
 from ._transaction import Transaction, run_at_once
 from ._watch import matches
-
-if TYPE_CHECKING:
-    from typing import Unpack
-
 
 _OWN_CODES = ("bad_request", "wrong_type", "limit_exceeded")  # that the client itself raises inside a function
 

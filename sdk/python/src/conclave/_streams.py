@@ -1,7 +1,5 @@
 """Async iterators over what happens in a room. A slow or failed consumer affects no other."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Hashable, Iterable

@@ -1,7 +1,5 @@
 """Tallies. Each ends with its socket, so it is requested again after every `hello`."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from dataclasses import dataclass, field

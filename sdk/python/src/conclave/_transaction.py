@@ -1,12 +1,10 @@
 """What the function of `transact` reads and writes through."""
 
-from __future__ import annotations
-
 import copy
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from types import EllipsisType
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self
 
 from ._arguments import present, segment
 from ._draft import ABSENT, Draft
@@ -14,11 +12,7 @@ from ._errors import bad_request
 from ._functions import not_generator
 from ._model import Place
 from ._operations import at_field, item_list, message, operation
-
-if TYPE_CHECKING:
-    from typing import Self
-
-    from ._http_reads import Reads
+lazy from ._http_reads import Reads
 
 
 class _Writes:

@@ -1,7 +1,5 @@
 """What follows a frame that the client cannot read. A resume may bring the same frame again."""
 
-from __future__ import annotations
-
 import math
 
 from ._time import now

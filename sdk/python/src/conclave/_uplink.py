@@ -1,7 +1,5 @@
 """How fast requests reach the server. A ping waits behind them, so a thin link must not be taken for a dead one."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 _SLOWEST, _FASTEST = 8_000, 128_000  # characters a second

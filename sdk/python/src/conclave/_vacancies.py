@@ -1,7 +1,5 @@
 """Which rooms a replica may ask for, from a watch of one key. No step takes longer with more rooms."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable

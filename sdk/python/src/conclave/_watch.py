@@ -1,7 +1,5 @@
 """What a client watches. The local copy knows nothing about the rest, so it must not answer for it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

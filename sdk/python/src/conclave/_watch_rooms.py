@@ -1,7 +1,5 @@
 """The connections of a watch of many rooms. Each resumes at the last id of the one before."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncGenerator

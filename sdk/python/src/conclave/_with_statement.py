@@ -5,8 +5,6 @@ looks that method up before it calls `__enter__`, and drops it when it ends. A w
 therefore dies with the statement. No traceback refers to a bound method, so a stored exception does not delay this.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Callable
 from types import MethodType

@@ -4,13 +4,10 @@ One request is in flight at a time, so no write overtakes another. What has queu
 Only adjacent reads and releases are in flight together, as a group of separate requests.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections import OrderedDict
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from ._batch import Batch, Write
 from ._errors import (
@@ -27,9 +24,7 @@ from ._errors import (
 from ._json import Object
 from ._tasks import finishes
 from ._time import OVERTIME, backoff, now
-
-if TYPE_CHECKING:
-    from ._core import Core
+lazy from ._core import Core
 
 _LARGEST_GROUP = 128  # half of the responses that the servers remember for a client
 
