@@ -1,6 +1,7 @@
 """What a backend does with its secrets: sign tokens, and verify webhook deliveries."""
 
 import base64
+import functools
 import hmac
 import re
 import time
@@ -55,8 +56,13 @@ def sign_token(
     issued = int(time.time())
     claims = {"sub": user, "room": room, "role": role, "iat": issued, "exp": issued + int(ttl)}
     claims |= present(name=name, ref=ref, vars=variables, profile=profile, aud=audience)
-    header = {"alg": "HS256", "typ": "JWT", "kid": key_id}
-    signed = ".".join(_base64url(dumps(part).encode()) for part in (header, claims))
+    return _sign(key, key_id, dumps(claims))
+
+
+@functools.lru_cache(maxsize=64)  # a backend signs the same token for each request of one second
+def _sign(key: bytes, key_id: str, claims: str) -> str:
+    header = dumps({"alg": "HS256", "typ": "JWT", "kid": key_id})
+    signed = ".".join(_base64url(part.encode()) for part in (header, claims))
     return f"{signed}.{_base64url(hmac.digest(key, signed.encode(), 'sha256'))}"
 
 
