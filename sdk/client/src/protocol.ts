@@ -49,7 +49,7 @@ export interface components {
             deltas?: boolean;
             /**
              * Format: int64
-             * @description At most one frame of events per interval, with only the last change of each key.
+             * @description At most one frame of events per interval, with only the last change of each key. A frame comes early before a response, for events of the own peer, its locks, the policy and the session, and after 256 KiB of changes.
              */
             interval_ms?: number;
             /** @description Send the number of peers in place of the other peers. */
@@ -62,7 +62,7 @@ export interface components {
             floors?: boolean;
             /**
              * Format: int64
-             * @description The silence after which the node counts this connection as broken. The node clamps it to between 6000 and three times `ping_ms`, which is the default.
+             * @description The silence after which the node counts this connection as broken. The node clamps it to between 6000 and three times `ping_ms`, which is the default. It pings after a third of this time. Time in which it does not read the socket does not count, and after a snapshot or a burst of 32 KiB, the timeout applies again from the next pong.
              */
             heartbeat_timeout_ms?: number;
             /** @description Make the room persistent. */
@@ -113,6 +113,11 @@ export interface components {
         /**
          * @description How many messages each topic keeps for late joiners. A name may end in `*`. It needs the `open` permission, also
          *     applies to a live session, and is ignored for topics that the policy names.
+         *
+         *     A topic keeps up to `messages` and up to `bytes`, where a message counts as its data plus about 450 bytes. All
+         *     topics together keep up to a quarter of `session_bytes`, in addition to the entries. Beyond that, the largest rule
+         *     loses its oldest message, or that of a topic with over half of its bytes. Kept messages count towards the limits
+         *     of the policy and the cluster.
          */
         Keep: {
             [key: string]: number | {
@@ -199,7 +204,7 @@ export interface components {
         Fence: number;
         /** @description The write fails with `session_ended` unless this session is live. It is for observers. An ephemeral message cannot have it. */
         WriteSession: string;
-        /** @description Appends to an array, merges into an object, or replaces any other value. */
+        /** @description Appends to an array, merges into an object, or replaces any other value. Creates the key if it is absent. */
         UpdateRequest: {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
@@ -220,7 +225,7 @@ export interface components {
         };
         /** @description The value that an absent key counts as, for `add`, `append`, `remove` and `update`. */
         Initial: unknown;
-        /** @description Appends items to an array. */
+        /** @description Appends items to an array. An absent key counts as `[]`. */
         AppendRequest: {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
@@ -249,7 +254,7 @@ export interface components {
          * @description The most items that the array may have after `append`. Beyond it, the write fails with `conflict` and the reason `bound`. It needs the `read` permission.
          */
         MaxLength: number;
-        /** @description Removes items from an array. */
+        /** @description Removes items from an array. An absent key stays absent, and the result is `[]` with version 0. */
         RemoveRequest: {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
@@ -371,7 +376,7 @@ export interface components {
         };
         /** @description A merge clears the TTL and the binding of each key that it sets, as a `put` does. Otherwise it keeps them. */
         AsPut: boolean;
-        /** @description Replaces the contents of a store. */
+        /** @description Replaces the contents of a store. Entries whose value is equal are left unchanged. */
         ReplaceRequest: {
             /** @constant */
             do: "replace";
@@ -1223,9 +1228,19 @@ export interface components {
             by?: components["schemas"]["By"];
             at?: components["schemas"]["Time"];
         };
-        /** @description `[v]` is the new value, and `[]` removes a field. An object has the deltas of fields, or of an array's items by index. `[from, to, [items], ...]` makes an array of ranges of the old one and new items. */
+        /**
+         * @description The change of a value. Snapshots and responses always contain whole values, and so does a `put` if the value is
+         *     shorter than 256 bytes or a delta would save little.
+         *
+         *     * `[v]`: the new value is `v`.
+         *     * `[]`: remove this field.
+         *     * `{"name": delta, …}`: apply each delta to that field of an object. Existing fields keep their position, and new
+         *       fields are appended in the order given. For an array, the names are the indexes of existing items.
+         *     * `[from, to, [items], …]`: build a new array. For each group of three, copy the old items from index `from` up to
+         *       but excluding `to`, then append the `items`.
+         */
         Delta: Record<string, never> | unknown[];
-        /** @description A message that is not logged and has no revision. */
+        /** @description A message that is not logged and has no revision. For a slow watcher, only the latest one per sender, topic and `to` stays queued, up to 1,024 messages or 256 KiB. Likewise, only the latest is delivered while the sender is over its share of CPU time. A node keeps up to 8 MiB of presence per session, where each value counts as twice its size plus 1 KiB. */
         Ephemeral: {
             topic: components["schemas"]["Key"];
             data: components["schemas"]["Value"];
