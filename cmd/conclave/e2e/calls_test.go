@@ -24,6 +24,9 @@ import (
 const callsPolicy = `{"reserve":"10%", "roles":{"guest":{"join":true, "peers":true, "read":"*", "write":"*", "lock":"*",
 	"send":"~presence", "receive":"~presence"}}}`
 
+// endedCallBytes is the most that the responses to a call's backend count for ten minutes, also after retries.
+const endedCallBytes = 4000
+
 // product is a cluster with tokens and a memory limit, and a backend that saves the final state of each call.
 type product struct {
 	*testCluster
@@ -88,7 +91,7 @@ func (p *product) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // bench runs `conclave bench calls`, and starts injecting the faults when the first calls begin. It then checks that
-// every final state arrives, and that the cluster's usage returns to zero.
+// every final state arrives, and that the cluster then counts only the backend's responses.
 func (p *product) bench(flags string, faults func()) { p.benchIn(1, flags, faults) }
 
 // benchIn is bench with several processes, which each get the flags.
@@ -129,7 +132,13 @@ func (p *product) benchIn(processes int, flags string, faults func()) {
 		}
 		calls += own
 	}
-	if !within(patience+time.Duration(calls)*20*time.Millisecond, func() bool { return p.used() == wire.Totals{} }) {
+	isOver := func() bool {
+		used := p.used()
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return used.Rooms == 0 && used.Peers == 0 && used.Bytes <= calls*endedCallBytes && len(p.saved) == calls
+	}
+	if !within(patience+time.Duration(calls)*20*time.Millisecond, isOver) {
 		t.Errorf("after the last call, the cluster counts %+v", p.used())
 	}
 	p.mu.Lock()
