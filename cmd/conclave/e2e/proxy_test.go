@@ -24,7 +24,7 @@ func proxyConfig(t *testing.T, proxy string) string {
 	files := map[string]string{
 		"nginx": "nginx.conf", "haproxy": "haproxy.cfg", "caddy": "Caddyfile", "traefik": "traefik.yaml",
 	}
-	return readFile(t, "../../../deploy/proxies/"+files[proxy])
+	return "\n" + readFile(t, "../../../deploy/proxies/"+files[proxy]) // tests put their own lines before it
 }
 
 // startNginx runs nginx with the manual's limits and the content of an http block until the test ends. It returns
