@@ -2,79 +2,68 @@ package web
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
+	"io"
 	"strconv"
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
-	"conclave/internal/jsontext"
+	exact "conclave/internal/jsontext"
 )
 
 const partForm = `{"method":…,"path":…,"headers":{…},"body":…}`
 
-// decodeParts decodes the body of a batch. It checks only the syntax of the parts' bodies, so that a value which the
-// server refuses affects no other part.
+// partOptions check only the syntax of a part's body, so that a value which the server refuses affects no other part.
+var partOptions = json.JoinOptions(
+	jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
+	json.RejectUnknownMembers(true), json.WithUnmarshalers(json.UnmarshalFunc(decodeExactly)),
+)
+
+// decodeExactly decodes a string without putting U+FFFD in the place of what is invalid, which would name another key.
+func decodeExactly(text []byte, s *string) error {
+	var ok bool
+	if *s, ok = exact.String(text); !ok {
+		return errors.New("not a string")
+	}
+	return nil
+}
+
+// decodeParts decodes the body of a batch. It stops at the first part that is malformed, or one too many.
 func decodeParts(body []byte) (requests []wire.BatchRequest, bad *wire.Error) {
-	var list []byte
-	ok := eachField(bytes.TrimLeft(body, " \t\r\n"), func(name string, value []byte) bool {
-		first := list == nil
-		list = value
-		return name == "requests" && first
-	})
-	if !ok || jsontext.Type(list) != "array" {
-		return nil, protocol.BadRequest("body", `must be {"requests":[%s,…]}`, partForm)
+	dec := jsontext.NewDecoder(bytes.NewBuffer(body), partOptions)
+	if !takeToken(dec, '{', "{") || !takeToken(dec, '"', "requests") || !takeToken(dec, '[', "[") {
+		return nil, notABatch()
 	}
-	jsontext.EachPart(list, func(_, item jsontext.Span, _ bool) {
-		if bad != nil {
-			return
-		}
-		r, ok := decodePart(item.Of(list))
+	for dec.PeekKind() != ']' {
+		var r wire.BatchRequest
+		isObject := dec.PeekKind() == '{'
+		err := json.UnmarshalDecode(dec, &r)
 		switch {
+		case errors.As(err, new(*jsontext.SyntacticError)):
+			return nil, notABatch()
 		case len(requests) == maxParts:
-			bad = protocol.OverLimit("batch_parts", maxParts, maxParts+1)
-		case !ok:
-			bad = protocol.BadRequest("requests["+strconv.Itoa(len(requests))+"]", "must be %s", partForm)
-		default:
-			requests = append(requests, r)
+			return nil, protocol.OverLimit("batch_parts", maxParts, maxParts+1)
+		case err != nil || !isObject:
+			return nil, protocol.BadRequest("requests["+strconv.Itoa(len(requests))+"]", "must be %s", partForm)
 		}
-	})
-	if bad == nil && len(requests) == 0 {
-		bad = protocol.BadRequest("requests", "must have at least one item")
+		requests = append(requests, r)
 	}
-	return requests, bad
+	closed := takeToken(dec, ']', "]") && takeToken(dec, '}', "}")
+	if _, err := dec.ReadToken(); !closed || !errors.Is(err, io.EOF) {
+		return nil, notABatch()
+	}
+	if len(requests) == 0 {
+		return nil, protocol.BadRequest("requests", "must have at least one item")
+	}
+	return requests, nil
 }
 
-func decodePart(text []byte) (wire.BatchRequest, bool) {
-	var r wire.BatchRequest
-	ok := eachField(text, func(name string, value []byte) (valid bool) {
-		switch name {
-		case "method":
-			r.Method, valid = jsontext.String(value)
-		case "path":
-			r.Path, valid = jsontext.String(value)
-		case "headers":
-			r.Headers, valid = decodeHeaders(value)
-		case "body":
-			r.Body, valid = bytes.Clone(value), true // a stored value must not keep the whole batch in memory
-		}
-		return valid
-	})
-	return r, ok
+// takeToken reports whether the next token is the given one.
+func takeToken(dec *jsontext.Decoder, kind jsontext.Kind, text string) bool {
+	token, err := dec.ReadToken()
+	return err == nil && token.Kind() == kind && token.String() == text
 }
 
-func decodeHeaders(text []byte) (map[string]string, bool) {
-	headers := map[string]string{}
-	ok := eachField(text, func(name string, value []byte) (valid bool) {
-		headers[name], valid = jsontext.String(value)
-		return valid
-	})
-	return headers, ok || string(text) == "null"
-}
-
-// eachField reports whether text is an object, and accept returns true for all of its fields.
-func eachField(text []byte, accept func(name string, value []byte) bool) bool {
-	accepted := true
-	return jsontext.Type(text) == "object" && jsontext.EachPart(text, func(quoted, value jsontext.Span, _ bool) {
-		name, _ := jsontext.String(quoted.Of(text))
-		accepted = accepted && accept(name, value.Of(text))
-	}) && accepted
-}
+func notABatch() *wire.Error { return protocol.BadRequest("body", `must be {"requests":[%s,…]}`, partForm) }
