@@ -14,12 +14,14 @@ const HeaderRev = "Conclave-Rev"
 
 // Answer sends a successful answer.
 func Answer(c *gin.Context, status int, rev uint64, body []byte) error {
-	// Caches must revalidate, since a stored answer is of an earlier revision. Clients choose the values, so browsers
-	// must not interpret them as anything but JSON (nosniff).
 	c.Header(HeaderRev, strconv.FormatUint(rev, 10))
-	c.Header("Content-Type", "application/json")
-	c.Header("Cache-Control", "no-cache")
-	c.Header("X-Content-Type-Options", "nosniff")
+	if partOf(c.Request) == nil { // a batch has these once
+		// Caches must revalidate, since a stored answer is of an earlier revision. Clients choose the values, so browsers
+		// must not interpret them as anything but JSON (nosniff).
+		c.Header("Content-Type", "application/json")
+		c.Header("Cache-Control", "no-cache")
+		c.Header("X-Content-Type-Options", "nosniff")
+	}
 	c.Status(status)
 	_, _ = c.Writer.Write(body) // the client may be gone; ignore the error
 	return nil

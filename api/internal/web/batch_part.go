@@ -43,8 +43,14 @@ var partHeaders = map[string]headerSource{
 	"X-Forwarded-For": ofBatch, "Forwarded": ofBatch,
 }
 
-// responseHeaders are the headers that say something about one part.
-var responseHeaders = []string{HeaderRev, protocol.HeaderSession, "ETag", "Retry-After", headerRequest}
+// responseHeaders are the headers that say something about one part, with their keys in an http.Header.
+var responseHeaders = []struct{ name, key string }{
+	{HeaderRev, HeaderRev},
+	{protocol.HeaderSession, protocol.HeaderSession},
+	{"ETag", "Etag"},
+	{"Retry-After", "Retry-After"},
+	{headerRequest, "X-Request-Id"},
+}
 
 // ErrAlone refuses a part for which its batch has no memory left.
 var ErrAlone = wire.Errorf(wire.LimitExceeded, "batch_bytes: this request or its response does not fit into the "+
@@ -164,12 +170,12 @@ func (p *part) Write(b []byte) (int, error) {
 func (p *part) appendResponse(b []byte) []byte {
 	b = strconv.AppendInt(append(b, `{"status":`...), int64(p.status), 10)
 	b = append(b, `,"headers":{`...)
-	for _, name := range responseHeaders {
-		if value := p.header.Get(name); value != "" {
+	for _, h := range responseHeaders {
+		if values := p.header[h.key]; len(values) > 0 {
 			if b[len(b)-1] != '{' {
 				b = append(b, ',')
 			}
-			b = protocol.AppendString(append(protocol.AppendString(b, name), ':'), value)
+			b = protocol.AppendString(append(protocol.AppendString(b, h.name), ':'), values[0])
 		}
 	}
 	b = append(b, '}')
