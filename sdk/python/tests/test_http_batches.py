@@ -51,25 +51,21 @@ async def add_all(room: AsyncRoom, count: int) -> list[int]:
 async def test_a_lone_call_goes_alone_and_simultaneous_ones_share_requests(front: Front, http: AsyncRoom) -> None:
     await http.set("n", 0)
     assert await add_all(http, 100) == list(range(1, 101))
-    assert (front.seen[0].is_batch, sorted(front.sizes)) == (False, [1, 36, 64])
+    assert (front.seen[0].is_batch, sorted(front.sizes)) == (False, [1, 4, 32, 32, 32])
 
 
-async def test_behind_a_batch_in_flight_writes_gather_and_releases_do_not(
-    front: Front, http: AsyncRoom, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("conclave._http_request._LONGEST_GATHERING", PATIENCE)
-    held = [await http.acquire(key, ttl=PATIENCE) for key in "wxyz"]
+async def test_no_call_waits_for_a_batch_in_flight_and_releases_have_their_own(front: Front, http: AsyncRoom) -> None:
+    held = [await http.acquire(key, ttl=PATIENCE) for key in "yz"]
     front.seen.clear()
     applied, proceed = hold_responses(front)
     calls = [asyncio.create_task(call) for call in (http.set("a", 1), http.set("b", 1))]
     await until(lambda: len(applied) == 1)
-    for count, pair in enumerate((held[:2], held[2:]), 2):
-        calls += [asyncio.create_task(call) for call in (http.set(f"k{count}", 1), *(h.release() for h in pair))]
-        await until(lambda count=count: len(applied) == count)
-    assert [seen.parts[0]["method"] for seen in front.seen] == ["POST", "DELETE", "DELETE"]
+    calls += [asyncio.create_task(call) for call in (http.set("c", 1), http.set("d", 1), *(h.release() for h in held))]
+    await until(lambda: len(applied) == 3)
+    assert sorted(seen.parts[0]["method"] for seen in front.seen) == ["DELETE", "POST", "POST"]
     proceed.set()
     await asyncio.gather(*calls)
-    assert front.sizes == [2, 2, 2, 2]
+    assert front.sizes == [2, 2, 2]
 
 
 async def test_each_call_has_its_own_outcome(front: Front, http: AsyncRoom, backend: BlockingRoom) -> None:

@@ -1,6 +1,5 @@
-// Automatic batching: the requests of one turn of the event loop go to a node as one `POST /v1/batch`. While a batch is
-// in flight, the next one gathers for a little longer. This is below the queue and the retries, to which a part of a
-// batch looks like any other attempt.
+// Automatic batching: the requests of one turn of the event loop go to a node as one `POST /v1/batch`. This is below
+// the queue and the retries, to which a part of a batch looks like any other attempt.
 import { type Attempt, type BatchKind, isForFramework, type Outgoing, type Send, senderFor } from './attempt.js'
 import { decodeBatch, encodeBatch, encodePart, mustGoAlone, showsWorkingRoute } from './batch-format.js'
 import { Part } from './batch-part.js'
@@ -9,12 +8,12 @@ import type { Kind } from './queue.js'
 import { canShare } from './runtime.js'
 
 /** The calls in flight fill several batches, so that the nodes work on one while this process reads another. */
-export const maxParts = 64
+const maxParts = 32
+/** For the writes of one key, whose batches cannot overlap. */
+export const maxOrderedParts = 64
 /** In UTF-16 code units, of which each takes up to three bytes. A node refuses a part of more than 32 KiB. */
 const maxPartLength = 8 << 10
 export const maxBatchLength = 128 << 10
-/** How long the next batch of reads or writes waits for one in flight. Full batches cost both sides less. */
-const longestGathering = 3
 /** After a batch has failed, requests go alone for a pause that grows with each failure in a row. */
 const firstPause = 250
 const longestPause = 60_000
@@ -42,10 +41,6 @@ interface Group {
   length: number
   /** How many requests have not ended, including those of the next batch. */
   open: number
-  /** How many batches are in flight. */
-  batches: number
-  /** Set while the next batch waits for one of those. */
-  gathering?: ReturnType<typeof setTimeout>
 }
 
 const batchers = new WeakMap<Fetch, Map<string, Batcher>>()
@@ -93,7 +88,7 @@ export class Batcher {
 
   private groupOf({ batch, headers }: Outgoing): Group {
     const name = `${batch} ${headers.Authorization}`
-    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0, batches: 0, gathering: undefined }
+    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0 }
   }
 
   private track(group: Group, attempt: Attempt): Attempt {
@@ -115,34 +110,20 @@ export class Batcher {
     }
     const isFull = group.parts.length >= maxParts || group.length > maxBatchLength
     if (isFull || group.open === group.parts.length) this.flush(group)
-    else if (group.parts.length === parts.length) this.schedule(group)
-  }
-
-  private schedule(group: Group): void {
-    const kind = kindOf(group.parts)
-    const gathers = group.batches > 0 && (kind === 'reads' || kind === 'writes')
-    if (gathers) group.gathering = setTimeout(() => this.flush(group), longestGathering)
-    else this.flushAfterTurn(group)
-  }
-
-  private flushAfterTurn(group: Group): void {
-    Object(globalThis).setImmediate(() => this.flush(group))
+    else if (group.parts.length === parts.length) Object(globalThis).setImmediate(() => this.flush(group))
   }
 
   private flush(group: Group): void {
     const parts = group.parts.filter(part => part.isWanted())
-    clearTimeout(group.gathering)
-    group.gathering = undefined
     group.parts = []
     group.length = 0
-    if (parts.length > 1) void this.sendBatch(group, parts)
+    if (parts.length > 1) void this.sendBatch(parts)
     else parts[0]?.goAlone()
   }
 
   /** Gives each part its outcome. */
-  private async sendBatch(group: Group, parts: Part[]): Promise<void> {
+  private async sendBatch(parts: Part[]): Promise<void> {
     let attempt: Attempt | undefined
-    group.batches++
     try {
       const body = encodeBatch(parts.map(part => part.json))
       const { Authorization } = parts[0]!.request.headers
@@ -158,8 +139,6 @@ export class Batcher {
         else part.fail(error)
       }
     }
-    group.batches--
-    if (group.gathering) this.flushAfterTurn(group) // the next calls of these callers can still join
   }
 
   private distribute(response: FetchResponse, text: string, parts: Part[]): void {

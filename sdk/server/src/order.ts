@@ -1,11 +1,11 @@
 // Keeps the writes of each key in the order of their calls, by the rule H13 of writing-a-client.md. Every write runs
 // its own retries, and asks for its turn before each attempt. A key has one request in flight, which may be a batch.
-import { maxBatchLength, maxParts } from './batch.js'
+import { maxBatchLength, maxOrderedParts } from './batch.js'
 import type { OrderedBatch } from './batch-ordered.js'
 import { Fifo, patienceFor, type Ticket } from './queue.js'
 
 /** So many writes of a key get their tokens ahead of their turn: the batch in flight, and the next one. */
-const maxActive = 2 * maxParts
+const maxActive = 2 * maxOrderedParts
 /** A write that has waited longer than this for its turn asks for a new token. */
 const freshToken = 1_000
 
@@ -114,7 +114,7 @@ export class QueuedWrite {
   lead(first: Candidate, open: () => OrderedBatch | undefined): OrderedBatch | undefined {
     if (this.state !== 'active') return undefined // it was freed while it waited for its slot
     const { queue } = this
-    const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxParts)
+    const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxOrderedParts)
     queue.goesAlone = false
     if (queue.active.length > 1) this.refreshTokens()
     let batch: OrderedBatch | undefined

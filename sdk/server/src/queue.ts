@@ -1,5 +1,5 @@
 import { ConclaveError } from '@conclave/client'
-import { maxParts } from './batch.js'
+import { maxOrderedParts } from './batch.js'
 import { canShare } from './runtime.js'
 
 /** The kinds of calls that queue. `locked` are the writes under a lock, and `acquires` those that do not wait. */
@@ -166,8 +166,8 @@ export class Ticket {
    * or a full queue would make the writes of a key go one by one.
    */
   takeSpareSlot(): boolean {
-    const isRoomFull = !this.hasStarted && this.room.started >= maxStarted + maxParts
-    if (isRoomFull || this.queue.inFlight >= maxInFlight + maxParts) return false
+    const isRoomFull = !this.hasStarted && this.room.started >= maxStarted + maxOrderedParts
+    if (isRoomFull || this.queue.inFlight >= maxInFlight + maxOrderedParts) return false
     this.occupy()
     return true
   }

@@ -76,23 +76,15 @@ test('a batch has one token and one kind', async () => {
   ])
 })
 
-test('behind a batch in flight, writes gather for 3 ms, and releases do not', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] })
-  let held: Promise<unknown> | undefined
-  const { requests, room } = fakeNode(() => held)
-  const locks = await Promise.all([...'vwxyz'].map(key => room().acquire(key)))
+test('no call waits for a batch in flight, and a batch has 32 parts', async () => {
   const proceed = new AbortController()
-  held = once(proceed.signal, 'abort')
-  const calls = [...[...'abc'].map(key => room().set(key, 1)), ...locks.slice(0, 3).map(lock => lock.release())]
+  const held = once(proceed.signal, 'abort')
+  const { requests, room } = fakeNode(() => held)
+  const calls = Array.from({ length: 35 }, (_, i) => room().set(`k${i}`, 1))
   await turn().then(turn)
-  requests.length = 0
-  for (const [i, key] of [...'de'].entries()) {
-    calls.push(room().set(key, 1), locks[3 + i]!.release())
-    await turn().then(turn)
-  }
-  expect(requests).toEqual(['t: DELETE y', 't: DELETE z'])
-  await vi.advanceTimersByTimeAsync(3)
-  expect(requests.slice(2)).toEqual(['t: POST d, POST e'])
+  calls.push(room().set('late', 1))
+  await turn().then(turn)
+  expect(requests.map(request => request.split(',').length)).toEqual([1, 32, 2, 1])
   proceed.abort()
   await Promise.all(calls)
 })

@@ -2,8 +2,8 @@ import { type Attempt, type BatchKind, type Outgoing, type Send } from './attemp
 import { Part } from './batch-part.js';
 import type { Fetch } from './fetch.js';
 import type { Kind } from './queue.js';
-/** The calls in flight fill several batches, so that the nodes work on one while this process reads another. */
-export declare const maxParts = 64;
+/** For the writes of one key, whose batches cannot overlap. */
+export declare const maxOrderedParts = 64;
 export declare const maxBatchLength: number;
 export declare const batchKinds: Record<Kind, BatchKind>;
 /** Returns the length of a request in a batch, or `Infinity` if it is too large for one. */
@@ -29,8 +29,6 @@ export declare class Batcher {
     private groupOf;
     private track;
     private join;
-    private schedule;
-    private flushAfterTurn;
     private flush;
     /** Gives each part its outcome. */
     private sendBatch;

@@ -443,10 +443,10 @@ function captureContext() {
 }
 
 // src/batch.ts
-var maxParts = 64;
+var maxParts = 32;
+var maxOrderedParts = 64;
 var maxPartLength = 8 << 10;
 var maxBatchLength = 128 << 10;
-var longestGathering = 3;
 var firstPause = 250;
 var longestPause = 6e4;
 var batchKinds = {
@@ -496,7 +496,7 @@ var Batcher = class {
   }
   groupOf({ batch, headers }) {
     const name = `${batch} ${headers.Authorization}`;
-    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0, batches: 0, gathering: void 0 };
+    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0 };
   }
   track(group, attempt) {
     if (group.open++ === 0) this.groups.set(group.name, group);
@@ -516,30 +516,18 @@ var Batcher = class {
     }
     const isFull = group.parts.length >= maxParts || group.length > maxBatchLength;
     if (isFull || group.open === group.parts.length) this.flush(group);
-    else if (group.parts.length === parts.length) this.schedule(group);
-  }
-  schedule(group) {
-    const kind = kindOf(group.parts);
-    const gathers = group.batches > 0 && (kind === "reads" || kind === "writes");
-    if (gathers) group.gathering = setTimeout(() => this.flush(group), longestGathering);
-    else this.flushAfterTurn(group);
-  }
-  flushAfterTurn(group) {
-    Object(globalThis).setImmediate(() => this.flush(group));
+    else if (group.parts.length === parts.length) Object(globalThis).setImmediate(() => this.flush(group));
   }
   flush(group) {
     const parts = group.parts.filter((part) => part.isWanted());
-    clearTimeout(group.gathering);
-    group.gathering = void 0;
     group.parts = [];
     group.length = 0;
-    if (parts.length > 1) void this.sendBatch(group, parts);
+    if (parts.length > 1) void this.sendBatch(parts);
     else parts[0]?.goAlone();
   }
   /** Gives each part its outcome. */
-  async sendBatch(group, parts) {
+  async sendBatch(parts) {
     let attempt;
-    group.batches++;
     try {
       const body = encodeBatch(parts.map((part) => part.json));
       const { Authorization } = parts[0].request.headers;
@@ -555,8 +543,6 @@ var Batcher = class {
         else part.fail(error);
       }
     }
-    group.batches--;
-    if (group.gathering) this.flushAfterTurn(group);
   }
   distribute(response, text, parts) {
     const replies = response.ok ? decodeBatch(text, parts.length) : void 0;
@@ -860,8 +846,8 @@ var Ticket = class {
    * or a full queue would make the writes of a key go one by one.
    */
   takeSpareSlot() {
-    const isRoomFull = !this.hasStarted && this.room.started >= maxStarted + maxParts;
-    if (isRoomFull || this.queue.inFlight >= maxInFlight + maxParts) return false;
+    const isRoomFull = !this.hasStarted && this.room.started >= maxStarted + maxOrderedParts;
+    if (isRoomFull || this.queue.inFlight >= maxInFlight + maxOrderedParts) return false;
     this.occupy();
     return true;
   }
@@ -918,7 +904,7 @@ function queuesFor(servers) {
 }
 
 // src/order.ts
-var maxActive = 2 * maxParts;
+var maxActive = 2 * maxOrderedParts;
 var freshToken = 1e3;
 var WriteOrder = class {
   constructor() {
@@ -984,7 +970,7 @@ var QueuedWrite = class {
   lead(first, open) {
     if (this.state !== "active") return void 0;
     const { queue } = this;
-    const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxParts);
+    const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxOrderedParts);
     queue.goesAlone = false;
     if (queue.active.length > 1) this.refreshTokens();
     let batch;

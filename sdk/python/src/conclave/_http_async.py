@@ -135,7 +135,7 @@ class AsyncTransport(Transport):
         """Return a request that has not been sent, and has room for so many calls."""
         newest = self._pool().newest
         if kind not in newest or not newest[kind].takes(server, token, count):
-            newest[kind] = Request(self, server, token, kind, after=newest.get(kind))
+            newest[kind] = Request(self, server, token, kind)
         return newest[kind]
 
     async def _exchange(

@@ -11,7 +11,8 @@ from ._json import Object
 from ._time import now
 
 # A node takes 256 parts. With fewer, the client prepares the next batch while the node works on this one.
-MAX_PARTS = 64
+MAX_PARTS = 32
+MAX_ORDERED_PARTS = 64  # of one key, whose batches cannot overlap
 _MAX_PART_BYTES = 8 << 10  # so a batch stays below 1 MiB, at which nginx refuses a body by default
 _FIRST_PAUSE = 0.25
 _LONGEST_PAUSE = 60.0

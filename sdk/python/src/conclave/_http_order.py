@@ -10,11 +10,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
-from ._http_batch import MAX_PARTS
+from ._http_batch import MAX_ORDERED_PARTS
 from ._http_queue import Ticket, patience_for
 from ._http_request import OrderedBatch
 
-_MAX_ACTIVE = 2 * MAX_PARTS  # so many writes of a key get their tokens early: the batch in flight, and the next one
+_MAX_ACTIVE = 2 * MAX_ORDERED_PARTS  # so many writes of a key get their tokens early: the batch in flight, and the next one
 
 # How a wait ends. "free": the write has no order to keep. "first": it takes a slot, and then calls `lead`. A batch: it
 # has a slot, and follows the first. "again": it needs a token. "late": its time is up. "overtaken": a later write of
@@ -113,7 +113,7 @@ class QueuedWrite:
         if self._state != "active":  # it was freed while it waited for its slot
             return None
         queue, batch = self._queue, None
-        for write in queue.active[1:MAX_PARTS] if first.is_small and not queue.goes_alone else ():
+        for write in queue.active[1:MAX_ORDERED_PARTS] if first.is_small and not queue.goes_alone else ():
             other = None if write._is_overtaken else write._ready_candidate()
             if not (other and other.is_small and other.token == first.token) or (other.lasting and not first.lasting):
                 break

@@ -5,7 +5,7 @@ from collections import deque
 from dataclasses import dataclass, field
 
 from ._errors import ConclaveError
-from ._http_batch import MAX_PARTS
+from ._http_batch import MAX_ORDERED_PARTS
 from ._http_kinds import Kind, room_of
 
 # The largest backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
@@ -116,8 +116,8 @@ class Ticket:
 
         The bounds allow one batch more for this, or a full queue would make the writes of a key go one by one.
         """
-        is_room_full = not self._has_started and self._room.started >= MAX_STARTED + MAX_PARTS
-        if is_room_full or self._queue.in_flight >= MAX_IN_FLIGHT + MAX_PARTS:
+        is_room_full = not self._has_started and self._room.started >= MAX_STARTED + MAX_ORDERED_PARTS
+        if is_room_full or self._queue.in_flight >= MAX_IN_FLIGHT + MAX_ORDERED_PARTS:
             return False
         self._occupy()
         return True

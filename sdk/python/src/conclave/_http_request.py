@@ -1,7 +1,7 @@
 """One HTTP request of the async client, and the calls that wait for it.
 
 A request is sent in the turn of the event loop after its first call. Until then, other calls can join it, which makes
-it a batch. So batching does not delay a lone call. While a batch is in flight, the next one gathers a little longer.
+it a batch. So batching does not delay a lone call.
 """
 
 import asyncio
@@ -19,8 +19,6 @@ from ._http_outcome import NotSentError, interpret, no_response
 from ._http_rounds import RoundOver, Rounds
 from ._json import Object
 from ._time import now
-
-_LONGEST_GATHERING = 0.003  # how long a request waits for a batch in flight; full batches cost both sides less
 
 Response = tuple[int, bytes, Mapping[str, str]]  # the status, the content and the headers
 
@@ -99,21 +97,15 @@ class OrderedBatch:
 
 
 class Request:
-    def __init__(
-        self, transport: Carrier, server: str, token: str | None, kind: Kind | None = None, after: Request | None = None
-    ) -> None:
-        """`after` is the previous request of this kind."""
+    def __init__(self, transport: Carrier, server: str, token: str | None, kind: Kind | None = None) -> None:
         self._transport, self._server, self._token, self._kind = transport, server, token, kind
         self._attempts: list[Attempt] = []
         self._is_open = True  # until it is being sent
         self._responded = False  # with a success or a final refusal
         self._sent_at = now()
         self._timer: asyncio.TimerHandle | None = None
-        self._filled: asyncio.Future[None] | None = None  # set while it gathers
-        gathers = after is not None and len(after._attempts) > 1 and kind not in ("renewals", "releases")
-        ahead = after._task if after and gathers else None
         # `create_task` would send it at once under an eager task factory.
-        self._task: asyncio.Task[None] = asyncio.Task(self._run(ahead), name="conclave request")
+        self._task: asyncio.Task[None] = asyncio.Task(self._run(), name="conclave request")
         self._task.add_done_callback(self._ended)
 
     def takes(self, server: str, token: str | None, count: int) -> bool:
@@ -124,8 +116,6 @@ class Request:
     def add(self, attempt: Attempt) -> None:
         attempt.request = self
         self._attempts.append(attempt)
-        if self._filled and len(self._attempts) == MAX_PARTS:
-            self._filled.set_result(None)
 
     def carry(self, message: Message, deadline: float, rounds: Rounds | None) -> Awaitable[Object | None]:
         """Return the response to a call, or None if the call must be sent alone."""
@@ -143,10 +133,7 @@ class Request:
     def _waiting(self) -> list[Attempt]:
         return [attempt for attempt in self._attempts if not attempt.outcome.done()]
 
-    async def _run(self, ahead: asyncio.Task[None] | None) -> None:
-        if ahead and len(self._attempts) < MAX_PARTS:
-            self._filled = self._task.get_loop().create_future()
-            await asyncio.wait([ahead, self._filled], timeout=_LONGEST_GATHERING, return_when=asyncio.FIRST_COMPLETED)
+    async def _run(self) -> None:
         self._is_open = False
         attempts = self._attempts = self._waiting()
         if not attempts:
