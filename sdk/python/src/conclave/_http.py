@@ -40,7 +40,7 @@ _MISSED_TURNS: dict[Turn, str] = {
 }
 
 
-@dataclass
+@dataclass(slots=True)
 class Target:
     """Which session of a room a request is for."""
 
@@ -55,7 +55,7 @@ class Target:
             self.session = self.session or session
 
 
-@dataclass
+@dataclass(slots=True)
 class Call:
     """The arguments of `Transport.request`."""
 
@@ -184,9 +184,9 @@ class Transport(abc.ABC):
         """
         timeout = self.timeout if timeout is None else timeout
         target = target or Target()
-        if target.lasting and method == "POST":
-            query = {**(query or {}), "lasting": "true"}
         whole_path = f"{path}?{query_text(query)}" if query else path
+        if target.lasting and method == "POST":
+            whole_path += "&lasting=true" if query else "?lasting=true"
         idempotent = idempotent or method == "GET"
         kind = kind or (None if wait else kind_of(method, path, query or {}, idempotent))
         ticket = self._ticket_for(path, kind) if kind else None

@@ -105,7 +105,7 @@ class AsyncTransport(Transport):
         return TaskAttempts()
 
     async def _resolve(self, token: object, call: Call | None) -> object:
-        if not inspect.isawaitable(token):
+        if isinstance(token, str) or not inspect.isawaitable(token):
             return token
         with contextlib.ExitStack() as stack:
             if call and call.ticket and call.ticket.has_slot:

@@ -86,14 +86,13 @@ def _encode(value: object, depth: int) -> str:
     if isinstance(value, (list, tuple)):
         return "[" + ",".join([_encode(item, depth + 1) for item in value]) + "]"
     if isinstance(value, (dict, Mapping)):
-        return "{" + ",".join([f"{_encode_name(k)}:{_encode(v, depth + 1)}" for k, v in value.items()]) + "}"
+        members = []
+        for name, item in value.items():
+            if not isinstance(name, str):
+                raise bad_request(f"the keys of a JSON object must be strings, not {name!r}")
+            members.append(f"{_quote(name)}:{_quote(item) if type(item) is str else _encode(item, depth + 1)}")
+        return "{" + ",".join(members) + "}"
     raise bad_request(f"a value of type {type(value).__name__} is not JSON")
-
-
-def _encode_name(name: object) -> str:
-    if not isinstance(name, str):
-        raise bad_request(f"the keys of a JSON object must be strings, not {name!r}")
-    return _quote(name)
 
 
 def _encode_number(number: float | Decimal) -> str:

@@ -185,7 +185,7 @@ class Remote:
         self, operations: list[Operation], fields: Object, timeout: float, key: Key | None = None, is_add: bool = False
     ) -> Object:
         """Send a transaction under the locks. `fields` are the other fields of its body. `key` gives it an order."""
-        rooms = dict.fromkeys(op.room for op in operations)
+        rooms = {op.room: None for op in operations}
         written = [
             lock
             for room in rooms
@@ -196,10 +196,11 @@ class Remote:
         target = Target(own.session, own.lasting, own.sticky, spans_rooms=any(rooms), fences=fences_of(self.guards))
         for lock in written:
             lock._check_write()
-        owner = next((lock._named.name for lock in (*written, *reversed(self.guards))), None)
-        head = "".join(f'"{name}":{dumps(value)},' for name, value in fields.items() if value)
-        body = check_size(f'{{{head}"then":[{",".join(op.text for op in operations)}]}}')
-        send, path, query = self.transport.request, f"{self.room_path}/txn", present(owner=owner)
+        owning = written or self.guards[-1:]
+        query = present(owner=owning[0]._named.name) if owning else None
+        head = "".join([f'"{name}":{dumps(value)},' for name, value in fields.items() if value])
+        body = check_size(f'{{{head}"then":[{",".join([op.text for op in operations])}]}}')
+        send, path = self.transport.request, f"{self.room_path}/txn"
         return await send(
             "POST",
             path,
