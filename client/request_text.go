@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"conclave/client/wire"
+	"conclave/internal/jsontext"
 )
 
 // encoded is a request that has come from marshal, and need not be read again.
@@ -28,6 +29,14 @@ func marshalRequest(request any) ([]byte, error) {
 		return nil, err
 	}
 	return data, nil
+}
+
+// marshalPut is marshalRequest for a put without options, whose key is valid UTF-8. Without this shortcut, the
+// benchmark of puts from 256 clients loses 15 %.
+func marshalPut(key string, value json.RawMessage) []byte {
+	b := append(make([]byte, 0, 32+len(key)+len(value)), `{"do":"put","key":`...)
+	b = append(jsontext.AppendString(b, key), `,"value":`...)
+	return append(append(b, value...), '}')
 }
 
 // checkStrings checks the strings that encoding/json writes for v. field is the JSON field that contains v.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"unicode/utf8"
 	"slices"
 
 	"conclave/client/wire"
@@ -42,6 +43,9 @@ func asComputed(o *outcome, err error) (*Computed, error) {
 
 // write runs a write.
 func (r *Room) write(ctx context.Context, op operation, opts []WriteOption) (*outcome, error) {
+	if op.Do == "put" && op.err == nil && len(opts) == 0 && op.Key != "" && utf8.ValidString(op.Key) {
+		return r.askWrite(ctx, op.Do, marshalPut(op.Key, op.Value))
+	}
 	c, err := newChange(op, opts)
 	if err != nil {
 		return nil, err
@@ -59,8 +63,13 @@ func (r *Room) apply(ctx context.Context, c *change) (*outcome, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", c.Do, err)
 	}
+	return r.askWrite(ctx, c.Do, body)
+}
+
+// askWrite sends an encoded write, and waits for its outcome.
+func (r *Room) askWrite(ctx context.Context, do string, body []byte) (*outcome, error) {
 	o := new(outcome)
-	if err := r.ask(ctx, &request{do: c.Do, body: body}, o); err != nil {
+	if err := r.ask(ctx, &request{do: do, body: body}, o); err != nil {
 		return nil, err
 	}
 	r.saw(o.Rev)
