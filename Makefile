@@ -217,9 +217,11 @@ lint: ## formatting, vet, staticcheck, known vulnerabilities
 	.ci/vulncheck $(GOVULNCHECK)
 
 # Code from before 0.3.0 is older than this check, and is left as it is. The cache holds absolute paths, so each
-# checkout has its own: findings from another checkout would be dropped or misplaced.
+# checkout has its own: findings from another checkout would be dropped or misplaced. Most of the program's linters
+# never run, so they are compiled quickly rather than well.
 lint-new: ## golangci-lint on what is new since 0.3.0
-	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint-cache" go run $(GOLANGCI) run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
+	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint-cache" go run -gcflags 'github.com/...=-N -l -dwarf=false' $(GOLANGCI) \
+	  run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
 
 apidiff: ## the public Go packages against those of the newest release
 	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"
