@@ -99,7 +99,7 @@ func defaultWorkloads() (list []workload) {
 	for _, w := range slices.Concat(
 		byCallers("put", "put", appRun.puts, joined, joined.inManyRooms()),
 		byCallers("get", "linearizable get", appRun.gets, joined),
-		byCallers("lock", "lock and unlock of a new key", appRun.locks, joined),
+		byCallers("lock", "lock and unlock", appRun.locks, joined),
 		transferWorkloads(),
 		[]appWorkload{
 			{"put-independent", "2,000 independent puts a second", byP50, 1, appRun.independentPuts, spread},

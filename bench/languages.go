@@ -55,10 +55,10 @@ func languageRows(p timing) (rows []languageRow) {
 	for _, op := range [][2]string{
 		{"put", "put"},
 		{"get", "linearizable get"},
-		{"lock", "lock and unlock of a new key"},
-		{"transfer", "transfer between two of 1,000 rooms, with reads"},
-		{"move", "transfer between two of 1,000 rooms, with `add`"},
-		{"fenced", "put to one of 1,000 rooms, under a leader's fence"},
+		{"lock", "lock and unlock"},
+		{"transfer", "transfer with reads"},
+		{"move", "transfer with `add`"},
+		{"fenced", "fenced put"},
 	} {
 		for _, n := range callerCounts {
 			repeat := step{Do: "repeat", Operation: op[0], Callers: n, Seconds: seconds}
@@ -202,7 +202,7 @@ func (b languageBench) workloadsOf(row languageRow, clients []languageClient) (n
 func (r *results) languageTable() string {
 	var b strings.Builder
 	b.WriteString(r.origin())
-	b.WriteString(tableHead("workload", "judged by", "Conclave", "etcd", "against etcd", "p99, ms",
+	b.WriteString(tableHead("workload", "Conclave", "etcd", "against etcd", "p99, ms",
 		"CPU time of the client, µs", "of the nodes, µs"))
 	for _, l := range languages {
 		for _, client := range l.clients {
@@ -215,15 +215,20 @@ func (r *results) languageTable() string {
 				if median, low, high, ok := r.ratio(w, "etcd"); ok {
 					ratio = fmt.Sprintf("**%.1f ×** (%.1f–%.1f)", median, low, high)
 				}
-				cells := append([]string{client.detail + ": " + row.detail, w.better.unit()}, r.medians(w, w.better.value)...)
+				label := client.detail + ": " + row.detail
+				if w.better != byRate {
+					label += " (" + w.better.unit() + ")"
+				}
+				cells := append([]string{label}, r.medians(w, w.better.value)...)
 				cells = append(cells, ratio)
 				for _, figure := range []func(figures) float64{figures.p99, figures.client, figures.cpu} {
-					cells = append(cells, strings.Join(r.medians(w, figure), " / "))
+					cells = append(cells, strings.Join(r.medians(w, figure), "/"))
 				}
 				b.WriteString(tableRow(cells...))
 			}
 		}
 	}
-	b.WriteString("\nThe last three columns are Conclave / etcd. CPU time is per call, or per held lock and second.\n")
+	b.WriteString("\nFigures without a unit are per second. The last three columns are Conclave/etcd.\n")
+	b.WriteString("CPU time is per call, or per held lock and second.\n")
 	return b.String() + r.failures()
 }

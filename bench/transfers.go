@@ -33,9 +33,9 @@ type bank interface {
 
 func transferWorkloads() []appWorkload {
 	return slices.Concat(
-		byCallers("transfer", "transfer between two of 1,000 rooms, with reads", transfers(bank.transfer)),
-		byCallers("move", "transfer between two of 1,000 rooms, with `add`", transfers(bank.move)),
-		byCallers("fenced", "put to one of 1,000 rooms, under a leader's fence", appRun.fencedPuts),
+		byCallers("transfer", "transfer with reads", transfers(bank.transfer)),
+		byCallers("move", "transfer with `add`", transfers(bank.move)),
+		byCallers("fenced", "fenced put", appRun.fencedPuts),
 	)
 }
 
