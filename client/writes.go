@@ -5,8 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"unicode/utf8"
 	"slices"
+	"unicode/utf8"
 
 	"conclave/client/wire"
 )

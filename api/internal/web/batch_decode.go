@@ -66,4 +66,6 @@ func takeToken(dec *jsontext.Decoder, kind jsontext.Kind, text string) bool {
 	return err == nil && token.Kind() == kind && token.String() == text
 }
 
-func notABatch() *wire.Error { return protocol.BadRequest("body", `must be {"requests":[%s,…]}`, partForm) }
+func notABatch() *wire.Error {
+	return protocol.BadRequest("body", `must be {"requests":[%s,…]}`, partForm)
+}

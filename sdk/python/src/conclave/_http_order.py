@@ -14,7 +14,8 @@ from ._http_batch import MAX_ORDERED_PARTS
 from ._http_queue import Ticket, patience_for
 from ._http_request import OrderedBatch
 
-_MAX_ACTIVE = 2 * MAX_ORDERED_PARTS  # so many writes of a key get their tokens early: the batch in flight, and the next one
+# So many writes of a key get their tokens early: the batch in flight, and the next one.
+_MAX_ACTIVE = 2 * MAX_ORDERED_PARTS
 
 # How a wait ends. "free": the write has no order to keep. "first": it takes a slot, and then calls `lead`. A batch: it
 # has a slot, and follows the first. "again": it needs a token. "late": its time is up. "overtaken": a later write of
