@@ -23,10 +23,11 @@ var partOptions = json.JoinOptions(
 
 // decodeExactly decodes a string without putting U+FFFD in the place of what is invalid, which would name another key.
 func decodeExactly(text []byte, s *string) error {
-	var ok bool
-	if *s, ok = exact.String(text); !ok {
+	decoded, ok := exact.String(text)
+	if !ok {
 		return errors.New("not a string")
 	}
+	*s = decoded
 	return nil
 }
 
