@@ -39,6 +39,8 @@ var roundSize = 64
 type app interface {
 	// put writes the key with this number. Keys and locks are spread evenly over the rooms.
 	put(ctx context.Context, key int) error
+	// overwrite writes an entry of a filled cluster, which filledKey names.
+	overwrite(ctx context.Context, path string) error
 	get(ctx context.Context, key int) error
 	list(ctx context.Context) (entries int, err error)
 	// lock takes a lock, and renews it. unlock fails if it was lost.

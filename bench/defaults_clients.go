@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -40,6 +41,12 @@ func dialConclaveApp(ctx context.Context, cfg client.Config, i int, c appClient)
 
 func (a conclaveApp) put(ctx context.Context, key int) error {
 	_, err := a.h.Put(ctx, a.rooms[key%len(a.rooms)], appKey(key), a.value)
+	return err
+}
+
+func (a conclaveApp) overwrite(ctx context.Context, path string) error {
+	room, key, _ := strings.Cut(path, "/")
+	_, err := a.h.Put(ctx, room, key, a.value)
 	return err
 }
 
@@ -130,8 +137,10 @@ func dialEtcdApp(endpoints []string, trust *tls.Config) (app, error) {
 	return etcdApp{c, session, string(valueOf(0))}, nil
 }
 
-func (a etcdApp) put(ctx context.Context, key int) error {
-	_, err := a.c.Put(ctx, appKey(key), a.value)
+func (a etcdApp) put(ctx context.Context, key int) error { return a.overwrite(ctx, appKey(key)) }
+
+func (a etcdApp) overwrite(ctx context.Context, path string) error {
+	_, err := a.c.Put(ctx, path, a.value)
 	return err
 }
 
@@ -181,8 +190,10 @@ func (p *natsPool) dialApp(ctx context.Context, i int, _ appClient) (app, error)
 	return natsApp{kv: kv, value: valueOf(0)}, err
 }
 
-func (a natsApp) put(ctx context.Context, key int) error {
-	_, err := a.kv.Put(ctx, appKey(key), a.value)
+func (a natsApp) put(ctx context.Context, key int) error { return a.overwrite(ctx, appKey(key)) }
+
+func (a natsApp) overwrite(ctx context.Context, path string) error {
+	_, err := a.kv.Put(ctx, path, a.value)
 	return err
 }
 

@@ -40,6 +40,7 @@ func (b *fullBench) allParts() []fullPart {
 	return []fullPart{
 		{"paced", false, b.measurePaced},
 		{"throughput", false, b.measureThroughput},
+		{"backend", false, b.measureBackend},
 		{"restart", false, b.measureRestart},
 		{"backup", true, b.measureBackup},
 		{"join", true, b.measureJoin}, // a restored cluster lacks the beginning of its log, as an old one does
@@ -65,7 +66,7 @@ func benchFull(ctx context.Context, args []string) error {
 	f.DurationVar(&b.duration, "paced", 100*time.Second, "how long a paced run lasts")
 	f.DurationVar(&b.flatOut.measure, "duration", 10*time.Second, "how long throughput is measured")
 	f.StringVar(&b.parts, "parts", "",
-		"comma-separated `names` of paced, throughput, restart, backup (with the run with snapshots), join; empty: all")
+		"comma-separated `names` of paced, throughput, backend, restart, backup (with snapshots), join; empty: all")
 	_ = f.Parse(args) // it exits
 	if b.entries < 1 || b.entries%fullPerRoom != 0 || b.rate < 1 || *rounds < 1 {
 		return errors.New("want a positive -rate and -rounds, and a positive multiple of 1,000 for -entries")
@@ -197,6 +198,20 @@ func (b *fullBench) measureThroughput(ctx context.Context, r *running, f *fullFi
 		return true, s.put(ctx, b.randomKey(), v)
 	})(ctx, r.backends(), b.flatOut)
 	log.Print(f.Throughput)
+	return err
+}
+
+// measureBackend has all callers share one client. Only then can Conclave's puts form batches.
+func (b *fullBench) measureBackend(ctx context.Context, r *running, f *fullFigures) error {
+	backend, err := r.dialApp(ctx, 0, overHTTP)
+	if err != nil {
+		return err
+	}
+	defer backend.close()
+	f.Backend, err = r.load(ctx, fullClients, b.flatOut, func(int) (bool, error) {
+		return true, backend.overwrite(ctx, b.randomKey())
+	})
+	log.Print(f.Backend)
 	return err
 }
 

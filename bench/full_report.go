@@ -35,6 +35,7 @@ type fullFigures struct {
 	AnonymousMB float64   `json:"peak_anonymous_mb"` // like PeakMB, without mapped files
 	Paced       *pacedRun `json:"paced,omitempty"`
 	Throughput  figures   `json:"throughput,omitzero"`
+	Backend     figures   `json:"backend,omitzero"`
 	RestartS    float64   `json:"restart_s,omitempty"`
 
 	Join         *joinFigures `json:"join,omitempty"`
@@ -95,6 +96,7 @@ func (r *fullResults) table() string {
 	row("64 clients, puts a second", func(f *fullFigures) fullCell { return cellOf(f.Throughput.Rate) })
 	row("CPU time of such a put: nodes, client, µs",
 		func(f *fullFigures) fullCell { return cellOf(f.Throughput.CPU, f.Throughput.Client) })
+	row("one client with 64 callers, puts a second", func(f *fullFigures) fullCell { return cellOf(f.Backend.Rate) })
 	row("all three killed: first write after, s", func(f *fullFigures) fullCell { return cellOf(f.RestartS) })
 	row("an empty node joins under load: voter after, s", func(f *fullFigures) fullCell { return f.Join.cell() })
 	row("backup: MB, s", func(f *fullFigures) fullCell { return cellOf(f.BackupMB, f.BackupS) })
