@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -101,8 +100,7 @@ func (b *batcher) run() {
 			}
 		}
 		select {
-		case <-b.wake:
-			b.letOthersQueue()
+		case <-b.wake: // do not yield for fuller batches: in a surge, all writes would wait behind the handshakes
 		case <-spaced.C:
 		case <-tick.C:
 			b.expireCommands(time.Now())
@@ -113,17 +111,6 @@ func (b *batcher) run() {
 			b.failAll()
 			return
 		}
-	}
-}
-
-// letOthersQueue yields the processor once if commands have just arrived, so that those which arrive with them share
-// their batch.
-func (b *batcher) letOthersQueue() {
-	b.mu.Lock()
-	arrived := b.queuedCommands > 0
-	b.mu.Unlock()
-	if arrived {
-		runtime.Gosched()
 	}
 }
 
