@@ -62,8 +62,8 @@ quick: test
 ALWAYS = lint $(CLIENTS) upgrade lint-new scenarios apidiff
 
 ci: export CHECKS_kotlin = test
-# The part `test` has run the scenarios of Go's own drivers.
-ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$
+# The part `test` has run the scenarios of Go's own drivers. The replicas are left to test-all.
+ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$|^TestReplicas$$
 ci: ## what .ci/run runs once it has installed the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test -- \
 	  test-race test-typescript-core test-processes test-long $(ALWAYS) -- test-hostile-sample
@@ -81,6 +81,7 @@ PROGRAMS   = $(COMMANDS) ./internal/repotest
 LIBRARIES  = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios) %/charttest,$(shell go list ./...))
 # Linking with the race detector takes seconds for each package, so CI takes only those that import sync or sync/atomic.
 CONCURRENT = $(shell go list -f '{{.ImportPath}} {{.Imports}}' $(LIBRARIES) | awk '/[[ ]sync[] \/]/ { print $$1 }')
+SAMPLED    = $(shell go list ./api/stack ./cluster/sim ./fsm)
 
 # Compilers, linters and simulations spend a quarter of their CPU time on garbage collection. The tests that measure the
 # memory of real nodes keep the default.
@@ -95,9 +96,9 @@ test-long: ## the long tests of the Go packages, except the exhaustive ones
 
 test-race: ## the short tests of concurrent code with the race detector, and a few storms
 	@test -n "$(RACE)" || echo "LEFT OUT: the race detector, which needs a C compiler"
-	$(CGO) $(SHORT_TEST) -p 2 $(RACE) $(filter-out %/fsm %/sim conclave/docs/%,$(CONCURRENT)) ./client/integration
-	$(CGO) .ci/tier RaceSample ./cluster/sim ./fsm -- $(SHORT_TEST) -p 2 $(RACE)
-	$(CGO) .ci/tier RaceSample $(COMMANDS) -- $(GO_TEST) $(RACE)
+	$(CGO) $(SHORT_TEST) -p 2 $(RACE) $(filter-out $(SAMPLED) conclave/cmd/% conclave/docs/%,$(CONCURRENT)) \
+	  ./client/integration
+	$(CGO) .ci/tier RaceSample $(SAMPLED) -- $(SHORT_TEST) -p 2 $(RACE)
 
 test-processes: ## the long tests of real processes and the command line, without the production set-ups
 	@WITHOUT=Exhaustive,Alone .ci/tier Long $(PROGRAMS) -- $(GO_TEST) -p 1

@@ -158,6 +158,7 @@ func (c *checked) learn(out *Outcome) {
 // were; that a leader was told of every deadline.
 func TestState_Model_NoRace(t *testing.T) {
 	tier.NoRace(t)
+	tier.Exhaustive(t)
 	rounds := 11
 	if testing.Short() {
 		rounds = 1

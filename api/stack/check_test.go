@@ -30,6 +30,7 @@ func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
 func TestCheck_Fails_NoRace(t *testing.T) {
 	tier.Long(t)
 	tier.NoRace(t)
+	tier.Exhaustive(t)
 	for name, test := range map[string]struct {
 		checker string
 		spoil   func(r *Record, t *truth, acknowledged *call)

@@ -19,6 +19,7 @@ import (
 // with FAULTS=2,5 only these faults of its schedule.
 func TestStorm_Both(t *testing.T) {
 	tier.Both(t)
+	tier.RaceSample(t)
 	first, count := seeds(t, ordinarySeeds, 10)
 	var next, acknowledged, copies, locks, merged, shared atomic.Int64
 	t.Run("seeds", func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 // The memory of a client's multi-room writes does not grow, however long it runs, and is freed once it has stopped.
 func TestG9_OneClientOutlastsTheSharedMemory(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
 	memnet.Bubble(t, func(t *testing.T) {
 		s := Start(t, Options{})
 		h, err := client.NewHTTP(s.Config())

@@ -30,6 +30,7 @@ func calm(t *testing.T) *History {
 func TestCheck_Fails_NoRace(t *testing.T) {
 	tier.Long(t)
 	tier.NoRace(t)
+	tier.Exhaustive(t)
 	healthy := calm(t)
 	if errs := healthy.Check(); len(errs) > 0 {
 		t.Fatal(errs)

@@ -16,6 +16,7 @@ import (
 // repository, and the other modules come from what this machine has downloaded, so the test needs no network.
 func TestReadme_the_module_comes_from_a_git_URL(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
 	t.Chdir(root)
 	repository, run := cloneOnLocalHost(t)
 	readme, err := os.ReadFile("docs/client.md")

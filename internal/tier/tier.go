@@ -44,7 +44,7 @@ func LongWithRace(t testing.TB) {
 // Both marks a test that `make test-all` runs with the race detector and without it. The test's name ends in _Both.
 func Both(testing.TB) {}
 
-// RaceSample marks the tests of fsm, cluster/sim and cmd/conclave that CI runs with the race detector.
+// RaceSample marks the tests of fsm, cluster/sim and api/stack that CI runs with the race detector.
 func RaceSample(testing.TB) {}
 
 // OnlyGo marks the tests of cmd/conclave that `make test-only-go` repeats without root and without other programs.

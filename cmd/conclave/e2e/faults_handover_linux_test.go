@@ -21,6 +21,7 @@ import (
 func TestServe_faults_of_a_rolling_restart_cost_no_peer_and_no_lock(t *testing.T) {
 	tier.Long(t)
 	tier.Alone(t)
+	tier.Exhaustive(t)
 	const people, admitted = 1200, 150
 	l := startLimited(t, 3, "--stop-timeout", shippedStopTimeout.String())
 	var isSeated atomic.Bool

@@ -27,6 +27,7 @@ import (
 // a hundred connections. Signals stand in for a quota, which would need control groups.
 func TestServe_faults_of_overload_end_by_themselves(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
 	t.Parallel()
 	l := startLimited(t, 1, "--timeout", "3s", "--deadline", "15s")
 	l.connect(16)

@@ -73,6 +73,7 @@ func startBehindNginx(t *testing.T, method string) *limited {
 func TestServe_faults_of_a_restart_lock_out_no_client_with_one_route(t *testing.T) {
 	tier.Long(t)
 	tier.Alone(t)
+	tier.Exhaustive(t)
 	for _, r := range []route{routes[0], routes[4]} {
 		t.Run(r.name, func(t *testing.T) { restartUnderCalls(r.start(t), (*limited).stopOrFail) })
 	}

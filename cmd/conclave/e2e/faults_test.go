@@ -374,21 +374,20 @@ func distribution(d []time.Duration) string {
 func TestG1_mixed_load_over_killed_leaders_Both(t *testing.T) {
 	tier.Long(t)
 	tier.Both(t)
-	tier.RaceSample(t)
 	t.Parallel()
 	runFaults(t, "killed", rounds(t, 2), 2)
 }
 
-func TestG1_mixed_load_over_paused_leaders(t *testing.T) {
+func TestG1_mixed_load_over_paused_leaders_Both(t *testing.T) {
 	tier.Long(t)
-	tier.RaceSample(t)
+	tier.Both(t)
 	t.Parallel()
 	runFaults(t, "paused", rounds(t, 1), 1)
 }
 
-func TestG1_mixed_load_over_stopped_leaders(t *testing.T) {
+func TestG1_mixed_load_over_stopped_leaders_Both(t *testing.T) {
 	tier.Long(t)
-	tier.RaceSample(t)
+	tier.Both(t)
 	t.Parallel()
 	runFaults(t, "stopped", rounds(t, 1), 1)
 }
