@@ -89,8 +89,11 @@ func TestG12_NoBatchFollowsOneWithALargeCommand(t *testing.T) {
 		synctest.Wait()
 		before := len(loggedOf(t, node, node.env.self.Node))
 		resume := holdEntries(l)
+		var outcomes sync.WaitGroup
 		for _, value := range values {
+			outcomes.Add(1)
 			node.NewLane().Submit(put("room", "key", value), func(res *fsm.Result, err error) {
+				defer outcomes.Done()
 				if err != nil || res.Refusal != nil {
 					t.Errorf("a put has failed: %v, %+v", err, res)
 				}
@@ -101,18 +104,15 @@ func TestG12_NoBatchFollowsOneWithALargeCommand(t *testing.T) {
 			t.Errorf("%d batches were sent, want one for each command up to the first large one", got)
 		}
 		resume()
+		outcomes.Wait()
 		var got [][]int // the sizes of the values in each batch
-		eventually(t, "all commands are in the log", func() bool {
-			got = nil
-			for _, b := range loggedOf(t, node, node.env.self.Node)[before:] {
-				var sizes []int
-				for _, c := range b.Commands {
-					sizes = append(sizes, len(c.Txn.Then[0].Value))
-				}
-				got = append(got, sizes)
+		for _, b := range loggedOf(t, node, node.env.self.Node)[before:] {
+			var sizes []int
+			for _, c := range b.Commands {
+				sizes = append(sizes, len(c.Txn.Then[0].Value))
 			}
-			return len(slices.Concat(got...)) == len(values)
-		})
+			got = append(got, sizes)
+		}
 		s, big := len(small), len(large)
 		want := [][]int{{s}, {s}, {big}, {s, big, big}, {big, big}}
 		if !slices.EqualFunc(got, want, slices.Equal) {
