@@ -137,6 +137,22 @@ func TestG7_SessionsThatEndDuringTheListLoseNoEvents(t *testing.T) {
 	})
 }
 
+// The pass took its view, the session ended, and the pass then found no ring. It sent a snapshot in place of the events.
+func TestG7_ASessionThatEndsAfterTheViewOfAPassLosesNoEvents(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newTestServer(t, Config{})
+		s.write("ends", "k", "1")
+		r := newPrefixReader(s, "")
+		r.checked = true
+		r.untilSynced()
+		r.close()
+		s.write("ends", "result", "1")
+		s.store.beforeRing.Store(new(func() { s.end("ends") }))
+		r.connect(s)
+		r.expect("live 1", "ends put result", "synced", "ends session ended")
+	})
+}
+
 func TestPrefixStream_ThePassEndsAlthoughEventsOutrunTheReader(t *testing.T) {
 	tier.Long(t)
 	memnet.Bubble(t, func(t *testing.T) {

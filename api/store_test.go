@@ -35,6 +35,8 @@ type testStore struct {
 	groups, reads atomic.Int64 // calls of DoAll and of Read
 	leasesAsked   atomic.Int64 // leases whose time left was asked for
 
+	beforeRing atomic.Pointer[func()] // runs at the next call of Ring, if a test sets it
+
 	mu        sync.Mutex // guards all below, and applying
 	published *sync.Cond // with mu: something was
 	index     uint64
@@ -237,7 +239,12 @@ func (s *testStore) Incarnation() uint64 { return 1 }
 
 func (s *testStore) View() *fsm.View { return s.machine.View() }
 
-func (s *testStore) Ring(room string) *fsm.Ring { return s.machine.Ring(room) }
+func (s *testStore) Ring(room string) *fsm.Ring {
+	if f := s.beforeRing.Swap(nil); f != nil {
+		(*f)()
+	}
+	return s.machine.Ring(room)
+}
 
 func (s *testStore) EndedAfter(rev uint64) ([]fsm.EndedSession, uint64) {
 	return s.machine.EndedAfter(rev)

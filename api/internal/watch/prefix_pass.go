@@ -119,12 +119,26 @@ func (s *PrefixStream) visitOf(v *fsm.View, session *fsm.Session) visit {
 		if session.LastEventRev <= has.rev {
 			return visit{source: source{room: room}}
 		}
-		from := source{room, s.stream.node.Ring(room), session.StartedRev}
-		if from.ring != nil && from.ring.Session() == session.ID && from.hasAllAfter(has.rev) {
+		from := source{room, s.ringOf(v, session), session.StartedRev}
+		if from.ring != nil && from.hasAllAfter(has.rev) {
 			return visit{source: from}
 		}
 	}
 	return visit{source: source{room: room}, state: v.OfRoom(room).Session(room)}
+}
+
+// ringOf returns the ring of a session of the view, or nil if it is gone. The session may have ended since that view.
+func (s *PrefixStream) ringOf(v *fsm.View, session *fsm.Session) *fsm.Ring {
+	if ring := s.stream.node.Ring(session.Room); ring != nil && ring.Session() == session.ID {
+		return ring
+	}
+	ended, _ := s.stream.node.EndedAfter(v.Rev())
+	for _, e := range ended {
+		if e.Started == session.StartedRev && e.Room == session.Room {
+			return e.Ring
+		}
+	}
+	return nil
 }
 
 // sendPart sends a part. The first span must have reached the revision of its view.
