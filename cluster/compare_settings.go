@@ -107,6 +107,15 @@ func (x *settingsExchange) await(ctx context.Context) error {
 	return nil
 }
 
+// doubtLinks must precede the node's first heartbeat, so that a restart does not clear a broken link.
+func (x *settingsExchange) doubtLinks() {
+	for _, s := range x.members.configuration().Servers {
+		if s.ID != x.self.ServerID() && x.cfg.Settings != nil {
+			x.members.dials.Doubt(string(s.ID))
+		}
+	}
+}
+
 // run tells the members that are due, until the node closes.
 func (x *settingsExchange) run() {
 	for x.cfg.Settings != nil {

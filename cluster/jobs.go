@@ -94,6 +94,7 @@ func (n *Node) makeRequestJobs() {
 
 // startLoops starts the loops that the package comment lists.
 func (n *Node) startLoops(events <-chan raft.Observation, old oldLog) {
+	n.settings.doubtLinks()
 	n.env.spawn(func() { n.leader.watchRaft(events) })
 	n.env.spawn(n.batcher.run)
 	n.env.spawn(n.relay.run)

@@ -85,6 +85,29 @@ func TestG16_StatusNamesALinkBetweenFollowers(t *testing.T) {
 	})
 }
 
+// A restarted node's first heartbeat could precede its first dial. The leader then took its broken link for mended.
+func TestRegression_ARestartKeepsABrokenLinkBeforeTheFirstDial(t *testing.T) {
+	opts := dialing(1340, 3)
+	opts.Configure = func(cfg *cluster.Config) {
+		cfg.Settings = func() cluster.Settings {
+			time.Sleep(time.Second) // delays each round of dials
+			return cluster.Settings{}
+		}
+	}
+	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+		leader, ends := c.settled(), c.Followers()
+		c.breakLinks(c.Net.Drop, ends[0], ends[1])
+		want := c.margin(leader)
+		c.Stop(ends[0])
+		c.Restart(ends[0])
+		c.AwaitReady()
+		time.Sleep(time.Second)
+		if got := c.margin(leader); got != want || strings.Count(got, "cannot dial") != 2 {
+			t.Errorf("after the restart, the leader says %q; before it, %q", got, want)
+		}
+	})
+}
+
 // breakLinks blocks the connections between one follower and some others, and waits until the leader knows.
 func (c *Cluster) breakLinks(block func(from, to string), one int, others ...int) {
 	for _, other := range others {

@@ -34,8 +34,8 @@ type Dials struct {
 
 type attempt struct{ began, ended time.Time }
 
-// Begin records the start of a dial. The link is in doubt until a dial succeeds, so a restart does not clear it.
-func (d *Dials) Begin(now time.Time, to string) (end func(now time.Time, ok bool)) {
+// Doubt puts a link in doubt until a dial succeeds.
+func (d *Dials) Doubt(to string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.failures == nil {
@@ -44,6 +44,11 @@ func (d *Dials) Begin(now time.Time, to string) (end func(now time.Time, ok bool
 	if d.failures[to] == nil {
 		d.failures[to] = []attempt{}
 	}
+}
+
+// Begin records the start of a dial, which puts its link in doubt.
+func (d *Dials) Begin(now time.Time, to string) (end func(now time.Time, ok bool)) {
+	d.Doubt(to)
 	return func(ended time.Time, ok bool) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
