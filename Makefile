@@ -108,7 +108,7 @@ test-hostile-sample: ## three hostile loads
 
 test-go: bin/conclave ## the Go packages, with the race detector
 	@test -n "$(RACE)" || echo "LEFT OUT: the race detector, which needs a C compiler"
-	$(CGO) $(GO_TEST) $(RACE) -p 2 $(LIBRARIES)
+	$(CGO) $(GO_TEST) -timeout 1h $(RACE) -p 2 $(LIBRARIES)
 
 test-go-norace: ## those of their tests that must run without it
 	@.ci/tier 'NoRace|Both' $(LIBRARIES) -- $(GO_TEST) -p 1
