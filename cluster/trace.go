@@ -19,7 +19,8 @@ import (
 //	commit     until the node knows that the entry is committed, and has it on its own disk
 //	apply      until the new state is visible on the node
 //
-// Spans are not in the log, because they are no state. So if a leader is lost, its successor may have no steps.
+// Spans are not in the log, because they are no state. So if a leader is lost, its successor may have no steps. They
+// follow their batch in a separate request, so a leader that commits the batch first has no steps either.
 
 // Step is a part of the time that a traced command takes.
 type Step struct {

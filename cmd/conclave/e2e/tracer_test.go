@@ -76,22 +76,27 @@ func TestTracer_Both(t *testing.T) {
 	c.open("hall")
 	leader := c.leader()
 	steps := []string{"batch", "commit", "apply", "fan-out", "queue", "replicate"}
+	const path = "/v1/rooms/hall/stores/default/keys/k"
 
 	for i, taker := range []*testNode{leader, c.other(leader)} {
 		t.Run([]string{"at the leader", "forwarded"}[i], func(t *testing.T) {
 			caller := strings.Repeat(fmt.Sprint(i+1), 16)
-			trace := strings.Repeat(fmt.Sprint(i+1), 32)
-			path := "/v1/rooms/hall/stores/default/keys/k"
-			req, _ := http.NewRequest("PUT", taker.url()+path, strings.NewReader("1"))
-			req.Header.Set("traceparent", "00-"+trace+"-"+caller+"-01")
-			res, err := http.DefaultClient.Do(req)
-			if err != nil {
-				t.Fatal(err)
+			// A busy leader may commit a forwarded write before it learns its span, so that case gets three attempts.
+			var spans []receivedSpan
+			for attempt := 0; attempt <= 2*i && len(spans) <= len(steps); attempt++ {
+				trace := fmt.Sprintf("%s%016d", caller, attempt)
+				req, _ := http.NewRequestWithContext(t.Context(), "PUT", taker.url()+path, strings.NewReader("1"))
+				req.Header.Set("traceparent", "00-"+trace+"-"+caller+"-01")
+				res, err := http.DefaultClient.Do(req)
+				if err != nil {
+					t.Fatal(err)
+				}
+				res.Body.Close()
+				within(patience/3, func() bool {
+					spans = r.trace(trace)
+					return len(spans) > len(steps)
+				})
 			}
-			res.Body.Close()
-			eventually(t, "all spans arrive", func() bool { return len(r.trace(trace)) >= 1+len(steps) })
-
-			spans := r.trace(trace)
 			at := slices.IndexFunc(spans, func(s receivedSpan) bool { return s.Parent == caller })
 			if at < 0 {
 				t.Fatalf("no span is a child of the caller's: %+v", spans)
