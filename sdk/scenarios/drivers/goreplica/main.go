@@ -1,3 +1,5 @@
+//go:build unix
+
 // Command goreplica is the Go program of TestReplicas, which describes what it does.
 package main
 
