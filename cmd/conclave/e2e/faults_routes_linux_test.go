@@ -17,16 +17,17 @@ import (
 // route is how the clients of a test reach the nodes.
 type route struct {
 	name  string
+	calls int // of four people each
 	start func(t *testing.T) *limited
 }
 
 var routes = []route{
-	{"one_address", func(t *testing.T) *limited {
+	{"one_address", 120, func(t *testing.T) *limited {
 		l := startForRoutes(t, 3)
 		l.servers = l.servers[:1]
 		return l
 	}},
-	{"one_name", func(t *testing.T) *limited {
+	{"one_name", 120, func(t *testing.T) *limited {
 		l := startForRoutes(t, 3)
 		l.servers = l.servers[:1]
 		for _, n := range l.nodes {
@@ -34,20 +35,21 @@ var routes = []route{
 		}
 		return l
 	}},
-	{"three_addresses", func(t *testing.T) *limited { return startForRoutes(t, 3) }},
-	{"nginx_ip_hash", func(t *testing.T) *limited { return startBehindNginx(t, "ip_hash") }},
-	{"nginx_least_conn", func(t *testing.T) *limited { return startBehindNginx(t, "least_conn") }},
-	{"server_with_replica", func(t *testing.T) *limited {
+	{"three_addresses", 120, func(t *testing.T) *limited { return startForRoutes(t, 3) }},
+	// All sockets are on one node here, and a slow nginx reconnects only about 300 before a lock ends (docs/proxy.md).
+	{"nginx_ip_hash", 40, func(t *testing.T) *limited { return startBehindNginx(t, "ip_hash") }},
+	{"nginx_least_conn", 120, func(t *testing.T) *limited { return startBehindNginx(t, "least_conn") }},
+	{"server_with_replica", 120, func(t *testing.T) *limited {
 		l := startForRoutes(t, 1)
 		l.addReplica(routeFlags...)
 		return l
 	}},
-	{"one_address_with_delay", func(t *testing.T) *limited {
+	{"one_address_with_delay", 120, func(t *testing.T) *limited {
 		l := startForRoutes(t, 3, "--drain-delay", "16s")
 		l.servers = l.servers[:1]
 		return l
 	}},
-	{"single_server_with_delay", func(t *testing.T) *limited { return startForRoutes(t, 1, "--drain-delay", "16s") }},
+	{"single_server_with_delay", 120, func(t *testing.T) *limited { return startForRoutes(t, 1, "--drain-delay", "16s") }},
 }
 
 // The profile daily erases a call as soon as its last peer is lost.
@@ -75,7 +77,7 @@ func TestServe_faults_of_a_restart_lock_out_no_client_with_one_route(t *testing.
 	tier.Alone(t)
 	tier.Exhaustive(t)
 	for _, r := range []route{routes[0], routes[4]} {
-		t.Run(r.name, func(t *testing.T) { restartUnderCalls(r.start(t), (*limited).stopOrFail) })
+		t.Run(r.name, func(t *testing.T) { restartUnderCalls(r.start(t), r.calls, (*limited).stopOrFail) })
 	}
 }
 
@@ -85,11 +87,11 @@ func TestServe_faults_of_a_restart_on_every_route(t *testing.T) {
 	tier.Exhaustive(t)
 	kill := func(_ *limited, n *testNode) { n.kill() }
 	for _, r := range routes {
-		t.Run(r.name+"/stop", func(t *testing.T) { restartUnderCalls(r.start(t), (*limited).stopOrFail) })
+		t.Run(r.name+"/stop", func(t *testing.T) { restartUnderCalls(r.start(t), r.calls, (*limited).stopOrFail) })
 		if strings.HasSuffix(r.name, "with_delay") {
 			continue // the delay does not apply to a crash, and clients cannot see it
 		}
-		t.Run(r.name+"/kill", func(t *testing.T) { restartUnderCalls(r.start(t), kill) })
+		t.Run(r.name+"/kill", func(t *testing.T) { restartUnderCalls(r.start(t), r.calls, kill) })
 	}
 }
 
@@ -99,10 +101,10 @@ func (l *limited) stopOrFail(n *testNode) {
 	}
 }
 
-// restartUnderCalls ends the node with the most sockets, starts it at once, and counts what the calls have lost. Each
+// restartUnderCalls ends the node with the most sockets, starts it at once, and counts what the calls have lost. That
 // node has more sockets than may close at once.
-func restartUnderCalls(l *limited, end func(*limited, *testNode)) {
-	const calls, holders = 120, 60
+func restartUnderCalls(l *limited, calls int, end func(*limited, *testNode)) {
+	const holders = 60
 	t := l.t
 	play := l.startCalls(calls, 0, holders)
 	sockets := l.sockets()
