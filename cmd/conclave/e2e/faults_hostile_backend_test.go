@@ -88,9 +88,10 @@ func (h *hostility) floodingBackends() {
 			return
 		}
 	}
+	h.mayLose.Store(int64(len(peers) / 10)) // G12 lets a node disconnect them, but most must keep flooding
 	for _, p := range peers {
 		h.done.Go(func() {
-			for h.ctx.Err() == nil && !h.t.Failed() {
+			for h.ctx.Err() == nil && !h.t.Failed() && !p.lost.Load() {
 				p.say(put)
 			}
 		})

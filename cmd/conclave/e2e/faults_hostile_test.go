@@ -219,7 +219,8 @@ type hostility struct {
 	room string
 	done sync.WaitGroup
 
-	mayTimeOut bool // its writes queue up behind each other, on a slow machine for too long
+	mayTimeOut bool         // its writes queue up behind each other, on a slow machine for too long
+	mayLose    atomic.Int64 // how many more of its sockets the nodes may close
 
 	rounds               atomic.Int64 // of what the load does over and over
 	ok, waiting, limited atomic.Int64 // answers
@@ -249,6 +250,7 @@ type rawPeer struct {
 	id      int
 	frame   []byte
 	answers chan string // the last answers, for those who look at them
+	lost    atomic.Bool
 }
 
 // peer joins the room at one of the nodes.
@@ -279,13 +281,20 @@ func (h *hostility) fail(format string, args ...any) {
 	}
 }
 
+// lose notes that the socket has broken, which fails the test unless the load allows it.
+func (p *rawPeer) lose(err error) {
+	if !p.lost.Swap(true) && p.h.mayLose.Add(-1) < 0 {
+		p.h.fail("a socket has broken: %v", err)
+	}
+}
+
 // say sends a request: what stands behind its id.
 func (p *rawPeer) say(request string) {
 	p.id++
 	p.frame = append(strconv.AppendInt(append(p.frame[:0], `{"id":`...), int64(p.id), 10), ',')
 	p.frame = append(p.frame, request...)
 	if err := p.conn.WriteMessage(websocket.TextMessage, p.frame); err != nil {
-		p.h.fail("send: %v", err)
+		p.lose(err)
 	}
 }
 
@@ -313,7 +322,7 @@ func (p *rawPeer) read() {
 			return // it has left
 		}
 		if err != nil {
-			p.h.fail("read: %v", err)
+			p.lose(err)
 			return
 		}
 		var start [200]byte
