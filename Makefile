@@ -16,7 +16,7 @@ FACTOR   ?= 3
 FUZZTIME ?= 30s
 VERSION  ?= $(shell cat VERSION)
 BUSY     ?= 1m
-FROM     ?= 0.17.0
+FROM     ?= 0.18.0
 MAKEFLAGS += --no-print-directory
 
 # All tests and linters, and all clones, share one compilation. Like the releases, it leaves out gin's MessagePack, which

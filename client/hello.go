@@ -4,15 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"conclave/client/wire"
 )
-
-// newestFeature is the last feature that servers of 0.15.0 have gained. Only a Room's first hello asks for it: a
-// cluster that lacks it later is opening older data, and refuses writes as unavailable until it has.
-const newestFeature = "socket_floors"
 
 // sayHello says hello until the servers take the caller's token. A peer that comes back needs none, so
 // that the TokenSource is not asked by all clients of a node that has failed.
@@ -60,10 +55,6 @@ func (r *Room) tryHello(c *conn, token string, limit time.Duration) (*wire.Welco
 		// The room uses both as bounds: for silence, and for requests in flight.
 		if w.PingMs <= 0 || w.Window <= 0 {
 			return nil, fmt.Errorf("response to hello: ping_ms %d, window %d", w.PingMs, w.Window)
-		}
-		if r.Node() == "" && !slices.Contains(w.Features, newestFeature) {
-			return nil, r.helloRefused(wire.Errorf(wire.BadRequest,
-				"the servers are too old for this client: upgrade them, and finish the upgrade"))
 		}
 		return w, nil
 	}

@@ -13,7 +13,7 @@ func joinWithGrace(t *testing.T, s *scripted, c *Client, grace time.Duration) (*
 	joining := async(func() (*Room, error) { return c.Join(t.Context(), "party", JoinOptions{}) })
 	k := s.connection()
 	k.ok(k.next("hello"), fmt.Sprintf(
-		`{"session":"s1","peer":"p1","resume_key":"key","rev":10,"node":"n1","grace_ms":%d,"features":["socket_floors"],"ping_ms":20000,"window":4}`,
+		`{"session":"s1","peer":"p1","resume_key":"key","rev":10,"node":"n1","grace_ms":%d,"ping_ms":20000,"window":4}`,
 		grace.Milliseconds()))
 	r, err := joining.wait()
 	if err != nil {

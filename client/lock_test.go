@@ -289,7 +289,7 @@ func TestLock_of_a_peer_without_grace_ends_with_the_connection(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
 		joining := async(func() (*Room, error) { return c.Join(t.Context(), "party", JoinOptions{}) })
 		k := s.connection()
-		k.ok(k.next("hello"), `{"session":"s1","peer":"p1","resume_key":"key","rev":10,"node":"n1","grace_ms":0,"features":["socket_floors"],"ping_ms":20000,"window":4}`)
+		k.ok(k.next("hello"), `{"session":"s1","peer":"p1","resume_key":"key","rev":10,"node":"n1","grace_ms":0,"ping_ms":20000,"window":4}`)
 		r, err := joining.wait()
 		if err != nil {
 			t.Fatal(err)

@@ -90,7 +90,7 @@ func TestTryLock_IsNotLockedBecauseAnotherCallWaitsForAConnection(t *testing.T) 
 }
 
 func TestObserver_AWaitingWriteBelongsToTheSessionThatItsWatchShows(t *testing.T) {
-	const welcome = `{"session":%q,"rev":10,"node":"n1","features":["socket_floors"],"ping_ms":20000,"window":1}`
+	const welcome = `{"session":%q,"rev":10,"node":"n1","ping_ms":20000,"window":1}`
 	for name, test := range map[string]struct {
 		seen, resumes string
 		applied       bool
@@ -148,7 +148,7 @@ func TestObserver_AWaitingWriteBelongsToTheSessionThatItsWatchShows(t *testing.T
 }
 
 func TestObserver_ASentWriteNamesTheSessionThatItsWatchShows(t *testing.T) {
-	const welcome = `{"session":"s1","rev":10,"node":"n1","features":["socket_floors"],"ping_ms":20000,"window":8}`
+	const welcome = `{"session":"s1","rev":10,"node":"n1","ping_ms":20000,"window":8}`
 	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
 		observing := async(func() (*Room, error) { return c.Observe(t.Context(), "party", nil) })
 		k := s.connection()
@@ -179,16 +179,5 @@ func TestObserver_ASentWriteNamesTheSessionThatItsWatchShows(t *testing.T) {
 		synctest.Wait()
 		putNames("s2")
 		k.leave(r)
-	})
-}
-
-func TestJoin_refuses_servers_that_are_too_old(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
-		joining := async(func() (*Room, error) { return c.Join(t.Context(), "party", JoinOptions{}) })
-		k := s.connection()
-		k.ok(k.next("hello"), `{"features":["presence"],"session":"s1","peer":"p1","node":"n1","ping_ms":20000,"window":4}`)
-		if _, err := joining.wait(); !errors.Is(err, ErrBadRequest) || !strings.Contains(err.Error(), "too old") {
-			t.Errorf("got %v, want a refusal that names the oldest version", err)
-		}
 	})
 }

@@ -397,7 +397,7 @@ func TestRoom_joins_the_next_session(t *testing.T) {
 		if m.Resume != nil {
 			t.Errorf("resumes %+v, which is over", m.Resume)
 		}
-		k.ok(m, `{"session":"s2","peer":"p2","resume_key":"key","rev":3,"node":"n1","grace_ms":15000,"features":["socket_floors"],"ping_ms":20000,"window":4}`)
+		k.ok(m, `{"session":"s2","peer":"p2","resume_key":"key","rev":3,"node":"n1","grace_ms":15000,"ping_ms":20000,"window":4}`)
 		k.send(`{"snapshot":{"session":"s2","stores":{"default":[%s]}},"for":%d,"rev":3,"more":false}`, entry(2, "a", "3"), m.ID)
 		k.ok(k.next("get"), `{"entry":`+entry(2, "a", "3")+`,"rev":3}`) // the put does not come again
 		var interrupted *InterruptedError
@@ -431,7 +431,7 @@ func TestRoom_observers_follow_the_room_into_its_next_session(t *testing.T) {
 		observing := async(func() (*Room, error) { return c.Observe(t.Context(), "party", nil) })
 		k := s.connection()
 		m := k.next("hello")
-		welcome := `{"session":%s,"rev":10,"node":"n1","peer_resumed":false,"stream_resumed":false,"grace_ms":0,"features":["socket_floors"],"ping_ms":20000,"window":4}`
+		welcome := `{"session":%s,"rev":10,"node":"n1","peer_resumed":false,"stream_resumed":false,"grace_ms":0,"ping_ms":20000,"window":4}`
 		k.ok(m, fmt.Sprintf(welcome, `"s1"`))
 		r, err := observing.wait()
 		if err != nil || !m.Observe || r.Peer() != "" {

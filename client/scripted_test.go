@@ -299,7 +299,7 @@ func (k *script) refuse(m *message, e *wire.Error) {
 func (k *script) welcome(peer string, resumed bool) *message {
 	k.t.Helper()
 	m := k.next("hello")
-	k.ok(m, fmt.Sprintf(`{"v":1,"features":["socket_floors"],"session":"s1","peer":%q,"resume_key":"key-%s","rev":10,"node":"n1",
+	k.ok(m, fmt.Sprintf(`{"v":1,"session":"s1","peer":%q,"resume_key":"key-%s","rev":10,"node":"n1",
 		"peer_resumed":%t,"stream_resumed":%t,"grace_ms":15000,"ping_ms":20000,"window":4}`, peer, peer, resumed, resumed))
 	return m
 }

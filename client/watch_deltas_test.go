@@ -17,7 +17,7 @@ func TestWatch_keeps_up_with_a_burst_of_deltas_on_one_processor(t *testing.T) {
 		})
 		k := s.connection()
 		k.ok(k.next("hello"), `{"v":1,"session":"s1","peer":"p1","resume_key":"k","rev":10,"node":"n1",
-			"grace_ms":15000,"features":["socket_floors"],"ping_ms":20000,"window":4,"options":["deltas"]}`)
+			"grace_ms":15000,"ping_ms":20000,"window":4,"options":["deltas"]}`)
 		r, err := joining.wait()
 		if err != nil {
 			t.Fatal(err)

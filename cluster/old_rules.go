@@ -28,7 +28,7 @@ func (up *upgrader) blockingMembers() []string {
 }
 
 func blockedBy(old []string) string {
-	return fmt.Sprintf("the cluster takes no writes, because %s last ran a version before 0.17.0: upgrade each such "+
+	return fmt.Sprintf("the cluster takes no writes, because %s last ran a version before 0.18.0: upgrade each such "+
 		"member, or run conclave cluster remove NAME", strings.Join(old, ", "))
 }
 

@@ -125,15 +125,13 @@ func TestG13_AUserMayNameTheirOwnGrantWithoutReadingIt(t *testing.T) {
 }
 
 func TestRules13_RefuseWhatTheyCannotRead(t *testing.T) {
-	fenced, passive := endRoom("a"), passiveAcquire("o", 0)
-	fenced.Fences = []Fence{{Store: DefaultStore, Key: "k", Fence: 1}}
 	opens := txnOf("a", Txn{Then: []Operation{addOne("b")}})
 	opens.Open = lastingOpen()
 	many := txnOf("a", Txn{})
 	for i := range maxRoomsAtFirst {
 		many.Txn.Then = append(many.Txn.Then, Operation{Kind: OpGet, Room: fmt.Sprint(i), Store: DefaultStore, Key: "k"})
 	}
-	for _, cmd := range []Command{fenced, passive, opens, many, txnOf("a", Txn{Rooms: []TxnRoom{{Room: "b"}}})} {
+	for _, cmd := range []Command{opens, many, txnOf("a", Txn{Rooms: []TxnRoom{{Room: "b"}}})} {
 		if no := cmd.CheckRules(ThirteenthRules); no == nil || no.Details.Reason != "rules" || cmd.CheckRules(NewestRules) != nil {
 			t.Errorf("%+v: got %v", cmd, no)
 		}

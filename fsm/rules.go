@@ -22,11 +22,12 @@ const (
 	EleventhRules   = 11 // of the releases from 83b00f0 to 70f9a3f
 	TwelfthRules    = 12 // of the release a306964
 	ThirteenthRules = 13 // of the release 7d8d8bb
-	NewestRules     = 14 // of this program, which knows all earlier ones, too
+	FourteenthRules = 14 // of the release 967b0dd
+	NewestRules     = 15 // of this program, which knows all earlier ones, too
 )
 
 // OldestWritableRules are the oldest rules under which a cluster takes writes. Earlier ones only replay old logs.
-const OldestWritableRules = ThirteenthRules
+const OldestWritableRules = FourteenthRules
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.
 const (
@@ -155,8 +156,8 @@ const (
 
 	responsesOutliveSessions = 14 // see remembered_rooms.go and remembered_shares.go
 	transactionsOpenRooms    = 14 // each room that the chosen branch writes, and no other: see TxnRoom
-	commandsHaveFences       = 14 // see fences.go
-	locksCanBePassive        = 14 // see passive_locks.go
+
+	sequencesHaveRecords = 15 // see sequences.go
 )
 
 // has reports whether a rule is in force.

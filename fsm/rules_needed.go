@@ -7,10 +7,6 @@ import "fmt"
 // for a command that all clusters take.
 func (cmd *Command) NeededRules() (rules int, field string) {
 	switch t := cmd.Txn; {
-	case len(cmd.Fences) > 0:
-		return commandsHaveFences, "Conclave-Fences"
-	case cmd.Acquire != nil && cmd.Acquire.Lock.Passive:
-		return locksCanBePassive, "passive"
 	case !t.NamesOtherRooms():
 	case len(t.Rooms) > 0 || len(t.OtherRooms()) >= maxRoomsAtFirst:
 		return transactionsOpenRooms, "rooms"

@@ -134,7 +134,7 @@ spec:
                   app.kubernetes.io/name: conclave
       containers:
         - name: conclave
-          image: "conclave:0.18.0"
+          image: "conclave:0.19.0"
           imagePullPolicy: IfNotPresent
           args: [serve]
           env:

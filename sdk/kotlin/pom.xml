@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>conclave</groupId>
   <artifactId>conclave-client</artifactId>
-  <version>0.18.0</version>
+  <version>0.19.0</version>
   <name>Conclave client</name>
   <description>Rooms, shared state, locks and presence for Kotlin on Android and on servers.</description>
 

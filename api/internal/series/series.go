@@ -3,8 +3,7 @@
 //
 // Commands enter the log in groups, all of a group or none, and a group waits for the one before it. So the writes that
 // have reached the log are always the first ones, and a repeat can go on where an earlier copy has stopped. After a
-// conflict that stops the rest, the state machine skips the rest of the group. Under older rules it cannot, so there
-// each write with that option ends its group.
+// conflict that stops the rest, the state machine skips the rest of the group.
 //
 // Package socket calls it. It starts no goroutine, and only one at a time may use a Series.
 package series

@@ -52,7 +52,7 @@ func TestUpgradeFromRelease_with_an_unfinished_upgrade(t *testing.T) {
 	tier.Long(t)
 	_, old := builtRelease(t)
 	c, first := one(t, append(patientNode, "--accept-copy", "--timeout", "1s")...)
-	noError(t, unpack(filepath.Join(releases, "a306964", "data-snapshot-stopped.tar.gz"), first.data))
+	noError(t, unpack(filepath.Join(releases, "7d8d8bb", "data-snapshot-stopped.tar.gz"), first.data))
 	var s story
 	noError(t, json.Unmarshal([]byte(fileText(t, first.data, storyFile)), &s))
 	second := c.add("n2", append(patientNode, "--join", first.dialled())...)

@@ -58,7 +58,7 @@ export interface Handler {
 }
 
 /** Names this client in `hello`. */
-const agent = 'js/0.18.0'
+const agent = 'js/0.19.0'
 /** A timer that is later than this has stood still. */
 const sleepGap = 3_000
 const pingTimeout = 2_000

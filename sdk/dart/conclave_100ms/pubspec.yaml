@@ -1,6 +1,6 @@
 name: conclave_100ms
 description: The session store of 100ms's Flutter SDK, with its data in a Conclave room.
-version: 0.18.0
+version: 0.19.0
 publish_to: none
 
 environment:

@@ -20,7 +20,7 @@ from ._tasks import Signal, finishes
 from ._time import backoff, now
 from ._unreadable import GIVE_UP_AFTER, SNAPSHOT_AFTER, UNREADABLE, UnreadableFrames
 
-VERSION = "0.18.0"
+VERSION = "0.19.0"
 AGENT = f"python/{VERSION}"
 
 _ATTEMPT_TIMEOUT = 10

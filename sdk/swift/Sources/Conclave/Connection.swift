@@ -2,7 +2,7 @@ import Foundation
 
 /// One client of a room over all its sockets: it connects, says hello, notices dead sockets, and resumes.
 final class Connection {
-  private static let agent = "swift/0.18.0"
+  private static let agent = "swift/0.19.0"
   private static let attemptTimeout: TimeInterval = 10
   /// Shorter, so that a join has time for a second server.
   private static let firstHelloTimeout: TimeInterval = 5

@@ -14,7 +14,7 @@ import 'requests.dart';
 import 'socket.dart';
 import 'unreadable.dart';
 
-const _agent = 'dart/0.18.0';
+const _agent = 'dart/0.19.0';
 const _attemptTimeout = 10000;
 
 /// Shorter, so that a join has time for a second server.

@@ -112,7 +112,7 @@ public class RoomOptions internal constructor() {
         "do" to "hello",
         "floors" to true,
         "v" to 1,
-        "agent" to "kotlin/0.18.0",
+        "agent" to "kotlin/0.19.0",
         "name" to name,
         "ref" to ref,
         "data" to data,
