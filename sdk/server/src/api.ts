@@ -148,6 +148,13 @@ export class RoomApi {
     return (await this.txn({ operations: [operation] }, ordered)).results[0] ?? {}
   }
 
+  /** Sends an ephemeral message after the earlier ones of its topic. No batch can carry it. */
+  async sendEphemeral(message: Clause): Promise<void> {
+    const ordered = { order: this.order, key: JSON.stringify([this.room, message.topic]), isAdd: false }
+    const body = { ...message, ephemeral: true }
+    await this.change({ method: 'POST', path: '/messages', body, once: true, kind: 'writes', goesAlone: true, ordered })
+  }
+
   /** Sends a transaction. Writes to held keys get their fences. */
   txn(
     { conditions, operations, otherwise, rooms }: Transaction,

@@ -29,8 +29,8 @@ export function checkOptions(call: string, options: unknown, known: readonly str
       const hint = name === 'while' ? '. For a condition on other keys, read them in transact' : ''
       throw badRequest(`${call}: there is no option ${JSON.stringify(name)}; ${has()}${hint}`)
     }
-    if (name === 'lasting' && typeof (value ?? false) !== 'boolean') {
-      throw badRequest(`lasting: must be true or false, not a value of the type ${typeof value}`)
+    if ((name === 'lasting' || name === 'ephemeral') && typeof (value ?? false) !== 'boolean') {
+      throw badRequest(`${name}: must be true or false, not a value of the type ${typeof value}`)
     }
     if ((value ?? '') === '' && name in guards) {
       throw badRequest(`${name}: it is ${JSON.stringify(value)}; ${guards[name]}`)

@@ -92,10 +92,18 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
     }
   }
 
-  /** Sends a message to everybody in the room, or with `to` to some of them. */
-  async send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options: Pick<SendOptions, 'to'> = {}) {
-    checkOptions('send', options, ['to'])
-    await this.#api.write({ do: 'send', topic, data: copy(data), to: options.to })
+  /**
+   * Sends a message to everybody in the room, or with `to` to some of them. An `ephemeral` one bypasses the log, opens
+   * no room, and is never repeated after an unknown outcome. Those of one topic are sent one at a time, in order.
+   */
+  async send<T extends TopicOf<S>>(
+    topic: T,
+    data: MessageOf<S, T>,
+    options: Pick<SendOptions, 'to' | 'ephemeral'> = {},
+  ): Promise<void> {
+    checkOptions('send', options, ['to', 'ephemeral'])
+    const message = { topic, data: copy(data), to: structuredClone(options.to) }
+    await (options.ephemeral ? this.#api.sendEphemeral(message) : this.#api.write({ do: 'send', ...message }))
   }
 
   /** Lists the messages that a topic keeps, oldest first. */

@@ -38,6 +38,8 @@ export interface Call {
   settledBy?: string[]
   /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
   repeatable?: boolean
+  /** The servers remember no response, so an attempt that may have been applied is the last one. */
+  once?: boolean
   /** A transaction writes other rooms. No room remembers its response. */
   spansRooms?: boolean
   /** How the call queues. Without it, the call is sent at once. */
@@ -207,7 +209,7 @@ export class Transport {
   private async repeat<T>(room: string, roomPath: string, call: Call, running: Running): Promise<T> {
     const { method, wait = 0, timeout = this.options.timeout, settledBy } = call
     const { open, age, ticket, write } = running
-    const needsKey = method !== 'GET' && !call.repeatable
+    const needsKey = method !== 'GET' && !call.repeatable && !call.once
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1_000))
     const path = `${roomPath}${call.path ?? ''}${queryString(call.query)}`
     let body = call.body && !wait ? withDigits(toJSON(call.body)) : undefined
@@ -247,7 +249,7 @@ export class Transport {
       }
       let together: OrderedBatch | undefined
       if (write && !result) {
-        const length = partLength(path, body)
+        const length = call.goesAlone ? Infinity : partLength(path, body)
         const own = { token: headers.Authorization, lasting: !!call.query?.lasting, length, ticket }
         const next = write.wait(timeout - age(), own)
         const turn = next instanceof Promise ? await next : next
@@ -294,6 +296,7 @@ export class Transport {
       }
       if (!(result instanceof ConclaveError)) return result as T
       if (wait && isSilence(result)) throw result // the lock asks again
+      if (call.once && result.retry === 'unknown') throw verdict(result, true)
       if (call.renewal?.isOver()) throw verdict(result, false)
       // A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === 'limit_exceeded')

@@ -71,6 +71,8 @@ export declare class RoomApi {
     entries(store: string, prefix: string): Promise<List<Entry>>;
     /** Applies one operation after the earlier ones of its key, and returns its result. */
     write(operation: Clause): Promise<Clause>;
+    /** Sends an ephemeral message after the earlier ones of its topic. No batch can carry it. */
+    sendEphemeral(message: Clause): Promise<void>;
     /** Sends a transaction. Writes to held keys get their fences. */
     txn({ conditions, operations, otherwise, rooms }: Transaction, ordered?: Call['ordered']): Promise<{
         applied: boolean;

@@ -165,6 +165,12 @@ ${key}`;
     const ordered = name ? { order: this.order, key: name, isAdd: operation.do === "add" } : void 0;
     return (await this.txn({ operations: [operation] }, ordered)).results[0] ?? {};
   }
+  /** Sends an ephemeral message after the earlier ones of its topic. No batch can carry it. */
+  async sendEphemeral(message) {
+    const ordered = { order: this.order, key: JSON.stringify([this.room, message.topic]), isAdd: false };
+    const body = { ...message, ephemeral: true };
+    await this.change({ method: "POST", path: "/messages", body, once: true, kind: "writes", goesAlone: true, ordered });
+  }
   /** Sends a transaction. Writes to held keys get their fences. */
   txn({ conditions, operations, otherwise, rooms: rooms2 }, ordered) {
     const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)), else: otherwise, rooms: rooms2 };
@@ -211,8 +217,8 @@ function checkOptions(call, options, known) {
       const hint = name === "while" ? ". For a condition on other keys, read them in transact" : "";
       throw badRequest(`${call}: there is no option ${JSON.stringify(name)}; ${has()}${hint}`);
     }
-    if (name === "lasting" && typeof (value ?? false) !== "boolean") {
-      throw badRequest(`lasting: must be true or false, not a value of the type ${typeof value}`);
+    if ((name === "lasting" || name === "ephemeral") && typeof (value ?? false) !== "boolean") {
+      throw badRequest(`${name}: must be true or false, not a value of the type ${typeof value}`);
     }
     if ((value ?? "") === "" && name in guards) {
       throw badRequest(`${name}: it is ${JSON.stringify(value)}; ${guards[name]}`);
@@ -1252,7 +1258,7 @@ var Transport = class {
   async repeat(room, roomPath, call, running) {
     const { method, wait = 0, timeout = this.options.timeout, settledBy } = call;
     const { open, age, ticket, write } = running;
-    const needsKey = method !== "GET" && !call.repeatable;
+    const needsKey = method !== "GET" && !call.repeatable && !call.once;
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1e3));
     const path = `${roomPath}${call.path ?? ""}${queryString(call.query)}`;
     let body = call.body && !wait ? withDigits(toJSON(call.body)) : void 0;
@@ -1289,7 +1295,7 @@ var Transport = class {
       }
       let together;
       if (write && !result) {
-        const length = partLength(path, body);
+        const length = call.goesAlone ? Infinity : partLength(path, body);
         const own = { token: headers.Authorization, lasting: !!call.query?.lasting, length, ticket };
         const next = write.wait(timeout - age(), own);
         const turn = next instanceof Promise ? await next : next;
@@ -1334,6 +1340,7 @@ var Transport = class {
       }
       if (!(result instanceof ConclaveError8)) return result;
       if (wait && isSilence(result)) throw result;
+      if (call.once && result.retry === "unknown") throw verdict(result, true);
       if (call.renewal?.isOver()) throw verdict(result, false);
       const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === "limit_exceeded");
       if (result.retry === "never" && !waitsOn) throw verdict(result, unsure, settledBy);
@@ -2473,10 +2480,14 @@ var ServerRoom = class extends ServerStore {
       throw error;
     }
   }
-  /** Sends a message to everybody in the room, or with `to` to some of them. */
+  /**
+   * Sends a message to everybody in the room, or with `to` to some of them. An `ephemeral` one bypasses the log, opens
+   * no room, and is never repeated after an unknown outcome. Those of one topic are sent one at a time, in order.
+   */
   async send(topic, data, options = {}) {
-    checkOptions("send", options, ["to"]);
-    await __privateGet(this, _api2).write({ do: "send", topic, data: copy(data), to: options.to });
+    checkOptions("send", options, ["to", "ephemeral"]);
+    const message = { topic, data: copy(data), to: structuredClone(options.to) };
+    await (options.ephemeral ? __privateGet(this, _api2).sendEphemeral(message) : __privateGet(this, _api2).write({ do: "send", ...message }));
   }
   /** Lists the messages that a topic keeps, oldest first. */
   async messages(topic) {

@@ -62,8 +62,11 @@ export declare class ServerRoom<S extends object = Record<string, any>> extends 
     end<O = unknown>(options?: Checked<{
         session?: string;
     }, O>): Promise<boolean>;
-    /** Sends a message to everybody in the room, or with `to` to some of them. */
-    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to'>): Promise<void>;
+    /**
+     * Sends a message to everybody in the room, or with `to` to some of them. An `ephemeral` one bypasses the log, opens
+     * no room, and is never repeated after an unknown outcome. Those of one topic are sent one at a time, in order.
+     */
+    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: Pick<SendOptions, 'to' | 'ephemeral'>): Promise<void>;
     /** Lists the messages that a topic keeps, oldest first. */
     messages<T extends TopicOf<S>>(topic: T): Promise<{
         id: string;

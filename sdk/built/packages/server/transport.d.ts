@@ -15,6 +15,8 @@ export interface Call {
     settledBy?: string[];
     /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
     repeatable?: boolean;
+    /** The servers remember no response, so an attempt that may have been applied is the last one. */
+    once?: boolean;
     /** A transaction writes other rooms. No room remembers its response. */
     spansRooms?: boolean;
     /** How the call queues. Without it, the call is sent at once. */

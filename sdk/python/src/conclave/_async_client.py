@@ -295,9 +295,14 @@ class AsyncRoom(AsyncStore):
         """Let a user who was banned or removed come back."""
         await self._remote.set_banned(user, False)
 
-    async def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
-        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists."""
-        await self._remote.send(topic, data, to)
+    async def send(
+        self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None, ephemeral: bool = False
+    ) -> None:
+        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists.
+
+        An `ephemeral` one bypasses the log, opens no room, and is never repeated after an unknown outcome.
+        """
+        await self._remote.send(topic, data, to, ephemeral)
 
 
 class AsyncFenced(AsyncRoom):

@@ -306,9 +306,14 @@ class BlockingRoom(BlockingStore):
         """Let a user who was banned or removed come back."""
         finish(self._remote.set_banned(user, False))
 
-    def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
-        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists."""
-        finish(self._remote.send(topic, data, to))
+    def send(
+        self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None, ephemeral: bool = False
+    ) -> None:
+        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists.
+
+        An `ephemeral` one bypasses the log, opens no room, and is never repeated after an unknown outcome.
+        """
+        finish(self._remote.send(topic, data, to, ephemeral))
 
 
 class BlockingFenced(BlockingRoom):

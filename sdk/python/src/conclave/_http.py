@@ -72,6 +72,7 @@ class Call:
     begun: float
     is_large: bool
     renewal: Renewal | None
+    once: bool
     write: QueuedWrite | None = None  # None if the call has no order
 
     def left(self) -> float:
@@ -173,6 +174,7 @@ class Transport(abc.ABC):
         renewal: Renewal | None = None,
         key: Key | None = None,
         is_add: bool = False,
+        once: bool = False,
     ) -> Object:
         """Repeat a request until it has a final response, by the rules H1 to H5 of writing-a-client.md.
 
@@ -180,6 +182,7 @@ class Transport(abc.ABC):
         `kind` replaces the one that the request has by its route. With `is_large`, the response is a whole list.
         With `renewal`, an attempt that goes unanswered is repeated at the next node.
         With `key`, the call writes that key, and keeps its place among the other such calls.
+        With `once`, the servers remember no response, so an attempt that may have been applied is the last one.
         The response has `repeated` if an earlier copy of the request may have been applied.
         """
         timeout = self.timeout if timeout is None else timeout
@@ -187,7 +190,7 @@ class Transport(abc.ABC):
         whole_path = f"{path}?{query_text(query)}" if query else path
         if target.lasting and method == "POST":
             whole_path += "&lasting=true" if query else "?lasting=true"
-        idempotent = idempotent or method == "GET"
+        idempotent = idempotent or once or method == "GET"
         kind = kind or (None if wait else kind_of(method, path, query or {}, idempotent))
         ticket = self._ticket_for(path, kind) if kind else None
         call = Call(
@@ -199,11 +202,12 @@ class Transport(abc.ABC):
             target,
             returns,
             rounds,
-            None if is_large else kind,
+            None if is_large or once else kind,
             ticket,
             now(),
             is_large,
             renewal,
+            once,
         )
         try:
             call.write = self._queue_write(key, is_add, ticket) if key and ticket else None
@@ -211,7 +215,7 @@ class Transport(abc.ABC):
                 if call.write.is_in_backlog and await call.write.wait(timeout) == "late":
                     raise _missed_turn("late", None)
                 with LaterKeys(path) as later:
-                    return await self._repeat(call, later)
+                    return await self._repeat(call, None if idempotent else later)
             if ticket and not ticket.take_free_slot():
                 await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
             with contextlib.nullcontext() if idempotent else borrowed_keys("" if target.spans_rooms else path) as keys:
@@ -244,7 +248,8 @@ class Transport(abc.ABC):
                 authorization = await self._authorization(call)
                 own = None
                 if write and not write.go_at_once():
-                    own = Candidate(authorization.get("Authorization"), target.lasting, fits_batch(call.path, data))
+                    is_small = not call.once and fits_batch(call.path, data)
+                    own = Candidate(authorization.get("Authorization"), target.lasting, is_small)
                     turn = await write.wait(call.left(), own)
                     if turn == "again":
                         continue
@@ -301,6 +306,8 @@ class Transport(abc.ABC):
                 raise verdict(error, unsure)
             if (wait and is_silence(error)) or (call.renewal and call.renewal.is_over()):
                 raise error  # the lock asks again, if it still has to
+            if error.retry == "unknown" and call.once:
+                raise verdict(error, unsure=True) from error.__cause__
             if error.retry == "unknown" and keys:
                 unsure = True
             if error.details.get("reason") == "certificate" and not unsure:

@@ -21,7 +21,7 @@ _MAX_ACTIVE = 2 * MAX_ORDERED_PARTS
 # has a slot, and follows the first. "again": it needs a token. "late": its time is up. "overtaken": a later write of
 # the key has succeeded, so this one must not be sent again.
 type Turn = Literal["free", "first", "again", "late", "overtaken"] | OrderedBatch
-type Key = tuple[str, str, str]  # the room's path, the store and the key
+type Key = tuple[str, ...]  # the room's path, and the names of a key or a topic
 
 
 class Candidate(NamedTuple):

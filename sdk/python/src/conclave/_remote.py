@@ -169,7 +169,7 @@ class Remote:
         segment("key", key)
         place, remote = (self.store, key), self.under(lock_of(options))
         write = Operation.of(operation(do, place, options, remote.fences().get(place), fields))
-        ordered = (self.room_path, self.store, key) if is_ordered else None
+        ordered = (self.room_path, "key", self.store, key) if is_ordered else None
         return remote._write_one(write, self._timeout(options.get("timeout")), ordered, is_add=do == "add")
 
     async def _write_one(
@@ -363,8 +363,18 @@ class Remote:
     async def set_banned(self, user: str, banned: bool) -> None:
         await self._change("PUT" if banned else "DELETE", f"{self.room_path}/barred/{user_segment(user)}")
 
-    async def send(self, topic: str, data: object, to: Mapping[str, Sequence[str]] | None) -> None:
-        await self._change("POST", f"{self.room_path}/messages", message(topic, data, to, ephemeral=False))
+    async def send(self, topic: str, data: object, to: Mapping[str, Sequence[str]] | None, ephemeral: bool) -> None:
+        """Send a message, after the earlier ones of its topic."""
+        body = message(topic, data, to, flag("ephemeral", ephemeral))
+        key = (self.room_path, "ephemeral" if ephemeral else "message", segment("topic", topic))
+        if not ephemeral:
+            await self._write_one(Operation.of({"do": "send", **body}), self.transport.timeout, key)
+            return
+        target = Target(self.target.session, fences=fences_of(self.guards))  # it cannot open a room
+        path = f"{self.room_path}/messages"
+        await self.transport.request(
+            "POST", path, check_size(dumps(body)), target=target, kind="writes", key=key, once=True
+        )
 
     async def kept(self, topic: str, before: str | None, limit: int) -> list[KeptMessage]:
         path = f"{self.room_path}/messages/{segment('topic', topic)}"
