@@ -1,9 +1,9 @@
 import { ConclaveError } from '@conclave/client'
 import type { RoomApi } from './api.js'
+import { type Call, longestTimeout } from './call.js'
 import { badRequest, hasCode } from './input.js'
-import { settleLocks, verdict } from './outcome.js'
+import { isSilence, settleLocks, verdict } from './outcome.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
-import { type Call, isSilence, longestTimeout } from './transport.js'
 
 /** The options of a lock that say how it is acquired. */
 interface Timing {

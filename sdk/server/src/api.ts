@@ -1,6 +1,7 @@
 import { ConclaveError, type Entry } from '@conclave/client'
+import type { Call } from './call.js'
 import { badRequest, hasCode, segment } from './input.js'
-import type { Call, Transport } from './transport.js'
+import type { Transport } from './transport.js'
 
 /** A condition or an operation of a transaction, in the format of the protocol. */
 export type Clause = Record<string, unknown>
@@ -15,6 +16,8 @@ export interface Holdings {
   grants: Grant[]
   /** Those on which every change depends: the locks of `fenced`. */
   guards: Grant[]
+  /** Runs each change of a handler of `serveRooms`. `ends` names the room that the change ends, if any. */
+  around?: <T>(send: () => Promise<T>, ends?: string) => Promise<T>
 }
 
 /** The entries with a prefix at one revision. */
@@ -92,10 +95,16 @@ export class RoomApi {
     return this.transport.request<T>(this.room, this.path, { ...call, session, sawSession: this.sawSession })
   }
 
-  /** Sends a change, which is applied only while the handle's locks are held. With `opens`, it obeys `lasting`. */
-  change<T>(call: Call, { opens = false } = {}): Promise<T> {
+  /**
+   * Sends a change of some rooms, which is applied only while the handle's locks are held. With `opens`, it obeys
+   * `lasting`.
+   */
+  change<T>(call: Call, { opens = false, rooms = [this.room] } = {}): Promise<T> {
     const query = opens && this.options.lasting ? { ...call.query, lasting: true } : call.query
-    return this.call<T>({ ...call, query, fences: this.held && formatFences(this.held.guards) })
+    const isWrite = !call.repeatable && !call.once && !call.path?.startsWith('/locks/')
+    const sealed = isWrite ? { seals: this.order.seals, rooms } : undefined
+    const send = () => this.call<T>({ ...call, query, sealed, fences: this.held && formatFences(this.held.guards) })
+    return this.held?.around?.(send, call.method === 'DELETE' && !call.path ? this.room : undefined) ?? send()
   }
 
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
@@ -140,17 +149,16 @@ export class RoomApi {
     return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 }
   }
 
-  /** Applies one operation after the earlier ones of its key, and returns its result. */
+  /** Applies one operation after the earlier ones of its key or topic, and returns its result. */
   async write(operation: Clause): Promise<Clause> {
-    const { store, key } = operation
-    const name = typeof key === 'string' && `${this.room}\n${store}\n${key}`
-    const ordered = name ? { order: this.order, key: name, isAdd: operation.do === 'add' } : undefined
+    const { store, key, topic } = operation
+    const ordered = this.orderedBy(topic === undefined ? `key\n${store}\n${key}` : `topic\n${topic}`)
     return (await this.txn({ operations: [operation] }, ordered)).results[0] ?? {}
   }
 
   /** Sends an ephemeral message after the earlier ones of its topic. No batch can carry it. */
   async sendEphemeral(message: Clause): Promise<void> {
-    const ordered = { order: this.order, key: JSON.stringify([this.room, message.topic]), isAdd: false }
+    const ordered = this.orderedBy(`ephemeral\n${message.topic}`)
     const body = { ...message, ephemeral: true }
     await this.change({ method: 'POST', path: '/messages', body, once: true, kind: 'writes', goesAlone: true, ordered })
   }
@@ -163,17 +171,21 @@ export class RoomApi {
     // biome-ignore lint/suspicious/noThenProperty: the protocol names this field
     const body = { if: conditions, then: operations.map(operation => this.fenced(operation)), else: otherwise, rooms }
     const query = { owner: this.held?.owner }
-    const repeatable = !operations.length
+    const repeatable = operations.every(operation => operation.do === 'get')
     const kind = repeatable ? 'reads' : this.held ? 'locked' : 'writes'
-    const spansRooms = operations.some(operation => operation.room !== undefined)
+    const written = operations.map(operation => (operation.room as string | undefined) ?? this.room)
     return this.change(
-      { method: 'POST', path: '/txn', query, body, repeatable, spansRooms, returns: 'applied', kind, ordered },
-      { opens: !repeatable },
+      { method: 'POST', path: '/txn', query, body, repeatable, returns: 'applied', kind, ordered },
+      { opens: !repeatable, rooms: written },
     )
   }
 
+  private orderedBy(name: string): Call['ordered'] {
+    return { order: this.order.writes, key: `${this.room}\n${name}` }
+  }
+
   private fenced(operation: Clause): Clause {
-    if (!this.held) return operation
+    if (!this.held || operation.do === 'get') return operation
     const { room = this.room, store, key, prefix } = operation
     const held = this.held.grants.filter(grant => grant.room === room && grant.store === store)
     if (typeof prefix !== 'string') return { ...operation, fence: held.find(grant => grant.key === key)?.fence }

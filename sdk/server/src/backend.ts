@@ -86,6 +86,7 @@ export function createBackend(options: BackendOptions): Backend {
     servers,
     timeout,
     fetch: options.fetch ?? globalFetch,
+    isTokenFixed: token ? typeof token !== 'function' : !key,
     token: room => {
       if (token) return typeof token === 'function' ? token(room) : token
       return ownToken?.()

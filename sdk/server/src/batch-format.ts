@@ -1,11 +1,11 @@
 import { parseJSON } from '@conclave/client'
 import type { Outgoing, Reply } from './attempt.js'
 
-/** Returns a request as a part of a batch, which has the token. The body stays as it was encoded. */
-export function encodePart({ method, path, headers, body }: Outgoing): string {
+/** Returns a request as a part of a batch that has this `Authorization`. The body stays as it was encoded. */
+export function encodePart({ method, path, headers, body }: Outgoing, authorization?: string): string {
   let fields = ''
   for (const name in headers) {
-    if (name === 'Authorization' || name === 'Content-Type') continue
+    if (name === 'Content-Type' || (name === 'Authorization' && headers[name] === authorization)) continue
     fields += `${fields && ','}"${name}":${JSON.stringify(headers[name])}`
   }
   return `{"method":"${method}","path":${JSON.stringify(path)},"headers":{${fields}}${body ? `,"body":${body}` : ''}}`

@@ -22,6 +22,8 @@ export class OrderedBatch {
     /** The index of the batcher's node. */
     readonly node: number,
     first: object,
+    /** That of the first write. A part with another token carries its own. */
+    private readonly authorization?: string,
   ) {
     this.expect(first)
   }
@@ -32,7 +34,7 @@ export class OrderedBatch {
   }
 
   send(write: object, request: Outgoing): Attempt {
-    const part = new Part(request, encodePart(request), handBack)
+    const part = new Part(request, encodePart(request, this.authorization), handBack)
     this.parts.set(write, part)
     this.arrived()
     return part
@@ -44,6 +46,6 @@ export class OrderedBatch {
   }
 
   private arrived(): void {
-    if (--this.missing === 0) this.batcher.sendTogether([...this.parts.values()] as Part[])
+    if (--this.missing === 0) this.batcher.sendTogether([...this.parts.values()] as Part[], this.authorization)
   }
 }

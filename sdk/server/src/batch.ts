@@ -36,6 +36,7 @@ export function partLength(path: string, body = ''): number {
 /** The requests of one kind with one token. */
 interface Group {
   name: string
+  authorization?: string
   /** The next batch, and the length of its parts. */
   parts: Part[]
   length: number
@@ -69,26 +70,26 @@ export class Batcher {
   send(request: Outgoing): Attempt {
     const isLarge = partLength(request.path, request.body) === Infinity
     if (!request.batch || isLarge || this.isPaused(request.batch)) return this.sendAlone(request)
-    const group = this.groupOf(request)
+    const group = this.groupOf(request.batch, request.headers.Authorization)
     // A lone request does not even wait for the end of the turn.
     if (!group.open) return this.track(group, this.sendAlone(request))
-    const part = new Part(request, encodePart(request), this.sendAlone)
+    const part = new Part(request, encodePart(request, group.authorization), this.sendAlone)
     this.join(group, [part])
     return part
   }
 
-  /** Sends some parts with one token in the same batch, and in this order. */
-  sendTogether(parts: Part[]): void {
-    if (!parts[0]) return
-    const group = this.groupOf(parts[0].request)
+  /** Sends some parts in the same batch, and in this order. They were encoded for a batch with this `Authorization`. */
+  sendTogether(parts: Part[], authorization?: string): void {
+    if (!parts.length) return
+    const group = this.groupOf(kindOf(parts), authorization)
     const length = parts.reduce((sum, part) => sum + part.json.length, group.length)
     if (group.parts.length + parts.length > maxParts || length > maxBatchLength) this.flush(group)
     this.join(group, parts)
   }
 
-  private groupOf({ batch, headers }: Outgoing): Group {
-    const name = `${batch} ${headers.Authorization}`
-    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0 }
+  private groupOf(kind: BatchKind, authorization?: string): Group {
+    const name = `${kind} ${authorization}`
+    return this.groups.get(name) ?? { name, authorization, parts: [], length: 0, open: 0 }
   }
 
   private track(group: Group, attempt: Attempt): Attempt {
@@ -117,17 +118,16 @@ export class Batcher {
     const parts = group.parts.filter(part => part.isWanted())
     group.parts = []
     group.length = 0
-    if (parts.length > 1) void this.sendBatch(parts)
+    if (parts.length > 1) void this.sendBatch(parts, group.authorization)
     else parts[0]?.goAlone()
   }
 
   /** Gives each part its outcome. */
-  private async sendBatch(parts: Part[]): Promise<void> {
+  private async sendBatch(parts: Part[], authorization?: string): Promise<void> {
     let attempt: Attempt | undefined
     try {
       const body = encodeBatch(parts.map(part => part.json))
-      const { Authorization } = parts[0]!.request.headers
-      const headers = { 'Content-Type': 'application/json', ...(Authorization && { Authorization }) }
+      const headers = { 'Content-Type': 'application/json', ...(authorization && { Authorization: authorization }) }
       attempt = this.sendAlone({ method: 'POST', path: '/v1/batch', headers, body })
       Part.sentIn(attempt, parts)
       const response = await attempt.response

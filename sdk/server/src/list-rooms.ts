@@ -1,7 +1,8 @@
 import type { Entry } from '@conclave/client'
+import type { Call } from './call.js'
 import { badRequest } from './input.js'
 import { checkOptions } from './options.js'
-import type { Call, Transport } from './transport.js'
+import type { Transport } from './transport.js'
 
 /** In place of a prefix, it selects all rooms that the token is for. */
 export const ALL_ROOMS: unique symbol = Symbol.for('conclave.allRooms')

@@ -1,5 +1,6 @@
 // Keeps the writes of each key in the order of their calls, by the rule H13 of writing-a-client.md. Every write runs
 // its own retries, and asks for its turn before each attempt. A key has one request in flight, which may be a batch.
+// A topic counts as a key.
 import { maxBatchLength, maxOrderedParts } from './batch.js'
 import type { OrderedBatch } from './batch-ordered.js'
 import { Fifo, patienceFor, type Ticket } from './queue.js'
@@ -12,18 +13,17 @@ const freshToken = 1_000
 /** What decides whether the next attempt of a write can share a batch. */
 export interface Candidate {
   token?: string
-  lasting: boolean
   /** The length of its path and body. It is `Infinity` if the write must go alone. */
   length: number
   ticket?: Ticket
 }
 
 /**
- * How a wait ends. `free`: the write has no order to keep. `first`: it takes a slot, and then calls `lead`. A batch: it
- * has a slot, and follows the first. `again`: it needs a token. `late`: its time is up. `overtaken`: a later write of
- * the key has succeeded, so this one must not be sent again.
+ * How a wait ends. `first`: the write takes a slot, and then calls `lead`. A batch: it has a slot, and follows the
+ * first. `again`: it needs a token. `late`: its time is up. `overtaken`: a later write of the key has succeeded, so
+ * this one must not be sent again.
  */
-export type Turn = 'free' | 'first' | OrderedBatch | 'again' | 'late' | 'overtaken'
+export type Turn = 'first' | OrderedBatch | 'again' | 'late' | 'overtaken'
 
 /** The unfinished writes of one key. */
 interface KeyQueue {
@@ -31,10 +31,6 @@ interface KeyQueue {
   active: QueuedWrite[]
   /** Those behind them, including some that have given up. */
   backlog?: Fifo<QueuedWrite>
-  /** How many of all these are no `add`s. At 0, both lists are empty. */
-  ordered: number
-  /** The `add`s that run without order, ahead of both lists. */
-  free: number
   /** The writes whose attempts have no outcome yet. */
   inFlight: number
   /** The last batch has handed writes back, so the first of them goes alone. */
@@ -46,19 +42,19 @@ export class WriteOrder {
   readonly keys = new Map<string, KeyQueue>()
 
   /** Puts a write behind the earlier ones of its key. The caller must `end` it. */
-  enter(key: string, isAdd: boolean): QueuedWrite {
+  enter(key: string): QueuedWrite {
     let queue = this.keys.get(key)
     if (!queue) {
-      queue = { active: [], ordered: 0, free: 0, inFlight: 0, goesAlone: false }
+      queue = { active: [], inFlight: 0, goesAlone: false }
       this.keys.set(key, queue)
     }
-    return new QueuedWrite(this, key, queue, isAdd)
+    return new QueuedWrite(this, key, queue)
   }
 }
 
 /** One write's position among those of its key. */
 export class QueuedWrite {
-  private state: 'backlog' | 'active' | 'free' | 'ended' = 'active'
+  private state: 'backlog' | 'active' | 'ended' = 'active'
   private isInFlight = false
   private isOvertaken = false
   private batch?: OrderedBatch
@@ -68,11 +64,8 @@ export class QueuedWrite {
     private readonly order: WriteOrder,
     private readonly key: string,
     private readonly queue: KeyQueue,
-    private readonly isAdd: boolean,
   ) {
-    if (!isAdd) queue.ordered++
-    if (!queue.ordered) this.setFree()
-    else if (queue.active.length < maxActive) queue.active.push(this)
+    if (queue.active.length < maxActive) queue.active.push(this)
     else {
       this.state = 'backlog'
       queue.backlog ??= new Fifo()
@@ -90,8 +83,7 @@ export class QueuedWrite {
 
   /** Reports whether other writes of the key come first. Such a write must hold no slot, which they may need. */
   get mustWait(): boolean {
-    const { active, free, inFlight } = this.queue
-    return this.state !== 'free' && (active[0] !== this || free > 0 || inFlight > 0)
+    return this.queue.active[0] !== this || this.queue.inFlight > 0
   }
 
   /** Waits for the turn of an attempt, or without a candidate until the write has left the backlog. */
@@ -112,7 +104,6 @@ export class QueuedWrite {
 
   /** Starts the attempt of the first write. Returns a batch from `open` if others follow it. */
   lead(first: Candidate, open: () => OrderedBatch | undefined): OrderedBatch | undefined {
-    if (this.state !== 'active') return undefined // it was freed while it waited for its slot
     const { queue } = this
     const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxOrderedParts)
     queue.goesAlone = false
@@ -122,8 +113,9 @@ export class QueuedWrite {
     for (let i = 1; i < limit; i++) {
       const write = queue.active[i]!
       const next = write.isOvertaken ? undefined : write.readyCandidate()
-      if (!next || next.token !== first.token || (next.lasting && !first.lasting)) break
-      length += next.length
+      // A part can have its own token, but it cannot do without that of its batch.
+      if (!next || !next.token !== !first.token) break
+      length += next.length + (next.token === first.token ? 0 : (next.token?.length ?? 0))
       if (length > maxBatchLength) break
       batch ??= open()
       if (!batch || !next.ticket?.takeSpareSlot()) break
@@ -147,7 +139,7 @@ export class QueuedWrite {
     if (outcome === 'applied' && this.state === 'active') {
       for (const earlier of queue.active) {
         if (earlier === this) break
-        earlier.isOvertaken ||= !(earlier.isAdd && this.isAdd)
+        earlier.isOvertaken = true
       }
     }
     this.advance()
@@ -158,12 +150,10 @@ export class QueuedWrite {
     const { queue, state } = this
     if (state === 'ended') return
     this.state = 'ended'
-    if (state === 'free') queue.free--
     if (state === 'active') queue.active.splice(queue.active.indexOf(this), 1)
-    if (!this.isAdd) queue.ordered--
     this.landed('failed')
     this.refill()
-    if (queue.ordered || queue.free) this.advance()
+    if (queue.active.length) this.advance()
     else this.order.keys.delete(this.key)
   }
 
@@ -174,13 +164,7 @@ export class QueuedWrite {
   }
 
   private ownTurn(): Turn {
-    if (this.isOvertaken) return 'overtaken'
-    return this.state === 'free' ? 'free' : 'first'
-  }
-
-  private setFree(): void {
-    this.state = 'free'
-    this.queue.free++
+    return this.isOvertaken ? 'overtaken' : 'first'
   }
 
   /** Returns the attempt with which the write waits, unless it is too old. */
@@ -192,20 +176,15 @@ export class QueuedWrite {
     return this.waiting?.candidate
   }
 
-  /** Moves writes up from the backlog. If only `add`s are left, it frees them all. */
+  /** Moves writes up from the backlog. */
   private refill(): void {
     const { queue } = this
-    while (queue.backlog && !queue.backlog.isEmpty && (queue.active.length < maxActive || !queue.ordered)) {
+    while (queue.backlog && !queue.backlog.isEmpty && queue.active.length < maxActive) {
       const next = queue.backlog.shift()!
       if (next.state === 'ended') continue
       next.state = 'active'
       queue.active.push(next)
       next.waiting?.wake('again')
-    }
-    if (queue.ordered) return
-    for (const add of queue.active.splice(0)) {
-      add.setFree()
-      if (add.readyCandidate()) add.waiting?.wake(add.ownTurn())
     }
   }
 

@@ -2,13 +2,25 @@ import { ConclaveError, parseJSON } from '@conclave/client'
 import type { Reply } from './attempt.js'
 
 /** The servers give these refusals only after they have looked for an earlier copy of the request. */
-export const remembered = ['conflict', 'locked', 'stale_fence', 'not_holder', 'lock_timeout', 'wrong_type', 'not_found']
+export const remembered = [
+  'conflict',
+  'locked',
+  'stale_fence',
+  'not_holder',
+  'lock_timeout',
+  'wrong_type',
+  'not_found',
+  'no_session',
+]
 /** The end of the session leaves no lock, whatever an earlier copy has done. */
-export const settleLocks = [...remembered, 'no_session', 'session_ended']
+export const settleLocks = [...remembered, 'session_ended']
 
 /** Reports whether a node itself has refused a request for good. A proxy's own page has the code `unavailable`. */
 export const isFinalRefusal = (error: unknown): error is ConclaveError =>
   error instanceof ConclaveError && error.retry === 'never' && error.code !== 'unavailable'
+
+/** Reports whether an attempt has ended because its node fell silent. */
+export const isSilence = (error: unknown) => error instanceof ConclaveError && error.details.reason === 'silent'
 
 export const unknownOutcome = (message: string) =>
   new ConclaveError('unknown_outcome', `${message}; the write may have been applied`, 'unknown')

@@ -12,7 +12,7 @@ export type Kind = 'reads' | 'writes' | 'locked' | 'acquires' | 'renewals' | 're
 export const maxInFlight = 256
 /**
  * Bounds the calls of one `RoomQueue` that are in flight or between two attempts. Without it, an outage would let all
- * queued writes start, and the room would have to store a floor for each.
+ * queued writes start, and the cluster would have to keep a record for each.
  */
 export const maxStarted = 2 * maxInFlight
 /** Bounds the calls that wait for locks that others hold. Each has a connection of its own. */
@@ -123,6 +123,13 @@ export class Ticket {
     queue.rooms.set(name, this.room)
   }
 
+  /** Takes a slot if the call need not queue. While one is free, only the calls of a full room wait. */
+  takeFreeSlot(): boolean {
+    if (this.queue.inFlight >= maxInFlight || this.room.started >= maxStarted) return false
+    this.occupy()
+    return true
+  }
+
   /**
    * Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain, or when
    * the signal aborts.
@@ -130,12 +137,8 @@ export class Ticket {
   takeSlot(left: number, signal?: AbortSignal): boolean | Promise<boolean> {
     if (this.hasSlot) return true
     if (signal?.aborted) return false
+    if (this.takeFreeSlot()) return true
     const { queue, room } = this
-    // While a slot is free, only the calls of a full room wait.
-    if (queue.inFlight < maxInFlight && room.started < maxStarted) {
-      this.occupy()
-      return true
-    }
     const patience = patienceFor(left)
     let wait: { until: number; end: (granted: boolean) => void } | undefined
     const line = this.hasStarted ? queue.retries : room.waiting

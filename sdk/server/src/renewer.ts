@@ -5,7 +5,8 @@ import { interpret } from './outcome.js'
 import { maxInFlight } from './queue.js'
 import { canShare } from './runtime.js'
 import { stopwatch } from './time.js'
-import { bearer, type Transport } from './transport.js'
+import { bearer } from './token-function.js'
+import type { Transport } from './transport.js'
 
 const maxBytes = 32 * 1024
 const envelope = '{"locks":[]}'

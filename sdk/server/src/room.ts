@@ -1,6 +1,6 @@
 import type { By, MessageOf, PeerOf, RoleOf, SendOptions, TopicOf } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { copy, hasCode, segment } from './input.js'
+import { badRequest, copy, hasCode, segment } from './input.js'
 import { type Checked, checkOptions } from './options.js'
 import { ServerStore } from './store.js'
 
@@ -10,7 +10,7 @@ export interface OpenOptions<S> {
   state?: Partial<S>
   /**
    * Makes the room persistent: it keeps its data when everybody has left. This also applies to a live session. Default:
-   * the handle's `lasting`, unless `linger` or `idleTimeout` is given.
+   * the handle's `lasting`. A handle that has it refuses `false`, `linger` and `idleTimeout`.
    */
   lasting?: boolean
   /** With `lasting`: the inactivity that ends the session; 0 means never. Default: the profile's, or never. */
@@ -64,8 +64,13 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
     checkOptions('open', options, ['state', 'lasting', 'silence', 'linger', 'grace', 'idleTimeout', 'profile', 'keep'])
     const { state, silence, linger, grace, idleTimeout, ...rest } = options
     const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout }
-    const choosesLifetime = linger !== undefined || idleTimeout !== undefined
-    const lasting = rest.lasting ?? (choosesLifetime ? undefined : this.#api.options.lasting)
+    if (this.#api.options.lasting && (rest.lasting === false || linger !== undefined || idleTimeout !== undefined)) {
+      throw badRequest(
+        'open: the handle declares the room persistent, but lasting: false, linger and idleTimeout are for a temporary ' +
+          'one; leave them out, or use a handle without lasting',
+      )
+    }
+    const lasting = rest.lasting ?? this.#api.options.lasting
     const body = { ...rest, ...times, lasting, stores: state && { default: state } }
     const { session } = await this.#api.change<RoomInfo>({ method: 'PUT', body, returns: 'session' })
     return { session }

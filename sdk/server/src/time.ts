@@ -1,5 +1,8 @@
 export const sleep = (ms: number) => new Promise<void>(done => setTimeout(done, ms))
 
+/** Like `sleep`, but the process may exit meanwhile. */
+export const sleepInBackground = (ms: number) => new Promise<void>(done => Object(setTimeout(done, ms)).unref?.())
+
 /** Waits for a promise, and resolves to `undefined` if it takes longer than `ms` milliseconds. */
 export function atMost<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {

@@ -121,10 +121,13 @@ function refuseComputed(op?: Clause) {
 /** The most conditions of a transaction, and the most operations of each branch. */
 const maxSteps = 128
 
-/** The entries that a failed commit has returned, all of one revision, by `idOf`. An absent key has `undefined`. */
-type Known = Map<string, Entry | undefined>
+/** What the servers have shown at one revision, by `idOf`. An absent key has `undefined`. */
+class Known {
+  readonly entries = new Map<string, Entry | undefined>()
+  readonly lists = new Map<string, List<Entry>>()
+}
 
-const idOf = ({ room, store, key }: Clause) => JSON.stringify([room, store, key])
+const idOf = ({ room, store, key, prefix }: Clause) => JSON.stringify([room, store, key ?? prefix])
 
 /** One run of a transaction's function. The first of its attempts is for the store of the transaction. */
 class Run {
@@ -143,7 +146,7 @@ class Run {
 
   /**
    * Checks that the reads form a consistent snapshot, and with `write` also applies the writes. After a conflict, it
-   * returns the keys that were read, as they are now (W13 of writing-a-client.md).
+   * returns what was read, as it is now (W13 of writing-a-client.md).
    */
   async commit(write: boolean): Promise<Known | undefined> {
     this.over = true
@@ -158,15 +161,23 @@ class Run {
     refuseTooMany(conditions.length, operations.length)
     const keys = conditions.filter(read => 'key' in read)
     const otherwise = keys.map(({ room, store, key }) => ({ do: 'get', room, store, key }))
+    const lists = conditions.filter(read => 'prefix' in read)
+    // If only the lists are conditions, a change of a key leaves them known, and the next run needs no request.
+    const comparesKeys = !operations.length && lists.length > 0
+    const transaction = comparesKeys ? { conditions: lists, operations: otherwise } : { conditions, operations }
     const others = [...this.rooms].filter(([name, asked]) => name !== this.api.room && (asked.session || asked.lasting))
     const rooms = others.length ? Object.fromEntries(others) : undefined
     try {
       const api = this.api.with(this.rooms.get(this.api.room) ?? {})
-      const { applied, results } = await api.txn({ conditions, operations, otherwise, rooms })
-      return applied ? undefined : knownFrom(otherwise, results)
+      const { applied, results } = await api.txn({ ...transaction, otherwise, rooms })
+      if (!applied) return knownFrom(otherwise, results)
+      if (!comparesKeys || keys.every((read, i) => read.rev === (results[i]?.entry as Entry | null)?.rev)) return undefined
+      const known = knownFrom(otherwise, results)
+      for (const attempt of this.attempts) await attempt.copyLists(known)
+      return known
     } catch (error) {
       if (operations.length || !hasCode(error, 'no_session')) throw error
-      return conditions.some(read => read.rev || read.count) ? new Map() : undefined // a room without a session is empty
+      return conditions.some(read => read.rev || read.count) ? new Known() : undefined // a room without a session is empty
     }
   }
 }
@@ -182,11 +193,11 @@ function refuseTooMany(reads: number, writes: number): void {
 }
 
 function knownFrom(gets: Clause[], results: Clause[]): Known {
-  const known: Known = new Map()
+  const known = new Known()
   for (const [i, get] of gets.entries()) {
     const entry = results[i]?.entry as Entry | null | undefined
     // The response to a repeat lacks an entry that has changed since.
-    if (entry !== undefined) known.set(idOf(get), entry ?? undefined)
+    if (entry !== undefined) known.entries.set(idOf(get), entry ?? undefined)
   }
   return known
 }
@@ -235,9 +246,23 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
   private fetch(key: string): Promise<Entry | undefined> {
     const { known, sources } = this.run
     const id = idOf({ room: this.otherRoom, store: this.store, key })
-    const read = known.has(id) ? Promise.resolve(known.get(id)) : this.api.entry(this.store, key)
-    sources.add(known.has(id) ? known : read)
+    const read = known.entries.has(id) ? Promise.resolve(known.entries.get(id)) : this.api.entry(this.store, key)
+    sources.add(known.entries.has(id) ? known : read)
     return read
+  }
+
+  private fetchList(prefix: string): Promise<List<Entry>> {
+    const { known, sources } = this.run
+    const list = known.lists.get(idOf({ room: this.otherRoom, store: this.store, prefix }))
+    const read = list ? Promise.resolve(list) : this.api.entries(this.store, prefix)
+    sources.add(list ? known : read)
+    return read
+  }
+
+  /** Adds the lists that were read to what is known, once the servers have confirmed them. */
+  async copyLists(known: Known): Promise<void> {
+    const { otherRoom: room, store } = this
+    for (const [prefix, read] of this.lists) known.lists.set(idOf({ room, store, prefix }), await read)
   }
 
   async get(key: string): Promise<any> {
@@ -247,8 +272,7 @@ export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Reco
   }
 
   async entries(prefix: string): Promise<any[]> {
-    if (!this.lists.has(prefix)) this.lists.set(prefix, this.api.entries(this.store, prefix))
-    this.run.sources.add(this.lists.get(prefix)!)
+    if (!this.lists.has(prefix)) this.lists.set(prefix, this.fetchList(prefix))
     const writes = [...this.operations]
     const values = new Map((await this.lists.get(prefix)!).items.map(entry => [entry.key, entry.value]))
     for (const op of writes) {
@@ -328,7 +352,7 @@ export async function transact<T>(api: RoomApi, store: string, work: (tx: Attemp
   const session = api.inOneSession()
   let known: Known | undefined
   for (let conflicts = 1; ; conflicts++) {
-    const run = new Run(session, known ?? new Map())
+    const run = new Run(session, known ?? new Known())
     let outcome: { result: T } | { error: unknown }
     try {
       outcome = { result: await work(new Attempt(session, store, run)) }
@@ -350,7 +374,7 @@ export async function transact<T>(api: RoomApi, store: string, work: (tx: Attemp
       )
     }
     if (conflicts > 2) {
-      known = undefined // after the pause it would be old, and so cause the next conflict
+      if (run.operations.length) known = undefined // after the pause it would be old, and so cause the next conflict
       await sleep(backoff(Math.min(conflicts - 3, 5)))
     }
   }

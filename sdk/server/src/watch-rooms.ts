@@ -6,8 +6,8 @@ import { type RoomPrefix, selection } from './list-rooms.js'
 import { checkOptions } from './options.js'
 import { interpret, isFinalRefusal } from './outcome.js'
 import { backoff, sleep, stopwatch, unlessAborted } from './time.js'
-import { askForToken } from './token-function.js'
-import { bearer, type Transport } from './transport.js'
+import { askForToken, bearer, isRevoked, revokedFor } from './token-function.js'
+import type { Transport } from './transport.js'
 
 /** What to watch in each room. Without options, that is everything. The start and end of a session always arrive. */
 export interface WatchRoomsOptions {
@@ -93,6 +93,8 @@ class RoomsWatch {
   private lastId?: string
   private failures = 0
   private unreadable = 0
+  /** Since the last frame, the watch has waited for the second of a revocation to pass. */
+  private hasOutwaitedRevocation = false
   /** From the end of a stream to the next frame: the latest failure, and the timer that logs it. */
   private outage?: { cause: ConclaveError; timer: ReturnType<typeof setTimeout> }
 
@@ -120,9 +122,11 @@ class RoomsWatch {
       this.signal.throwIfAborted()
       // The token may have expired on its way, so the token function gets a second chance.
       const mayBeStale: boolean = error.code === 'unauthenticated' && !(wasRefused && this.failures > 0)
+      const outwaits = isRevoked(error) && !options.isTokenFixed && !this.hasOutwaitedRevocation
+      this.hasOutwaitedRevocation ||= outwaits
       wasRefused = error.code === 'unauthenticated' && isFinalRefusal(error)
-      if (isFinalRefusal(error) && !mayBeStale) throw error
-      const pause = Number(error.details.retry_after_ms ?? 0) + backoff(this.failures++)
+      if (isFinalRefusal(error) && !mayBeStale && !outwaits) throw error
+      const pause = (outwaits ? revokedFor : Number(error.details.retry_after_ms ?? 0)) + backoff(this.failures++)
       if (!this.lastId && age() + pause >= options.timeout) throw error
       if (this.lastId) this.noteOutage(error)
       await unlessAborted(this.signal, sleep(pause))
@@ -175,6 +179,7 @@ class RoomsWatch {
           const frame = parseJSON(line.slice('data: '.length)) as unknown as Frame
           this.lastId = id
           this.failures = 0
+          this.hasOutwaitedRevocation = false
           if (this.outage) this.endOutage()
           if (frame.events) this.unreadable = 0
           for (const update of this.copy.receive(frame)) {

@@ -37,7 +37,7 @@ function fakeNode({ before = turn, refuse = () => [], after }: Script = {}) {
     const parts: any[] = body.requests ?? [{ body, headers: { 'Idempotency-Key': headers.get('Idempotency-Key') } }]
     const values = parts.map(({ body }) => body.then[0].value ?? body.then[0].by)
     requests.push(values)
-    tokens.push(`${headers.get('Authorization')}`)
+    tokens.push(...parts.map(part => part.headers.Authorization ?? headers.get('Authorization')))
     await before(values)
     const refusals = refuse(values)
     const responses = parts.map((part, i) => {
@@ -90,30 +90,14 @@ test.each(range(10))('the order holds through lost responses and refused parts (
   expect(applied().map(Number)).toEqual(range(200))
 })
 
-test('adds and other keys never wait, and a set waits for all earlier adds', async () => {
+test('adds keep their place, and other keys never wait', async () => {
   const { backend, applied, proceed } = holdingNode()
   const room = backend().room('r')
-  const first = room.add('n', 'first' as never)
-  await Promise.all([room.add('n', 1), room.set('other', 2), room.store('s').set('n', 3)])
-  const rest = [room.set('n', 4), room.add('n', 5)]
-  await room.set('other', 6)
+  const writes = [room.add('n', 'first' as never), room.add('n', 1), room.set('n', 2), room.add('n', 3)]
+  await Promise.all([room.set('other', 4), room.store('s').set('n', 5)])
   proceed()
-  await Promise.all([first, ...rest])
-  expect(applied()).toEqual([1, 2, 3, 6, 'first', 4, 5])
-})
-
-test('the adds behind the last set go all at once', async () => {
-  let open = 0
-  let most = 0
-  const before = async (values: unknown[]) => {
-    open += values.length
-    most = Math.max(most, open)
-    await turn().then(turn)
-    open -= values.length
-  }
-  const room = fakeNode({ before }).backend().room('r')
-  await Promise.all([room.set('n', 0), ...range(250).map(i => room.add('n', i))])
-  expect(most).toBe(250)
+  await Promise.all(writes)
+  expect(applied()).toEqual([4, 5, 'first', 1, 2, 3])
 })
 
 test('a fenced handle shares the order of the plain ones', async () => {
@@ -126,14 +110,6 @@ test('a fenced handle shares the order of the plain ones', async () => {
     await Promise.all(writes)
   })
   expect(applied()).toEqual([0, 'first', 1, 2])
-})
-
-test('a write that may open the room does not follow one that may not', async () => {
-  const { requests, backend } = fakeNode()
-  const client = backend()
-  const lasting = [false, false, true, false, true]
-  await Promise.all(lasting.map((lasting, i) => client.room('r', { lasting }).set('k', i)))
-  expect(requests).toEqual([[0], [1], [2, 3, 4]])
 })
 
 test('writes that time out while they wait are never sent, and hold up no others', async () => {
@@ -164,8 +140,16 @@ test('each write gets its token in its own context, and a slow token keeps its p
   }
   const room = backend({ token }).room('r')
   await Promise.all(['slow', 'a', 'a', 'b', 'a'].map((tenant, i) => tenants.run(tenant, () => room.set('k', i))))
-  expect(requests).toEqual([[0], [1, 2], [3], [4]])
-  expect(tokens).toEqual(['Bearer slow', 'Bearer a', 'Bearer b', 'Bearer a'])
+  expect(requests).toEqual([[0, 1, 2, 3, 4]])
+  expect(tokens).toEqual(['slow', 'a', 'a', 'b', 'a'].map(tenant => `Bearer ${tenant}`))
+})
+
+test('the writes of different keys share no batch unless they have the same token', async () => {
+  const tenants = new AsyncLocalStorage<string>()
+  const { requests, backend } = fakeNode()
+  const room = backend({ token: () => tenants.getStore()! }).room('r')
+  await Promise.all(range(8).map(i => tenants.run(`t${i % 2}`, () => room.set(`k${i}`, i))))
+  expect(requests).toEqual([[0], [1], [2, 4, 6], [3, 5, 7]])
 })
 
 test('writes that have waited long get new tokens together, and still go in full batches', async () => {

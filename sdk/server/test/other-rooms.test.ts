@@ -35,6 +35,19 @@ test('a transaction runs again if another room or store has changed', async () =
   expect([await a.get('n'), await b.get('n')]).toEqual([undefined, 112])
 })
 
+test('a transaction that only reads finishes however busy its keys are, but not on an outdated list', async () => {
+  const [a, b] = [await open('quiet', { 'seat/1': 1 }), await open('busy', { bid: 0 })]
+  let runs = 0
+  const seen = await a.transact(async tx => {
+    const seats = (await tx.entries('seat/')).length + (await tx.room('closed').entries('seat/')).length
+    const values = [seats, await tx.room('busy').get('bid'), await tx.room('closed').get('absent')]
+    if (++runs === 1) await a.set('seat/2', 2)
+    await b.add('bid', 1)
+    return values
+  })
+  expect([runs, seen]).toEqual([3, [2, 2, undefined]])
+})
+
 test('each key gets the fence of the lock in its own room', async () => {
   const [services, game] = [await open('services'), await open('game')]
   const both = (store: ServerStore) =>
@@ -75,15 +88,15 @@ test('an absent name or store is refused', async () => {
   }
 })
 
-test('open obeys the lasting of its handle, unless it chooses another lifetime', async () => {
+test('open obeys the lasting of its handle, and refuses another lifetime', async () => {
   const lifetimes = []
   const choices = [{}, { silence: 0 }, { lasting: false }, { linger: 60_000 }, { idleTimeout: 60_000 }]
   for (const [i, options] of choices.entries()) {
     const room = backend.room(`declared-${i}`, { lasting: true })
-    await room.open(options)
-    lifetimes.push(!!(await room.info())?.lasting)
+    const refusal = await room.open(options).catch(error => error)
+    lifetimes.push(refusal.code ?? (await room.info())?.lasting)
   }
-  expect(lifetimes).toEqual([true, true, false, false, false])
+  expect(lifetimes).toEqual([true, true, 'bad_request', 'bad_request', 'bad_request'])
 })
 
 test('the options of tx.room also apply to the room of the transaction', async () => {

@@ -13,12 +13,13 @@ test.each([
   [node('locked'), false],
   [node('stale_fence'), false],
   [node('wrong_type'), false],
+  [node('no_session'), false],
   [node('unavailable', 'safe'), true],
   [node('rate_limited', 'safe'), true],
   [node('bad_request'), true],
   [node('unauthenticated'), true],
   [node('forbidden'), true],
-  [node('no_session'), true],
+  [node('session_ended'), true],
   [node('limit_exceeded'), true],
   [page(200), true],
   [page(301), true],
@@ -37,12 +38,12 @@ test.each([
   [node('unavailable', 'safe'), 'unavailable'],
 ])('a write that got %j is not repeated after the machine has slept', async ({ status, text }, code) => {
   vi.useFakeTimers({ toFake: ['Date'] })
-  const fetch = vi.fn(async () => new Response(text, { status }))
+  const fetch = vi.fn(async (url: string) => new Response(text, { status: url.endsWith('/seals') ? 404 : status }))
   const token = () => {
     if (fetch.mock.calls.length) vi.setSystemTime(Date.now() + 600_000)
     return 'token'
   }
   const room = createBackend({ servers: 'http://a', token, fetch }).room('r')
   await expect(room.add('n', 1)).rejects.toMatchObject({ code })
-  expect(fetch).toHaveBeenCalledOnce()
+  expect(fetch.mock.calls.filter(([url]) => url.endsWith('/txn'))).toHaveLength(1)
 })

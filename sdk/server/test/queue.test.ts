@@ -42,7 +42,7 @@ function crowded(respond: (key: string) => ReturnType<typeof reply> = () => repl
     const { host, pathname } = new URL(url)
     if (pathname === '/v1/batch') return reply(404, {})
     const key: string = JSON.parse(`${init.body ?? '{}'}`).then?.[0]?.key ?? `${init.method} ${pathname}`
-    requests.push({ host, key, sequence: new Headers(init.headers).get('Idempotency-Key')?.split('.')[0] })
+    requests.push({ host, key, sequence: new Headers(init.headers).get('Idempotency-Key')?.split('~')[1] })
     if (key !== 'held') return respond(key)
     await new Promise<void>(proceed => held.push(proceed))
     return reply(200, success)

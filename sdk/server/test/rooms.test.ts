@@ -496,12 +496,12 @@ describe('a backend', () => {
   })
 
   test('numbers its writes, and asks for the rest of a wait', async () => {
-    const sent: { key: string; floor: number; wait?: number }[] = []
+    const sent: { key: string; wait?: number }[] = []
     const lossy = async (url: string, init: RequestInit) => {
       const headers = new Headers(init.headers)
       const key = headers.get('Idempotency-Key')
       const wait = JSON.parse(`${init.body ?? '{}'}`).wait_ms
-      if (key) sent.push({ key, floor: Number(headers.get('Idempotency-Floor')), wait })
+      if (key) sent.push({ key, wait })
       if (sent.length === 2) throw new Error('cut')
       if (sent.length === 3) await holder.release()
       return fetch(url, init)
@@ -513,8 +513,8 @@ describe('a backend', () => {
     expect(sent[0]!.wait).toBe(0)
     expect(sent[2]!.wait).toBeGreaterThan(0)
     expect(sent[2]!.wait).toBeLessThan(30_000)
-    expect(new Set(sent.map(s => s.key.split('.')[0])).size).toBe(1)
-    expect(new Set(sent.map(s => s.floor)).size).toBe(sent.length)
+    expect(new Set(sent.map(s => s.key.split('~')[1])).size).toBe(1)
+    expect(new Set(sent.map(s => s.key)).size).toBe(sent.length)
   })
 })
 

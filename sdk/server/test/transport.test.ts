@@ -54,14 +54,14 @@ function recording(header: string, options: Partial<BackendOptions>) {
   return { values, backend: createBackend({ servers: 'http://127.0.0.1:1', fetch, ...options }) }
 }
 
-test('a room sees only as many sequences as it has concurrent writes', async () => {
+test('a backend uses only as many sequences as it has concurrent writes, whichever rooms they write', async () => {
   const { values, backend } = recording('Idempotency-Key', { token: 'token' })
   const write = async (_: unknown, writer: number) => {
-    for (let i = 0; i < 10; i++) await backend.room(`room ${writer % 8}`).set(`k${writer}`, i)
+    for (let i = 0; i < 10; i++) await backend.room(`room ${writer} ${i}`).set(`k${writer}`, i)
   }
   await Promise.all(Array.from({ length: 16 }, write))
   expect(new Set(values).size).toBe(160)
-  expect(new Set(values.map(key => key.split('.')[0])).size).toBe(2)
+  expect(new Set(values.map(key => key.split('~')[1])).size).toBe(16)
 })
 
 test("a backend reuses its own token only within its second", async () => {
