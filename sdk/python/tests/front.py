@@ -15,7 +15,6 @@ _FORWARDED = (
     "Authorization",
     "Content-Type",
     "Idempotency-Key",
-    "Idempotency-Floor",
     "Conclave-Session",
     "Conclave-Fences",
 )

@@ -108,5 +108,6 @@ async def test_a_retry_of_a_wait_has_the_next_number_and_the_rest_of_the_wait(no
         front.before = None
         await (await working).release()
     first, wait, retry = (seen.parts[0] for seen in front.seen[:3])
-    assert int(retry["headers"]["Idempotency-Floor"]) == int(wait["headers"]["Idempotency-Floor"]) + 1
+    sequence, _, number = wait["headers"]["Idempotency-Key"].rpartition("~")
+    assert retry["headers"]["Idempotency-Key"] == f"{sequence}~{int(number) + 1}"
     assert first["body"]["wait_ms"] == 0 < retry["body"]["wait_ms"] < wait["body"]["wait_ms"]

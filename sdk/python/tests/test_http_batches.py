@@ -45,12 +45,13 @@ def hold_responses(front: Front) -> tuple[list[Seen], asyncio.Event]:
 
 
 async def add_all(room: AsyncRoom, count: int) -> list[int]:
-    return sorted(await asyncio.gather(*(room.add("n") for _ in range(count))))
+    """Add 1 to so many keys at once. The writes of one key would wait for each other."""
+    return await asyncio.gather(*(room.add(f"n{i}") for i in range(count)))
 
 
 async def test_a_lone_call_goes_alone_and_simultaneous_ones_share_requests(front: Front, http: AsyncRoom) -> None:
     await http.set("n", 0)
-    assert await add_all(http, 100) == list(range(1, 101))
+    assert await add_all(http, 100) == [1] * 100
     assert (front.seen[0].is_batch, sorted(front.sizes)) == (False, [1, 4, 32, 32, 32])
 
 
@@ -131,8 +132,8 @@ async def test_a_batch_with_a_refused_token_gets_a_fresh_one(tmp_path: Path) -> 
             Front(cluster.servers[0]) as front,
             AsyncClient(front.url, token=lambda: next(tokens, fresh), timeout=PATIENCE) as client,
         ):
-            assert await add_all(client.room("r", lasting=True), 3) == [1, 2, 3]
-            assert await add_all(client.room("r"), 3) == [4, 5, 6]
+            assert await add_all(client.room("r", lasting=True), 3) == [1] * 3
+            assert await add_all(client.room("r"), 3) == [2] * 3
     assert front.sizes[0] == front.sizes[-1] == 3
 
 
@@ -166,16 +167,19 @@ async def test_a_call_that_times_out_before_the_connection_is_not_applied(
 async def test_a_call_keeps_its_own_timeout_and_cancellation(front: Front, http: AsyncRoom) -> None:
     await http.set("n", 0)  # opens the connection
     applied, proceed = hold_responses(front)
-    hasty, cancelled, patient = (asyncio.create_task(http.add("n", timeout=t)) for t in (0.2, PATIENCE, PATIENCE))
+    hasty, cancelled, patient = (
+        asyncio.create_task(http.add(f"n{i}", timeout=t)) for i, t in enumerate((0.2, PATIENCE, PATIENCE))
+    )
     with pytest.raises(ConclaveError, match="unknown_outcome"):
         await hasty
     await until(lambda: applied)
     cancelled.cancel()
     await asyncio.wait([cancelled])
     proceed.set()
-    assert await patient in (1, 2, 3)
-    assert await add_all(http, 2) == [4, 5]
-    assert front.sizes == [1, 3, 2]
+    assert await patient == 1
+    await http.set("n", 1)  # waits for the seals
+    assert await add_all(http, 2) == [2, 2]
+    assert [len(seen.parts) for seen in front.seen if seen.path != "/v1/seals"] == [1, 3, 1, 2]
 
 
 async def test_a_grant_that_arrives_after_its_call_was_cancelled_is_released(
@@ -246,7 +250,7 @@ async def test_calls_go_singly_behind_a_proxy_that_refuses_batches(
         return web.Response(status=status, text="a page") if status else DROP
 
     front.before = refuse
-    assert await add_all(http, 5) + await add_all(http, 5) == list(range(1, 11))
+    assert await add_all(http, 5) + await add_all(http, 5) == [1] * 5 + [2] * 5
     assert front.sizes == [5] + [1] * 10
 
 
@@ -256,7 +260,7 @@ async def test_a_batch_without_memory_goes_singly_and_causes_no_pause(front: Fro
         return web.json_response(problem, status=413) if seen.is_batch else None
 
     front.before = refuse
-    assert await add_all(http, 2) + await add_all(http, 2) == [1, 2, 3, 4]
+    assert await add_all(http, 2) + await add_all(http, 2) == [1, 1, 2, 2]
     assert front.sizes == [2, 1, 1] * 2
 
 
@@ -272,7 +276,7 @@ async def test_only_the_node_without_batches_gets_single_calls_and_only_for_a_wh
             transport._server = server
             await add_all(room, 3)
         monkeypatch.setattr("conclave._http_batch.now", lambda: math.inf)
-        assert await add_all(room, 3) == [10, 11, 12]
+        assert await add_all(room, 3) == [4] * 3
     assert (old.sizes, front.sizes, transport._moves) == ([3, 1, 1, 1, 1, 1, 1, 3, 1, 1, 1], [3], 0)
 
 

@@ -70,36 +70,20 @@ async def test_a_large_write_keeps_its_place(front: Front, http: AsyncRoom) -> N
     assert sent(front) == [[0], [1, 2], [large], [4, 5]]
 
 
-async def test_only_sets_wait_and_are_waited_for(front: Front, http: AsyncRoom) -> None:
-    proceed = hold(front, 100)
-    writes = [asyncio.create_task(http.add("n", 100))]
+async def test_adds_keep_their_place_and_other_keys_never_wait(front: Front, http: AsyncRoom) -> None:
+    proceed = hold(front, 10)
+    writes = [asyncio.create_task(http.add("n", 10))]
     await until(lambda: front.seen)
-    assert await http.add("n", 1) == 1
-    writes += [asyncio.create_task(http.set("n", 4)), asyncio.create_task(http.add("n", 5))]
-    await asyncio.gather(http.set("other", 2), http.store("s").set("n", 3), http.change("n", lambda n: n + 1))
+    writes += [asyncio.create_task(http.add("n", -10, min=0)), asyncio.create_task(http.add("n", 5))]
+    await asyncio.gather(http.set("other", 2), http.store("s").set("n", 3), http.change("n", lambda n: n + 1, 0))
     proceed.set()
-    assert await asyncio.gather(*writes) == [102, None, 9]
-
-
-async def test_the_adds_behind_the_last_set_go_all_at_once(front: Front, http: AsyncRoom) -> None:
-    proceed = hold(front, 1)
-    writes = asyncio.gather(http.set("n", 0), *(http.add("n") for _ in range(200)))
-    await until(lambda: sum(front.sizes) == 201)
-    proceed.set()
-    await writes
+    assert await asyncio.gather(*writes) == [11, 1, 6]
 
 
 async def test_a_fenced_handle_shares_the_order(front: Front, http: AsyncRoom) -> None:
     async with http.fenced("lock", ttl=PATIENCE) as held:
         await asyncio.gather(http.set("k", 0), held.set("k", 1), http.set("k", 2, ttl=PATIENCE), held.set("k", 3))
     assert sent(front) == [[0], [1, 2, 3]]
-
-
-async def test_a_write_that_may_open_the_room_does_not_follow_one_that_may_not(front: Front, name: str) -> None:
-    async with AsyncClient(front.url, timeout=PATIENCE) as client:
-        handles = [client.room(name, lasting=lasting) for lasting in (False, False, True, False, True)]
-        await asyncio.gather(*(room.set("k", i) for i, room in enumerate(handles)), return_exceptions=True)
-    assert sent(front) == [[0], [1], [2, 3, 4]]
 
 
 async def test_writes_that_give_up_waiting_are_never_sent(front: Front, http: AsyncRoom) -> None:
@@ -146,8 +130,10 @@ async def test_each_write_has_its_token_and_a_slow_one_keeps_its_place(front: Fr
     async with AsyncClient(front.url, token=token, timeout=PATIENCE) as client:
         room = client.room(backend.name)
         await asyncio.gather(*(write(room, tenant, i) for i, tenant in enumerate(["slow", "a", "a", "b"])))
-    assert sent(front) == [[0], [1, 2], [3]]
-    assert [seen.token for seen in front.seen] == ["Bearer slow", "Bearer a", "Bearer b"]
+    assert sent(front) == [[0, 1, 2, 3]]
+    assert front.seen[0].token == "Bearer slow"
+    own = [part["headers"].get("Authorization") for part in front.seen[0].parts]
+    assert own == [None, "Bearer a", "Bearer a", "Bearer b"]
 
 
 async def test_a_write_whose_token_comes_too_late_gives_up_its_place(front: Front, backend: BlockingRoom) -> None:

@@ -19,8 +19,8 @@ def node(code, retry="never"):
 @pytest.mark.parametrize(
     ("response", "unknown"),
     [
-        *[(node(code), False) for code in ("conflict", "locked", "stale_fence", "wrong_type")],
-        *[(node(code), True) for code in ("bad_request", "unauthenticated", "no_session", "limit_exceeded")],
+        *[(node(code), False) for code in ("conflict", "locked", "stale_fence", "wrong_type", "no_session")],
+        *[(node(code), True) for code in ("bad_request", "unauthenticated", "session_ended", "limit_exceeded")],
         *[(node(code, "safe"), True) for code in ("unavailable", "rate_limited")],
         *[((status, b"a page"), True) for status in (200, 301, 404, 429, 502)],
     ],
@@ -28,7 +28,8 @@ def node(code, retry="never"):
 def test_only_a_remembered_response_settles_an_unsure_attempt(response, unknown):
     with pytest.raises(ConclaveError) as last:
         interpret("http://a", *response, {})
-    assert (verdict(last.value, unsure=True).retry == "unknown") == unknown
+    error = verdict(last.value, unsure=True)
+    assert (error.retry == "unknown", error.code == "unknown_outcome") == (unknown, unknown)
     assert verdict(last.value, unsure=False).retry != "unknown"
 
 

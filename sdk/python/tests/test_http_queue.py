@@ -27,7 +27,7 @@ class Crowded:
         body = await request.json() if request.can_read_body else {}
         key = body["then"][0]["key"] if body.get("then") else request.method
         self.requests.append(key)
-        self.sequences.add(request.headers.get("Idempotency-Key", "").partition(".")[0])
+        self.sequences.add(request.headers.get("Idempotency-Key", "").rpartition("~")[0])
         self.connections.add(request.transport)
         if key == "held":
             await self.proceed.acquire()
@@ -179,7 +179,7 @@ async def test_a_room_that_refuses_writes_gets_few_sequences_and_delays_no_other
         await crowded.client.room("quiet").set("other", 1)
         crowded.refused.clear()
     await crowded.finish()
-    assert len(crowded.sequences) == 2 * BOUND
+    assert len(crowded.sequences) == 2 * BOUND + 1  # one is the quiet room's
 
 
 async def test_the_token_is_fetched_after_the_slot_and_a_hanging_function_keeps_none(crowded, monkeypatch):

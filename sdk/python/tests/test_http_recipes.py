@@ -14,20 +14,17 @@ from nodes import PACKAGE, SECRET, eventually, start
 from conclave import ConclaveError, LockLost, _http_keys
 
 
-def test_a_room_sees_only_as_many_sequences_as_it_has_concurrent_writes():
-    def write(room):
-        with (
-            _http_keys.borrowed_keys(f"/v1/rooms/{room}") as first,
-            _http_keys.borrowed_keys(f"/v1/rooms/{room}/txn") as second,
-        ):
-            return [keys.next()["Idempotency-Key"] for keys in (first, second) for _ in range(100)]
+def test_threads_use_only_as_many_sequences_as_they_have_concurrent_writes():
+    def write(_):
+        keys = _http_keys.Keys.borrow()
+        taken = [keys.next_key() for _ in range(100)]
+        keys.give_back()
+        return taken
 
-    keys = write("first")
-    with _http_keys.borrowed_keys("/v1/rooms/busy/txn"), ThreadPoolExecutor(8) as threads:
-        keys += [key for some in threads.map(write, range(32)) for key in some]
+    with ThreadPoolExecutor(8) as threads:
+        keys = [key for some in threads.map(write, range(32)) for key in some]
     assert len(set(keys)) == len(keys)
-    assert len({key.partition(".")[0] for key in keys}) == 2
-    assert not _http_keys._borrowers
+    assert len({key.split("~")[1] for key in keys}) <= 8
 
 
 async def test_a_shared_lock_has_many_holders_with_their_data(http, backend):

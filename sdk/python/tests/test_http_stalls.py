@@ -31,8 +31,8 @@ async def test_a_lost_batch_of_writes_does_not_make_other_kinds_go_singly(node: 
 
     async with Front(node.servers[0]) as front, AsyncClient(front.url, timeout=PATIENCE) as client:
         room, front.before = client.room(backend.name), lose_writes
-        await asyncio.gather(*(room.add("n") for _ in range(3)))
-        assert await asyncio.gather(*(room.get("n") for _ in range(3))) == [3, 3, 3]
+        await asyncio.gather(*(room.add(key) for key in "abc"))
+        assert await asyncio.gather(*(room.get(key) for key in "abc")) == [1, 1, 1]
     assert front.sizes == [3, 1, 1, 1, 3]
 
 

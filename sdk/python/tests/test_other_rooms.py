@@ -96,22 +96,38 @@ def test_a_transaction_keeps_the_writes_of_all_threads(backend, other):
     assert other.to_dict() == {f"k{n}": n for n in range(64)}
 
 
-@pytest.mark.parametrize(
-    ("options", "lasting"),
-    [
-        ({}, True),
-        ({"silence": 0}, True),
-        ({"lasting": False}, False),
-        ({"linger": 60}, False),
-        ({"idle_timeout": 60}, False),
-    ],
-)
-def test_open_obeys_the_lasting_of_its_handle_unless_it_chooses_another_lifetime(node, name, options, lasting):
+@pytest.mark.parametrize("options", [{"lasting": False}, {"linger": 60}, {"idle_timeout": 60}])
+def test_a_handle_with_lasting_refuses_a_temporary_lifetime(node, name, options):
+    room = node.client.room(name, lasting=True)
+    with pytest.raises(ConclaveError, match=r"bad_request.*persistent"):
+        room.open(**options)
+    assert room.info() is None
+
+
+def test_a_transaction_that_only_reads_finishes_however_busy_its_keys_are(node, backend):
+    busy, runs = node.client.room(f"{backend.name}-busy", lasting=True), []
+    backend.set("seat/1", 1)
+    busy.set("bid", 0)
+
+    def read(tx):
+        closed = tx.room(f"{backend.name}-closed")
+        seen = len(tx.to_dict("seat/") | closed.to_dict("seat/")), tx.room(busy.name).get("bid"), closed.get("absent")
+        runs.append(seen)
+        if len(runs) == 1:
+            backend.set("seat/2", 2)
+        busy.add("bid")
+        return seen
+
+    assert (backend.transact(read), len(runs)) == ((2, 2, None), 3)
+
+
+@pytest.mark.parametrize("options", [{}, {"silence": 0}])
+def test_open_obeys_the_lasting_of_its_handle(node, name, options):
     room = node.client.room(name, lasting=True)
     assert room.info() is None
     room.open(state={"n": 1}, **options)
     info = room.info()
-    assert (info.room, info.lasting, info.counts["keys"]) == (name, lasting, 1)
+    assert (info.room, info.lasting, info.counts["keys"]) == (name, True, 1)
 
 
 def test_the_options_of_tx_room_also_apply_to_the_room_of_the_transaction(node, name):

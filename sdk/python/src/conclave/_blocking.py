@@ -259,7 +259,7 @@ class BlockingRoom(BlockingStore):
         Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default).
         `state` is the first content of the default store, and is ignored if the room has a session. With `lasting`,
         `silence` is the inactivity in seconds that ends the session. It is the profile's by default, and 0 means never.
-        `lasting` defaults to that of the handle, unless you pass `idle_timeout` or `linger`. The other arguments are
+        A handle with `lasting` implies it, and refuses `False`, `idle_timeout` and `linger`. The other arguments are
         those of `join`.
         """
         finish(self._remote.open(lasting, idle_timeout, grace, linger, profile, state, silence))

@@ -7,7 +7,7 @@ from typing import Protocol
 
 from ._arguments import present
 from ._clock import Clock
-from ._credentials import Credentials
+from ._credentials import Credentials, is_revoked
 from ._errors import ConclaveError, describe, from_wire, log, retry_after, session_ended, unavailable
 from ._json import Object, dumps, loads
 from ._link import Link
@@ -27,10 +27,8 @@ _ATTEMPT_TIMEOUT = 10
 _FIRST_HELLO_TIMEOUT = 5  # so that a join has time for a second server
 _RESPONSE_TIMEOUT = 3
 _PING_TIMEOUT = 2
-_LEAVE, _GIVE_UP, _DRAINING = 1000, 4000, 4002
+_LEAVE, _GIVE_UP, _DRAINING, _UNAUTHENTICATED = 1000, 4000, 4002, 4100
 # After the crash of a node, the holders of locks and claims reconnect first (C14).
-_NEWEST_FEATURE = "socket_floors"  # the last one that servers of 0.15.0 have gained
-_TOO_OLD = "the servers are too old for this client: upgrade them, and finish the upgrade"
 _BYSTANDER_DELAY = 0.3
 _HOLDER_BACKOFF = 0.26  # the jitter keeps it below 400 ms
 _FINAL_CODES = {
@@ -232,9 +230,6 @@ class Connection:
             self._welcomed(frame["ok"])
 
     def _welcomed(self, ok: Object) -> None:
-        # Only the first hello checks this. A cluster that lacks the feature later is opening older data.
-        if self.status == "connecting" and _NEWEST_FEATURE not in ok.get("features", ()):
-            raise ConclaveError("bad_request", _TOO_OLD)
         if not ok["peer_resumed"]:
             message = "this peer was away for longer than the grace period"
             gone = ConclaveError("lock_timeout", message, details={"reason": "new_peer"})
@@ -277,7 +272,7 @@ class Connection:
             self.requests.drop(ended)
             self._handler.on_session_lost(ended)
             return RedialError(ended)
-        refresh = error.code == "unauthenticated" and self._credentials.may_refresh()
+        refresh = error.code == "unauthenticated" and not is_revoked(error) and self._credentials.may_refresh()
         # A user who is back in the call may arrive before LiveKit's webhook does. Seven attempts take about 6 s.
         may_be_back = error.details.get("action") == "call" and not resumed and self._failures < 7
         if error.retry != "never" or refresh or may_be_back:
@@ -303,7 +298,9 @@ class Connection:
                 self._handler.on_frame({"reset": "unreadable"})
         if isinstance(cause, RedialError):
             pause = cause.pause
-        elif error.retry == "never":
+        elif is_revoked(error) or error.details.get("close") == _UNAUTHENTICATED:
+            pause = self._credentials.pause_after_revocation()
+        if error.retry == "never" and not (pause or isinstance(cause, RedialError)):
             self.close(error)
             return 0
         log.debug("no connection: %s", error)

@@ -1,7 +1,7 @@
 """HTTP requests with failover. A subclass makes the single exchanges, blocking or with asyncio."""
 
 import abc
-import contextlib
+import contextvars
 import http.client
 import math
 import random
@@ -9,34 +9,39 @@ import ssl
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Literal
 from urllib.parse import urlsplit
 
 from ._arguments import query_text, token_text
 from ._connection import AGENT
-from ._credentials import Token, bearer, token_failure
+from ._credentials import Chances, Token, bearer, token_failure
 from ._errors import ConclaveError, retry_after
 from ._http_batch import Message, fits_batch
-from ._http_keys import Keys, LaterKeys, borrowed_keys
-from ._http_kinds import Kind, kind_of
+from ._http_guards import FENCES, KEY, naming_guards
+from ._http_keys import Keys
+from ._http_kinds import OF_LOCKS, Kind, kind_of, room_of
 from ._http_liveness import Liveness, patience
 from ._http_names import Names
 from ._http_order import Candidate, Key, QueuedWrite, Turn
 from ._http_outcome import SESSION, NotSentError, blames_node, is_final_refusal, is_silence, verdict, wrong_shape
-from ._http_queue import Ticket, too_many_calls
+from ._http_queue import Ticket, patience_for, too_many_calls
 from ._http_repeats import Attempts, Renewal, Repeats
 from ._http_request import OrderedBatch
 from ._http_rounds import RoundOver, Rounds
+from ._http_seals import Seal, Seals
 from ._json import Object, dumps
 from ._signals import is_from_signal
 from ._time import backoff, now
+lazy from ._http_blocking import BlockingTransport, finish
 
 CONNECT_TIMEOUT = 3
 _RESPONSE_TIMEOUT = 6  # a node gives up on a request after 4 s
 _WHOLE_LIST_TIME = 60  # how much longer than the timeout its response may take
 _REPEAT_LIMIT = 300  # the servers remember a response for ten minutes, and would apply a later copy again
-_MISSED_TURNS: dict[Turn, str] = {
+_MISSED_TURNS: dict[object, str] = {
     "late": "the write timed out before its turn among the writes of its key",
     "overtaken": "the write was not retried, because a later one of its key has succeeded",
+    "unsealed": "the write timed out behind one of its room whose outcome is unknown",
 }
 
 
@@ -47,7 +52,6 @@ class Target:
     session: str | None = None
     lasting: bool = False  # a write opens a persistent session
     sticky: bool = False  # the first read sets `session`
-    spans_rooms: bool = False  # a transaction writes other rooms, so no room remembers its response
     fences: str = ""  # the header that names the locks on which a change depends
 
     def saw(self, session: str | None) -> None:
@@ -73,7 +77,12 @@ class Call:
     is_large: bool
     renewal: Renewal | None
     once: bool
+    needs_key: bool
+    rooms: tuple[str, ...]  # it waits for their seals, and gets one itself if it is abandoned; as in paths
     write: QueuedWrite | None = None  # None if the call has no order
+    keys: Keys | None = None  # borrowed for the first attempt, so that calls in a queue need none
+    token: str | None = None  # of the latest attempt that was sent
+    may_be_applied: bool = False  # an attempt is unsure, or in flight
 
     def left(self) -> float:
         return self.begun + self.timeout - now()
@@ -81,6 +90,10 @@ class Call:
     def time_for_token(self) -> float:
         """A renewal's timeout limits only its retries, so a slow token may take as long as the lease."""
         return self.renewal.ttl if self.renewal else min(self.timeout, self.left() + self.wait)
+
+    def next_key(self) -> dict[str, str]:
+        self.keys = self.keys or Keys.borrow()
+        return {KEY: self.keys.next_key()}
 
     async def take_slot(self, unsure: bool) -> None:
         """Wait for a slot. A write behind others of its key gets one only with its turn."""
@@ -90,7 +103,7 @@ class Call:
             raise verdict(too_many_calls(), unsure)
 
 
-def _missed_turn(turn: Turn, last: ConclaveError | None) -> ConclaveError:
+def _missed_turn(turn: Turn | Literal["unsealed"], last: ConclaveError | None) -> ConclaveError:
     last = last or ConclaveError("unavailable", "the nodes may be slow or down", "safe")
     return ConclaveError(last.code, f"{_MISSED_TURNS[turn]}: {last.message}", last.retry, last.details)
 
@@ -120,6 +133,8 @@ class Transport(abc.ABC):
         # How often a failure has made this client move on. It then opens new connections, because behind a load
         # balancer the old ones may all lead to the node that has failed.
         self._moves = 0
+        self._seals = Seals(self._post_seals)
+        self._courier: BlockingTransport | None = None  # carries the seals
 
     @abc.abstractmethod
     async def sleep(self, duration: float) -> None: ...
@@ -144,11 +159,16 @@ class Transport(abc.ABC):
         """Return the token that the application's function has returned or promised."""
         return token
 
+    def _token_for_threads(self) -> Callable[[float], str | None]:
+        """Return a function with which another thread gets a token for the present caller, within a timeout."""
+        context = contextvars.copy_context()
+        return lambda _: context.copy().run(finish, self._token_for_caller(None))
+
     def _ticket_for(self, path: str, kind: Kind) -> Ticket | None:
         """Return None if the call does not queue. Blocking calls never do, because their threads bound them."""
         return None
 
-    def _queue_write(self, key: Key, is_add: bool, ticket: Ticket) -> QueuedWrite | None:
+    def _queue_write(self, key: Key, ticket: Ticket) -> QueuedWrite | None:
         """Put a write behind the earlier ones of its key. Return None if calls have no order."""
         return None
 
@@ -173,15 +193,16 @@ class Transport(abc.ABC):
         is_large: bool = False,
         renewal: Renewal | None = None,
         key: Key | None = None,
-        is_add: bool = False,
+        rooms: tuple[str, ...] = (),
         once: bool = False,
     ) -> Object:
-        """Repeat a request until it has a final response, by the rules H1 to H5 of writing-a-client.md.
+        """Repeat a request until it has a final response, by the rules H1 to H16 of writing-a-client.md.
 
         `returns` is a field that every success of this request has. `wait` and `rounds` are those of an acquire.
         `kind` replaces the one that the request has by its route. With `is_large`, the response is a whole list.
         With `renewal`, an attempt that goes unanswered is repeated at the next node.
         With `key`, the call writes that key, and keeps its place among the other such calls.
+        `rooms` are those that a transaction writes, in place of the path's.
         With `once`, the servers remember no response, so an attempt that may have been applied is the last one.
         The response has `repeated` if an earlier copy of the request may have been applied.
         """
@@ -208,48 +229,62 @@ class Transport(abc.ABC):
             is_large,
             renewal,
             once,
+            not idempotent,
+            () if idempotent or kind in OF_LOCKS or wait else rooms or (room_of(path),),
         )
         try:
-            call.write = self._queue_write(key, is_add, ticket) if key and ticket else None
+            call.write = self._queue_write(key, ticket) if key and ticket else None
             if call.write and call.write.must_wait:
                 if call.write.is_in_backlog and await call.write.wait(timeout) == "late":
                     raise _missed_turn("late", None)
-                with LaterKeys(path) as later:
-                    return await self._repeat(call, None if idempotent else later)
-            if ticket and not ticket.take_free_slot():
-                await call.take_slot(unsure=False)  # before the keys, for each of which the room stores a floor
-            with contextlib.nullcontext() if idempotent else borrowed_keys("" if target.spans_rooms else path) as keys:
-                return await self._repeat(call, keys)
+            elif ticket and not ticket.take_free_slot():
+                await call.take_slot(unsure=False)
+            ok = await self._repeat(call)
+            call.may_be_applied = False
+            return ok
+        except ConclaveError as error:
+            call.may_be_applied = error.retry == "unknown"
+            raise
         finally:
-            if call.ticket:
-                call.ticket.end()
-            if call.write:
-                call.write.end()
+            self._end(call)
 
-    async def _repeat(self, call: Call, keys: Keys | LaterKeys | None) -> Object:
+    def _end(self, call: Call) -> None:
+        """Give back what a call has taken. The seal of an abandoned write comes before the next write's turn."""
+        keys, call.keys = call.keys, None
+        if keys and call.rooms and call.may_be_applied:
+            ask_for_token = self._token_for_threads() if self._source else None
+            self._seals.add(Seal(call.rooms, keys, keys.seal_key(), call.token, ask_for_token))
+        elif keys:
+            keys.give_back()
+        if call.ticket:
+            call.ticket.end()
+        if call.write:
+            call.write.end()
+
+    async def _repeat(self, call: Call) -> Object:
         body, wait, target, write = call.body, call.wait, call.target, call.write
         begun, retry_for = call.begun, max(call.timeout, wait + min(call.timeout, 1))
         until, deadline = begun + wait, begun + call.timeout + wait
         data = None if body is None else (body if isinstance(body, str) else dumps(body)).encode()
         headers = {"User-Agent": AGENT, **({"Content-Type": "application/json"} if data else {})}
         headers |= {SESSION: target.session} if target.session else {}
-        headers |= {"Conclave-Fences": target.fences} if target.fences else {}
-        failures, refreshed = 0, False
+        headers |= {FENCES: target.fences} if target.fences else {}
+        failures, chances = 0, Chances()
         unsure = False  # an attempt may have been applied
         first_sent: _Age | None = None  # of a write; even "not applied" may be the response to a proxy's own repeat
         untrusted: set[str] = set()
         previous: ConclaveError | None = None  # of the latest attempt
-        turn: Turn = "free"
         while True:
+            turn: Turn | Literal["unsealed"] = "first"
             if call.ticket and not call.ticket.has_slot:
                 await call.take_slot(unsure)
             server, moves, sent, batch = self._server, self._moves, None, None
             try:
-                authorization = await self._authorization(call)
+                token = await self._token_for_caller(call)
                 own = None
                 if write and not write.go_at_once():
                     is_small = not call.once and fits_batch(call.path, data)
-                    own = Candidate(authorization.get("Authorization"), target.lasting, is_small)
+                    own = Candidate(bearer(token).get("Authorization"), is_small)
                     turn = await write.wait(call.left(), own)
                     if turn == "again":
                         continue
@@ -259,15 +294,22 @@ class Transport(abc.ABC):
                 if call.ticket and not call.ticket.has_slot and not await call.ticket.take_slot(deadline - now()):
                     error = too_many_calls()
                     break
+                # The first write of a batch has looked at the seals for all of them.
+                if turn == "first" and self._seals.block(call.rooms):
+                    if await self._wait_for_seals(call):
+                        continue
+                    turn = "unsealed"
+                    break
                 if first_sent and first_sent.seconds() >= _REPEAT_LIMIT:
                     retry_for = _REPEAT_LIMIT
                     break
                 if write and own:
                     batch = self._batch_for(write, turn, own)
                     server, moves = batch.server if batch else self._server, self._moves
-                if keys and "Idempotency-Key" not in headers:
-                    headers |= keys.next()
-                signed = headers | authorization
+                if call.needs_key and KEY not in headers:
+                    headers |= call.next_key()
+                signed = headers | naming_guards(headers) | bearer(token)
+                call.token, call.may_be_applied = token, True
                 sent = _Age()
                 limit = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
                 if call.is_large:
@@ -278,6 +320,7 @@ class Transport(abc.ABC):
                     carried = await batch.carry(write, Message(call.method, call.path, data, signed), now() + limit)
                     if carried is None:
                         write.landed("returned")
+                        call.may_be_applied = unsure
                         continue
                     ok = carried
                 else:
@@ -294,11 +337,14 @@ class Transport(abc.ABC):
                 error = previous = failure
             if write:
                 write.landed("failed")
-            if keys and not wait and not isinstance(error, NotSentError):
+            call.may_be_applied = unsure or error.retry == "unknown"
+            if call.needs_key and not wait and not isinstance(error, NotSentError):
                 first_sent = first_sent or sent
             target.saw(error.details.get(SESSION))
-            if error.code == "unauthenticated" and self._source and not refreshed and error.retry == "never":
-                refreshed = True
+            pause = chances.pause_after(error, begun + retry_for - now()) if self._source else None
+            if pause is not None:
+                if pause:
+                    await self._rest(call, pause)
                 if write:
                     write.refresh_tokens()
                 continue
@@ -308,7 +354,7 @@ class Transport(abc.ABC):
                 raise error  # the lock asks again, if it still has to
             if error.retry == "unknown" and call.once:
                 raise verdict(error, unsure=True) from error.__cause__
-            if error.retry == "unknown" and keys:
+            if error.retry == "unknown" and call.needs_key:
                 unsure = True
             if error.details.get("reason") == "certificate" and not unsure:
                 untrusted.add(server)
@@ -322,19 +368,54 @@ class Transport(abc.ABC):
             # A retry with too little time could be cut off, which would turn a clear refusal into an unknown outcome.
             if now() + pause + min(call.timeout / 10, 0.5) >= begun + retry_for:
                 break
-            if call.ticket:
-                call.ticket.free_slot()
-            await self.sleep(pause)
-            if wait and keys and isinstance(body, dict):
+            await self._rest(call, pause)
+            if wait and call.needs_key and isinstance(body, dict):
                 # A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
                 wait = max(0.001, until - now())
-                data, headers = dumps(body | {"wait_ms": round(wait * 1000)}).encode(), headers | keys.next()
+                data, headers = dumps(body | {"wait_ms": round(wait * 1000)}).encode(), headers | call.next_key()
         if turn in _MISSED_TURNS:
             raise verdict(_missed_turn(turn, previous), unsure)
         message = f"no success within {retry_for:g} s: {error.message}"
         raise verdict(ConclaveError(error.code, message, error.retry, error.details), unsure) from error.__cause__
 
-    def _batch_for(self, write: QueuedWrite, turn: Turn, own: Candidate) -> OrderedBatch | None:
+    async def _rest(self, call: Call, pause: float) -> None:
+        if call.ticket:
+            call.ticket.free_slot()
+        await self.sleep(pause)
+
+    async def _wait_for_seals(self, call: Call) -> bool:
+        """Return False if the call's time is up first. It polls, because the seals belong to no event loop."""
+        if call.write:
+            call.write.landed("failed")  # it may have taken its turn already
+        until, polls = now() + patience_for(call.left()), 0
+        while self._seals.block(call.rooms):
+            if now() >= until:
+                return False
+            self._seals.resume()
+            step = 2 ** min(polls // 4, 7) / 512  # the writes wake together, so that they can share batches
+            await self._rest(call, min(step - now() % step, max(0, until - now())))
+            polls += 1
+        return True
+
+    def _post_seals(self, keys: list[str], token: str | None, timeout: float) -> None:
+        """Make one blocking attempt at the node in use, on a connection that no call has to close."""
+        courier = self._courier = self._courier or BlockingTransport(self._servers, None, timeout, self._tls)
+        server, moves = self._server, self._moves
+        courier._moves = moves
+        headers = {"User-Agent": AGENT, "Content-Type": "application/json", **bearer(token)}
+        data = dumps({"keys": keys}).encode()
+        try:
+            ok = finish(courier._exchange(server, "POST", "/v1/seals", data, headers, timeout, None, None))
+            if "sealed" not in ok:
+                raise wrong_shape(server, ok)
+        except ConclaveError as error:
+            if error.retry != "never" and blames_node(error):
+                self._leave(server, moves)
+            raise
+        finally:
+            courier.close()
+
+    def _batch_for(self, write: QueuedWrite, turn: object, own: Candidate) -> OrderedBatch | None:
         """Return the batch in which a write's attempt travels with others of its key, if there is one."""
         if turn == "first":
             return write.lead(own, lambda first: self._ordered_batch(own.token, first))

@@ -2,18 +2,21 @@
 
 import asyncio
 import contextlib
+import contextvars
 import inspect
 import socket
 import ssl
 from collections import Counter
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine
+from concurrent.futures import CancelledError
 from typing import Any
 from weakref import WeakSet
 
 import aiohttp
 from yarl import URL
 
-from ._credentials import Token
+from ._credentials import Token, token_failure
+from ._errors import ConclaveError
 from ._http import CONNECT_TIMEOUT, Call, Transport
 from ._http_batch import Message, Pauses
 from ._http_kinds import Kind
@@ -118,12 +121,30 @@ class AsyncTransport(Transport):
                     raise TimeoutError("it has not returned in time") from None
                 raise
 
+    def _token_for_threads(self) -> Callable[[float], str | None]:
+        loop, context = asyncio.get_running_loop(), contextvars.copy_context()
+
+        def ask(timeout: float) -> str | None:
+            asking = self._token_for_caller(None)
+            try:
+                token = context.copy().run(asyncio.run_coroutine_threadsafe, asking, loop)
+            except RuntimeError as error:
+                asking.close()
+                raise ConclaveError("unauthenticated", "the event loop of the token function is closed") from error
+            try:
+                return token.result(timeout)
+            except (TimeoutError, CancelledError) as error:
+                token.cancel()
+                raise token_failure(error) from error
+
+        return ask
+
     def _ticket_for(self, path: str, kind: Kind) -> Ticket:
         pool = self._pool()
         return Ticket(pool.renewals if kind == "renewals" else pool.queue, path, kind)
 
-    def _queue_write(self, key: Key, is_add: bool, ticket: Ticket) -> QueuedWrite:
-        return QueuedWrite(self._pool().writes, key, is_add, ticket)
+    def _queue_write(self, key: Key, ticket: Ticket) -> QueuedWrite:
+        return QueuedWrite(self._pool().writes, key, ticket)
 
     def _ordered_batch(self, token: str | None, first: QueuedWrite) -> OrderedBatch | None:
         server = self._server
@@ -235,6 +256,7 @@ class AsyncTransport(Transport):
 
     async def close(self) -> None:
         loop = asyncio.get_running_loop()
+        self._seals.stop()
         await self._close_abandoned()
         if cleanups := [task for task in list(self._cleanups) if task.get_loop() is loop]:
             _, unfinished = await asyncio.wait(cleanups, timeout=_WITHDRAWAL_AT_CLOSE)

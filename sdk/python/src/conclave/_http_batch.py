@@ -16,7 +16,8 @@ MAX_ORDERED_PARTS = 64  # of one key, whose batches cannot overlap
 _MAX_PART_BYTES = 8 << 10  # so a batch stays below 1 MiB, at which nginx refuses a body by default
 _FIRST_PAUSE = 0.25
 _LONGEST_PAUSE = 60.0
-_OF_BATCH = ("User-Agent", "Authorization", "Content-Type")
+_NEVER_OF_PART = ("User-Agent", "Content-Type")
+_OF_BATCH = (*_NEVER_OF_PART, "Authorization")
 
 
 @dataclass(slots=True)
@@ -38,14 +39,15 @@ def fits_batch(path: str, data: bytes | None) -> bool:
 
 
 def join(parts: Sequence[Message]) -> Message:
-    """Return the batch of some requests that have the same token."""
+    """Return the batch of some requests. It has the token of the first, and a part with another carries its own."""
     headers = {name: value for name, value in parts[0].headers.items() if name in _OF_BATCH}
-    data = b'{"requests":[%b]}' % b",".join([_encode(part) for part in parts])
+    data = b'{"requests":[%b]}' % b",".join([_encode(part, headers.get("Authorization")) for part in parts])
     return Message("POST", "/v1/batch", data, headers | {"Content-Type": "application/json"})
 
 
-def _encode(part: Message) -> bytes:
-    own = ",".join([f'"{name}":{quoted(value)}' for name, value in part.headers.items() if name not in _OF_BATCH])
+def _encode(part: Message, authorization: str | None) -> bytes:
+    shared = _OF_BATCH if part.headers.get("Authorization") == authorization else _NEVER_OF_PART
+    own = ",".join([f'"{name}":{quoted(value)}' for name, value in part.headers.items() if name not in shared])
     head = f'{{"method":"{part.method}","path":{quoted(part.path)},"headers":{{{own}}}'.encode()
     return b'%b,"body":%b}' % (head, part.data) if part.data else head + b"}"
 

@@ -197,6 +197,7 @@ class BlockingTransport(Transport):
         return socket.create_connection((last, address[1]), timeout)
 
     def close(self) -> None:
+        self._seals.stop()
         with contextlib.suppress(IndexError):
             while self._idle:
                 self._idle.pop()[-1].close()

@@ -9,6 +9,7 @@ Kind = Literal["stale reads", "reads", "writes", "locked writes", "acquires", "r
 
 _ROUTE = re.compile(r"/v1/rooms/[^/]+/(txn$|stores/|locks/)")
 _OF_LOCKS: dict[str, Kind] = {"POST": "acquires", "PUT": "renewals", "DELETE": "releases"}
+OF_LOCKS = frozenset(_OF_LOCKS.values())
 
 
 def kind_of(method: str, path: str, query: Object, idempotent: bool) -> Kind | None:

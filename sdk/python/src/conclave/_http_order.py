@@ -1,7 +1,7 @@
 """Keeps the writes of each key in the order of their calls, by the rule H13 of writing-a-client.md.
 
 Every write runs its own retries, and asks for its turn before each attempt. A key has one request in flight, which may
-be a batch. All of this belongs to one event loop.
+be a batch. A topic counts as a key. All of this belongs to one event loop.
 """
 
 import asyncio
@@ -17,10 +17,10 @@ from ._http_request import OrderedBatch
 # So many writes of a key get their tokens early: the batch in flight, and the next one.
 _MAX_ACTIVE = 2 * MAX_ORDERED_PARTS
 
-# How a wait ends. "free": the write has no order to keep. "first": it takes a slot, and then calls `lead`. A batch: it
-# has a slot, and follows the first. "again": it needs a token. "late": its time is up. "overtaken": a later write of
-# the key has succeeded, so this one must not be sent again.
-type Turn = Literal["free", "first", "again", "late", "overtaken"] | OrderedBatch
+# How a wait ends. "first": the write takes a slot, and then calls `lead`. A batch: it has a slot, and follows the
+# first. "again": it needs a token. "late": its time is up. "overtaken": a later write of the key has succeeded, so this
+# one must not be sent again.
+type Turn = Literal["first", "again", "late", "overtaken"] | OrderedBatch
 type Key = tuple[str, ...]  # the room's path, and the names of a key or a topic
 
 
@@ -28,7 +28,6 @@ class Candidate(NamedTuple):
     """What decides whether the next attempt of a write can share a batch."""
 
     token: str | None
-    lasting: bool
     is_small: bool
 
 
@@ -38,8 +37,6 @@ class KeyQueue:
 
     active: list[QueuedWrite] = field(default_factory=list)  # the oldest, in order
     backlog: deque[QueuedWrite] | None = None  # those behind them, including some that have given up
-    ordered: int = 0  # how many of all these are no `add`s; at 0, both lists are empty
-    free: int = 0  # the `add`s that run without order, ahead of both lists
     in_flight: int = 0  # the writes whose attempts have no outcome yet
     goes_alone: bool = False  # the last batch has handed writes back, so the first of them goes alone
 
@@ -47,7 +44,7 @@ class KeyQueue:
 class QueuedWrite:
     """One write's position among those of its key. The caller must `end` it."""
 
-    _state: Literal["backlog", "active", "free", "ended"] = "active"
+    _state: Literal["backlog", "active", "ended"] = "active"
     _is_in_flight = False
     _is_overtaken = False
     _batch: OrderedBatch | None = None
@@ -55,13 +52,10 @@ class QueuedWrite:
     _candidate: Candidate | None = None
     _until = 0.0  # the end of that wait, on the loop's clock
 
-    def __init__(self, queues: dict[Key, KeyQueue], key: Key, is_add: bool, ticket: Ticket) -> None:
-        self._queues, self._key, self._is_add, self._ticket = queues, key, is_add, ticket
+    def __init__(self, queues: dict[Key, KeyQueue], key: Key, ticket: Ticket) -> None:
+        self._queues, self._key, self._ticket = queues, key, ticket
         self._queue = queue = queues.get(key) or queues.setdefault(key, KeyQueue())
-        queue.ordered += not is_add
-        if not queue.ordered:
-            self._set_free()
-        elif len(queue.active) < _MAX_ACTIVE:
+        if len(queue.active) < _MAX_ACTIVE:
             queue.active.append(self)
         else:
             self._state = "backlog"
@@ -79,19 +73,13 @@ class QueuedWrite:
     @property
     def must_wait(self) -> bool:
         """Whether other writes of the key come first. Such a write must hold no slot, which they may need."""
-        queue = self._queue
-        if self._state == "active":
-            return queue.active[0] is not self or queue.free > 0 or queue.in_flight > 0
-        return self._state != "free"
+        return self._state != "active" or self._queue.active[0] is not self or self._queue.in_flight > 0
 
     def go_at_once(self) -> bool:
         """Start an attempt that needs no turn, because its key has no other write to keep an order with."""
-        if self._is_overtaken or not self._ticket.has_slot:
+        if self._is_overtaken or not self._ticket.has_slot or len(self._queue.active) != 1 or self.must_wait:
             return False
-        if self._state != "free":
-            if len(self._queue.active) != 1 or self.must_wait:
-                return False
-            self._take_off(None)
+        self._take_off(None)
         return True
 
     async def wait(self, left: float, candidate: Candidate | None = None) -> Turn:
@@ -111,12 +99,11 @@ class QueuedWrite:
 
     def lead(self, first: Candidate, open_batch: Callable[[QueuedWrite], OrderedBatch | None]) -> OrderedBatch | None:
         """Start the attempt of the first write. Return a batch if others follow it."""
-        if self._state != "active":  # it was freed while it waited for its slot
-            return None
         queue, batch = self._queue, None
         for write in queue.active[1:MAX_ORDERED_PARTS] if first.is_small and not queue.goes_alone else ():
             other = None if write._is_overtaken else write._ready_candidate()
-            if not (other and other.is_small and other.token == first.token) or (other.lasting and not first.lasting):
+            # A part can have its own token, but it cannot do without that of its batch.
+            if not (other and other.is_small and bool(other.token) == bool(first.token)):
                 break
             batch = batch or open_batch(self)
             if not (batch and write._ticket.take_spare_slot()):
@@ -142,7 +129,7 @@ class QueuedWrite:
             return
         if outcome == "applied" and self.follows:
             for earlier in queue.active[: queue.active.index(self)]:
-                earlier._is_overtaken |= not (earlier._is_add and self._is_add)
+                earlier._is_overtaken = True
         self._advance()
 
     def refresh_tokens(self) -> None:
@@ -156,17 +143,14 @@ class QueuedWrite:
         if state == "ended":
             return
         self._state = "ended"
-        if state == "free":
-            queue.free -= 1
-        elif state == "active":
+        if state == "active":
             queue.active.remove(self)
-        queue.ordered -= not self._is_add
         if self._is_in_flight:
             self.landed("failed")
         if queue.backlog or queue.active:
             self._refill()
             self._advance()
-        if not (queue.ordered or queue.free):
+        if not queue.active:
             del self._queues[self._key]
 
     def _take_off(self, batch: OrderedBatch | None) -> None:
@@ -174,13 +158,7 @@ class QueuedWrite:
         self._queue.in_flight += 1
 
     def _own_turn(self) -> Turn:
-        if self._is_overtaken:
-            return "overtaken"
-        return "free" if self._state == "free" else "first"
-
-    def _set_free(self) -> None:
-        self._state = "free"
-        self._queue.free += 1
+        return "overtaken" if self._is_overtaken else "first"
 
     def _wake(self, turn: Turn) -> None:
         if self._turn and not self._turn.done() and not self._turn.get_loop().is_closed():
@@ -193,21 +171,14 @@ class QueuedWrite:
         return self._candidate
 
     def _refill(self) -> None:
-        """Move writes up from the backlog. If only `add`s are left, free them all."""
+        """Move writes up from the backlog."""
         queue = self._queue
-        while queue.backlog and (len(queue.active) < _MAX_ACTIVE or not queue.ordered):
+        while queue.backlog and len(queue.active) < _MAX_ACTIVE:
             write = queue.backlog.popleft()
             if write._state != "ended":
                 write._state = "active"
                 queue.active.append(write)
                 write._wake("again")
-        if queue.ordered:
-            return
-        adds, queue.active = queue.active, []
-        for add in adds:
-            add._set_free()
-            if add._ready_candidate():
-                add._wake(add._own_turn())
 
     def _advance(self) -> None:
         """Wake the first write if its turn has come."""

@@ -3,12 +3,21 @@
 import errno
 from collections.abc import Mapping
 
-from ._errors import ConclaveError, describe, from_wire, maybe_applied
+from ._errors import ConclaveError, describe, from_wire
 from ._json import Object, loads
 
 SESSION = "Conclave-Session"
 # The servers give these refusals only after they have looked for an earlier copy of the request.
-_REMEMBERED = ("conflict", "locked", "stale_fence", "not_holder", "lock_timeout", "wrong_type", "not_found")
+_REMEMBERED = (
+    "conflict",
+    "locked",
+    "stale_fence",
+    "not_holder",
+    "lock_timeout",
+    "wrong_type",
+    "not_found",
+    "no_session",
+)
 
 
 class NotSentError(ConclaveError):
@@ -20,8 +29,8 @@ def verdict(last: ConclaveError, unsure: bool) -> ConclaveError:
 
     After an attempt that may have been applied (`unsure`), only a remembered response says what became of it.
     """
-    if unsure and is_final_refusal(last):
-        return last if last.code in _REMEMBERED else maybe_applied(last)
+    if unsure and is_final_refusal(last) and last.code in _REMEMBERED:
+        return last
     if unsure:
         return ConclaveError("unknown_outcome", f"{last.message}; the write may have been applied", "unknown")
     if last.retry == "unknown":  # the call changes nothing

@@ -11,7 +11,7 @@ from ._http_kinds import Kind, room_of
 # The largest backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
 MAX_IN_FLIGHT = 256
 # Bounds the calls of one `_Room` that are in flight or between two attempts. Without it, an outage would let all queued
-# writes start, and the room would have to store a floor for each.
+# writes start, and the cluster would have to keep a record for each.
 MAX_STARTED = 2 * MAX_IN_FLIGHT
 # A call leaves the queue this long before its timeout. If it were sent later, its outcome would probably be unknown.
 _TIME_TO_RESPOND = 2

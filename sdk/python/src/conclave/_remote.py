@@ -170,21 +170,27 @@ class Remote:
         place, remote = (self.store, key), self.under(lock_of(options))
         write = Operation.of(operation(do, place, options, remote.fences().get(place), fields))
         ordered = (self.room_path, "key", self.store, key) if is_ordered else None
-        return remote._write_one(write, self._timeout(options.get("timeout")), ordered, is_add=do == "add")
+        return remote._write_one(write, self._timeout(options.get("timeout")), ordered)
 
-    async def _write_one(
-        self, write: Operation, timeout: float, key: Key | None = None, is_add: bool = False
-    ) -> Object:
-        ok = await self.txn([write], {}, timeout, key, is_add)
+    async def _write_one(self, write: Operation, timeout: float, key: Key | None = None) -> Object:
+        ok = await self.txn([write], {}, timeout, key)
         return {**ok["results"][0], "repeated": ok.get("repeated")}
 
     async def compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
         return computed(do, key, fields, await self.write(do, key, options, **fields))
 
     async def txn(
-        self, operations: list[Operation], fields: Object, timeout: float, key: Key | None = None, is_add: bool = False
+        self,
+        operations: list[Operation],
+        fields: Object,
+        timeout: float,
+        key: Key | None = None,
+        gets: Sequence[Object] = (),
     ) -> Object:
-        """Send a transaction under the locks. `fields` are the other fields of its body. `key` gives it an order."""
+        """Send a transaction under the locks. `fields` are the other fields of its body. `key` gives it an order.
+
+        One without operations may have `gets` in their place.
+        """
         rooms = {op.room: None for op in operations}
         written = [
             lock
@@ -193,13 +199,14 @@ class Remote:
             if any(op.room == room and op.affects(place) for op in operations)
         ]
         own = self.target  # `replace` is slow
-        target = Target(own.session, own.lasting, own.sticky, spans_rooms=any(rooms), fences=fences_of(self.guards))
+        target = Target(own.session, own.lasting, own.sticky, fences=fences_of(self.guards))
         for lock in written:
             lock._check_write()
         owning = written or self.guards[-1:]
         query = present(owner=owning[0]._named.name) if owning else None
         head = "".join([f'"{name}":{dumps(value)},' for name, value in fields.items() if value])
-        body = check_size(f'{{{head}"then":[{",".join([op.text for op in operations])}]}}')
+        steps = [op.text for op in operations] or [dumps(get) for get in gets]
+        body = check_size(f'{{{head}"then":[{",".join(steps)}]}}')
         send, path = self.transport.request, f"{self.room_path}/txn"
         return await send(
             "POST",
@@ -211,7 +218,7 @@ class Remote:
             target=target,
             returns="applied",
             key=key,
-            is_add=is_add,
+            rooms=tuple([segment("room", room) if room else room_of(self.room_path) for room in rooms]),
         )
 
     async def change(self, key: str, function: Callable[[Any], object], default: Any, options: WriteOptions) -> Any:
@@ -236,13 +243,14 @@ class Remote:
 
     async def transact[T](self, run: Callable[[Draft, Reads], Awaitable[T]], timeout: float | None) -> T:
         remote = self._in_one_session()
-        known: Known = {}
-        runs = itertools.count(1)
+        known = Known()
+        runs, has_written = itertools.count(1), False
 
         async def attempt(left: Callable[[], float]) -> T:
-            is_fresh = next(runs) <= _QUICK_RETRIES + 1  # after a pause, old entries would cause the next conflict
-            reads = Reads(remote, left, dict(known) if is_fresh else {})
-            known.clear()
+            nonlocal known, has_written
+            # After a pause, old entries would cause the next conflict of a function that writes.
+            is_fresh = next(runs) <= _QUICK_RETRIES + 1 or not has_written
+            reads, known = Reads(remote, left, known if is_fresh else Known()), Known()
             draft = Draft(reads)
             try:
                 result = await run(draft, reads)
@@ -257,6 +265,7 @@ class Remote:
                 raise
             finally:
                 draft.end()
+                has_written = bool(draft.all_operations)
             if draft.all_operations or not reads.is_consistent:
                 await reads.commit(draft.all_operations, draft.conditions, known)
             elif remote.guards or reads.names_session:  # reads of one revision need no confirmation, but these do
@@ -310,9 +319,12 @@ class Remote:
     ) -> None:
         if state is not None and not isinstance(state, Mapping):
             raise bad_request(f"state: must be a dict, not {type(state).__name__}")
-        if lasting is None:
-            lasting = self.target.lasting and idle_timeout is None and linger is None
-        body = present(lasting=flag("lasting", lasting) or None, profile=profile)
+        if self.target.lasting and (lasting is False or idle_timeout is not None or linger is not None):
+            raise bad_request(
+                "open: the handle declares the room persistent, but lasting=False, linger and idle_timeout are for a "
+                "temporary one; leave them out, or use a handle without lasting"
+            )
+        body = present(lasting=flag("lasting", lasting) or self.target.lasting or None, profile=profile)
         body |= present(idle_timeout_ms=millis("idle_timeout", idle_timeout))
         body |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger))
         body |= present(silence_ms=millis("silence", silence), stores={"default": dict(state)} if state else None)
@@ -387,7 +399,9 @@ class Remote:
         return [to_kept(m) for m in found]
 
     async def delete_message(self, topic: str, message_id: str) -> bool:
-        segment("topic", topic)
         segment("message_id", message_id)
         write = Operation.of({"do": "delete_message", "topic": topic, "message": message_id})
-        return bool((await self._write_one(write, self.transport.timeout)).get("existed"))  # its route opens no room
+        key = (self.room_path, "message", segment("topic", topic))
+        return bool(
+            (await self._write_one(write, self.transport.timeout, key)).get("existed")
+        )  # its route opens no room

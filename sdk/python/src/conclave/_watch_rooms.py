@@ -8,6 +8,7 @@ import aiohttp
 from yarl import URL
 
 from ._connection import AGENT
+from ._credentials import Chances
 from ._errors import ConclaveError, log, retry_after
 from ._event_stream import EVENT_STREAM, Lines
 from ._http import CONNECT_TIMEOUT
@@ -47,25 +48,24 @@ class RoomsWatch:
             self._end_outage()
 
     async def _follow_all(self) -> AsyncGenerator[RoomUpdate]:
-        transport, begun, was_refused = self._transport, now(), False
+        transport, begun, chances = self._transport, now(), Chances()
         while True:
             server, moves = transport._server, transport._moves
             try:
                 async with contextlib.aclosing(self._frames(server)) as frames:
                     async for frame in frames:
-                        was_refused = False
+                        chances.restore()
                         self._end_outage()
                         for update in self._sessions.receive(frame):
                             yield update
                 error = ConclaveError("unavailable", f"{server} has ended the stream", "safe")
             except ConclaveError as failure:
                 error = failure
-            if error.code == "unauthenticated" and transport._source and not was_refused:
-                was_refused = True
-            elif is_final_refusal(error):
+            until_token = chances.pause_after(error) if transport._source else None
+            if until_token is None and is_final_refusal(error):
                 raise error
             transport._leave(server, moves)
-            pause = retry_after(error) + backoff(self._failures, 0.01, 1)
+            pause = (until_token or retry_after(error)) + backoff(self._failures, 0.01, 1)
             self._failures += 1
             if not self._last_id and now() + pause >= begun + transport.timeout:
                 raise verdict(error, unsure=False)
