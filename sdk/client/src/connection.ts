@@ -304,12 +304,6 @@ export class Connection {
     clearTimeout(this.stepTimer)
     if (frame.error) return this.turnedAway(fromWire(frame.error))
     const ok = frame.ok as Welcome
-    // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
-    if (this.status === 'connecting' && !ok.features?.includes('socket_floors')) {
-      return this.close(
-        badRequest('the servers are too old for this client: upgrade them, and finish the upgrade'),
-      )
-    }
     this.hello = undefined
     if (this.tokens.accepted()) {
       const e = new ConclaveError('unauthenticated', 'the user has changed')
@@ -366,12 +360,20 @@ export class Connection {
       this.handler.sessionLost(sessionEnded)
       return this.reconnect()
     }
+    if (e.code === 'unauthenticated' && e.details.reason === 'revoked') return this.revoked(e)
     const error = e.code === 'unauthenticated' ? this.tokens.refused(e) : e
     if (!error) return this.reconnect()
     // A user who is back in the call may be here before LiveKit's webhook says so. Seven attempts take about 10 s.
     const mayBeBack = e.details.action === 'call' && !resume && this.failures < 7
     if (error.retry === 'never' && !mayBeBack) return this.close(error)
     return this.retry(error, Number(e.details.retry_after_ms ?? 0))
+  }
+
+  /** Asks for a token that the revocation does not cover, or ends the room if that was refused too. */
+  private revoked(e: ConclaveError) {
+    const pause = this.tokens.pauseAfterRevocation()
+    if (pause > 0) this.retry(e, pause)
+    else this.close(e)
   }
 
   /** The browser says that the network is gone. The socket would stay silent for a long time. */
@@ -388,9 +390,8 @@ export class Connection {
       return this.retry(new ConclaveError('conflict', 'another page has gone on as this peer'))
     }
     if (code >= 4100 && code < 4200) {
-      return this.close(
-        new ConclaveError(closeCodes[code] ?? 'unavailable', reason || `the server closed the connection with ${code}`),
-      )
+      const e = new ConclaveError(closeCodes[code] ?? 'unavailable', reason || `the server closed the connection with ${code}`)
+      return code === 4100 ? this.revoked(e) : this.close(e)
     }
     if (code === 4002) this.delay = 0 // the node paces its clients itself
     this.retry(unavailable(reason || 'the servers could not be reached'))

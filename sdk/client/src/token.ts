@@ -1,3 +1,4 @@
+import { now } from './clock.js'
 import { badRequest, ConclaveError } from './errors.js'
 
 /**
@@ -9,6 +10,9 @@ export type Token = string | (() => string | Promise<string>)
 /** A `hello` has at most 32 KiB. Anything longer is an error page. */
 const longest = 30_000
 
+/** A revocation covers the tokens of its whole second, so only one that is signed this much later is accepted. */
+const revokedFor = 1_000
+
 const failed = (why: unknown) =>
   new ConclaveError('unauthenticated', `the app's token function has failed: ${why}`, 'safe')
 
@@ -18,6 +22,8 @@ export class Tokens {
   private needed = true
   /** The servers have refused a token of the app's function. It gets one more chance. */
   private refusedOnce = false
+  /** When the servers first reported a revocation since they last accepted a `hello`. */
+  private revokedAt?: number
   /** The function may never return anything: this is a mistake in the app, and no passing failure. */
   private returned = false
   /** The calls that have not finished. The result of a slow one still serves a later attempt. */
@@ -58,7 +64,15 @@ export class Tokens {
     const isOtherUser = this.writingUser !== this.latestUser
     this.writingUser = this.latestUser
     this.needed = this.refusedOnce = false
+    this.revokedAt = undefined
     return isOtherUser
+  }
+
+  /** Notes a revocation, and returns when a fresh token may be accepted. Without a pause, the client gives up. */
+  pauseAfterRevocation(): number {
+    this.revokedAt ??= now()
+    this.needed = true
+    return typeof this.source === 'function' ? this.revokedAt + revokedFor - now() : 0
   }
 
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */

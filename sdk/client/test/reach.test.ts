@@ -19,7 +19,7 @@ class Socket implements WebSocketLike {
   send(text: string) {
     const frame = JSON.parse(text)
     this.sent.push(frame)
-    const ok = { session: 's1', features: ['socket_floors'] }
+    const ok = { session: 's1' }
     queueMicrotask(() => this.onmessage?.({ data: JSON.stringify({ id: frame.id, ok }) }))
   }
   close() {}

@@ -40,8 +40,7 @@ class Socket implements WebSocketLike {
       return this.say({ id, error: { code: 'unauthenticated', retry: 'never', details } })
     }
     const now = new Date().toISOString()
-    const features = ['socket_floors']
-    this.say({ id, ok: { features, session: 's1', peer: 'p1', resume_key: 'k', ping_ms: 20_000, grace_ms: 15_000, now } })
+    this.say({ id, ok: { session: 's1', peer: 'p1', resume_key: 'k', ping_ms: 20_000, grace_ms: 15_000, now } })
     this.say({ snapshot: { session: 's1', stores: {}, peers: [], locks: [] }, rev: 1, more: false })
   }
   close() {}

@@ -7,9 +7,8 @@ type Frame = Record<string, any>
 const refuse = (code: string, reason?: string): Frame => ({
   error: { code, message: `refused: ${reason}`, retry: 'never', details: reason && { reason } },
 })
-const features = ['socket_floors']
 const welcome = (peer: string, resumed = false): Frame => ({
-  ok: { features, session: 's1', peer, resume_key: 'k', rev: 1, ping_ms: 20_000, peer_resumed: resumed },
+  ok: { session: 's1', peer, resume_key: 'k', rev: 1, ping_ms: 20_000, peer_resumed: resumed },
 })
 
 let room: Room | undefined

@@ -48,7 +48,7 @@ afterEach(() => room?.leave())
 
 /** Joins a room whose server says what is recorded. */
 async function enter(welcome: Frame) {
-  greeting = { ...welcome, ok: { ...welcome.ok, features: ['socket_floors'] } } // some recordings are older than that
+  greeting = welcome
   room = openRoom('recorded', { servers: 'http://recorded', WebSocket: Recorded })
   room.ready.catch(() => undefined)
   await new Promise<void>(done => setTimeout(done))

@@ -77,12 +77,11 @@ function respond(request: Request, room: ReturnType<typeof describe>, onWrite: F
   switch (request.do) {
     case 'hello': {
       const self = request.observe ? {} : { peer: peers[0]!.peer, resume_key: session, grace_ms: pingInterval }
-      const features = ['socket_floors'] // the client refuses a server without it
       const stores = Object.fromEntries([...new Set(entries.map(e => e.store))].map(store => [store, inStore(store)]))
       const messages = [...new Set(kept.map(m => m.topic))].flatMap(t => inTopic(t).slice(-(request.kept_last ?? 0)))
       const snapshot = { session, stores, peers, locks: [], messages }
       return [
-        { id, ok: { v: 1, session, ...self, rev, now, node: session, features, ping_ms: pingInterval } },
+        { id, ok: { v: 1, session, ...self, rev, now, node: session, ping_ms: pingInterval } },
         { snapshot, for: id, rev, more: false },
         { ephemeral: presence },
       ]

@@ -180,7 +180,7 @@ async function ask(core, body) {
   advise(error, core.t.options);
   try {
     return await core.t.request(body, {
-      Ke: {
+      Fe: {
         signal: stop.signal,
         error
       }
@@ -210,10 +210,10 @@ function checkDeadline(deadline) {
 function now() {
   const wall = Date.now();
   const steady = performance.now();
-  const gap = last ? wall - last.Jr - (steady - last.Ur) : 0;
+  const gap = last ? wall - last.Hr - (steady - last.Gr) : 0;
   return gap > 1e3 && (slept += gap), last = {
-    Jr: wall,
-    Ur: steady
+    Hr: wall,
+    Gr: steady
   }, steady + slept;
 }
 
@@ -375,17 +375,17 @@ function refuseLate() {
 
 function pack(waiting, packing) {
   const first = waiting[0];
-  const staysApart = call => call.os || call.Li;
+  const staysApart = call => call.os || call.Ii;
   const end = waiting.findIndex((c, i) => i > 0 && (c.E !== first.E || staysApart(c) || staysApart(first)));
   let calls = end < 0 ? waiting : waiting.slice(0, end);
   for (;;) {
     const flight = runAll(calls, packing);
     const {U: tx} = flight;
-    const body = tx.Te();
+    const body = tx.Re();
     calls = flight.g;
-    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.Bs + (first?.E?.length ?? 0);
-    const length = 2 * body.then.length > calls.length && packing.Be || 1048576;
-    const fits = Math.min(length / JSON.stringify(body).length, tx.qi);
+    const size = Math.max(tx.size, body.if?.length ?? 0) + tx.zs + (first?.E?.length ?? 0);
+    const length = 2 * body.then.length > calls.length && packing.Je || 1048576;
+    const fits = Math.min(length / JSON.stringify(body).length, tx.Ki);
     if (calls.length < 2 || size <= 128 && fits >= 1) return flight;
     calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
   }
@@ -400,16 +400,16 @@ function runAll(calls, packing) {
   };
   for (const call of calls) {
     const {length} = flight.g;
-    const mayBeFinal = packing.Wi && call.st > 0 && (!length || flight.Jt);
+    const mayBeFinal = packing.Fi && call.st > 0 && (!length || flight.Jt);
     if (flight.U.size >= 100 || flight.Jt && !mayBeFinal) break;
     const tx = flight.Jt ? new Transaction(packing.c) : flight.U;
     const before2 = tx.D.length;
     const run = call.H ? {} : packing.r(tx, call);
-    const isFinal = mayBeFinal && !tx.Te().then.length;
+    const isFinal = mayBeFinal && !tx.Re().then.length;
     if (flight.Jt && !isFinal) break;
-    const mustSplit = tx.Mi || tx.or && packing.Hs();
-    const mustWait = !isFinal && call.st > (packing.Ki ? 0 : 1) && tx.$i;
-    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ii(), runAll(flight.g, packing);
+    const mustSplit = tx.qi || tx.hr && packing.Gs();
+    const mustWait = !isFinal && call.st > (packing.Di ? 0 : 1) && tx.Li;
+    if (length && (mustSplit || mustWait)) return mustSplit && packing.Ni(), runAll(flight.g, packing);
     if (packing.nt(tx, call, run), flight.g.push(call), flight.results.push(run.S), 
     flight.zt.push(call.H ? [] : [ ...tx.F, ...tx.D.slice(before2) ]), isFinal && (flight.Jt = !0, 
     flight.U = new Transaction(packing.c)), mustSplit) break;
@@ -437,15 +437,15 @@ function judge(flight, e, pace, contention = 0) {
 
 function afterConflict(flight, open, pace, contention) {
   const {g: calls, zt: uses} = flight;
-  const spent = open.filter(c => c.st > 1 && c.lr <= contention);
-  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Gs(c) ]))).size < 2 ? spent : [];
+  const spent = open.filter(c => c.st > 1 && c.ur <= contention);
+  const bad = spent.length && new Set(calls.flatMap((c, i) => isBlind(c) ? [] : JSON.stringify([ uses[i], flight.Qs(c) ]))).size < 2 ? spent : [];
   const repeated = without(open, bad);
   const blind = repeated.findIndex(c => !isBlind(c));
   return {
     M: bad.length ? [ [ bad, contentionError() ] ] : [],
     Ut: repeated,
     cause: "conflict",
-    dr: without(spent, bad),
+    fr: without(spent, bad),
     q: {
       V: bad.length ? 0 : pace.V + 1,
       rt: blind > 0 ? blind : pace.rt
@@ -464,8 +464,8 @@ function afterRefusalOfOne(flight, open, e, {V: retries, rt: company}) {
     M: bad.length ? [ [ bad, e ] ] : [],
     Ut: repeated,
     cause: "neighbour",
-    dr: bad.length || isTooLarge ? [] : repeated,
-    Fi: repeated.filter(c => c.me && "step" === e.details.reason),
+    fr: bad.length || isTooLarge ? [] : repeated,
+    Vi: repeated.filter(c => c.me && "step" === e.details.reason),
     q: {
       V: retries,
       rt: company
@@ -479,7 +479,7 @@ function without(calls, others) {
 }
 
 function condemned(flight, e) {
-  const {g: calls, zt: uses, ur: operations} = flight;
+  const {g: calls, zt: uses, pr: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -492,7 +492,7 @@ function condemned(flight, e) {
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.Sn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.me ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.Pn);
 }
 
 function checkOptions(call, options, known) {
@@ -506,13 +506,13 @@ function checkOptions(call, options, known) {
   }
 }
 
-async function loadOlder(core, topic, limit = core.watch.qe.messages) {
+async function loadOlder(core, topic, limit = core.watch.We.messages) {
   const older = core.s.le.get(topic);
-  older && await (older.qr ?? (older.qr = loadPage(core, topic, older, limit)));
+  older && await (older.Wr ?? (older.Wr = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Ms = /* @__PURE__ */ new Set;
+  const deleted = older.$s = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -520,13 +520,13 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.qr = older.Ms = void 0, e;
+    throw older.Wr = older.$s = void 0, e;
   });
-  older.qr = older.Ms = void 0;
+  older.Wr = older.$s = void 0;
   const {s: replica} = core;
   if (replica.le.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.Z.set(topic, [ ...page, ...replica.$t(topic) ]), next ? older.before = next : replica.le.delete(topic), 
+  replica.ee.set(topic, [ ...page, ...replica.$t(topic) ]), next ? older.before = next : replica.le.delete(topic), 
   core.h(`kept ${topic}`);
 }
 
@@ -587,7 +587,7 @@ function recall(room, self) {
 
 function warnBeforeUnload(core, signal) {
   addEventListener("beforeunload", e => {
-    !core.n.ht || core.Ae && !core.t.hi || (e.preventDefault(), e.returnValue = !0);
+    !core.n.ht || core.Le && !core.t.di || (e.preventDefault(), e.returnValue = !0);
   }, {
     signal
   });
@@ -616,7 +616,7 @@ function watchPage(room, core, self, putBack) {
   }, {
     signal
   }), addEventListener("pagehide", () => {
-    core.hn = !1, writer.ct(!0), connection.options.Ps && putBack(), save();
+    core.cn = !1, writer.ct(!0), connection.options.js && putBack(), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
@@ -625,14 +625,14 @@ function watchPage(room, core, self, putBack) {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.fi, {
+  }), addEventListener("offline", connection.yi, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("freeze", () => core.h("freeze"), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.An = !1);
+    "connect-src" === e.effectiveDirective && (connection.qn = !1);
   }, {
     signal
   }), () => {
@@ -663,7 +663,7 @@ function can(core, store2, action, name, isPrefix) {
 }
 
 function warnIfHidden(core, store2, key, isPrefix) {
-  const {Hi: warned2} = core;
+  const {Xi: warned2} = core;
   const place = placeId({
     store: store2,
     key: isPrefix ? `${key}*` : key
@@ -686,7 +686,7 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      si: given => id = given
+      ri: given => id = given
     };
     connection.request({
       ...scope,
@@ -733,15 +733,15 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.bn(draft.f), draft;
+    return core.watch.wn(draft.f), draft;
   };
   const under = prefix => ({
     store: store2,
     key: checkPrefix(prefix)
   });
-  const entries = prefix => (tx.Ri(under(prefix)), freeze(list(prefix)));
+  const entries = prefix => (tx.$i(under(prefix)), freeze(list(prefix)));
   const atomic = verb => (key, operand, options) => (checkOptions(`tx.${verb}`, options, ofVerb[verb]), 
-  tx.add(toWrite(placeOf(store2, key).key).nr(operation(verb, operand, options))));
+  tx.add(toWrite(placeOf(store2, key).key).ir(operation(verb, operand, options))));
   return [ new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -753,7 +753,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.Ze = tx.Ce = !0;
+      draft.Ze = tx.Ee = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -786,7 +786,7 @@ function precondition(values, placeOf2, base) {
   return tx => {
     for (const [at, value] of wanted) {
       const {key} = at;
-      const found = tx.zs(at);
+      const found = tx.Js(at);
       if (tx.key(at).Wt = !0, !(equal(value, found ?? null) || void 0 === found && equal(value, base.Vt(at)))) throw new ConclaveError("conflict", `the key ${key} has another value`, "never", {
         key,
         reason: "while"
@@ -808,7 +808,7 @@ function refusePromise(returned) {
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const {timeout: timeout2 = 1e4} = options;
-  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.io(), timeout2);
+  const timer = timeout2 < 2 ** 31 && setTimeout(() => room.ho(), timeout2);
   try {
     return await room.ready;
   } finally {
@@ -865,7 +865,7 @@ var unavailable = message => new ConclaveError("unavailable", message, "safe");
 
 var isLocal = host => /(^|\.)localhost$|^127\.|^\[::1]$/.test(host);
 
-var isBlind = call => !(!call.Sn && !call.me || call.as);
+var isBlind = call => !(!call.Pn && !call.me || call.as);
 
 var slept = 0;
 
@@ -873,51 +873,51 @@ var last;
 
 var Liveness = class {
   constructor(watched) {
-    this.mt = watched, this.hs = 0, this.cs = 0, this.B = 1 / 0, this.ye = 1 / 0, this.Ie = -1 / 0, 
-    this.Pn = 0, this.jn = -1 / 0;
+    this.mt = watched, this.hs = 0, this.cs = 0, this.B = 1 / 0, this.ye = 1 / 0, this.De = -1 / 0, 
+    this.jn = 0, this.Cn = -1 / 0;
   }
   get ds() {
     return now() - this.cs < 1.25 * this.hs;
   }
-  get Hr() {
+  get Qr() {
     return this.B < 1 / 0;
   }
-  get Cn() {
-    return now() < this.jn + 6e4 ? this.Pn : 0;
+  get Tn() {
+    return now() < this.Cn + 6e4 ? this.jn : 0;
   }
   get us() {
-    return Math.min(3e3, Math.max(400, 4 * this.mt.Q()) * 2 ** this.Cn);
+    return Math.min(3e3, Math.max(400, 4 * this.mt.Q()) * 2 ** this.Tn);
   }
   fs(pingEvery) {
-    this.hs = pingEvery, this.Ie = 1 / 0, this.Tn();
+    this.hs = pingEvery, this.De = 1 / 0, this.En();
   }
   ps() {
-    this.En(), this.Ie = -1 / 0, clearTimeout(this.b);
+    this.Rn(), this.De = -1 / 0, clearTimeout(this.b);
   }
-  En() {
+  Rn() {
     this.cs = now(), this.B = this.ye = 1 / 0, this.ls?.(), this.ls = void 0;
   }
-  Tn() {
+  En() {
     this.yt(now() + this.us);
   }
-  Fe(timeout2) {
+  Ne(timeout2) {
     const leavesAt = now() + this.mt.ms();
-    this.B === 1 / 0 && (this.ye = leavesAt + this.us, this.mt.Gr()), this.B = Math.min(this.B, leavesAt + timeout2), 
+    this.B === 1 / 0 && (this.ye = leavesAt + this.us, this.mt.Xr()), this.B = Math.min(this.B, leavesAt + timeout2), 
     this.yt(Math.min(this.ye, this.B));
   }
-  Qr() {
-    this.Pn = this.Cn + 1, this.jn = now();
+  Yr() {
+    this.jn = this.Tn + 1, this.Cn = now();
   }
   yt(time) {
-    time >= this.Ie || (clearTimeout(this.b), this.Ie = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
+    time >= this.De || (clearTimeout(this.b), this.De = time, this.b = setTimeout(() => this.j(), Math.ceil(time - now())));
   }
   j() {
     const {cs: heardAt, mt: watched} = this;
     const time = now();
-    if (this.Ie = 1 / 0, time >= this.B) return watched.Xr();
-    if (time >= this.ye && (this.ye = 1 / 0, this.ls = watched.Yr()), this.B < 1 / 0) return this.yt(Math.min(this.ye, this.B));
+    if (this.De = 1 / 0, time >= this.B) return watched.Zr();
+    if (time >= this.ye && (this.ye = 1 / 0, this.ls = watched.ei()), this.B < 1 / 0) return this.yt(Math.min(this.ye, this.B));
     const pingAt = Math.min(Math.max(heardAt, watched.ys()) + this.us, heardAt + this.hs + 1e3);
-    time >= pingAt ? this.Fe(5e3) : this.yt(pingAt);
+    time >= pingAt ? this.Ne(5e3) : this.yt(pingAt);
   }
 };
 
@@ -937,20 +937,20 @@ var Requests = class {
         resolve,
         reject
       };
-      const {Ke: stop} = options;
-      this.O.add(r), this.L.bt() && this.De(r), stop?.signal.addEventListener("abort", () => {
+      const {Fe: stop} = options;
+      this.O.add(r), this.L.bt() && this.Ve(r), stop?.signal.addEventListener("abort", () => {
         this.O.delete(r) && (reject(stop.error), r.a && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.a.id
         }, {
-          Rn: !0
+          _n: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Zr() {
+  ti() {
     for (const r of this.O) r.a && "acquire" === r.X.do && this.wt({
       do: "cancel",
       request: r.a.id
@@ -962,28 +962,28 @@ var Requests = class {
       ...body
     }), e => this.L._(e));
   }
-  ei() {
+  si() {
     this.vt = void 0, this.gt = 8;
     const order = r => r.a?.id ?? this.gs + 1;
-    for (const r of [ ...this.O ].sort((a, b) => order(a) - order(b))) this.De(r);
+    for (const r of [ ...this.O ].sort((a, b) => order(a) - order(b))) this.Ve(r);
   }
-  De(r) {
-    if (r.a) r.a._n++; else {
+  Ve(r) {
+    if (r.a) r.a.Mn++; else {
       const id = this.vs();
       let text = stringify({
         id,
         ...r.X
       });
-      !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.ti(id)}}`), 
+      !r.once && text.length < 5e5 && (text = `${text.slice(0, -1)}${this.ni(id)}}`), 
       r.a = {
         id,
         bs: text,
-        _n: 0
-      }, r.si?.(id);
+        Mn: 0
+      }, r.ri?.(id);
     }
     r.x = now(), this.W(r.a.bs, e => this.O.delete(r) && r.reject(e));
   }
-  ti(id) {
+  ni(id) {
     let floor = id;
     let oldest = id;
     for (const r of this.O) r.a && !r.once && (oldest = Math.min(oldest, r.a.id), r.x < 1 / 0 && (floor = Math.min(floor, r.a.id)));
@@ -992,23 +992,23 @@ var Requests = class {
   W(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.L.send(text);
   }
-  ni(frame) {
+  ii(frame) {
     const r = [ ...this.O ].find(r2 => r2.a?.id === frame.id);
     if (r) if (frame.waiting) r.x = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.Ne(r, e), "unavailable" !== e.code || r.once || !this.L.bt()) return;
-      this.vt ?? (this.vt = this.gs), frame.id > this.vt && this.L.Mn(e, 0);
+      if (this.Be(r, e), "unavailable" !== e.code || r.once || !this.L.bt()) return;
+      this.vt ?? (this.vt = this.gs), frame.id > this.vt && this.L.$n(e, 0);
     } else r.once || (this.vt = void 0), "txn" === r.X.do && (this.gt = Math.min(512, Math.max(8, r.a.bs.length / (now() - r.x + 1)))), 
     this.O.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.L._(fromWire(frame.error));
   }
-  Ne(r, e) {
-    const {_n: repeats} = r.a;
+  Be(r, e) {
+    const {Mn: repeats} = r.a;
     const wait = Number(e.details.retry_after_ms ?? 0);
-    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.Mn(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (("safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code) && !r.once) return this.L.$n(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if ("safe" === e.retry && !r.once && "txn" !== r.X.do) {
       r.a = void 0, r.x = 1 / 0;
-      const again = () => this.L.bt() && this.O.has(r) && !r.a && this.De(r);
-      return this.L.Ve(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.L.bt() && this.O.has(r) && !r.a && this.Ve(r);
+      return this.L.ze(again, (50 + wait) * (1 + Math.random()));
     }
     this.O.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
@@ -1017,7 +1017,7 @@ var Requests = class {
   ys() {
     return [ ...this.O ].reduce((oldest, r) => Math.min(oldest, r.x), 1 / 0);
   }
-  Be() {
+  Je() {
     return 2e3 * this.gt;
   }
   ms() {
@@ -1035,13 +1035,13 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.ie = source, this.ze = !0, this.ws = !1, this.$n = !1;
+    this.Z = source, this.ge = !0, this.ws = !1, this.An = !1;
   }
   async get(resumes) {
-    const {ie: source} = this;
+    const {Z: source} = this;
     let token = source;
     if ("function" == typeof source) {
-      if (resumes && !this.ze) return;
+      if (resumes && !this.ge) return;
       try {
         token = await (this.Y = Promise.race(this.Y ? [ this.Y, source() ] : [ source() ]));
       } catch (e) {
@@ -1049,19 +1049,22 @@ var Tokens = class {
       } finally {
         this.Y = void 0;
       }
-      if (this.$n || (this.$n = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.An || (this.An = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
-    return this.Je = tokenUser(token) ?? this.Je, this.ks ?? (this.ks = this.Je), token?.trim();
+    return this.Ue = tokenUser(token) ?? this.Ue, this.Os ?? (this.Os = this.Ue), token?.trim();
   }
-  ri() {
-    const isOtherUser = this.ks !== this.Je;
-    return this.ks = this.Je, this.ze = this.ws = !1, isOtherUser;
+  oi() {
+    const isOtherUser = this.Os !== this.Ue;
+    return this.Os = this.Ue, this.ge = this.ws = !1, this.ks = void 0, isOtherUser;
   }
-  Ne(e) {
-    return "function" != typeof this.ie ? e : this.ze && this.$n && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  ai() {
+    return this.ks ?? (this.ks = now()), this.ge = !0, "function" == typeof this.Z ? this.ks + 1e3 - now() : 0;
+  }
+  Be(e) {
+    return "function" != typeof this.Z ? e : this.ge && this.An && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.ws ? e : (this.ws = this.ze, void (this.ze = !0));
+    }) : this.ws ? e : (this.ws = this.ge, void (this.ge = !0));
   }
 };
 
@@ -1070,36 +1073,36 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 var Connection = class {
   constructor(options, handler) {
     this.options = options, this.K = handler, this.status = "connecting", this.client = randomId(), 
-    this.He = 0, this.ge = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.Os = 0, 
-    this.Ot = !1, this.xs = 0, this.xt = 0, this.An = !0, this.Wn = now(), this.Ss = /* @__PURE__ */ new Set, 
-    this.Pt = !1, this.fi = () => {
-      "connected" === this.status && this.ve(1006, "the browser is offline");
+    this.He = 0, this.be = Date.now() - now(), this.Q = 1 / 0, this.M = 0, this.xs = 0, 
+    this.Ot = !1, this.Ss = 0, this.xt = 0, this.qn = !0, this.Kn = now(), this.Ps = /* @__PURE__ */ new Set, 
+    this.Pt = !1, this.yi = () => {
+      "connected" === this.status && this.we(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.z.Fe(2e3) : ("reconnecting" === status ? this.oe || this.kt : "connecting" !== status || !this.mi) || this.Ge();
-    }, this.Ue = new Tokens(options.token), this.w = new Requests({
+      "connected" === status ? this.z.Ne(2e3) : ("reconnecting" === status ? this.oe || this.kt : "connecting" !== status || !this.vi) || this.Ge();
+    }, this.ve = new Tokens(options.token), this.w = new Requests({
       bt: () => "connected" === this.status,
       send: text => this.send(text),
-      Mn: (e, pause) => this.Pt || this.retry(e, pause),
-      Ve: (f, ms) => this.Ve(f, ms),
+      $n: (e, pause) => this.Pt || this.retry(e, pause),
+      ze: (f, ms) => this.ze(f, ms),
       _: e => handler._(e)
     }), this.z = new Liveness({
       Q: () => this.Q,
       ys: () => this.w.ys(),
       ms: () => this.w.ms(),
-      Gr: () => this.In(0),
-      Yr: () => this.race(this.ae + 1, socket => this.ii(socket)),
-      Xr: () => this.ve()
-    }), this.ae = Math.floor(Math.random() * options.servers.length), this.Kn = setInterval(() => this.j(), 1e3), 
+      Xr: () => this.Fn(0),
+      ei: () => this.race(this.ae + 1, socket => this.hi(socket)),
+      Zr: () => this.we()
+    }), this.ae = Math.floor(Math.random() * options.servers.length), this.In = setInterval(() => this.j(), 1e3), 
     queueMicrotask(() => {
       this.jt();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.he ?? roomLeft) : (this.Fn(), 
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.he ?? roomLeft) : (this.Dn(), 
     this.w.add(body, options));
   }
-  Fn() {
+  Dn() {
     this.Ot && this.after(0, () => this.Ge()), this.Ot = !1;
   }
   wt(body) {
@@ -1110,22 +1113,22 @@ var Connection = class {
   }
   send(text) {
     const {oe: socket} = this;
-    this.z.Tn();
+    this.z.En();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.oe === socket && this.ve());
+      queueMicrotask(() => this.oe === socket && this.we());
     }
   }
-  Dn(server) {
+  Nn(server) {
     const {room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   async jt(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
-    opened ? this.Nn(opened) : this.ae++;
-    const url = this.Dn(this.ae);
+    opened ? this.Vn(opened) : this.ae++;
+    const url = this.Nn(this.ae);
     this.r = new AbortController;
     const {signal} = this.r;
     let found = {
@@ -1139,43 +1142,43 @@ var Connection = class {
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
     const tries = ++this.xt;
-    if (!found.is && this.An && 7 !== tries && tries % 16) return this.retry(found.error);
+    if (!found.is && this.qn && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = e => (this.xt--, "safe" === e.retry && "forbidden" !== e.code ? this.retry(e) : this.close(e));
-    const noToken = () => this.Ln?.() ?? unavailable("the app's token function has not returned");
+    const noToken = () => this.Wn?.() ?? unavailable("the app's token function has not returned");
     this.after(1e4, () => failed2(noToken()));
     try {
-      token = await this.Ue.get(!!this.resume?.key);
+      token = await this.ve.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.Ps?.(token)), options.Ps = void 0, opened) return this.Vn(token);
+    if (this.resume ?? (this.resume = options.js?.(token)), options.js = void 0, opened) return this.Bn(token);
     this.after(1e4, () => this.retry(found.error));
     const endRace = this.race(this.ae, socket => {
-      this.Nn(socket), this.Vn(token);
+      this.Vn(socket), this.Bn(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
     signal.aborted || (this.kt = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Dn(first + index).replace(/^http/, "ws")), (socket, index) => {
+    return race(servers.length, index => new WebSocket(this.Nn(first + index).replace(/^http/, "ws")), (socket, index) => {
       this.ae = first + index, won(socket);
     }, failed2, globalThis.location && this.M % 2 == 0 ? (index, signal) => fetch(`${servers[(first + index) % servers.length]}/v1`, {
       signal,
       cache: "no-store"
     }) : void 0);
   }
-  ii(socket) {
+  hi(socket) {
     if (this.Pt) return socket.close(4e3);
-    this.z.Qr(), this.u(), this.jt(socket), this.Bn(unavailable("the server has stopped responding"));
+    this.z.Yr(), this.u(), this.jt(socket), this.zn(unavailable("the server has stopped responding"));
   }
-  Vn(token) {
+  Bn(token) {
     const {options, client, resume} = this;
-    this.after(this.M ? 1e4 : 5e3, () => this.ve()), this.xt = 0;
-    const reason = this.qn?.();
+    this.after(this.M ? 1e4 : 5e3, () => this.we()), this.xt = 0;
+    const reason = this.Ln?.();
     if (reason) return this.retry(reason);
-    const rev = this.xs < 2 ? this.K.rev() : void 0;
+    const rev = this.Ss < 2 ? this.K.rev() : void 0;
     this.hello ?? (this.hello = {
       id: this.w.vs(),
       ...resume && {
@@ -1188,7 +1191,7 @@ var Connection = class {
     const fixed = {
       do: "hello",
       v: 1,
-      agent: "js/0.18.0",
+      agent: "js/0.19.0",
       client,
       floors: !0
     };
@@ -1199,43 +1202,42 @@ var Connection = class {
       token
     }));
   }
-  Nn(socket) {
+  Vn(socket) {
     this.oe = socket;
     const isCurrent = () => this.oe === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.K.js(), this.z.En();
+        this.K.Cs(), this.z.Rn();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.K.oi(frame) : frame.id === this.hello?.id ? this.ai(frame) : this.w.ni(frame), 
-          frame.rev && (this.xs = 0);
+          void 0 === frame.id ? this.K.ci(frame) : frame.id === this.hello?.id ? this.li(frame) : this.w.ii(frame), 
+          frame.rev && (this.Ss = 0);
         } catch (e2) {
-          this.Cs(e2);
+          this.Ts(e2);
         }
       }
-    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Cs(e.error), 
-    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Cs(e.reason) : this.ve(e.code, e.reason));
+    }, socket.onerror = e => isCurrent() && e?.error instanceof RangeError && this.Ts(e.error), 
+    socket.onclose = e => isCurrent() && (1009 === e.code ? this.Ts(e.reason) : this.we(e.code, e.reason));
   }
-  get hi() {
-    return this.z.Hr;
+  get di() {
+    return this.z.Qr;
   }
-  Cs(cause) {
+  Ts(cause) {
     const message = `the server has sent something that is not a frame of Conclave: ${cause}`;
-    "connected" === this.status && ++this.xs > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
+    "connected" === this.status && ++this.Ss > 4 ? this.close(new ConclaveError("internal", message)) : this.retry(unavailable(message));
   }
   after(ms, f) {
     clearTimeout(this.St), this.St = setTimeout(f, ms);
   }
-  ai(frame) {
-    if (clearTimeout(this.St), frame.error) return this.ci(fromWire(frame.error));
+  li(frame) {
+    if (clearTimeout(this.St), frame.error) return this.ui(fromWire(frame.error));
     const ok = frame.ok;
-    if ("connecting" === this.status && !ok.features?.includes("socket_floors")) return this.close(badRequest("the servers are too old for this client: upgrade them, and finish the upgrade"));
-    if (this.hello = void 0, this.Ue.ri()) {
+    if (this.hello = void 0, this.ve.oi()) {
       const e = new ConclaveError("unauthenticated", "the user has changed");
-      this.K.li(e), this.w.u(() => !0, mayBeApplied(e));
+      this.K.fi(e), this.w.u(() => !0, mayBeApplied(e));
     }
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.w.u(r => r.Rn, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.w.u(r => r._n, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -1243,56 +1245,64 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.z.fs(ok.ping_ms ?? 2e4), this.M = 0, this.Os = Math.min(300, (ok.grace_ms ?? 0) / 50), 
+    } : void 0, this.z.fs(ok.ping_ms ?? 2e4), this.M = 0, this.xs = Math.min(300, (ok.grace_ms ?? 0) / 50), 
     this.ae += Math.floor(Math.random() * (this.options.servers.length - 1)), this.he = void 0, 
-    this.status = "connected", this.w.ei(), this.zn(ok.now, this.He, 5), this.K.di(ok, anew), 
+    this.status = "connected", this.w.si(), this.Jn(ok.now, this.He, 5), this.K.pi(ok, anew), 
     this.K.status("connected");
   }
-  zn(time, sentAt, more) {
+  Jn(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.ge || most < this.ge || took < this.Q) && (this.Q = took, this.ge = most - took / 2), 
-    more && this.Q > 250 && this.In(more - 1);
+    (most - took > this.be || most < this.be || took < this.Q) && (this.Q = took, this.be = most - took / 2), 
+    more && this.Q > 250 && this.Fn(more - 1);
   }
-  In(more) {
+  Fn(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.zn(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Jn(ok.now, sentAt, more), () => {});
   }
-  ci(e) {
+  ui(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.u(() => !0, sessionEnded), this.K.ui(sessionEnded), this.Ge();
-    const error = "unauthenticated" === e.code ? this.Ue.Ne(e) : e;
+    this.w.u(() => !0, sessionEnded), this.K.mi(sessionEnded), this.Ge();
+    if ("unauthenticated" === e.code && "revoked" === e.details.reason) return this.Un(e);
+    const error = "unauthenticated" === e.code ? this.ve.Be(e) : e;
     if (!error) return this.Ge();
     const mayBeBack = "call" === e.details.action && !resume && this.M < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error, Number(e.details.retry_after_ms ?? 0)) : this.close(error);
   }
-  ve(code = 1006, reason = "") {
+  Un(e) {
+    const pause = this.ve.ai();
+    pause > 0 ? this.retry(e, pause) : this.close(e);
+  }
+  we(code = 1006, reason = "") {
     if ("closed" !== this.status && !this.Pt) {
       if (4105 === code && this.resume) return this.resume = {
         session: this.resume.session
       }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
-      if (code >= 4100 && code < 4200) return this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`));
-      4002 === code && (this.Os = 0), this.retry(unavailable(reason || "the servers could not be reached"));
+      if (code >= 4100 && code < 4200) {
+        const e = new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`);
+        return 4100 === code ? this.Un(e) : this.close(e);
+      }
+      4002 === code && (this.xs = 0), this.retry(unavailable(reason || "the servers could not be reached"));
     }
   }
   retry(e, atLeast = 0) {
     if (this.u(), "closed" === this.status) return;
     const {K: handler} = this;
-    const delay = "connected" === this.status && this.Os;
+    const delay = "connected" === this.status && this.xs;
     const pause = this.M++ ? Math.min(handler.Ct() ? 260 : 3300, 50 * 2 ** this.M) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      !delay || handler.Ct() || handler.pi() || this.w.O.size ? this.jt() : (this.Ot = !0, 
+      !delay || handler.Ct() || handler.gi() || this.w.O.size ? this.jt() : (this.Ot = !0, 
       this.after(delay, () => this.Ge()));
-    }), this.Bn(e);
+    }), this.zn(e);
   }
-  Bn(e) {
+  zn(e) {
     const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.he?.message;
     this.he = e, "connected" === this.status && (this.status = "reconnecting"), this.w.u(r => r.once, unavailable(e.message)), 
     isNew && this.K.status(this.status, e);
@@ -1305,31 +1315,31 @@ var Connection = class {
   Ge() {
     this.u(), this.jt();
   }
-  get mi() {
+  get vi() {
     return !!this.r?.signal.aborted;
   }
   j() {
     const time = now();
-    const slept2 = time > this.Wn + 3e3;
-    this.Wn = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.Kn + 3e3;
+    this.Kn = time, slept2 && "connected" === this.status && this.wake();
   }
-  Ve(f, ms) {
+  ze(f, ms) {
     const timer = setTimeout(() => {
-      this.Ss.delete(timer), f();
+      this.Ps.delete(timer), f();
     }, ms);
-    this.Ss.add(timer);
+    this.Ps.add(timer);
   }
   async leave() {
     if (this.Pt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.Ve(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.ze(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Kn), this.Ss.forEach(clearTimeout), 
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.In), this.Ps.forEach(clearTimeout), 
     this.u(1e3), this.he = error, this.w.u(() => !0, error ?? roomLeft), this.K.status("closed", error));
   }
 };
@@ -1346,41 +1356,41 @@ var randomId = () => [ Date.now(), Math.random(), Math.random() ].join("-");
 
 var Emitter = class {
   constructor() {
-    this.be = /* @__PURE__ */ new Map;
+    this.ke = /* @__PURE__ */ new Map;
   }
   o(topic, f) {
-    const set = getOrMake(this.be, topic, () => /* @__PURE__ */ new Set);
+    const set = getOrMake(this.ke, topic, () => /* @__PURE__ */ new Set);
     return set.add(f), () => {
-      set.delete(f), set.size || this.be.get(topic) !== set || this.be.delete(topic);
+      set.delete(f), set.size || this.ke.get(topic) !== set || this.ke.delete(topic);
     };
   }
   h(topic, ...args) {
-    for (const f of [ ...this.be.get(topic) ?? [] ]) callListener(f, args);
+    for (const f of [ ...this.ke.get(topic) ?? [] ]) callListener(f, args);
   }
 };
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.t = connection, this.T = changed, this.vi = isDetached, this.we = !1, this.grace = 15e3, 
+    this.t = connection, this.T = changed, this.ki = isDetached, this.Oe = !1, this.grace = 15e3, 
     this.k = 0, this.Tt = -1 / 0, this.Qe = -1 / 0, this.ce = 1 / 0, this.J = /* @__PURE__ */ new Map, 
     this.C = !1;
   }
   get Et() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get ke() {
-    return this.we || now() >= this.k && !this.yi;
+  get xe() {
+    return this.Oe || now() >= this.k && !this.bi;
   }
   get Ct() {
-    return this.J.size > 0 && !this.ke;
+    return this.J.size > 0 && !this.xe;
   }
-  get yi() {
+  get bi() {
     return this.Qe <= this.Tt && this.t.ds;
   }
-  gi(sentAt) {
+  wi(sentAt) {
     return now() - sentAt < this.Et / 2;
   }
-  get Ts() {
+  get Es() {
     return this.Et / 3;
   }
   Rt(name, probe2) {
@@ -1391,43 +1401,43 @@ var Lease = class {
     this.J.delete(name) && this.j();
   }
   _t(sentAt) {
-    this.C || sentAt <= this.Tt || this.vi() || (this.Tt = sentAt, this.k = Math.max(this.k, sentAt + this.Et), 
-    this.Es(this.we && now() >= this.k), this.j());
+    this.C || sentAt <= this.Tt || this.ki() || (this.Tt = sentAt, this.k = Math.max(this.k, sentAt + this.Et), 
+    this.Rs(this.Oe && now() >= this.k), this.j());
   }
   fs(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.we && this.J.size || this._t(helloSentAt), this.Jn(), this.j();
+    this.grace = grace, this.Oe && this.J.size || this._t(helloSentAt), this.Hn(), this.j();
   }
   ps() {
     this.k = Math.min(this.k, now() + this.grace), this.j();
   }
   end(forGood = !1) {
-    this.C || (this.C = forGood), this.k = 0, this.Es(!0), this.j();
+    this.C || (this.C = forGood), this.k = 0, this.Rs(!0), this.j();
   }
-  js() {
+  Cs() {
     now() >= this.ce && this.j();
   }
   j() {
     if (clearTimeout(this.b), this.ce = 1 / 0, this.C || !this.J.size) return;
     const time = now();
-    this.ke ? this.Es(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.Et));
-    const askAt = () => this.Qe + this.Ts;
-    time >= askAt() && this.Jn(), this.ce = Math.min(this.we ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0);
+    this.xe ? this.Rs(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.Et));
+    const askAt = () => this.Qe + this.Es;
+    time >= askAt() && this.Hn(), this.ce = Math.min(this.Oe ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0);
     for (const probe2 of [ ...this.J.values() ]) {
       const left = probe2.Xe?.() ?? 1 / 0;
       left > 0 ? this.ce = Math.min(this.ce, time + left) : (probe2.Xe = void 0, this.T());
     }
     clearTimeout(this.b), this.ce < 1 / 0 && !this.C && (this.b = setTimeout(() => this.j(), this.ce - time));
   }
-  Jn() {
+  Hn() {
     if ("connected" !== this.t.status || !this.J.size) return;
     const sentAt = this.Qe = now();
-    for (const probe2 of this.J.values()) this.Fe(probe2.X, {
+    for (const probe2 of this.J.values()) this.Ne(probe2.X, {
       once: !0
     }).then(valid => {
-      valid || probe2.bi?.(), this._t(sentAt);
+      valid || probe2.Oi?.(), this._t(sentAt);
     }, () => {});
   }
-  async Fe(body, options) {
+  async Ne(body, options) {
     try {
       const ok = await this.t.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -1444,34 +1454,34 @@ var Lease = class {
       return !1;
     }
   }
-  Es(lapsed) {
-    lapsed !== this.we && (this.we = lapsed, this.T());
+  Rs(lapsed) {
+    lapsed !== this.Oe && (this.Oe = lapsed, this.T());
   }
 };
 
 var SortedNames = class {
   constructor(names) {
-    this.Oe = [ [] ];
-    for (const name of [ ...names ].sort()) this.Un(name);
+    this.Se = [ [] ];
+    for (const name of [ ...names ].sort()) this.Gn(name);
   }
-  Rs(name) {
-    const {Oe: blocks} = this;
+  _s(name) {
+    const {Se: blocks} = this;
     const b = search(blocks.length - 1, i => blocks[i + 1][0] <= name);
     return [ b, search(blocks[b].length, i => blocks[b][i] < name) ];
   }
-  Un(name) {
-    const [b, i] = this.Rs(name);
-    const block = this.Oe[b];
-    block.splice(i, 0, name), block.length > 512 && this.Oe.splice(b + 1, 0, block.splice(256));
+  Gn(name) {
+    const [b, i] = this._s(name);
+    const block = this.Se[b];
+    block.splice(i, 0, name), block.length > 512 && this.Se.splice(b + 1, 0, block.splice(256));
   }
   u(name) {
-    const {Oe: blocks} = this;
-    const [b, i] = this.Rs(name);
+    const {Se: blocks} = this;
+    const [b, i] = this._s(name);
     blocks[b].splice(i, 1), !blocks[b].length && blocks.length > 1 && blocks.splice(b, 1);
   }
-  wi(prefix) {
+  xi(prefix) {
     const found = [];
-    for (let [b, i] = this.Rs(prefix); b < this.Oe.length; b++, i = 0) for (const block = this.Oe[b]; i < block.length; i++) {
+    for (let [b, i] = this._s(prefix); b < this.Se.length; b++, i = 0) for (const block = this.Se[b]; i < block.length; i++) {
       if (!block[i].startsWith(prefix)) return found;
       found.push(block[i]);
     }
@@ -1496,15 +1506,15 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
-    this.Hn = (a, b) => {
+    this.locks = /* @__PURE__ */ new Map, this.ee = /* @__PURE__ */ new Map, this.le = /* @__PURE__ */ new Map, 
+    this.Qn = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
   }
-  Gn(start) {
+  Xn(start) {
     return start.endsWith("\0") ? [ ...this.entries.keys() ].filter(place => place.startsWith(start)) : (this.Mt ?? (this.Mt = new SortedNames(this.entries.keys())), 
-    this.Mt.wi(start));
+    this.Mt.xi(start));
   }
   add(page) {
     this.session = page.session;
@@ -1513,51 +1523,51 @@ var Replica = class {
       store: store2
     }));
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.Z, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.ee, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) this.locks.set(`${l.store}\0${l.key}`, {
       holders: l.holders,
       waiting: l.queue.length,
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  ki(last2) {
-    for (const [topic, list] of this.Z) list.length === last2 && this.le.set(topic, {
+  Si(last2) {
+    for (const [topic, list] of this.ee) list.length === last2 && this.le.set(topic, {
       before: list[0].id
     });
   }
-  _s(e) {
+  Ms(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.Oi(at, e);
+      return this.Pi(at, e);
 
      case "message":
-      return void (e.id && this.Z.set(e.topic, [ ...this.$t(e.topic), keptMessage(e) ]));
+      return void (e.id && this.ee.set(e.topic, [ ...this.$t(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.le.get(e.topic)?.Ms?.add(e.id), void this.Z.set(e.topic, this.$t(e.topic).filter(m => m.id !== e.id));
+      return this.le.get(e.topic)?.$s?.add(e.id), void this.ee.set(e.topic, this.$t(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void (this.entries.delete(at) && this.Mt?.u(at));
 
      case "lock":
-      return this.xi(at, e);
+      return this.ji(at, e);
 
      case "session":
-      return this.Z.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.ee.clear(), this.le.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  Oi(at, e) {
+  Pi(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
-    this.entries.has(at) || this.Mt?.Un(at), this.entries.set(at, e);
+    this.entries.has(at) || this.Mt?.Gn(at), this.entries.set(at, e);
   }
   $t(topic) {
-    return this.Z.get(topic) ?? none;
+    return this.ee.get(topic) ?? none;
   }
-  xi(at, e) {
+  ji(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -1574,13 +1584,13 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.A = own, this.name = name, this.value = copy(own, name), this.$s = this.$ = copy(own, name);
+    this.A = own, this.name = name, this.value = copy(own, name), this.As = this.$ = copy(own, name);
   }
   At() {
-    this.$s = copy(this.value);
+    this.As = copy(this.value);
   }
   qt() {
-    this.value = copy(this.$s), this.A = this.$ = 0;
+    this.value = copy(this.As), this.A = this.$ = 0;
   }
   I() {
     const own = copy(this.A, this.name);
@@ -1594,12 +1604,12 @@ var inexactError = () => badRequest("a number with more digits than JavaScript c
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.c = base, this.Ls = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.As = /* @__PURE__ */ new Set, this.Se = /* @__PURE__ */ new Map, this.qs = /* @__PURE__ */ new Map, 
-    this.Xn = !1;
+    this.c = base, this.Ws = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.qs = /* @__PURE__ */ new Set, this.je = /* @__PURE__ */ new Map, this.Ls = /* @__PURE__ */ new Map, 
+    this.Zn = !1;
   }
   get Lt() {
-    if (this.xe) return this.xe.Lt;
+    if (this.Pe) return this.Pe.Lt;
     const proxy = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : lent.l.get(k),
       set: (_, k, v) => lent.l.set(k, v),
@@ -1621,60 +1631,60 @@ var Draft = class _Draft {
       Lt: proxy,
       l: this
     };
-    return this.xe = lent, proxy;
+    return this.Pe = lent, proxy;
   }
   get(k, onlyOwn) {
     if (this.i.has(k)) return this.i.get(k)?.value;
-    if (!has(this.c, k)) return this.As.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    if (!has(this.c, k)) return this.qs.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.c[k];
-    return isObject(v) ? getOrMake(this.Se, k, () => new _Draft(v, this.Ls)).Lt : (checkRead(this.c, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.qs, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.je, k, () => new _Draft(v, this.Ws)).Lt : (checkRead(this.c, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.Ls, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.Ls?.(), this.i.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.Ws?.(), this.i.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.Ls?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
-    this.As.add(k))), !0;
+    return "symbol" == typeof k || (this.Ws?.(), has(this.c, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
+    this.qs.add(k))), !0;
   }
   keys() {
-    return this.Xn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]) ].filter(k => !this.i.has(k) || this.i.get(k));
+    return this.Zn = !0, [ .../* @__PURE__ */ new Set([ ...Object.keys(this.c), ...this.i.keys() ]) ].filter(k => !this.i.has(k) || this.i.get(k));
   }
-  Ws() {
+  Ks() {
     const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.qs) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
+    for (const [k, {value}] of this.Ls) all.has(k) || equal(value, this.c[k]) || all.set(k, value);
     return all;
   }
-  get Ks() {
-    return [ ...this.Se.values(), ...this.qs.values(), ...this.i.values() ];
+  get Is() {
+    return [ ...this.je.values(), ...this.Ls.values(), ...this.i.values() ];
   }
   At() {
-    this.Qn = new Map(this.i);
-    for (const part of this.Ks) part?.At();
+    this.Yn = new Map(this.i);
+    for (const part of this.Is) part?.At();
   }
   qt() {
-    this.i = new Map(this.Qn);
-    for (const part of this.Ks) part?.qt();
+    this.i = new Map(this.Yn);
+    for (const part of this.Is) part?.qt();
   }
   I() {
-    for (const part of this.Ks) part?.I();
-    this.xe && (this.xe.l = new _Draft(this.value())), this.xe = void 0;
+    for (const part of this.Is) part?.I();
+    this.Pe && (this.Pe.l = new _Draft(this.value())), this.Pe = void 0;
   }
   get T() {
-    return this.Ws().size > 0 || [ ...this.Se ].some(([k, d]) => !this.i.has(k) && d.T);
+    return this.Ks().size > 0 || [ ...this.je ].some(([k, d]) => !this.i.has(k) && d.T);
   }
   value() {
     if (!this.T) return this.c;
     const result = {
       ...this.c
     };
-    for (const [k, d] of this.Se) put(result, k, d.value());
-    for (const [k, v] of this.Ws()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, d] of this.je) put(result, k, d.value());
+    for (const [k, v] of this.Ks()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Yn(patch, path, tested = !1, isReplaced = !1) {
+  er(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
       tested || (isInexact(value) ? patch.Ye = !0 : patch.tests.push({
         op: "test",
@@ -1682,18 +1692,18 @@ var Draft = class _Draft {
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.Ws() ];
-    const used = [ ...this.read, ...this.Se.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this.As ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Xn || missing.length > patch.Zn || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ye = !0, 
+    const changes = isReplaced ? [] : [ ...this.Ks() ];
+    const used = [ ...this.read, ...this.je.keys(), ...changes.map(([k]) => k) ];
+    const missing = [ ...this.qs ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Zn || missing.length > patch.tr || missing.some(k => has(this.c, k))) && (path ? test(path, this.c) : patch.Ye = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Zn--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.tr--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.c, k));
-    for (const [k, d] of this.Se) d.Yn(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
-    for (const [k, value] of changes) patch.er.push({
+    for (const [k, d] of this.je) d.er(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
+    for (const [k, value] of changes) patch.sr.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1715,78 +1725,78 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 var KeyDraft = class {
   constructor(place, entry, fallback, tx) {
     this.f = place, this.entry = entry, this.Ft = fallback, this.U = tx, this.options = {}, 
-    this.read = !1, this.Wt = !1, this.Ze = !1, this.Kt = !1, this.tr = !1, this.de = [], 
-    this.et = 0, this.Pe = !1, this.It = !1;
+    this.read = !1, this.Wt = !1, this.Ze = !1, this.Kt = !1, this.nr = !1, this.de = [], 
+    this.et = 0, this.Ce = !1, this.It = !1;
   }
-  Si() {
-    const {entry, l: draft, value, i: written, je: writtenBefore, options, fence} = this;
-    const {ee: predicted, et: computations, Pe: expectsRefusal} = this;
+  Ci() {
+    const {entry, l: draft, value, i: written, Te: writtenBefore, options, fence} = this;
+    const {te: predicted, et: computations, Ce: expectsRefusal} = this;
     return draft?.At(), value?.At(), () => {
       this.entry = entry, this.l ?? (this.l = draft), this.value = value, this.i = written, 
-      this.je = writtenBefore, this.options = options, this.ee = predicted, this.et = computations, 
-      this.Pe = expectsRefusal, this.fence = fence, this.de = [], value?.qt(), this.l?.qt(), 
+      this.Te = writtenBefore, this.options = options, this.te = predicted, this.et = computations, 
+      this.Ce = expectsRefusal, this.fence = fence, this.de = [], value?.qt(), this.l?.qt(), 
       this.l?.I();
     };
   }
-  get Is() {
+  get Fs() {
     return this.entry ? this.entry.value : this.Ft;
   }
-  nr(own) {
+  ir(own) {
     const op = {
       initial: initialFor(own, this.Ft),
       ...own,
       ...this.f,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.Is), 1 === this.de.push(op) && (this.sr = this.Fs()), 
+    return "remove" === own.do && checkRemoval(own, this.Fs), 1 === this.de.push(op) && (this.rr = this.Ds()), 
     this.et++, op;
   }
-  get Pi() {
+  get Ti() {
     return this.et && this.et * byteLength(JSON.stringify([ this.S() ]));
   }
-  Ds() {
+  Ns() {
     if (this.de.length) throw badRequest(`${this.f.key} cannot be used after an atomic operation on it`);
   }
-  te() {
-    if (this.Ds(), !this.ee) return;
-    const {value} = this.ee;
-    this.ee = void 0, this.It = !0, void 0 !== value && this.assign(value);
+  se() {
+    if (this.Ns(), !this.te) return;
+    const {value} = this.te;
+    this.te = void 0, this.It = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.U.Ce = !0, this.te(), "deleted" === this.i && "deleted" === this.je && void 0 !== this.Ft && (this.i = this.je = this.entry = this.l = void 0, 
+    this.U.Ee = !0, this.se(), "deleted" === this.i && "deleted" === this.Te && void 0 !== this.Ft && (this.i = this.Te = this.entry = this.l = void 0, 
     this.It = !0);
-    const {entry, Is: old} = this;
+    const {entry, Fs: old} = this;
     if (this.read || (this.read = "deleted" === this.i && void 0 !== this.Ft), !this.i) {
       const beforeWrite = () => {
-        refuseLate(), this.Ds();
+        refuseLate(), this.Ns();
       };
       if (entry && isObject(old)) return (this.l ?? (this.l = new Draft(old, beforeWrite))).Lt;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.f.key)));
     }
     return this.value?.value;
   }
-  ji() {
-    return this.te(), this.entry && !this.i && (this.Kt = !0), this.exists;
+  Ei() {
+    return this.se(), this.entry && !this.i && (this.Kt = !0), this.exists;
   }
   set(value, options) {
-    if (this.te(), options.absent) {
+    if (this.se(), options.absent) {
       if (this.exists) throw keyExists(this.f.key);
       this.read = !0;
     }
     this.i = "set", this.value = new Assigned(value, this.f.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
-    this.te(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
+    this.se(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
     this.value = new Assigned(value, this.f.key);
   }
   delete(dependOnAll = !1) {
-    this.te(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
+    this.se(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
     this.options = {};
   }
   I(hasOperations) {
-    this.It || (this.It = hasOperations && !this.entry && "set" === this.je), this.je = this.i, 
-    this.de.length && !equal(this.sr, this.Fs()) && this.Ds(), this.l?.I(), this.value?.I(), 
-    this.de.length && (this.ee = {
+    this.It || (this.It = hasOperations && !this.entry && "set" === this.Te), this.Te = this.i, 
+    this.de.length && !equal(this.rr, this.Ds()) && this.Ns(), this.l?.I(), this.value?.I(), 
+    this.de.length && (this.te = {
       value: this.S()
     }), this.de = [];
   }
@@ -1797,38 +1807,38 @@ var KeyDraft = class {
     const {ttl} = this.options;
     return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  get Ci() {
+  get Ri() {
     if ("set" === this.i) return this.options.ttl ?? this.options.ttl_ms ?? 1 / 0;
   }
-  Ns(peer, self = peer) {
-    this.te(), this.read = this.tr = !0;
+  Vs(peer, self = peer) {
+    this.se(), this.read = this.nr = !0;
     const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get rr() {
-    return !this.i && (this.l ? this.l.T : !!this.value && !equal(this.value.value, this.Is));
+  get or() {
+    return !this.i && (this.l ? this.l.T : !!this.value && !equal(this.value.value, this.Fs));
   }
   S() {
-    let value = this.ee ? this.ee.value : this.Fs();
+    let value = this.te ? this.te.value : this.Ds();
     for (const op of this.de) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.Pe || (this.Pe = "remove" !== op.do);
+      void 0 !== next ? value = next : this.Ce || (this.Ce = "remove" !== op.do);
     }
     return value;
   }
-  Fs() {
+  Ds() {
     if (this.l && !this.i) return this.l.value();
-    const value = this.i || this.rr ? this.value?.value : this.entry?.value;
+    const value = this.i || this.or ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  Ti(ifs) {
+  _i(ifs) {
     const entry = this.entry;
-    return !entry.rev || !(!this.Wt || this.tr || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
+    return !entry.rev || !(!this.Wt || this.nr || isRounded(entry, "value")) && JSON.stringify([ ifs, entry.value ]).length < 262144;
   }
-  Te(ifs, then, peeks, absentLeft) {
-    const {entry, l: draft, options, fence, i: written, rr: changedInPlace} = this;
+  Re(ifs, then, peeks, absentLeft) {
+    const {entry, l: draft, options, fence, i: written, or: changedInPlace} = this;
     const value = this.value?.value;
-    const unchanged = entry ? this.Ti(ifs) ? {
+    const unchanged = entry ? this._i(ifs) ? {
       value: entry.value
     } : {
       rev: entry.rev
@@ -1837,11 +1847,11 @@ var KeyDraft = class {
     };
     const patch = {
       tests: [],
-      er: [],
+      sr: [],
       Ye: this.read || this.Ze || !(!written || !draft),
-      Zn: absentLeft
+      tr: absentLeft
     };
-    if (draft?.Yn(patch, "", patch.Ye), this.Wt && ifs.push({
+    if (draft?.er(patch, "", patch.Ye), this.Wt && ifs.push({
       ...this.f,
       ...unchanged
     }), !written && !changedInPlace) {
@@ -1872,7 +1882,7 @@ var KeyDraft = class {
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.er ],
+      ops: [ ...patch.tests, ...patch.sr ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1902,33 +1912,33 @@ var placeId = p => `${p.store}\0${p.key}`;
 
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.c = base, this.Ce = !1, this.keys = /* @__PURE__ */ new Map, this.F = /* @__PURE__ */ new Set, 
-    this.D = [], this.Dt = /* @__PURE__ */ new Map, this.Ee = /* @__PURE__ */ new Map, 
-    this.$ = /* @__PURE__ */ new Map, this.Vs = [], this.ir = 0, this.Ei = /* @__PURE__ */ new Map, 
-    this.or = !1, this.Bs = 0;
+    this.c = base, this.Ee = !1, this.keys = /* @__PURE__ */ new Map, this.F = /* @__PURE__ */ new Set, 
+    this.D = [], this.Dt = /* @__PURE__ */ new Map, this._e = /* @__PURE__ */ new Map, 
+    this.$ = /* @__PURE__ */ new Map, this.Bs = [], this.ar = 0, this.Mi = /* @__PURE__ */ new Map, 
+    this.hr = !1, this.zs = 0;
   }
   key(at, fence) {
     const id = placeId(at);
     const isNew = !this.F.has(id);
     isNew && this.$.set(id, this.Nt(at)), this.F.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.c.N(at), this.c.Vt(at), this));
-    return isNew && this.Vs.push(k.Si()), k.fence = fence ?? k.fence, k;
+    return isNew && this.Bs.push(k.Ci()), k.fence = fence ?? k.fence, k;
   }
   Nt(at) {
     const id = placeId(at);
-    return this.F.has(id) ? this.$.get(id) : this.ar(at);
+    return this.F.has(id) ? this.$.get(id) : this.cr(at);
   }
-  ar(at) {
+  cr(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.S() : this.c.N(at)?.value;
   }
-  zs(at) {
+  Js(at) {
     const key = this.key(at);
-    return key.te(), key.Ze = this.Ce = !0, freeze(this.Nt(at));
+    return key.se(), key.Ze = this.Ee = !0, freeze(this.Nt(at));
   }
-  Ri(at) {
-    this.Ce = !0;
-    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.te();
+  $i(at) {
+    this.Ee = !0;
+    for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.se();
     const entries = this.c.Bt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
     this.Dt.set(placeId(at), {
@@ -1947,48 +1957,48 @@ var _Transaction = class _Transaction {
     });
     for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.f).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.Ee.set(start, {
+    this._e.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  Js(call) {
-    this.F.clear(), this.$.clear(), this.Vs = [], this.Ce = !1;
-    const cleared = new Map(this.Ee);
-    const length = this.ir = this.D.length;
+  Us(call) {
+    this.F.clear(), this.$.clear(), this.Bs = [], this.Ee = !1;
+    const cleared = new Map(this._e);
+    const length = this.ar = this.D.length;
     _Transaction.P = !0;
     try {
       const result = call(this);
       for (const id of this.F) this.keys.get(id).I(this.D.length > length);
-      return this._i(), result;
+      return this.Ai(), result;
     } catch (e) {
-      for (const undo of this.Vs) undo();
-      throw this.D.length = length, this.Ee = cleared, e;
+      for (const undo of this.Bs) undo();
+      throw this.D.length = length, this._e = cleared, e;
     } finally {
       _Transaction.P = !1;
     }
   }
-  _i() {
-    const {Ei: created} = this;
+  Ai() {
+    const {Mi: created} = this;
     const keys = [ ...this.F ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id)).filter(k => k.exists);
-    this.or || (this.or = keys.some(k => k.entry || k.f.key < (created.get(k.f.store) ?? "")));
+    this.hr || (this.hr = keys.some(k => k.entry || k.f.key < (created.get(k.f.store) ?? "")));
     for (const {f: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
     this.D.push(op);
   }
-  get Us() {
-    return this.Dt.size + this.Ee.size;
+  get Hs() {
+    return this.Dt.size + this._e.size;
   }
-  get Mi() {
+  get qi() {
     return [ ...this.keys.values() ].some(k => k.It);
   }
-  get $i() {
-    return this.D.length === this.ir && [ ...this.F ].every(id => equal(this.$.get(id), this.keys.get(id).S()));
+  get Li() {
+    return this.D.length === this.ar && [ ...this.F ].every(id => equal(this.$.get(id), this.keys.get(id).S()));
   }
-  Ai() {
+  Wi() {
     const {c: base, keys} = this;
     return {
       Vt: at => base.Vt(at),
@@ -2007,26 +2017,26 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.D.length + this.Us;
+    return this.keys.size + this.D.length + this.Hs;
   }
-  get qi() {
-    return (4 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Pi, 0);
+  get Ki() {
+    return (4 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.Ti, 0);
   }
-  Te() {
+  Re() {
     const ifs = [ ...this.Dt.values() ];
-    const then = [ ...this.Ee.values() ];
+    const then = [ ...this._e.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
       const [ownIfs, ownPeeks] = isUnder(this.Dt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.Te(ownIfs, ops, ownPeeks, 100);
-      for (const op of ops) isUnder(this.Ee) && (op.if && ownIfs.push({
+      k.Re(ownIfs, ops, ownPeeks, 100);
+      for (const op of ops) isUnder(this._e) && (op.if && ownIfs.push({
         ...k.f,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.Bs = peeks.length, then.push(...this.D), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.zs = peeks.length, then.push(...this.D), 
     {
       ...ifs.length && {
         if: ifs
@@ -2043,16 +2053,16 @@ var Transaction = _Transaction;
 
 var WeakCache = class {
   constructor() {
-    this.refs = /* @__PURE__ */ new Map, this.hr = 0;
+    this.refs = /* @__PURE__ */ new Map, this.lr = 0;
   }
   get(name) {
     return this.refs.get(name)?.deref();
   }
   set(name, value) {
     const {refs} = this;
-    if (refs.size > this.hr) {
+    if (refs.size > this.lr) {
       for (const [name2, ref] of refs) ref.deref() || refs.delete(name2);
-      this.hr = 2 * refs.size;
+      this.lr = 2 * refs.size;
     }
     return refs.set(name, globalThis.WeakRef ? new WeakRef(value) : {
       deref: () => value
@@ -2062,23 +2072,23 @@ var WeakCache = class {
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.cr = !1;
+    super(...arguments), this.dr = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.cr = !0, super.then(ok, failed2);
+    return this.dr = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.cr || report(e));
+      setTimeout(() => answer.dr || report(e));
     }), answer;
   }
 };
 
-var mustPrecede = (earlier, {U: tx, g: calls}) => earlier.D.length + earlier.Us + tx.Us > 0 || [ ...earlier.F ].some(id => tx.keys.has(id)) || calls.some(c => c.os || c.pe);
+var mustPrecede = (earlier, {U: tx, g: calls}) => earlier.D.length + earlier.Hs + tx.Hs > 0 || [ ...earlier.F ].some(id => tx.keys.has(id)) || calls.some(c => c.os || c.pe);
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
@@ -2086,34 +2096,34 @@ var contentionError = () => new ConclaveError("conflict", "others keep changing 
 
 var isOutdated = e => "conflict" === e.code && !isHiddenConflict(e);
 
-var isAtomicRefusal = ({ur: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({pr: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 var changedByOthers = "others have changed what this write depends on";
 
 var Writer = class {
   constructor(base, link) {
-    this.c = base, this.R = link, this.d = [], this.Re = [], this._e = !1, this.ue = !1, 
+    this.c = base, this.R = link, this.d = [], this.Me = [], this.$e = !1, this.ue = !1, 
     this.q = {
       V: 0
-    }, this.Qs = 0, this.ot = 0, this.fr = [], this.ht = 0, this.pr = /* @__PURE__ */ new Set, 
-    this.Gs = call => {
+    }, this.Xs = 0, this.ot = 0, this.mr = [], this.ht = 0, this.yr = /* @__PURE__ */ new Set, 
+    this.Qs = call => {
       const tx = new Transaction(this.c);
       this.r(tx, call);
-      const body = tx.Te();
+      const body = tx.Re();
       const isTest = step => /^(test|absent)$/.test(step.op);
       return [ body.if, body.then.map(op => [ op.if, op.ops?.filter(isTest) ]) ];
     }, this.p = new Transaction(base);
   }
-  get mr() {
+  get gr() {
     return this.ue;
   }
   get Y() {
     return this.ue || this.d.length > 0;
   }
   get a() {
-    return this.Re.flatMap(f => f.g);
+    return this.Me.flatMap(f => f.g);
   }
-  Xs(place) {
+  Ys(place) {
     return this.p.keys.get(place);
   }
   call(run, options = {}, traits) {
@@ -2128,55 +2138,55 @@ var Writer = class {
       });
       const call = {
         ...traits,
-        Js: run,
+        Us: run,
         Ht: this.Ht,
         st: 0,
-        lr: hasDefault ? this.Qs + 1e4 : void 0,
+        ur: hasDefault ? this.Xs + 1e4 : void 0,
         optimistic,
         H: !1,
         k: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Ys(), deadline)), this.Y || (this.ot = 0, 
-      this.it = void 0), this.d.push(call), this.R.Di?.(), call.pe || this.Zs(1), optimistic && this.en(call), 
+      deadline < 2 ** 31 && (call.b = setTimeout(() => this.Zs(), deadline)), this.Y || (this.ot = 0, 
+      this.it = void 0), this.d.push(call), this.R.Bi?.(), call.pe || this.en(1), optimistic && this.tn(call), 
       call.H || this.fe();
     }, e => this.R._(e));
   }
-  Zs(change) {
-    this.ht += change, this.R.Ni?.();
+  en(change) {
+    this.ht += change, this.R.zi?.();
   }
   r(tx, call) {
     this.P = tx;
-    const run = part => tx.Js(() => {
+    const run = part => tx.Us(() => {
       const result = part(tx);
-      if (call.yr?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
+      if (call.vr?.some(later => mustPrecede(tx, later))) throw new ConclaveError("conflict", changedByOthers, "safe");
       return result;
     });
     try {
       return run(() => {
-        for (const {$e: loss} of call.E ?? []) if (loss) throw loss;
+        for (const {qe: loss} of call.E ?? []) if (loss) throw loss;
         call.as?.(tx);
       }), {
-        S: run(call.Js)
+        S: run(call.Us)
       };
     } catch (e) {
       return {
-        se: [ e ]
+        ne: [ e ]
       };
     } finally {
       this.P = void 0;
     }
   }
-  nt(tx, call, {se: thrown}) {
-    if (call.se = thrown, !thrown) return;
+  nt(tx, call, {ne: thrown}) {
+    if (call.ne = thrown, !thrown) return;
     const [e] = thrown;
-    call.optimistic = !1, (!tx.Ce || e instanceof ConclaveError && "bad_request" === e.code) && this.G([ call ], e);
+    call.optimistic = !1, (!tx.Ee || e instanceof ConclaveError && "bad_request" === e.code) && this.G([ call ], e);
   }
-  en(call) {
-    this.nt(this.p, call, this.r(this.p, call)), call.se || this.R.T(this.p.F);
+  tn(call) {
+    this.nt(this.p, call, this.r(this.p, call)), call.ne || this.R.T(this.p.F);
   }
-  tn() {
+  sn() {
     const before2 = this.p;
     const tx = new Transaction(this.c);
     for (const call of this.a) call.optimistic && this.r(tx, call);
@@ -2184,33 +2194,33 @@ var Writer = class {
     this.p = tx, this.R.T(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...tx.keys.keys() ]));
   }
   fe() {
-    const isReady = this.R.Ae();
-    if (isReady || (this.it = void 0), isReady && this.d.length) return this._e ? queueMicrotask(() => this.ct(this._e)) : void (this.ue || this.Me || (this.ue = !0, 
+    const isReady = this.R.Le();
+    if (isReady || (this.it = void 0), isReady && this.d.length) return this.$e ? queueMicrotask(() => this.ct(this.$e)) : void (this.ue || this.Ae || (this.ue = !0, 
     queueMicrotask(() => {
-      const isWary = call => call?.Vi || this.q.rt && this.Pe(call);
-      for (;this.Re.length < 32 && isWary(this.d[0]); ) this.sn(!0);
-      this.Re.length || this.sn();
+      const isWary = call => call?.Ji || this.q.rt && this.Ce(call);
+      for (;this.Me.length < 32 && isWary(this.d[0]); ) this.nn(!0);
+      this.Me.length || this.nn();
     })));
   }
-  Pe(call) {
+  Ce(call) {
     const tx = new Transaction(this.c);
-    return !(!call || this.r(tx, call).se) && [ ...tx.keys.values() ].some(k => k.Pe);
+    return !(!call || this.r(tx, call).ne) && [ ...tx.keys.values() ].some(k => k.Ce);
   }
   ct(on) {
-    for (this._e = on; on && this.R.Ae() && this.d.length; ) this.sn();
+    for (this.$e = on; on && this.R.Le() && this.d.length; ) this.nn();
     this.Gt(), this.fe();
   }
-  async sn(expectsRefusal) {
-    const {Re: flights, q: pace} = this;
+  async nn(expectsRefusal) {
+    const {Me: flights, q: pace} = this;
     const flight = pack(this.d.slice(0, expectsRefusal ? 1 : pace.rt), {
-      c: !expectsRefusal && flights[flights.length - 1]?.U.Ai() || this.c,
-      Wi: !flights.length,
-      Ki: pace.V > 0,
-      Be: this._e ? void 0 : this.R.Be?.(),
+      c: !expectsRefusal && flights[flights.length - 1]?.U.Wi() || this.c,
+      Fi: !flights.length,
+      Di: pace.V > 0,
+      Je: this.$e ? void 0 : this.R.Je?.(),
       r: (tx, call) => this.r(tx, call),
       nt: (tx, call, run) => this.nt(tx, call, run),
-      Hs: () => this.Hs(),
-      Ii: () => {
+      Gs: () => this.Gs(),
+      Ni: () => {
         this.ot++;
       }
     });
@@ -2221,27 +2231,27 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.nn = !0, flights.every(f => f.nn) && this.Bi();
+    flight.rn = !0, flights.every(f => f.rn) && this.Ui();
   }
-  Hs() {
+  Gs() {
     const {ot: splits, d: unsent} = this;
     const hasTime = call => call.k > performance.now() + 5e3;
-    const isEndless = !unsent[0].b && !this._e;
-    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.pr ].every(writer => writer.d.every(hasTime)))();
+    const isEndless = !unsent[0].b && !this.$e;
+    return splits < 10 || isEndless && splits < 200 && (() => [ this, ...this.yr ].every(writer => writer.d.every(hasTime)))();
   }
   send(flight) {
     const {g: calls, U: tx, zt: uses, results} = flight;
-    const body = tx.Te();
+    const body = tx.Re();
     const guards = calls[0]?.E;
     const hasRead = body.if;
-    if (flight.ur = body.then, calls.every(c => c.H) || !(body.then.length || hasRead || guards)) return;
+    if (flight.pr = body.then, calls.every(c => c.H) || !(body.then.length || hasRead || guards)) return;
     guards && (body.if = [ ...guards.map(({at, fence}) => ({
       ...at,
       fence
     })), ...hasRead ?? [] ]);
     const writesTooMuch = body.then.length > 128;
     if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-    if (tx.Bs && !calls[0].se) throw badRequest("a transaction can read at most 128 keys; read a list with tx.entries");
+    if (tx.zs && !calls[0].ne) throw badRequest("a transaction can read at most 128 keys; read a list with tx.entries");
     return this.R.send({
       do: "txn",
       ...body
@@ -2253,11 +2263,11 @@ var Writer = class {
       }
     });
   }
-  Bi() {
-    const flights = this.Re.splice(0);
+  Ui() {
+    const flights = this.Me.splice(0);
     const time = performance.now();
     const isContended = flights.some(f => f.error && isOutdated(f.error));
-    isContended && (this.Qs += time - (this.it ?? time)), this.it = isContended ? time : void 0;
+    isContended && (this.Xs += time - (this.it ?? time)), this.it = isContended ? time : void 0;
     for (const {g: calls, results} of flights.filter(f => !f.error)) {
       this.q = {
         V: 0
@@ -2267,87 +2277,87 @@ var Writer = class {
     const maybeApplied = [];
     for (const flight of flights.reverse()) {
       const {error} = flight;
-      error && this.Ne(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
+      error && this.Be(flight, error, maybeApplied), error && "unknown" !== error.retry && "unknown_outcome" !== error.code || maybeApplied.push(flight);
     }
     this.ue = !1;
     const wentAsShown = flights.every(f => !f.error && f.g.every(c => c.optimistic));
-    this.R.nn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.gr) && this.Ys(), 
+    this.R.rn(wentAsShown && this.d.length > 1e3), this.d.some(c => c.br) && this.Zs(), 
     this.fe(), this.Gt();
   }
-  Ne(flight, e, later) {
+  Be(flight, e, later) {
     if (later.length && "safe" === e.retry) return this.G(flight.g, e);
     const verdict = judge({
       ...flight,
-      Gs: this.Gs
-    }, e, this.q, this.Qs);
+      Qs: this.Qs
+    }, e, this.q, this.Xs);
     const {Ut: repeated, cause} = verdict;
     this.q = verdict.q, this.d = [ ...repeated, ...this.d ];
-    for (const c of repeated) c.yr = later.concat(c.yr ?? []);
+    for (const c of repeated) c.vr = later.concat(c.vr ?? []);
     for (const [calls, error] of verdict.M) this.G(calls, error);
-    flight.vr && this.G(repeated, flight.vr);
-    for (const c of verdict.dr ?? []) c.Li = !0;
-    for (const c of verdict.Fi ?? []) c.Vi = !0;
+    flight.wr && this.G(repeated, flight.wr);
+    for (const c of verdict.fr ?? []) c.Ii = !0;
+    for (const c of verdict.Vi ?? []) c.Ji = !0;
     if ("conflict" === cause) for (const c of repeated) isBlind(c) || c.st++;
-    if (cause && "retry" !== cause) for (const c of this.d) c.gr = !0;
-    "neighbour" === cause ? this.ot = Math.max(this.ot, 10) : cause && this.zi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
+    if (cause && "retry" !== cause) for (const c of this.d) c.br = !0;
+    "neighbour" === cause ? this.ot = Math.max(this.ot, 10) : cause && this.Hi("safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0);
   }
-  zi(wait) {
+  Hi(wait) {
     const {V: retries} = this.q;
-    !wait && retries <= 3 || (clearTimeout(this.Me), this.Me = setTimeout(() => {
-      this.Me = void 0, this.fe();
+    !wait && retries <= 3 || (clearTimeout(this.Ae), this.Ae = setTimeout(() => {
+      this.Ae = void 0, this.fe();
     }, wait + Math.random() * Math.min(1e3, 5 * 2 ** retries)));
   }
   I(call, how) {
-    call.H || (call.H = !0, clearTimeout(call.b), call.pe || this.Zs(-1), call.se ? call.reject(call.se[0]) : how());
+    call.H || (call.H = !0, clearTimeout(call.b), call.pe || this.en(-1), call.ne ? call.reject(call.ne[0]) : how());
   }
   G(calls, e) {
-    for (const c of calls) c.as && "forbidden" === e?.code && (c.se = void 0), this.I(c, () => c.reject(e));
+    for (const c of calls) c.as && "forbidden" === e?.code && (c.ne = void 0), this.I(c, () => c.reject(e));
     this.d = this.d.filter(c => !c.H), this.Gt();
   }
-  Ys() {
+  Zs() {
     const due = c => performance.now() + 5 >= c.k;
-    const isHealthy = this.R.Ae();
-    const advise2 = e => this.R.Ji?.(e) ?? e;
+    const isHealthy = this.R.Le();
+    const advise2 = e => this.R.Gi?.(e) ?? e;
     this.G(this.a.filter(due).filter(c => {
       const left = c.k + 2e3 - performance.now();
-      return !(!c.H && c.gr && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Ys(), left), 
+      return !(!c.H && c.br && isHealthy && !(left <= 5) && (clearTimeout(c.b), c.b = setTimeout(() => this.Zs(), left), 
       1));
     }), advise2(new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")));
     const waiting = this.d.filter(due);
     waiting.length && (this.G(waiting.filter(c => c.st > (isHealthy ? 0 : 3)), contentionError()), 
-    this.G(waiting, advise2(notApplied())), this.tn());
+    this.G(waiting, advise2(notApplied())), this.sn());
   }
   u(e, matches2) {
-    for (const flight of this.Re) flight.vr = e;
-    this.rn(e, matches2);
+    for (const flight of this.Me) flight.wr = e;
+    this.on(e, matches2);
   }
-  rn(e, matches2 = () => !0) {
-    this.G(this.d.filter(matches2), e), this.tn();
+  on(e, matches2 = () => !0) {
+    this.G(this.d.filter(matches2), e), this.sn();
   }
   end(e) {
-    this.C = e, clearTimeout(this.Me), this.Me = void 0, this.G(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.rn(e);
+    this.C = e, clearTimeout(this.Ae), this.Ae = void 0, this.G(this.a, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.on(e);
   }
-  Ui() {
+  Qi() {
     return new Promise(done => {
-      this.fr.push(done), this.Gt();
+      this.mr.push(done), this.Gt();
     });
   }
   Gt() {
-    !this._e && this.ue || this.d.length || this.fr.splice(0).forEach(done => done());
+    !this.$e && this.ue || this.d.length || this.mr.splice(0).forEach(done => done());
   }
 };
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt, defaultDeadline) {
     super(), this.watch = watch, this.Vt = defaultAt, this.defaultDeadline = defaultDeadline, 
-    this.s = new Replica, this.ne = /* @__PURE__ */ new Map, this.an = new WeakCache, 
-    this.versions = /* @__PURE__ */ new Map, this.br = new WeakCache, this.wr = /* @__PURE__ */ new WeakSet, 
-    this.kr = /* @__PURE__ */ new Set, this.Qt = /* @__PURE__ */ new Set, this.Xt = !1, 
-    this.node = "", this.Hi = /* @__PURE__ */ new Set, this.Yt = 0, this.p = /* @__PURE__ */ new Map, 
-    this.lt = /* @__PURE__ */ new Map, this.Or = 0, this.dt = [], this.Zt = !1, this.re = !1, 
+    this.s = new Replica, this.re = /* @__PURE__ */ new Map, this.hn = new WeakCache, 
+    this.versions = /* @__PURE__ */ new Map, this.kr = new WeakCache, this.Or = /* @__PURE__ */ new WeakSet, 
+    this.xr = /* @__PURE__ */ new Set, this.Qt = /* @__PURE__ */ new Set, this.Xt = !1, 
+    this.node = "", this.Xi = /* @__PURE__ */ new Set, this.Yt = 0, this.p = /* @__PURE__ */ new Map, 
+    this.lt = /* @__PURE__ */ new Map, this.Sr = 0, this.dt = [], this.Zt = !1, this.ie = !1, 
     this.ut = {}, this.n = new Writer(this, {
-      Be: () => this.t.w.Be(),
+      Je: () => this.t.w.Je(),
       send: async body => {
         try {
           const sentAt = now();
@@ -2359,67 +2369,67 @@ var Core = class extends Emitter {
           const ok = await this.t.request(body);
           return this.m._t(sentAt), ok;
         } finally {
-          this.re || await new Promise(done => {
+          this.ie || await new Promise(done => {
             const stop = this.o("complete", () => done(stop()));
           });
         }
       },
-      Ae: () => this.Ae,
-      Di: () => this.t.Fn(),
-      Ji: e => advise(e, this.t.options),
+      Le: () => this.Le,
+      Bi: () => this.t.Dn(),
+      Gi: e => advise(e, this.t.options),
       _: e => this._(e),
-      Ni: () => queueMicrotask(() => {
+      zi: () => queueMicrotask(() => {
         this.Xt !== this.n.ht > 0 && (this.Xt = !this.Xt, this.h("saving", this.Xt));
       }),
       T: places => this.update(() => {
-        for (const p of places) this.en(p);
+        for (const p of places) this.tn(p);
       }),
-      nn: keepsShown => this.update(() => {
+      rn: keepsShown => this.update(() => {
         this.Zt = !1;
-        const ignoresOwn = keepsShown && !!this.self && !this.watch.ln;
-        this.xr(!ignoresOwn, ignoresOwn);
+        const ignoresOwn = keepsShown && !!this.self && !this.watch.dn;
+        this.Pr(!ignoresOwn, ignoresOwn);
       })
     }), this.t = new Connection(options, this), this.m = new Lease(this.t, () => this.h("lease"), () => "detached" === this.s.peers.get(this.self)?.state);
   }
-  get Ae() {
-    return "connected" === this.t?.status && this.re && !this.hn;
+  get Le() {
+    return "connected" === this.t?.status && this.ie && !this.cn;
   }
   N(at) {
     return this.s.entries.get(placeId(at));
   }
   Bt(at) {
-    return this.s.Gn(placeId(at)).map(place => this.s.entries.get(place));
+    return this.s.Xn(placeId(at)).map(place => this.s.entries.get(place));
   }
   value(place) {
     return this.p.has(place) ? this.p.get(place) : this.s.entries.get(place)?.value;
   }
-  Sr(peer) {
+  jr(peer) {
     const self = this.s.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  en(place) {
-    this.dn(place);
-    const written = this.n.Xs(place);
+  tn(place) {
+    this.un(place);
+    const written = this.n.Ys(place);
     written ? this.p.set(place, written.S()) : this.p.delete(place);
   }
-  dn(place) {
+  un(place) {
     this.lt.has(place) || this.lt.set(place, [ this.value(place), this.s.entries.get(place) ]), 
-    this.Pr(place);
+    this.Cr(place);
   }
-  Pr(place) {
+  Cr(place) {
     const store2 = storeOf(place);
     this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
-    for (const length of this.kr) this.wr.delete(this.br.get(place.slice(0, length)));
+    for (const length of this.xr) this.Or.delete(this.kr.get(place.slice(0, length)));
   }
   update(change) {
-    this.Or++;
+    this.Sr++;
     try {
       change();
     } finally {
-      --this.Or || this.Gi();
+      --this.Sr || this.Yi();
     }
   }
-  Gi() {
+  Yi() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
     for (const [place, [old, entry]] of this.lt) {
@@ -2427,12 +2437,12 @@ var Core = class extends Emitter {
       const value = reuse(old, fresh);
       value !== fresh && (this.p.has(place) ? this.p.set(place, value) : this.s.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.s.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.Pr(place);
+      this.Cr(place);
     }
     const touched = [ ...this.lt.keys() ];
     this.lt.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of touched) this.an.get(p)?.es();
+    for (const p of touched) this.hn.get(p)?.es();
     for (const p of changed) this.h(`key ${p}`);
     for (const p of touched) this.h(`entry ${p}`);
     for (const s of stores) this.h(`store ${s}`);
@@ -2441,52 +2451,52 @@ var Core = class extends Emitter {
   Ct() {
     return this.m.Ct;
   }
-  pi() {
+  gi() {
     return this.n.Y;
   }
-  jr(what) {
+  Tr(what) {
     if ("connected" !== this.t.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.o("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
   _(e) {
-    this.be.has("error") ? this.h("error", e) : console.error(e);
+    this.ke.has("error") ? this.h("error", e) : console.error(e);
   }
   rev() {
-    return !this.re || this.self && !this.t.resume?.peer ? void 0 : this.cn;
+    return !this.ie || this.self && !this.t.resume?.peer ? void 0 : this.ln;
   }
-  di(ok, anew) {
+  pi(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer, this.node = ok.node, this.Yt++, anew && before2 && (this.ut.newPeer = !0, 
-    this.Qi(before2), this.h("locks lost")), !before2 && ok.peer || !this.ut.newSession || this.n.u(sessionEnded, c => c.lr), 
-    ok.stream_resumed || (this.re = !1, this.dt.push({
+    this.Zi(before2), this.h("locks lost")), !before2 && ok.peer || !this.ut.newSession || this.n.u(sessionEnded, c => c.ur), 
+    ok.stream_resumed || (this.ie = !1, this.dt.push({
       reset: "reconnected"
-    })), this.Zt = this.n.mr, this.m.fs(this.t.He, ok.grace_ms), this.Cr(ok.rights);
+    })), this.Zt = this.n.gr, this.m.fs(this.t.He, ok.grace_ms), this.Er(ok.rights);
   }
-  Qi(before2) {
+  Zi(before2) {
     const {peers} = this.s;
     const old = peers.get(before2);
-    old && this.self && (this.on = before2, peers.delete(before2), peers.set(this.self, {
+    old && this.self && (this.an = before2, peers.delete(before2), peers.set(this.self, {
       ...old,
       peer: this.self,
       state: "attached"
     }), this.h("peers"));
   }
-  Cr(rights) {
+  Er(rights) {
     this.rights = rights, this.h("rights");
   }
-  js() {
-    this.m.js();
+  Cs() {
+    this.m.Cs();
   }
-  ui(e) {
-    this.ut.newSession = !0, this.m.end(), this.n.u(e), this.re = !1, this.dt = [], 
+  mi(e) {
+    this.ut.newSession = !0, this.m.end(), this.n.u(e), this.ie = !1, this.dt = [], 
     this.Zt = !1;
   }
-  li(e) {
+  fi(e) {
     this.n.u(e);
   }
-  Tr() {
+  Rr() {
     if (this.self) return;
     const {session} = this.s;
     const before2 = this.t.resume?.session;
@@ -2505,34 +2515,34 @@ var Core = class extends Emitter {
       }
     }), this.n.fe();
   }
-  oi(frame) {
-    if (frame.rights) return this.Cr(frame.rights);
+  ci(frame) {
+    if (frame.rights) return this.Er(frame.rights);
     if (frame.tally) return this.h("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this._(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.h("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.h("lock received", e);
-    this.dt.push(frame), frame.reset && (this.re = !1), "number" != typeof frame.rev || frame.more || (this.cn = frame.rev, 
-    frame.snapshot && (this.re = !0)), this.update(() => this.xr()), frame.snapshot && this.re && (this.h("complete"), 
+    this.dt.push(frame), frame.reset && (this.ie = !1), "number" != typeof frame.rev || frame.more || (this.ln = frame.rev, 
+    frame.snapshot && (this.ie = !0)), this.update(() => this.Pr()), frame.snapshot && this.ie && (this.h("complete"), 
     this.n.fe());
   }
-  Xi(frame) {
-    return !!this.n.mr && (this.Zt || this.watch.ln || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  eo(frame) {
+    return !!this.n.gr && (this.Zt || this.watch.dn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  xr(below, ignoresOwn) {
+  Pr(below, ignoresOwn) {
     let frame;
-    for (;(frame = this.dt[0]) && !this.Xi(frame); ) this.dt.shift(), below = this._s(frame, ignoresOwn) || below;
-    below && this.n.tn();
+    for (;(frame = this.dt[0]) && !this.eo(frame); ) this.dt.shift(), below = this.Ms(frame, ignoresOwn) || below;
+    below && this.n.sn();
   }
-  _s(frame, ignoresOwn) {
+  Ms(frame, ignoresOwn) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.dn(at);
+        for (const at of [ ...this.s.entries.keys(), ...next.entries.keys() ]) this.un(at);
         const own = this.s.peers.get(this.self);
         return own && !next.peers.has(own.peer) && next.peers.set(own.peer, own), this.s = next, 
-        this.on = void 0, next.ki(this.watch.qe.messages), this.Yt++, this.Tr(), this.h("replaced", frame.rev), 
+        this.an = void 0, next.Si(this.watch.We.messages), this.Yt++, this.Rr(), this.h("replaced", frame.rev), 
         this.h("peers"), this.h("locks"), this.h("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -2543,13 +2553,13 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.s.entries.get(at), this.dn(at), below || (below = !(!this.n.Xs(at) || ignoresOwn && e.by?.peer === this.self));
+        before2 = this.s.entries.get(at), this.un(at), below || (below = !(!this.n.Ys(at) || ignoresOwn && e.by?.peer === this.self));
       }
-      return "peer" === e.type && this.Yt++, "peer" === e.type && (e.peer.peer === this.on || "left" === e.state && e.peer.peer === this.self) || this.s._s(e), 
+      return "peer" === e.type && this.Yt++, "peer" === e.type && (e.peer.peer === this.an || "left" === e.state && e.peer.peer === this.self) || this.s.Ms(e), 
       before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
-    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.Tr(), 
+    "topic" in e && e.id && this.h(`kept ${e.topic}`), "session" === e.type && (this.Rr(), 
     this.h("session")), "peer" === e.type && this.h("peers", e.state), "lock" === e.type && this.h("locks", e), 
     "message_deleted" !== e.type && this.h("event", e, entriesBefore[i]);
     return below;
@@ -2564,7 +2574,7 @@ var Core = class extends Emitter {
       }
     };
     const early = this.Qt;
-    if (early && !m.id && !this.be.has(`message ${m.topic}`)) {
+    if (early && !m.id && !this.ke.has(`message ${m.topic}`)) {
       const [oldest] = early.add([ m.topic, m.data, from ]);
       early.size > 1e3 && early.delete(oldest);
     }
@@ -2595,37 +2605,37 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.Le = /* @__PURE__ */ new Map, this.We = /* @__PURE__ */ new Map, 
-    this.Er = 0, this.un = 0, core.o("locks lost", () => this.Rr(notInRoom)), core.o("freeze", () => {
-      this.Le.size && (this.un++, core.t.w.Zr(), core.t.ve());
+    this.e = core, this.Ke = /* @__PURE__ */ new Map, this.Ie = /* @__PURE__ */ new Map, 
+    this._r = 0, this.fn = 0, core.o("locks lost", () => this.Mr(notInRoom)), core.o("freeze", () => {
+      this.Ke.size && (this.fn++, core.t.w.ti(), core.t.we());
     }), core.o("lease", () => {
       const {status} = core.t;
-      core.m.ke && this.Rr("closed" === status || core.n.C ? notInRoom : unconfirmed);
+      core.m.xe && this.Mr("closed" === status || core.n.C ? notInRoom : unconfirmed);
     }), core.o("lock received", e => {
-      const held = this.We.get(placeId(e));
-      endsGrant(e) && held?.fence === e.fence && held.fn(`the lock was ${e.state}`);
+      const held = this.Ie.get(placeId(e));
+      endsGrant(e) && held?.fence === e.fence && held.pn(`the lock was ${e.state}`);
     }), core.o("replaced", rev => {
-      this.Er = rev;
-      for (const [place, held] of this.We) this._r(place, held.fence) && held.fn(gone);
-      for (const place of core.s.locks.keys()) this.pn(place);
-    }), core.o("locks", e => e && this.pn(placeId(e)));
+      this._r = rev;
+      for (const [place, held] of this.Ie) this.$r(place, held.fence) && held.pn(gone);
+      for (const place of core.s.locks.keys()) this.mn(place);
+    }), core.o("locks", e => e && this.mn(placeId(e)));
   }
-  Mr(place, fence) {
+  Ar(place, fence) {
     return !!this.e.s.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  _r(place, fence) {
-    return fence <= this.Er && !this.Mr(place, fence);
+  $r(place, fence) {
+    return fence <= this._r && !this.Ar(place, fence);
   }
-  Rr(why) {
-    for (const h of this.We.values()) h.fn(why);
+  Mr(why) {
+    for (const h of this.Ie.values()) h.pn(why);
   }
-  pn(place) {
+  mn(place) {
     const {s: replica, self} = this.e;
-    const stray = !this.Le.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.$r(place, this.release(place, stray.fence));
+    const stray = !this.Ke.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
+    stray && this.qr(place, this.release(place, stray.fence));
   }
-  async $r(place, turn) {
-    this.Le.set(place, turn), await turn, this.Le.get(place) === turn && this.Le.delete(place);
+  async qr(place, turn) {
+    this.Ke.set(place, turn), await turn, this.Ke.get(place) === turn && this.Ke.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
@@ -2643,13 +2653,13 @@ var Locks = class {
       ("not_holder" === e.code || writer.C && e !== roomLeft) && wasLost?.();
     });
   }
-  async Ar(at, work, {wait = 1 / 0, signal}, lends) {
+  async Lr(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Le.get(place);
+    const before2 = this.Ke.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.$r(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.qr(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
@@ -2665,7 +2675,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Ve(() => queued && this.Yi(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.ze(() => queued && this.so(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       if (clearTimeout(timer), writer.Y && !signal?.aborted) {
@@ -2678,32 +2688,32 @@ var Locks = class {
       }
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !fence || endedFence >= fence || replica !== this.e.s && this._r(place, fence); ) {
+      for (timer = abortIn(left() + 2e3); !fence || endedFence >= fence || replica !== this.e.s && this.$r(place, fence); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.s;
         const askedAt = now();
-        const {un: freezes} = this;
+        const {fn: freezes} = this;
         fence = await this.acquire(at, left(), stop.signal).catch(e => {
           if ("not_holder" === e.code) return;
-          const wasCutShort = freezes < this.un || now() - askedAt > 8634e4;
+          const wasCutShort = freezes < this.fn || now() - askedAt > 8634e4;
           if ("lock_timeout" !== e.code || !wasCutShort || !left()) throw e;
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.pn(place)), e;
+      throw release(), turnOver.then(() => this.mn(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
     return this.Rt(at, fence, stop, work, release, lends);
   }
-  Yi(at) {
-    this.We.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+  so(at) {
+    this.Ie.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {t: connection, m: lease} = this.e;
     const options = {
-      Rn: !0,
-      Ke: {
+      _n: !0,
+      Fe: {
         signal,
         error: timeout
       }
@@ -2722,7 +2732,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Ts));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Es));
     let fence;
     try {
       fence = (await connection.request({
@@ -2737,10 +2747,10 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    let unsure = !!probes && (helloSentAt !== connection.He || now() - sentAt > lease.Ts) || !this.Mr(placeId(at), fence);
-    for (;unsure || !lease.gi(sentAt); ) {
+    let unsure = !!probes && (helloSentAt !== connection.He || now() - sentAt > lease.Es) || !this.Ar(placeId(at), fence);
+    for (;unsure || !lease.wi(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.Fe({
+      if (sentAt = now(), !await lease.Ne({
         do: "validate",
         ...at,
         fence
@@ -2757,38 +2767,38 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.We.delete(place), core.m.u(place), released ?? (released = this.release(place, fence, () => guard.$e ?? (guard.$e = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.Ie.delete(place), core.m.u(place), released ?? (released = this.release(place, fence, () => guard.qe ?? (guard.qe = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.$e = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.qe = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
-    this.We.set(place, {
+    this.Ie.set(place, {
       fence,
-      fn: lose
-    }), lends && core.ne.set(place, fence), core.m.Rt(place, {
+      pn: lose
+    }), lends && core.re.set(place, fence), core.m.Rt(place, {
       X: {
         do: "validate",
         ...at,
         fence
       },
-      bi: () => lose(gone)
-    }), core.m.ke && lose(unconfirmed);
+      Oi: () => lose(gone)
+    }), core.m.xe && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), core.m.ke && lose(unconfirmed);
+      }, guard), core.m.xe && lose(unconfirmed);
     } catch (e) {
-      throw guard.$e ?? e;
+      throw guard.qe ?? e;
     } finally {
-      guard.Zi = !0, core.ne.delete(place), await core.jr(release().then(endTurn));
+      guard.no = !0, core.re.delete(place), await core.Tr(release().then(endTurn));
     }
-    if (guard.$e) throw guard.$e;
+    if (guard.qe) throw guard.qe;
     return result;
   }
 };
@@ -2810,7 +2820,7 @@ var Presence = class {
       const {list} = this;
       const shown = this.p();
       (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.T();
-    }), core.o("status", status => "connected" === status ? this.send() : "closed" === status && this.Ke()), 
+    }), core.o("status", status => "connected" === status ? this.send() : "closed" === status && this.Fe()), 
     core.o("snapshot", () => this.retry()), core.o("event", e => {
       "peer" === e.type && e.peer.peer === core.self && this.retry();
     });
@@ -2819,7 +2829,7 @@ var Presence = class {
     return this.list ?? (this.list = this.p());
   }
   p() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.Sr(this.e.s.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.jr(this.e.s.peers.get(peer))));
   }
   T() {
     this.list = void 0, this.e.h("presence");
@@ -2832,11 +2842,11 @@ var Presence = class {
     this.ts && this.send();
   }
   send(pause = this.x + 50 - now()) {
-    void 0 !== this.A && "connected" === this.e.t.status && (this.b ?? (this.b = setTimeout(() => this.De(), Math.max(0, pause))));
+    void 0 !== this.A && "connected" === this.e.t.status && (this.b ?? (this.b = setTimeout(() => this.Ve(), Math.max(0, pause))));
   }
-  De() {
+  Ve() {
     const {e: core} = this;
-    this.Ke(), this.x = now();
+    this.Fe(), this.x = now();
     const body = {
       do: "send",
       topic: "~presence",
@@ -2851,7 +2861,7 @@ var Presence = class {
       this.ts || (this.ts = "forbidden" === e.code));
     });
   }
-  Ke() {
+  Fe() {
     clearTimeout(this.b), this.b = void 0;
   }
 };
@@ -2865,7 +2875,7 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.r = attempt, this.mn = free, this.Lr = !1, this.es = () => {
+    this.e = core, this.at = at, this.r = attempt, this.yn = free, this.Kr = !1, this.es = () => {
       const {e: core, at} = this;
       this.count();
       const name = `claim ${placeId(at)}`;
@@ -2875,16 +2885,16 @@ var Claim = class {
           ...at
         },
         Xe: () => this.Xe,
-        oo: this
+        co: this
       }) : core.m.u(name);
     }, this.getState = () => {
-      const holder = this.Wr(this.e.N(this.at));
+      const holder = this.Ir(this.e.N(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && (this.e.m.ke || this.Xe <= 0) ? free : {
+      const now2 = mine && (this.e.m.xe || this.Xe <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.mn) || (this.mn = now2), this.mn;
+      return equal(now2, this.yn) || (this.yn = now2), this.yn;
     }, this.take = (value, options) => this.r(async () => {
       const own = void 0 === value || isEvent(value) ? void 0 : copy(value, this.at.key);
       isEvent(value) || checkOptions("take", options, "ttl");
@@ -2894,9 +2904,9 @@ var Claim = class {
       const taken = await this.W((key, sending) => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Ns(self.peer);
-        const holder = this.Wr(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.gn) && sending(this.bind(key, key.exists ? key.S() : self.user ?? !0, ttl)), 
+        const mine = key.Vs(self.peer);
+        const holder = this.Ir(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? sending(this.bind(key, own, ttl)) : (!mine || ttl || this.a || this.vn) && sending(this.bind(key, key.exists ? key.S() : self.user ?? !0, ttl)), 
         {
           mine: !0,
           holder: self
@@ -2913,13 +2923,13 @@ var Claim = class {
       });
       return taken.mine && !this.mine ? this.getState() : taken;
     }), this.release = () => this.r(() => this.W((key, sending) => {
-      key.Ns(this.e.self) && (key.delete(), sending(0));
+      key.Vs(this.e.self) && (key.delete(), sending(0));
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.no(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.oo(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.o(topic, tell));
@@ -2931,33 +2941,33 @@ var Claim = class {
   get Xe() {
     const {a: sent} = this;
     const unanswered = sent ? sent.x + .999 * (sent.ss - sent.x) - now() : 1 / 0;
-    return Math.min(this.yn, unanswered);
+    return Math.min(this.gn, unanswered);
   }
-  get yn() {
+  get gn() {
     const expiry = this.e.N(this.at)?.expires_at;
     if (!expiry) return 1 / 0;
-    const {ge: ahead, Q: roundTrip} = this.e.t;
+    const {be: ahead, Q: roundTrip} = this.e.t;
     const counted = this.ft?.tt === expiry ? this.ft.k : 1 / 0;
     return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
   }
   count() {
     const {e: core, a: sent} = this;
     const {at, by, rev, expires_at: expiry} = core.N(this.at) ?? {};
-    sent && sent.eo !== rev && (this.a = void 0, expiry && expiry !== this.ft?.tt && by?.peer === core.self && (this.ft = {
+    sent && sent.ro !== rev && (this.a = void 0, expiry && expiry !== this.ft?.tt && by?.peer === core.self && (this.ft = {
       tt: expiry,
       k: sent.x + .999 * (Date.parse(expiry) - Date.parse(at)),
       ss: sent.ss
     }));
   }
-  get gn() {
-    return this.yn < this.e.t.Q + 250;
+  get vn() {
+    return this.gn < this.e.t.Q + 250;
   }
-  get so() {
+  get io() {
     const {ft: counted} = this;
-    return counted && counted.tt === this.e.N(this.at)?.expires_at ? counted.ss - now() : this.yn;
+    return counted && counted.tt === this.e.N(this.at)?.expires_at ? counted.ss - now() : this.gn;
   }
   bind(key, value, ttl = 1 / 0) {
-    const kept = key.Ci ?? (key.exists && !this.gn ? this.so : 1 / 0);
+    const kept = key.Ri ?? (key.exists && !this.vn ? this.io : 1 / 0);
     const ttl_ms = Math.min(ttl, Math.max(1, Math.round(kept)));
     return key.set(value, {
       bind: !0,
@@ -2972,19 +2982,19 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  no() {
-    if (this.Lr || !this.self) return;
-    this.Lr = !0;
+  oo() {
+    if (this.Kr || !this.self) return;
+    this.Kr = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.W(key => key.Ns(holder.peer, this.e.self) && !this.gn && this.bind(key, key.S()));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.W(key => key.Vs(holder.peer, this.e.self) && !this.vn && this.bind(key, key.S()));
   }
   W(run) {
     const {e: core, at} = this;
-    const fence = core.ne.get(placeId(at));
+    const fence = core.re.get(placeId(at));
     let sent;
     const attempt = key => run(key, ttl => {
       key.entry === core.N(at) && (this.a = sent = {
-        eo: key.entry?.rev,
+        ro: key.entry?.rev,
         x: now(),
         ss: now() + ttl
       }, queueMicrotask(this.es));
@@ -2999,7 +3009,7 @@ var Claim = class {
   get self() {
     return this.e.s.peers.get(this.e.self ?? "");
   }
-  Wr(entry) {
+  Ir(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -3013,8 +3023,8 @@ var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.sta
 
 var Watch = class {
   constructor(options = {}) {
-    this.qe = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.qe;
+    this.We = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.We;
     if (![ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ].every(Array.isArray) || "count" !== (peers ?? "count") || "own" !== (locks ?? "own") || Object.keys(unknown).length) throw badRequest("watch: expected { keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval, messages }");
     if (keys && stores?.default) throw badRequest("watch: use keys or stores.default, not both");
     const patterns = (keys || stores) && {
@@ -3035,7 +3045,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.vn = patterns, this.ln = !!interval2, this.hello = {
+    }), this.bn = patterns, this.dn = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       rights: !0,
@@ -3047,21 +3057,21 @@ var Watch = class {
     };
   }
   has(at) {
-    return !this.vn || !!matches(this.vn[at.store], at.key);
+    return !this.bn || !!matches(this.bn[at.store], at.key);
   }
-  bn(at) {
+  wn(at) {
     if (this.has(at)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
   ns(topic) {
-    if (!matches(this.qe.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+    if (!matches(this.We.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Kr() {
-    if (this.qe.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  Fr() {
+    if (this.We.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  ro() {
-    this.Kr(), this.ns("~presence");
+  ao() {
+    this.Fr(), this.ns("~presence");
   }
 };
 
@@ -3073,11 +3083,11 @@ var Store = class _Store {
     this.E = guards, !storeName || "string" != typeof storeName) throw badRequest(`${JSON.stringify(storeName)} is not the name of a store; the room itself is the default one`);
   }
   at(key) {
-    return this.e.watch.bn(placeOf(this.y, key));
+    return this.e.watch.wn(placeOf(this.y, key));
   }
   get(key) {
     const {P: running} = this.e.n;
-    const value = running ? running.zs(this.at(key)) : this.e.value(placeId(this.at(key)));
+    const value = running ? running.Js(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value && warnIfHidden(this.e, this.y, key), void 0 === value ? this.defaults?.[key] : value;
   }
   can(action, name) {
@@ -3108,7 +3118,7 @@ var Store = class _Store {
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Fr(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Nr(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -3124,14 +3134,14 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.n.P) return this.list(prefix).map(item2 => this.Fr(item2, "value", item2.key));
-    const {br: lists, wr: freshLists, kr: prefixLengths} = this.e;
+    if (this.e.n.P) return this.list(prefix).map(item2 => this.Nr(item2, "value", item2.key));
+    const {kr: lists, Or: freshLists, xr: prefixLengths} = this.e;
     const start = placeId({
       store: this.y,
       key: prefix
     });
     const old = lists.get(start);
-    if (this.Ir = !0, freshLists.has(old)) return old;
+    if (this.Dr = !0, freshLists.has(old)) return old;
     const before2 = new Map(old?.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
       const i = before2.get(item2.key);
@@ -3143,17 +3153,17 @@ var Store = class _Store {
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, y: store2} = this;
-    core.watch.bn({
+    core.watch.wn({
       store: store2,
       key: `${checkPrefix(prefix)}*`
     });
-    const {entries, Hn: byAge} = core.s;
+    const {entries, Qn: byAge} = core.s;
     const {P: running} = core.n;
     const start = placeId({
       store: store2,
       key: prefix
     });
-    const places = [ ...core.s.Gn(start), ...running?.keys.keys() ?? [], ...core.p.keys() ];
+    const places = [ ...core.s.Xn(start), ...running?.keys.keys() ?? [], ...core.p.keys() ];
     return [ ...new Set(places.filter(place => place.startsWith(start))) ].sort(byAge).map(place => {
       const key = place.slice(store2.length + 1);
       const entry = entries.get(place);
@@ -3163,9 +3173,9 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.n.Xs(place);
-      const expires_at = draft ? draft.tt(now() + core.t.ge) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.ar({
+      const draft = running ? running.keys.get(place) : core.n.Ys(place);
+      const expires_at = draft ? draft.tt(now() + core.t.be) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.cr({
         store: store2,
         key
       }) : running?.Nt({
@@ -3183,7 +3193,7 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Fr(holder, field, key) {
+  Nr(holder, field, key) {
     const {n: writer} = this.e;
     const tx = writer.P;
     const at = {
@@ -3192,17 +3202,17 @@ var Store = class _Store {
     };
     const value = tx.Nt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.P === tx && tx.zs(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.P === tx && tx.Js(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Dr(`key ${place}`, () => listener(this.get(key)));
+    return this.Vr(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.Dr(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Ir && listener()) ];
+    const stops = [ this.Vr(`store ${this.y}`, listener), this.e.o(`metadata ${this.y}`, () => this.Dr && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -3212,7 +3222,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  Dr(topic, listener) {
+  Vr(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -3231,7 +3241,7 @@ var Store = class _Store {
         ...options,
         while: void 0
       };
-      if (await this.W(key, tx => options.absent && tx.ji() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
+      if (await this.W(key, tx => options.absent && tx.Ei() || tx.set(own, how), options, !options.absent)) throw keyExists(key);
     });
   }
   delete(key, options) {
@@ -3272,8 +3282,8 @@ var Store = class _Store {
         ...options,
         while: void 0
       });
-      const fence = this.ne().get(placeId(at));
-      const value = await this.pt(tx => tx.add(tx.key(at, fence).nr(op)), options, {
+      const fence = this.re().get(placeId(at));
+      const value = await this.pt(tx => tx.add(tx.key(at, fence).ir(op)), options, {
         me: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
@@ -3283,9 +3293,9 @@ var Store = class _Store {
     return this.r(() => {
       const at = placeOf(this.y, key);
       const place = placeId(at);
-      const fence = this.ne().get(place);
+      const fence = this.re().get(place);
       return this.pt(tx => run(tx.key(at, fence)), options, {
-        Sn: isBlind2 ? place : void 0
+        Pn: isBlind2 ? place : void 0
       });
     });
   }
@@ -3300,9 +3310,9 @@ var Store = class _Store {
       as: precondition(options?.while, key => this.at(key), this.e)
     });
   }
-  ne() {
-    const fences = new Map(this.e.ne);
-    for (const {at, fence, $e: loss, Zi: hasEnded} of this.E ?? []) {
+  re() {
+    const fences = new Map(this.e.re);
+    for (const {at, fence, qe: loss, no: hasEnded} of this.E ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3316,7 +3326,7 @@ var Store = class _Store {
   transact(change, options) {
     return this.r(() => {
       checkOptions("transact", options, ofWrite);
-      const fences = this.ne();
+      const fences = this.re();
       return this.pt(tx => {
         const [state, more] = txArguments(this.e, tx, this.y, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(refuseGenerator(change)(state, more));
@@ -3328,7 +3338,7 @@ var Store = class _Store {
     if (checkOptions("claim", options, ""), this.E) throw badRequest("the handle of a lock has no claims; use the room");
     const {e: core} = this;
     const at = this.at(key);
-    return core.an.get(placeId(at)) ?? core.an.set(placeId(at), new Claim(core, at, make => this.r(make)));
+    return core.hn.get(placeId(at)) ?? core.hn.set(placeId(at), new Claim(core, at, make => this.r(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, y: storeName, defaults} = this;
@@ -3341,10 +3351,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.r(() => locks.Ar(this.Nr("fenced", key, work, options), run, options, !1).then(refuseGenerator));
+    return this.r(() => locks.Lr(this.Br("fenced", key, work, options), run, options, !1).then(refuseGenerator));
   }
   lock(key, work, options = {}) {
-    return this.r(() => this.locks.Ar(this.Nr("lock", key, work, options), lock => work(lock), options, !0).then(refuseGenerator));
+    return this.r(() => this.locks.Lr(this.Br("lock", key, work, options), lock => work(lock), options, !0).then(refuseGenerator));
   }
   breakLock(key, options) {
     return this.r(async () => {
@@ -3363,7 +3373,7 @@ var Store = class _Store {
       }
     });
   }
-  Nr(call, key, work, options) {
+  Br(call, key, work, options) {
     checkOptions(call, options, "wait signal"), refuseGenerator(work);
     const at = this.at(key);
     const isHeld = this.E?.some(g => placeId(g.at) === placeId(at));
@@ -3413,24 +3423,24 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      Ps: token => {
+      js: token => {
         const saved = recalled.peerFor(token);
-        if (!saved?.user || saved.user === (this.Vr ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
+        if (!saved?.user || saved.user === (this.zr ?? saved.user)) return saved && !equal(saved.self, self) && core.h("self differs"), 
         saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0, options.deadline ?? void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.A = self, this.xn = copy({
+    this.A = self, this.Sn = copy({
       name: options.name,
       ref,
       data
-    }), this.kn = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.On = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.o("complete", () => resolve(this)), core.o("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
     }), this.ready.catch(() => {}).then(() => this.rendered).then(() => setTimeout(() => core.Qt = void 0)), 
-    this.On = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Br({
+    this.xn = watchPage(name, core, self, recalled.putBack), core.o("self differs", () => this.Jr({
       name: "",
       data: null,
-      ...this.xn
+      ...this.Sn
     }).catch(() => {}));
   }
   get status() {
@@ -3446,31 +3456,31 @@ var Room = class extends Store {
     checkOptions(call, options, known);
   }
   countDraft(change) {
-    this.e.n.Zs(change);
+    this.e.n.en(change);
   }
   setGate(check) {
-    this.e.t.qn = check;
+    this.e.t.Ln = check;
   }
   explainMissingToken(reason) {
-    this.e.t.Ln = reason;
+    this.e.t.Wn = reason;
   }
   closeWith(error) {
     this.e.t.close(error);
   }
   holdWrites(on) {
-    this.e.hn = on, this.e.n.fe();
+    this.e.cn = on, this.e.n.fe();
   }
   addSuccessor(next) {
-    this.e.n.pr.add(next.e.n);
+    this.e.n.yr.add(next.e.n);
   }
   expectUser(user) {
-    this.Vr = user;
+    this.zr = user;
   }
   setAuthor(author) {
     this.e.n.Ht = author;
   }
   failWrites(error, matches2) {
-    this.e.n.rn(error, call => !call.pe && matches2(call.Ht));
+    this.e.n.on(error, call => !call.pe && matches2(call.Ht));
   }
   endWrites(error = roomLeft) {
     this.e.n.C = error;
@@ -3482,10 +3492,10 @@ var Room = class extends Store {
     return this.e.node;
   }
   get rev() {
-    return this.e.cn ?? 0;
+    return this.e.ln ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.t.ge);
+    return Math.round(now() + this.e.t.be);
   }
   onStatus(listener) {
     return this.e.o("status", listener);
@@ -3500,25 +3510,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.zr().peers;
+    return this.Ur().peers;
   }
   get others() {
-    return this.e.watch.Kr(), this.zr().others;
+    return this.e.watch.Fr(), this.Ur().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.s.peers.size;
   }
-  zr() {
+  Ur() {
     const {Yt: version, s: replica} = this.e;
-    if (this.wn?.version !== version) {
+    if (this.kn?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.wn = {
+      this.kn = {
         version,
         peers,
-        others: peers.filter(p => this.e.Sr(p))
+        others: peers.filter(p => this.e.jr(p))
       };
     }
-    return this.wn;
+    return this.kn;
   }
   get self() {
     return this.e.s.peers.get(this.e.self);
@@ -3533,7 +3543,7 @@ var Room = class extends Store {
     return this.e.s.session;
   }
   allEntries() {
-    const {entries, Hn: byAge} = this.e.s;
+    const {entries, Qn: byAge} = this.e.s;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -3543,11 +3553,11 @@ var Room = class extends Store {
     return this.e.o("snapshot", listener);
   }
   setSelf(self) {
-    return this.r(() => this.Br(self));
+    return this.r(() => this.Jr(self));
   }
-  async Br(self) {
+  async Jr(self) {
     const own = copy(self, "self");
-    Object.assign(this.xn, own), await ask(this.e, {
+    Object.assign(this.Sn, own), await ask(this.e, {
       ...own,
       do: "set_self"
     }), Object.assign(this.A, own);
@@ -3555,17 +3565,17 @@ var Room = class extends Store {
   auth(token) {
     return this.r(async () => {
       if ("string" != typeof token) throw badRequest("token: must be a string");
-      const {Ue: tokens2} = this.e.t;
-      const before2 = tokens2.ie;
+      const {ve: tokens2} = this.e.t;
+      const before2 = tokens2.Z;
       const user = tokenUser(token);
-      "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.ie = token);
+      "string" == typeof before2 && user && user === tokenUser(before2) && (tokens2.Z = token);
       const {role} = await ask(this.e, {
         do: "auth",
         token: token.trim()
       }).catch(e => {
-        throw "never" === e.retry && tokens2.ie === token && (tokens2.ie = before2), e;
+        throw "never" === e.retry && tokens2.Z === token && (tokens2.Z = before2), e;
       });
-      return "string" == typeof before2 && (tokens2.ie = token), role;
+      return "string" == typeof before2 && (tokens2.Z = token), role;
     });
   }
   end(options) {
@@ -3632,7 +3642,7 @@ var Room = class extends Store {
     return this.e.watch.ns(topic), this.e.s.$t(topic);
   }
   keptTopics() {
-    return [ ...this.e.s.Z ].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [ ...this.e.s.ee ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
     return this.e.s.le.has(topic);
@@ -3658,21 +3668,21 @@ var Room = class extends Store {
     });
   }
   setPresence(value) {
-    this.kn.set(value);
+    this.On.set(value);
   }
   get presence() {
-    return this.e.watch.ro(), this.kn.others;
+    return this.e.watch.ao(), this.On.others;
   }
   onPresence(listener) {
     return this.e.o("presence", listener);
   }
-  io() {
+  ho() {
     const {t: connection} = this.e;
     connection.close("connected" === this.status ? unavailable("the room has not loaded in time; use watch to load a part of it, or a longer timeout") : connection.he ?? unreachable(connection.options)), 
-    this.On();
+    this.xn();
   }
   async leave() {
-    this.endWrites(), await this.e.jr(this.e.n.Ui()), this.e.m.end(!0), this.On(), await this.e.t.leave();
+    this.endWrites(), await this.e.Tr(this.e.n.Qi()), this.e.m.end(!0), this.xn(), await this.e.t.leave();
   }
 };
 

@@ -1,5 +1,6 @@
 import { type Entry } from '../client/index.js';
-import type { Call, Transport } from './transport.js';
+import type { Call } from './call.js';
+import type { Transport } from './transport.js';
 /** A condition or an operation of a transaction, in the format of the protocol. */
 export type Clause = Record<string, unknown>;
 /** A lock that is held. */
@@ -16,6 +17,8 @@ export interface Holdings {
     grants: Grant[];
     /** Those on which every change depends: the locks of `fenced`. */
     guards: Grant[];
+    /** Runs each change of a handler of `serveRooms`. `ends` names the room that the change ends, if any. */
+    around?: <T>(send: () => Promise<T>, ends?: string) => Promise<T>;
 }
 /** The entries with a prefix at one revision. */
 export interface List<T> {
@@ -47,7 +50,7 @@ export declare class RoomApi {
     private readonly order;
     private readonly sawSession?;
     private readonly path;
-    constructor(transport: Transport, room: string, options?: RoomOptions, held?: Holdings | undefined, order?: import("./order.js").WriteOrder, sawSession?: Call['sawSession']);
+    constructor(transport: Transport, room: string, options?: RoomOptions, held?: Holdings | undefined, order?: import("./call.js").Ordering, sawSession?: Call['sawSession']);
     /** Returns the same routes for the holder of some locks. */
     holding(held: Holdings): RoomApi;
     /** Returns the routes of another room, for the holder of these locks, if any. */
@@ -58,9 +61,13 @@ export declare class RoomApi {
     inOneSession(): RoomApi;
     /** Sends a request that depends on no fence and opens no session: a read, a renewal, a release or a clean-up. */
     call<T>(call: Call): Promise<T>;
-    /** Sends a change, which is applied only while the handle's locks are held. With `opens`, it obeys `lasting`. */
-    change<T>(call: Call, { opens }?: {
+    /**
+     * Sends a change of some rooms, which is applied only while the handle's locks are held. With `opens`, it obeys
+     * `lasting`.
+     */
+    change<T>(call: Call, { opens, rooms }?: {
         opens?: boolean | undefined;
+        rooms?: string[] | undefined;
     }): Promise<T>;
     /** Returns `undefined` if the resource, or the room's session, does not exist. */
     read<T>(path: string, returns: string, query?: Call['query']): Promise<T | undefined>;
@@ -69,7 +76,7 @@ export declare class RoomApi {
     entry(store: string, key: string): Promise<Entry | undefined>;
     /** Lists entries at one revision (H10 of writing-a-client.md), in the order of their creation, as the client does. */
     entries(store: string, prefix: string): Promise<List<Entry>>;
-    /** Applies one operation after the earlier ones of its key, and returns its result. */
+    /** Applies one operation after the earlier ones of its key or topic, and returns its result. */
     write(operation: Clause): Promise<Clause>;
     /** Sends an ephemeral message after the earlier ones of its topic. No batch can carry it. */
     sendEphemeral(message: Clause): Promise<void>;
@@ -78,6 +85,7 @@ export declare class RoomApi {
         applied: boolean;
         results: Clause[];
     }>;
+    private orderedBy;
     private fenced;
 }
 /** Combines what a transaction has asked of one room. Two different sessions cannot both be live. */

@@ -1,6 +1,6 @@
 import type { Outgoing, Reply } from './attempt.js';
-/** Returns a request as a part of a batch, which has the token. The body stays as it was encoded. */
-export declare function encodePart({ method, path, headers, body }: Outgoing): string;
+/** Returns a request as a part of a batch that has this `Authorization`. The body stays as it was encoded. */
+export declare function encodePart({ method, path, headers, body }: Outgoing, authorization?: string): string;
 export declare const encodeBatch: (parts: string[]) => string;
 /** Returns the responses of so many parts, or `undefined` if the text is not a node's response to them. */
 export declare function decodeBatch(text: string, parts: number): Reply[] | undefined;

@@ -24,8 +24,8 @@ export declare class Batcher {
     private readonly pauses;
     constructor(sendAlone: Send);
     send(request: Outgoing): Attempt;
-    /** Sends some parts with one token in the same batch, and in this order. */
-    sendTogether(parts: Part[]): void;
+    /** Sends some parts in the same batch, and in this order. They were encoded for a batch with this `Authorization`. */
+    sendTogether(parts: Part[], authorization?: string): void;
     private groupOf;
     private track;
     private join;

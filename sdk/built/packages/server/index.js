@@ -16,7 +16,7 @@ import {
 } from "./chunk-TT3GEQ6E.js";
 
 // src/index.ts
-import { ConclaveError as ConclaveError16, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError18, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -115,10 +115,16 @@ var RoomApi = class _RoomApi {
     const session = call.session ?? this.options.session;
     return this.transport.request(this.room, this.path, { ...call, session, sawSession: this.sawSession });
   }
-  /** Sends a change, which is applied only while the handle's locks are held. With `opens`, it obeys `lasting`. */
-  change(call, { opens = false } = {}) {
+  /**
+   * Sends a change of some rooms, which is applied only while the handle's locks are held. With `opens`, it obeys
+   * `lasting`.
+   */
+  change(call, { opens = false, rooms = [this.room] } = {}) {
     const query = opens && this.options.lasting ? { ...call.query, lasting: true } : call.query;
-    return this.call({ ...call, query, fences: this.held && formatFences(this.held.guards) });
+    const isWrite = !call.repeatable && !call.once && !call.path?.startsWith("/locks/");
+    const sealed = isWrite ? { seals: this.order.seals, rooms } : void 0;
+    const send = () => this.call({ ...call, query, sealed, fences: this.held && formatFences(this.held.guards) });
+    return this.held?.around?.(send, call.method === "DELETE" && !call.path ? this.room : void 0) ?? send();
   }
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
   async read(path, returns, query) {
@@ -156,35 +162,40 @@ var RoomApi = class _RoomApi {
     for (const entry of items) entry.store = store;
     return { items: items.sort((a, b) => a.created_rev - b.created_rev), rev: page?.rev ?? 0 };
   }
-  /** Applies one operation after the earlier ones of its key, and returns its result. */
+  /** Applies one operation after the earlier ones of its key or topic, and returns its result. */
   async write(operation) {
-    const { store, key } = operation;
-    const name = typeof key === "string" && `${this.room}
+    const { store, key, topic } = operation;
+    const ordered = this.orderedBy(topic === void 0 ? `key
 ${store}
-${key}`;
-    const ordered = name ? { order: this.order, key: name, isAdd: operation.do === "add" } : void 0;
+${key}` : `topic
+${topic}`);
     return (await this.txn({ operations: [operation] }, ordered)).results[0] ?? {};
   }
   /** Sends an ephemeral message after the earlier ones of its topic. No batch can carry it. */
   async sendEphemeral(message) {
-    const ordered = { order: this.order, key: JSON.stringify([this.room, message.topic]), isAdd: false };
+    const ordered = this.orderedBy(`ephemeral
+${message.topic}`);
     const body = { ...message, ephemeral: true };
     await this.change({ method: "POST", path: "/messages", body, once: true, kind: "writes", goesAlone: true, ordered });
   }
   /** Sends a transaction. Writes to held keys get their fences. */
-  txn({ conditions, operations, otherwise, rooms: rooms2 }, ordered) {
-    const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)), else: otherwise, rooms: rooms2 };
+  txn({ conditions, operations, otherwise, rooms }, ordered) {
+    const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)), else: otherwise, rooms };
     const query = { owner: this.held?.owner };
-    const repeatable = !operations.length;
+    const repeatable = operations.every((operation) => operation.do === "get");
     const kind = repeatable ? "reads" : this.held ? "locked" : "writes";
-    const spansRooms = operations.some((operation) => operation.room !== void 0);
+    const written = operations.map((operation) => operation.room ?? this.room);
     return this.change(
-      { method: "POST", path: "/txn", query, body, repeatable, spansRooms, returns: "applied", kind, ordered },
-      { opens: !repeatable }
+      { method: "POST", path: "/txn", query, body, repeatable, returns: "applied", kind, ordered },
+      { opens: !repeatable, rooms: written }
     );
   }
+  orderedBy(name) {
+    return { order: this.order.writes, key: `${this.room}
+${name}` };
+  }
   fenced(operation) {
-    if (!this.held) return operation;
+    if (!this.held || operation.do === "get") return operation;
     const { room = this.room, store, key, prefix } = operation;
     const held = this.held.grants.filter((grant) => grant.room === room && grant.store === store);
     if (typeof prefix !== "string") return { ...operation, fence: held.find((grant) => grant.key === key)?.fence };
@@ -253,19 +264,19 @@ async function listRooms(transport, prefix, options) {
   }
   const { pattern, query } = selection(prefix, options ?? {});
   query.set("limit", "1000");
-  const rooms2 = [];
+  const rooms = [];
   for (; ; ) {
     const call = { method: "GET", returns: "rooms" };
     const page = await transport.request(pattern, `/v1/rooms?${query}`, call);
-    rooms2.push(...page.rooms);
+    rooms.push(...page.rooms);
     if (!page.next) break;
     query.set("after", page.next);
   }
-  for (const room of options ? rooms2 : []) {
+  for (const room of options ? rooms : []) {
     for (const entry of room.entries) entry.store = options?.store ?? "default";
     room.values = Object.fromEntries(room.entries.map((entry) => [entry.key, entry.value]));
   }
-  return rooms2;
+  return rooms;
 }
 
 // src/store.ts
@@ -274,13 +285,27 @@ import {
 } from "../client/index.js";
 
 // src/acquire.ts
-import { ConclaveError as ConclaveError9 } from "../client/index.js";
+import { ConclaveError as ConclaveError4 } from "../client/index.js";
+
+// src/call.ts
+var longestTimeout = 3e5;
+var responseTimeout = 6e3;
 
 // src/outcome.ts
 import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
-var remembered = ["conflict", "locked", "stale_fence", "not_holder", "lock_timeout", "wrong_type", "not_found"];
-var settleLocks = [...remembered, "no_session", "session_ended"];
+var remembered = [
+  "conflict",
+  "locked",
+  "stale_fence",
+  "not_holder",
+  "lock_timeout",
+  "wrong_type",
+  "not_found",
+  "no_session"
+];
+var settleLocks = [...remembered, "session_ended"];
 var isFinalRefusal = (error) => error instanceof ConclaveError3 && error.retry === "never" && error.code !== "unavailable";
+var isSilence = (error) => error instanceof ConclaveError3 && error.details.reason === "silent";
 var unknownOutcome = (message) => new ConclaveError3("unknown_outcome", `${message}; the write may have been applied`, "unknown");
 var withdrawn = () => new ConclaveError3("unavailable", "the call was cancelled", "safe");
 function verdict(last, unsure, settledBy = remembered) {
@@ -310,6 +335,7 @@ function interpret(server, response, text, returns) {
 
 // src/time.ts
 var sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+var sleepInBackground = (ms) => new Promise((done) => Object(setTimeout(done, ms)).unref?.());
 function atMost(ms, promise) {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => resolve(void 0), ms);
@@ -331,15 +357,285 @@ function stopwatch() {
   return () => Math.max(performance.now() - steady, Date.now() - wall);
 }
 
-// src/transport.ts
+// src/acquire.ts
+async function acquire(api, path, owner, timing, terms) {
+  const { wait, signal } = timing;
+  if (typeof wait !== "number" || !(wait >= 0)) throw badRequest(`wait: must be 0 or more milliseconds, not ${wait}`);
+  const acquisition = new Acquisition(api, path, owner, timing, terms);
+  try {
+    return await acquisition.untilConfirmed(() => acquisition.askUntilAnswered());
+  } catch (error) {
+    if (signal?.aborted || wait === 0 || !hasCode(error, "locked")) throw error;
+  }
+  const waitForGrant = () => acquisition.untilConfirmed(() => acquisition.askAndWait());
+  return api.transport.queues?.admitWait(waitForGrant) ?? waitForGrant();
+}
+var Acquisition = class {
+  constructor(api, path, owner, timing, terms) {
+    __publicField(this, "api", api);
+    __publicField(this, "path", path);
+    __publicField(this, "owner", owner);
+    __publicField(this, "timing", timing);
+    __publicField(this, "terms", terms);
+    __publicField(this, "until");
+    /** Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant. */
+    __publicField(this, "instance");
+    this.until = performance.now() + timing.wait;
+    this.instance = api.held && crypto.randomUUID();
+  }
+  /**
+   * Returns a grant whose lease is fresh. If one ends before the caller has seen it, it asks again. The same goes for a
+   * wait whose node falls silent: under the old key, its late copy would take over the place, and then cancel it.
+   */
+  async untilConfirmed(ask) {
+    const { ttl, wait, signal } = this.timing;
+    for (; ; ) {
+      let grant;
+      try {
+        grant = await ask();
+        if (grant.age() > ttl / 3) await (signal ? unlessAborted(signal, grant.renew()) : grant.renew());
+        return grant;
+      } catch (error) {
+        if (signal?.aborted) return this.abandon(grant);
+        await grant?.release();
+        const waitsLonger = hasCode(error, "lock_timeout") && this.timeLeft() > 1;
+        const again = waitsLonger || hasCode(error, "not_holder") || wait > 0 && isSilence(error);
+        if (!again || grant && this.timeLeft() <= 0) throw error;
+      }
+    }
+  }
+  /** Asks without waiting. A long wait outlasts what one request does not, such as an outage of five minutes. */
+  async askUntilAnswered() {
+    let unsure = false;
+    for (let failures = 0; ; failures++) {
+      try {
+        return await this.askNow();
+      } catch (error) {
+        if (!(error instanceof ConclaveError4) || this.timing.signal?.aborted) throw error;
+        const isOutage = error.retry !== "never" && error.code !== "unauthenticated";
+        const goesOn = isOutage && this.timeLeft() > this.api.transport.options.timeout;
+        if (!goesOn) throw unsure ? verdict(error, true, settleLocks) : error;
+        unsure || (unsure = error.retry === "unknown");
+      }
+      await sleep(backoff(failures));
+    }
+  }
+  /** The request may queue and retry for as long as the call may wait. */
+  askNow() {
+    const { signal } = this.timing;
+    const timeout = Math.min(Math.max(this.api.transport.options.timeout, Math.ceil(this.timeLeft())), longestTimeout);
+    const request = this.ask(0, { kind: "acquires", timeout, withdraw: signal });
+    if (!signal) return request;
+    return unlessAborted(signal, request).catch((error) => {
+      if (!signal.aborted) throw error;
+      return this.abandon(request.catch((error2) => error2.retry === "unknown" ? this.findGrant() : void 0));
+    });
+  }
+  /** Waits for the rest of the time. */
+  askAndWait() {
+    const { signal } = this.timing;
+    const left = Math.max(1, Math.floor(this.timeLeft()));
+    return this.ask(left, { signal }).catch((error) => {
+      if (hasCode(error, "stale_fence")) releaseLater(this.findGrant());
+      if (!signal?.aborted) throw error;
+      return this.abandon(this.findGrant());
+    });
+  }
+  timeLeft() {
+    return this.until - performance.now();
+  }
+  /** Only another request of the owner reveals a grant whose response was lost. */
+  findGrant() {
+    const timeout = Math.min(Math.max(this.timing.ttl, this.api.transport.options.timeout), longestTimeout);
+    return this.ask(0, { kind: "releases", timeout });
+  }
+  /** Throws at once, and releases in the background what the cancelled call has got (H9 of writing-a-client.md). */
+  abandon(grant) {
+    releaseLater(grant);
+    throw this.timing.signal?.reason;
+  }
+  async ask(wait, limits) {
+    const { api, path, owner, instance, terms } = this;
+    const { ttl } = this.timing;
+    const age = stopwatch();
+    const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(wait, Number.MAX_SAFE_INTEGER) };
+    const call = { method: "POST", path, body, wait, returns: "fence", settledBy: settleLocks, ...limits };
+    const isCleanUp = limits.kind === "releases";
+    const { fence } = await (isCleanUp ? api.call(call) : api.change(call, { opens: !terms.passive }));
+    return new Grant(api, path, owner, ttl, fence, age);
+  }
+};
+function releaseLater(grant) {
+  Promise.resolve(grant).then(
+    (held) => held?.release(),
+    () => void 0
+    // there is no grant, or it expires by itself
+  );
+}
+var Grant = class {
+  constructor(api, path, owner, ttl, fence, age) {
+    __publicField(this, "api", api);
+    __publicField(this, "path", path);
+    __publicField(this, "owner", owner);
+    __publicField(this, "ttl", ttl);
+    __publicField(this, "fence", fence);
+    __publicField(this, "age", age);
+    /** It gives up after a TTL, or when `isOver` says that the lock has ended. */
+    __publicField(this, "renew", async (isOver = () => false, noToken) => {
+      const { api, path, owner, ttl, fence } = this;
+      const age = stopwatch();
+      const call = { method: "PUT", path, body: { fence, owner }, returns: "expires_in_ms", repeatable: true };
+      const confirmed = (sent) => {
+        if (sent() < this.age()) this.age = sent;
+      };
+      const renewal = { ttl, confirmed, noToken, isOver: () => isOver() || age() >= ttl };
+      await api.call({ ...call, kind: "renewals", timeout: ttl, renewal });
+    });
+  }
+  /** Returns the error of a release that fails. The lock then expires by itself. */
+  release() {
+    const { api, path, owner, fence } = this;
+    return api.call({ method: "DELETE", path, query: { fence, owner }, settledBy: settleLocks, kind: "releases" }).then(
+      () => void 0,
+      (error) => error
+    );
+  }
+};
+
+// src/lease.ts
+import { ConclaveError as ConclaveError5 } from "../client/index.js";
+
+// src/runtime.ts
+function canShare() {
+  const { process, navigator } = Object(globalThis);
+  return !!process?.versions?.node && navigator?.userAgent !== "Cloudflare-Workers";
+}
+function captureContext() {
+  const hooks = Object(globalThis).process?.getBuiltinModule?.("node:async_hooks");
+  return hooks?.AsyncLocalStorage.snapshot() ?? ((run) => run());
+}
+
+// src/lease.ts
+var sessionOver = "the room's session has ended";
+var Lease = class {
+  constructor(name, ttl, grant, renewer) {
+    __publicField(this, "name", name);
+    __publicField(this, "ttl", ttl);
+    __publicField(this, "grant", grant);
+    __publicField(this, "renewer", renewer);
+    __publicField(this, "lost", new AbortController());
+    __publicField(this, "signal", this.lost.signal);
+    __publicField(this, "room");
+    /** The context of the call that has taken the lock, from which a token function may take its tenant. */
+    __publicField(this, "inContext");
+    __publicField(this, "ended", false);
+    /** Tells the renewer, while that has the lease. */
+    __publicField(this, "onEnd");
+    __publicField(this, "renewal");
+    __publicField(this, "expiry");
+    __publicField(this, "whyUnrenewed", "it could not be renewed in time");
+    __publicField(this, "encoded");
+    this.room = name.room;
+    this.inContext = renewer ? captureContext() : (run) => run();
+    this.carryOn();
+  }
+  /** The lock's item in a request for many. */
+  get item() {
+    if (!this.encoded) {
+      const text = JSON.stringify(this.name);
+      this.encoded = { text, bytes: new TextEncoder().encode(text).length };
+    }
+    return this.encoded;
+  }
+  age() {
+    return this.grant.age();
+  }
+  untilDue() {
+    return this.ttl / 4 - this.age();
+  }
+  /** Notes that a request of this age has renewed the lock. One that has run out meanwhile stays lost. */
+  extend(age) {
+    if (this.left() > 0 && age() < this.age()) this.grant.age = age;
+  }
+  /** Follows a confirmation. */
+  carryOn() {
+    if (this.ended) return;
+    if (this.renewer && this.left() > 0) {
+      this.stopTimers();
+      this.renewer.add(this);
+    } else this.renewAlone();
+  }
+  /** Renews the lock with its own requests, from when it is due until one of them succeeds. */
+  renewAlone() {
+    this.check();
+    this.renewIn(this.untilDue());
+  }
+  renewIn(ms) {
+    if (!this.ended) this.renewal = setTimeout(() => void this.renew(), Math.max(0, ms));
+  }
+  async renew() {
+    const began = performance.now();
+    const noToken = (error) => {
+      this.whyUnrenewed = error.message;
+    };
+    try {
+      await this.inContext(() => this.grant.renew(() => this.ended, noToken));
+    } catch (error) {
+      this.failed(error);
+      return this.renewIn(began + this.ttl / 4 - performance.now());
+    }
+    this.carryOn();
+  }
+  failed(error) {
+    if (this.ended) return;
+    if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
+    if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
+    if (isFinalRefusal(error) || !(error instanceof ConclaveError5)) this.whyUnrenewed = `${Object(error).message}`;
+  }
+  /** A tenth of the TTL is a margin for late timers. */
+  left() {
+    return 0.9 * this.ttl - this.age();
+  }
+  /** Aborts the signal if the last confirmation is too old, and otherwise watches for that until the next one. */
+  check() {
+    if (this.ended) return;
+    clearTimeout(this.expiry);
+    const left = this.left();
+    if (left <= 0) this.lose(this.whyUnrenewed);
+    else this.expiry = setTimeout(() => this.check(), Math.min(left, 1e3));
+  }
+  lose(reason) {
+    this.end();
+    const { key } = this.name;
+    this.lost.abort(
+      new ConclaveError5("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+    );
+  }
+  end() {
+    if (this.ended) return;
+    this.ended = true;
+    this.stopTimers();
+    this.onEnd?.();
+  }
+  stopTimers() {
+    clearTimeout(this.renewal);
+    clearTimeout(this.expiry);
+    this.renewal = this.expiry = void 0;
+  }
+};
+
+// src/renewer.ts
 import { ConclaveError as ConclaveError8 } from "../client/index.js";
+
+// src/queue.ts
+import { ConclaveError as ConclaveError6 } from "../client/index.js";
 
 // src/batch-format.ts
 import { parseJSON as parseJSON2 } from "../client/index.js";
-function encodePart({ method, path, headers, body }) {
+function encodePart({ method, path, headers, body }, authorization) {
   let fields = "";
   for (const name in headers) {
-    if (name === "Authorization" || name === "Content-Type") continue;
+    if (name === "Content-Type" || name === "Authorization" && headers[name] === authorization) continue;
     fields += `${fields && ","}"${name}":${JSON.stringify(headers[name])}`;
   }
   return `{"method":"${method}","path":${JSON.stringify(path)},"headers":{${fields}}${body ? `,"body":${body}` : ""}}`;
@@ -438,16 +734,6 @@ var Part = class {
 };
 var aborted = () => new Error("the request was aborted");
 
-// src/runtime.ts
-function canShare() {
-  const { process, navigator } = Object(globalThis);
-  return !!process?.versions?.node && navigator?.userAgent !== "Cloudflare-Workers";
-}
-function captureContext() {
-  const hooks = Object(globalThis).process?.getBuiltinModule?.("node:async_hooks");
-  return hooks?.AsyncLocalStorage.snapshot() ?? ((run) => run());
-}
-
 // src/batch.ts
 var maxParts = 32;
 var maxOrderedParts = 64;
@@ -486,23 +772,23 @@ var Batcher = class {
   send(request) {
     const isLarge = partLength(request.path, request.body) === Infinity;
     if (!request.batch || isLarge || this.isPaused(request.batch)) return this.sendAlone(request);
-    const group = this.groupOf(request);
+    const group = this.groupOf(request.batch, request.headers.Authorization);
     if (!group.open) return this.track(group, this.sendAlone(request));
-    const part = new Part(request, encodePart(request), this.sendAlone);
+    const part = new Part(request, encodePart(request, group.authorization), this.sendAlone);
     this.join(group, [part]);
     return part;
   }
-  /** Sends some parts with one token in the same batch, and in this order. */
-  sendTogether(parts) {
-    if (!parts[0]) return;
-    const group = this.groupOf(parts[0].request);
+  /** Sends some parts in the same batch, and in this order. They were encoded for a batch with this `Authorization`. */
+  sendTogether(parts, authorization) {
+    if (!parts.length) return;
+    const group = this.groupOf(kindOf(parts), authorization);
     const length = parts.reduce((sum, part) => sum + part.json.length, group.length);
     if (group.parts.length + parts.length > maxParts || length > maxBatchLength) this.flush(group);
     this.join(group, parts);
   }
-  groupOf({ batch, headers }) {
-    const name = `${batch} ${headers.Authorization}`;
-    return this.groups.get(name) ?? { name, parts: [], length: 0, open: 0 };
+  groupOf(kind, authorization) {
+    const name = `${kind} ${authorization}`;
+    return this.groups.get(name) ?? { name, authorization, parts: [], length: 0, open: 0 };
   }
   track(group, attempt) {
     if (group.open++ === 0) this.groups.set(group.name, group);
@@ -528,16 +814,15 @@ var Batcher = class {
     const parts = group.parts.filter((part) => part.isWanted());
     group.parts = [];
     group.length = 0;
-    if (parts.length > 1) void this.sendBatch(parts);
+    if (parts.length > 1) void this.sendBatch(parts, group.authorization);
     else parts[0]?.goAlone();
   }
   /** Gives each part its outcome. */
-  async sendBatch(parts) {
+  async sendBatch(parts, authorization) {
     let attempt;
     try {
       const body = encodeBatch(parts.map((part) => part.json));
-      const { Authorization } = parts[0].request.headers;
-      const headers = { "Content-Type": "application/json", ...Authorization && { Authorization } };
+      const headers = { "Content-Type": "application/json", ...authorization && { Authorization: authorization } };
       attempt = this.sendAlone({ method: "POST", path: "/v1/batch", headers, body });
       Part.sentIn(attempt, parts);
       const response = await attempt.response;
@@ -580,174 +865,18 @@ var Batcher = class {
 };
 var kindOf = (parts) => parts[0].request.batch;
 
-// src/batch-ordered.ts
-import { ConclaveError as ConclaveError4 } from "../client/index.js";
-var returned = new ConclaveError4("unavailable", "the batch did not carry the write", "safe");
-var handBack = () => {
-  throw returned;
-};
-var OrderedBatch = class {
-  constructor(batcher, node, first) {
-    __publicField(this, "batcher", batcher);
-    __publicField(this, "node", node);
-    /** By their writes, in order. A write that has not made its attempt yet has none. */
-    __publicField(this, "parts", /* @__PURE__ */ new Map());
-    __publicField(this, "missing", 0);
-    this.expect(first);
-  }
-  expect(write) {
-    this.parts.set(write, void 0);
-    this.missing++;
-  }
-  send(write, request) {
-    const part = new Part(request, encodePart(request), handBack);
-    this.parts.set(write, part);
-    this.arrived();
-    return part;
-  }
-  /** Stops waiting for a write, unless it has made its attempt. */
-  leave(write) {
-    if (!this.parts.get(write) && this.parts.delete(write)) this.arrived();
-  }
-  arrived() {
-    if (--this.missing === 0) this.batcher.sendTogether([...this.parts.values()]);
-  }
-};
-
-// src/numbers.ts
-import { exactNumber } from "../client/index.js";
-var marker;
-var hasRoundedInteger = (holder) => Object.entries(holder).some(
-  ([field, value]) => isContainer(value) ? hasRoundedInteger(value) : exactNumber(holder, field) !== void 0 && Math.abs(value) > Number.MAX_SAFE_INTEGER
-);
-var isContainer = (value) => typeof value === "object" && value !== null;
-var mark = (digits) => (marker ?? (marker = crypto.randomUUID())) + digits;
-var WatchedValue = class {
-  constructor(entry) {
-    __publicField(this, "holder");
-    __publicField(this, "cleanUps", []);
-    __publicField(this, "isEncoding", false);
-    this.holder = { value: structuredClone(entry.value) };
-    this.watch(this.holder, entry);
-  }
-  /** Uses accessors, because the function could not pass a proxy to `structuredClone`. */
-  watch(own, stored) {
-    for (const [field, value] of Object.entries(own)) {
-      if (isContainer(value)) this.watch(value, stored[field]);
-      const digits = exactNumber(stored, field);
-      if (!digits) continue;
-      const get = () => this.isEncoding ? mark(digits) : value;
-      const set = (next) => Reflect.defineProperty(own, field, { value: next, writable: true });
-      Object.defineProperty(own, field, { get, set });
-      this.cleanUps.push(() => Object.getOwnPropertyDescriptor(own, field)?.get && set(value));
-    }
-  }
-  /** Returns the function's result for `withDigits`, and ends the watching. */
-  encode(result) {
-    this.isEncoding = true;
-    try {
-      return copy(result);
-    } finally {
-      this.isEncoding = false;
-      for (const cleanUp of this.cleanUps) cleanUp();
-    }
-  }
-};
-var exactCopy = (value) => JSON.parse(
-  JSON.stringify(value, function(field, item) {
-    const digits = exactNumber(this, field);
-    return digits ? mark(digits) : item;
-  })
-);
-var withDigits = (json) => marker ? json.replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1") : json;
-
-// src/liveness.ts
-var patience = 400;
-var checkLimit = 5e3;
-var Liveness = class {
-  constructor(servers, fetch2) {
-    __publicField(this, "servers", servers);
-    __publicField(this, "fetch", fetch2);
-    /** When each node has last responded. */
-    __publicField(this, "heard", /* @__PURE__ */ new Map());
-    __publicField(this, "checks", /* @__PURE__ */ new Map());
-  }
-  heardFrom(node) {
-    this.heard.set(node, performance.now());
-    this.checks.delete(node);
-  }
-  /** Reports whether there are other nodes to probe, and no node has responded since this time. */
-  areAllSilent(since) {
-    return this.servers.length > 1 && [...this.heard.values()].every((at) => at < since);
-  }
-  /** Calls `leave` if a node ignores a probe that another one responds to. Returns a function that ends the watch. */
-  watch(node, leave) {
-    if (this.servers.length < 2) return () => void 0;
-    const began = performance.now();
-    let endCheck;
-    const look = () => {
-      const now = performance.now();
-      const quiet = Math.min(Math.max(patience, (now - began) / 2), checkLimit);
-      const check = this.checks.get(node);
-      if (check && now - check.began < (check.anyEnded ? checkLimit : 3 * checkLimit)) {
-        if (check.successor !== void 0) return leave(check.successor);
-      } else if (now - (this.heard.get(node) ?? -Infinity) >= quiet) {
-        endCheck?.();
-        endCheck = this.check(node);
-      }
-      timer = setTimeout(look, quiet / 8);
-    };
-    let timer = setTimeout(look, patience);
-    return () => {
-      clearTimeout(timer);
-      endCheck?.();
-    };
-  }
-  /** Begins a round of probes, and returns a function that ends them. */
-  check(node) {
-    const check = { began: performance.now() };
-    const isOpen = () => this.checks.get(node) === check && check.successor === void 0;
-    const stop = new AbortController();
-    const probe = (target) => this.probe(target, stop.signal).finally(() => check.anyEnded = true);
-    const ask = async (other) => {
-      if (other !== node && isOpen() && await probe(other)) check.successor ?? (check.successor = other);
-    };
-    const timer = setTimeout(() => Promise.all(this.servers.map((_, other) => ask(other))), patience);
-    this.checks.set(node, check);
-    void probe(node);
-    return () => {
-      clearTimeout(timer);
-      stop.abort();
-      if (isOpen()) this.checks.delete(node);
-    };
-  }
-  async probe(node, signal) {
-    const { fetch: fetch2 } = this;
-    try {
-      const init = { method: "GET", headers: new Headers(), cache: "no-store", redirect: "manual", signal };
-      const response = await fetch2(`${this.servers[node]}/livez`, init);
-      await response.text();
-      this.heardFrom(node);
-      return response.ok;
-    } catch {
-      return false;
-    }
-  }
-};
-
 // src/queue.ts
-import { ConclaveError as ConclaveError5 } from "../client/index.js";
 var maxInFlight = 256;
 var maxStarted = 2 * maxInFlight;
 var maxWaits = 4096;
 var timeToRespond = 2e3;
 var patienceFor = (left) => Math.floor(left - Math.min(timeToRespond, left / 2));
-var tooManyCalls = () => new ConclaveError5(
+var tooManyCalls = () => new ConclaveError6(
   "unavailable",
   "too many calls were started at once, and this one timed out in the client's queue; the nodes may be slow or down",
   "safe"
 );
-var tooManyWaits = () => new ConclaveError5(
+var tooManyWaits = () => new ConclaveError6(
   "limit_exceeded",
   `${maxWaits} calls of this client already wait for locks; start fewer at once, or pass wait: 0 and retry later`,
   "never",
@@ -811,6 +940,12 @@ var Ticket = class {
     this.room.calls++;
     queue.rooms.set(name, this.room);
   }
+  /** Takes a slot if the call need not queue. While one is free, only the calls of a full room wait. */
+  takeFreeSlot() {
+    if (this.queue.inFlight >= maxInFlight || this.room.started >= maxStarted) return false;
+    this.occupy();
+    return true;
+  }
   /**
    * Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain, or when
    * the signal aborts.
@@ -818,11 +953,8 @@ var Ticket = class {
   takeSlot(left, signal) {
     if (this.hasSlot) return true;
     if (signal?.aborted) return false;
+    if (this.takeFreeSlot()) return true;
     const { queue, room } = this;
-    if (queue.inFlight < maxInFlight && room.started < maxStarted) {
-      this.occupy();
-      return true;
-    }
     const patience2 = patienceFor(left);
     let wait;
     const line = this.hasStarted ? queue.retries : room.waiting;
@@ -909,256 +1041,15 @@ function queuesFor(servers) {
   return queues.get(name);
 }
 
-// src/order.ts
-var maxActive = 2 * maxOrderedParts;
-var freshToken = 1e3;
-var WriteOrder = class {
-  constructor() {
-    __publicField(this, "keys", /* @__PURE__ */ new Map());
-  }
-  /** Puts a write behind the earlier ones of its key. The caller must `end` it. */
-  enter(key, isAdd) {
-    let queue = this.keys.get(key);
-    if (!queue) {
-      queue = { active: [], ordered: 0, free: 0, inFlight: 0, goesAlone: false };
-      this.keys.set(key, queue);
-    }
-    return new QueuedWrite(this, key, queue, isAdd);
-  }
-};
-var QueuedWrite = class {
-  constructor(order, key, queue, isAdd) {
-    __publicField(this, "order", order);
-    __publicField(this, "key", key);
-    __publicField(this, "queue", queue);
-    __publicField(this, "isAdd", isAdd);
-    __publicField(this, "state", "active");
-    __publicField(this, "isInFlight", false);
-    __publicField(this, "isOvertaken", false);
-    __publicField(this, "batch");
-    __publicField(this, "waiting");
-    if (!isAdd) queue.ordered++;
-    if (!queue.ordered) this.setFree();
-    else if (queue.active.length < maxActive) queue.active.push(this);
-    else {
-      this.state = "backlog";
-      queue.backlog ?? (queue.backlog = new Fifo());
-      queue.backlog.push(this);
-    }
-  }
-  get isInBacklog() {
-    return this.state === "backlog";
-  }
-  get follows() {
-    return this.state === "active" && this.queue.active[0] !== this;
-  }
-  /** Reports whether other writes of the key come first. Such a write must hold no slot, which they may need. */
-  get mustWait() {
-    const { active, free, inFlight } = this.queue;
-    return this.state !== "free" && (active[0] !== this || free > 0 || inFlight > 0);
-  }
-  /** Waits for the turn of an attempt, or without a candidate until the write has left the backlog. */
-  wait(left, candidate) {
-    if (this.state === "ended") return "late";
-    if (!this.mustWait) return this.ownTurn();
-    return new Promise((resolve) => {
-      const wake = (turn) => {
-        this.waiting = void 0;
-        clearTimeout(timer);
-        resolve(turn);
-      };
-      const [since, patience2] = [performance.now(), Math.max(0, patienceFor(left))];
-      const timer = setTimeout(wake, patience2, "late");
-      this.waiting = { candidate, since, until: since + patience2, wake };
-    });
-  }
-  /** Starts the attempt of the first write. Returns a batch from `open` if others follow it. */
-  lead(first, open) {
-    if (this.state !== "active") return void 0;
-    const { queue } = this;
-    const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxOrderedParts);
-    queue.goesAlone = false;
-    if (queue.active.length > 1) this.refreshTokens();
-    let batch;
-    let { length } = first;
-    for (let i = 1; i < limit; i++) {
-      const write = queue.active[i];
-      const next = write.isOvertaken ? void 0 : write.readyCandidate();
-      if (!next || next.token !== first.token || next.lasting && !first.lasting) break;
-      length += next.length;
-      if (length > maxBatchLength) break;
-      batch ?? (batch = open());
-      if (!batch || !next.ticket?.takeSpareSlot()) break;
-      batch.expect(write);
-      write.takeOff(batch);
-      write.waiting?.wake(batch);
-    }
-    this.takeOff(batch);
-    return batch;
-  }
-  /** Follows each attempt. `returned` means that its batch has handed it back unsent. */
-  landed(outcome) {
-    if (!this.isInFlight) return;
-    const { queue } = this;
-    this.isInFlight = false;
-    this.batch?.leave(this);
-    this.batch = void 0;
-    queue.inFlight--;
-    if (outcome === "returned") queue.goesAlone = true;
-    if (outcome === "applied" && this.state === "active") {
-      for (const earlier of queue.active) {
-        if (earlier === this) break;
-        earlier.isOvertaken || (earlier.isOvertaken = !(earlier.isAdd && this.isAdd));
-      }
-    }
-    this.advance();
-  }
-  /** Lets the later writes go on. This one gets no further turn. */
-  end() {
-    const { queue, state } = this;
-    if (state === "ended") return;
-    this.state = "ended";
-    if (state === "free") queue.free--;
-    if (state === "active") queue.active.splice(queue.active.indexOf(this), 1);
-    if (!this.isAdd) queue.ordered--;
-    this.landed("failed");
-    this.refill();
-    if (queue.ordered || queue.free) this.advance();
-    else this.order.keys.delete(this.key);
-  }
-  takeOff(batch) {
-    this.isInFlight = true;
-    this.queue.inFlight++;
-    this.batch = batch;
-  }
-  ownTurn() {
-    if (this.isOvertaken) return "overtaken";
-    return this.state === "free" ? "free" : "first";
-  }
-  setFree() {
-    this.state = "free";
-    this.queue.free++;
-  }
-  /** Returns the attempt with which the write waits, unless it is too old. */
-  readyCandidate() {
-    const { waiting } = this;
-    const now = performance.now();
-    if (waiting && now >= waiting.until) waiting.wake("late");
-    else if (waiting && now - waiting.since > freshToken) waiting.wake("again");
-    return this.waiting?.candidate;
-  }
-  /** Moves writes up from the backlog. If only `add`s are left, it frees them all. */
-  refill() {
-    const { queue } = this;
-    while (queue.backlog && !queue.backlog.isEmpty && (queue.active.length < maxActive || !queue.ordered)) {
-      const next = queue.backlog.shift();
-      if (next.state === "ended") continue;
-      next.state = "active";
-      queue.active.push(next);
-      next.waiting?.wake("again");
-    }
-    if (queue.ordered) return;
-    for (const add of queue.active.splice(0)) {
-      add.setFree();
-      if (add.readyCandidate()) add.waiting?.wake(add.ownTurn());
-    }
-  }
-  /** Wakes the first write if its turn has come. */
-  advance() {
-    const first = this.queue.active[0];
-    if (!first?.waiting || first.mustWait) return;
-    if (first.readyCandidate()) first.waiting.wake(first.ownTurn());
-    else this.refreshTokens();
-  }
-  /** Wakes all writes whose tokens are old. If each found that out at its turn, they would go one by one. */
-  refreshTokens() {
-    for (const write of this.queue.active) write.readyCandidate();
-  }
-};
-
-// src/repeats.ts
-import { ConclaveError as ConclaveError6 } from "../client/index.js";
-var longestSilence = 5e3;
-var Repeats = class {
-  constructor() {
-    /** How long the latest renewal that has succeeded took, in milliseconds. */
-    __publicField(this, "roundTrip", 0);
-  }
-  /**
-   * Returns how long the latest attempt may go unanswered before the next one is sent. A frozen node leaves the others
-   * fast, whereas an overload slows all responses. So repeats are no faster than the last response.
-   */
-  pause(ttl, wasRepeated) {
-    const first = Math.min(ttl / 5, longestSilence);
-    return wasRepeated ? Math.min(first, Math.max(ttl / 20, this.roundTrip)) : first;
-  }
-  /**
-   * Sends an attempt of a single renewal, and its repeats. Returns the first success or final refusal, or else the error
-   * of the last attempt that was open.
-   */
-  untilAnswered(renewal, send) {
-    let timer;
-    return new Promise((resolve, reject) => {
-      let [sent, open] = [0, 0];
-      const attempt = (isRepeat) => {
-        const [number, age] = [++sent, stopwatch()];
-        open++;
-        timer = setTimeout(() => renewal.isOver() || attempt(true), this.pause(renewal.ttl, isRepeat));
-        send(isRepeat).then((result) => {
-          open--;
-          if (result instanceof ConclaveError6) {
-            if (open && result.code !== "rate_limited" && !isFinalRefusal(result)) return;
-          } else {
-            this.roundTrip = age();
-            renewal.confirmed(age);
-            renewal.hasLaterAttempts = number < sent;
-          }
-          resolve(result);
-        }, reject);
-      };
-      attempt(false);
-    }).finally(() => clearTimeout(timer));
-  }
-};
-
-// src/sequences.ts
-var longestPause2 = 6e4;
-var Sequence = class {
-  constructor() {
-    __publicField(this, "name", "");
-    __publicField(this, "next", 0);
-    __publicField(this, "usedAt", -Infinity);
-  }
-  /** Gives a request the next key. Its room will refuse late copies of all earlier ones. */
-  number(headers) {
-    const now = Date.now();
-    if (now - this.usedAt >= longestPause2) {
-      this.name = crypto.randomUUID();
-      this.next = 0;
-    }
-    this.usedAt = now;
-    headers["Idempotency-Key"] = `${this.name}.${String(this.next).padStart(16, "0")}`;
-    headers["Idempotency-Floor"] = String(this.next++);
-  }
-};
-var sequences = [];
-var rooms = /* @__PURE__ */ new Map();
-function borrowSequence(name) {
-  const room = rooms.get(name) ?? { lent: [], count: 0 };
-  rooms.set(name, room);
-  const index = room.count === room.lent.length ? room.count : room.lent.indexOf(false);
-  room.lent[index] = true;
-  room.count++;
-  sequences[index] ?? (sequences[index] = new Sequence());
-  const giveBack = () => {
-    room.lent[index] = false;
-    if (--room.count === 0) rooms.delete(name);
-  };
-  return { keys: sequences[index], giveBack };
-}
-
 // src/token-function.ts
 import { ConclaveError as ConclaveError7 } from "../client/index.js";
+var revokedFor = 1e3;
+var isRevoked = ({ code, details }) => code === "unauthenticated" && details.reason === "revoked";
+function bearer(token) {
+  const text = token.trim();
+  if (/[\0\r\n\u0100-\uffff]/.test(text)) throw badRequest("token: it has a character that no header can have");
+  return `Bearer ${text}`;
+}
 var failure = (what) => new ConclaveError7("unauthenticated", `the token function ${what}`, "safe");
 function failed(error) {
   if (hasCode(error, "forbidden") || isForFramework(error)) throw error;
@@ -1178,591 +1069,7 @@ function askForToken(ask, patience2) {
   }
 }
 
-// src/transport.ts
-var responseTimeout = 6e3;
-var wholeListTime = 6e4;
-var longestTimeout = 3e5;
-var waitRound = 13e3;
-var longestRequest = waitRound + 2e3;
-var longestTurn = 1e3;
-var slowToken = 1e3;
-var shortestRetry = (timeout) => Math.min(timeout / 10, 500);
-var unsent = (call) => call.withdraw?.aborted ? withdrawn() : tooManyCalls();
-function missedTurn(turn, previous) {
-  const late = "the write timed out before its turn among the writes of its key; the nodes may be slow or down";
-  const message = turn === "late" ? late : "the write was not retried, because a later one of its key has succeeded";
-  if (!previous) return new ConclaveError8("unavailable", message, "safe");
-  return new ConclaveError8(previous.code, `${message}: ${previous.message}`, previous.retry, previous.details);
-}
-var isSilence = (error) => error instanceof ConclaveError8 && error.details.reason === "silent";
-var blamesNode = ({ code, details }) => code !== "rate_limited" && code !== "unauthenticated" && details.reason !== "slow_connection" && details.reason !== "no_files";
-var Transport = class {
-  constructor(options) {
-    __publicField(this, "options", options);
-    __publicField(this, "servers");
-    /** The index of the node in use. It moves on when that node fails. */
-    __publicField(this, "current");
-    __publicField(this, "liveness");
-    __publicField(this, "queues");
-    __publicField(this, "order", canShare() ? new WriteOrder() : void 0);
-    __publicField(this, "repeats", new Repeats());
-    __publicField(this, "senders", []);
-    /** When each node has last served a request. */
-    __publicField(this, "servedAt", []);
-    /** When the present turn of a retry on each node ends. See `takeTurn`. */
-    __publicField(this, "turnEnds", []);
-    /** The locks that are held. One whose session this backend ends itself does not count as lost. */
-    __publicField(this, "grants", /* @__PURE__ */ new Set());
-    this.servers = [options.servers ?? []].flat().flatMap((s) => String(s).split(",")).map((s) => s.trim().replace(/\/+$/, ""));
-    if (!this.servers.length || !this.servers.every((s) => /^https?:\/\/[^/\s@]+(\/\S*)?$/.test(s))) {
-      throw badRequest("servers: must be one or more URLs that begin with http:// or https://, without a password");
-    }
-    if (!(options.timeout > 0 && options.timeout <= longestTimeout)) {
-      throw badRequest(`timeout: must be from 1 to ${longestTimeout} milliseconds, not ${options.timeout}`);
-    }
-    this.current = Math.floor(Math.random() * this.servers.length);
-    this.liveness = new Liveness(this.servers, options.fetch);
-    this.queues = queuesFor(this.servers);
-  }
-  /** Returns the order of a new handle's writes. On edge runtimes, one request must not wait for another's write. */
-  orderOfHandle() {
-    return this.order ?? new WriteOrder();
-  }
-  /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
-  async request(room, roomPath, call) {
-    const open = /* @__PURE__ */ new Set();
-    try {
-      const result = this.start(room, roomPath, call, open);
-      return await (call.signal ? unlessAborted(call.signal, result) : result);
-    } finally {
-      if (!call.renewal?.hasLaterAttempts) for (const attempt of open) attempt.abort();
-    }
-  }
-  /** Waits for the call's first slot. A write behind others of its key gets one only with its turn. */
-  async start(room, roomPath, call, open) {
-    const ticket = call.kind && this.queues?.ticket(room, call.kind);
-    const write = call.ordered?.order.enter(call.ordered.key, call.ordered.isAdd);
-    const running = { open, ticket, write, age: stopwatch() };
-    const timeout = call.timeout ?? this.options.timeout;
-    try {
-      if (write?.isInBacklog && await write.wait(timeout) === "late") throw missedTurn("late");
-      const slot = !ticket || write?.mustWait || ticket.takeSlot(timeout - running.age(), call.withdraw);
-      if (slot !== true && !await slot) throw unsent(call);
-      return await this.repeat(room, roomPath, call, running);
-    } finally {
-      running.loan?.giveBack();
-      ticket?.end();
-      write?.end();
-    }
-  }
-  async repeat(room, roomPath, call, running) {
-    const { method, wait = 0, timeout = this.options.timeout, settledBy } = call;
-    const { open, age, ticket, write } = running;
-    const needsKey = method !== "GET" && !call.repeatable && !call.once;
-    const retryFor = Math.max(timeout, wait + Math.min(timeout, 1e3));
-    const path = `${roomPath}${call.path ?? ""}${queryString(call.query)}`;
-    let body = call.body && !wait ? withDigits(toJSON(call.body)) : void 0;
-    const headers = call.body ? { "Content-Type": "application/json" } : {};
-    if (call.session) headers["Conclave-Session"] = call.session;
-    if (call.fences) headers["Conclave-Fences"] = call.fences;
-    const batch = call.kind && !call.goesAlone ? batchKinds[call.kind] : void 0;
-    let unsure = false;
-    let queued = false;
-    let previous;
-    const tokenTime = call.renewal ? timeout : Math.min(timeout, this.options.timeout);
-    let tokenDue;
-    const regainSlot = async () => {
-      if (ticket && !await ticket.takeSlot(timeout - age(), call.withdraw)) throw verdict(unsent(call), unsure);
-    };
-    for (let failures = 0; ; ) {
-      let node = this.current;
-      const takesTurns = previous?.details.reason === "slow_connection" && !(direct in this.options.fetch);
-      const endTurn = takesTurns ? await this.takeTurn(node, (retryFor - age()) / 2) : void 0;
-      let result;
-      try {
-        tokenDue ?? (tokenDue = Math.min(age() + tokenTime, timeout + wait));
-        const token = await this.token(room, ticket, tokenDue - age());
-        if (token instanceof ConclaveError8) {
-          result = token;
-          call.renewal?.noToken?.(token);
-        } else {
-          tokenDue = void 0;
-          if (token) headers.Authorization = bearer(token);
-        }
-      } catch (error) {
-        if (!unsure && !queued) throw error;
-        throw hasCode(error, "forbidden") ? verdict(error, true) : unknownOutcome(`no token for a retry: ${error}`);
-      }
-      let together;
-      if (write && !result) {
-        const length = call.goesAlone ? Infinity : partLength(path, body);
-        const own = { token: headers.Authorization, lasting: !!call.query?.lasting, length, ticket };
-        const next = write.wait(timeout - age(), own);
-        const turn = next instanceof Promise ? await next : next;
-        if (turn === "again") continue;
-        if (turn === "late" || turn === "overtaken") throw verdict(missedTurn(turn, previous), unsure);
-        if (!ticket?.hasSlot) await regainSlot();
-        together = this.batchFor(write, turn, own);
-        node = together?.node ?? this.current;
-      } else if (!result) await regainSlot();
-      call.signal?.throwIfAborted();
-      if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure);
-      if (previous && needsKey && !wait && age() >= longestTimeout) throw verdict(previous, unsure, settledBy);
-      const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait);
-      const asked = Math.min(left, longestRequest);
-      if (wait) body = toJSON({ ...call.body, wait_ms: asked });
-      if (needsKey && !result && (wait || !running.loan)) {
-        running.loan ?? (running.loan = borrowSequence(call.spansRooms ? "" : room));
-        running.loan.keys.number(headers);
-      }
-      if (!result) {
-        const most = Math.max(1, timeout + wait - age()) + (call.isLarge ? wholeListTime : 0);
-        const patience2 = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most };
-        const request = { method, path, headers, body, mayWait: wait > 0, batch, withdraw: call.withdraw };
-        const inBatch = write && together?.send.bind(together, write);
-        const send = (to) => this.exchange(to, request, patience2, call, open, inBatch);
-        const attempt = call.renewal ? this.renew(call.renewal, node, send) : send(node);
-        result = await this.follow(attempt, left > asked).catch((error) => {
-          throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
-        });
-      }
-      endTurn?.();
-      write?.landed(result === returned ? "returned" : result instanceof ConclaveError8 ? "failed" : "applied");
-      if (result === returned) {
-        ticket?.freeSlot();
-        continue;
-      }
-      call.signal?.throwIfAborted();
-      if (!result) {
-        queued = true;
-        failures = 0;
-        continue;
-      }
-      if (!(result instanceof ConclaveError8)) return result;
-      if (wait && isSilence(result)) throw result;
-      if (call.once && result.retry === "unknown") throw verdict(result, true);
-      if (call.renewal?.isOver()) throw verdict(result, false);
-      const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === "limit_exceeded");
-      if (result.retry === "never" && !waitsOn) throw verdict(result, unsure, settledBy);
-      unsure || (unsure = needsKey && result.retry === "unknown");
-      if (call.withdraw?.aborted) throw verdict(withdrawn(), unsure);
-      if (blamesNode(result)) this.leave(node);
-      const pause = Number(result.details.retry_after_ms ?? 0) + (together && write?.follows ? 0 : backoff(failures));
-      failures++;
-      if (tokenDue !== void 0 && age() + pause + shortestRetry(tokenTime) >= tokenDue) {
-        if (!unsure && !queued) throw result;
-        tokenDue = void 0;
-      }
-      if (age() + pause + shortestRetry(timeout) >= retryFor) {
-        const { code, message, retry, details } = result;
-        const last = new ConclaveError8(code, `no success within ${retryFor} ms: ${message}`, retry, details);
-        throw verdict(last, unsure || queued, settledBy);
-      }
-      previous = result;
-      ticket?.freeSlot();
-      await sleep(pause);
-      if (!write?.mustWait) await regainSlot();
-    }
-  }
-  /** Returns the batch in which a write's attempt travels with others of its key, if there is one. */
-  batchFor(write, turn, own) {
-    if (turn !== "first") return turn instanceof OrderedBatch ? turn : void 0;
-    return write.lead(own, () => {
-      const sender = this.senderTo(this.current);
-      const takesBatches = sender instanceof Batcher && !sender.isPaused("writes");
-      return takesBatches ? new OrderedBatch(sender, this.current, write) : void 0;
-    });
-  }
-  senderTo(node) {
-    var _a;
-    (_a = this.senders)[node] ?? (_a[node] = batchingSender(this.options.fetch, this.servers[node]));
-    return this.senders[node];
-  }
-  /** Returns the token for an attempt. If that takes long, the call gives its slot to the others. */
-  token(room, ticket, patience2) {
-    const token = askForToken(() => this.options.token(room), patience2);
-    if (!ticket || !(token instanceof Promise)) return token;
-    const timer = setTimeout(() => ticket.hasSlot && ticket.end(), slowToken);
-    return token.finally(() => clearTimeout(timer));
-  }
-  /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
-  renew(renewal, first, send) {
-    let node = first;
-    return this.repeats.untilAnswered(renewal, (isRepeat) => {
-      if (isRepeat) {
-        this.leave(node);
-        node = this.current;
-      }
-      return send(node);
-    });
-  }
-  /**
-   * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
-   * stays open, and if it still gets the lock, so does the next one.
-   */
-  follow(attempt, oneRound) {
-    if (!oneRound) return attempt;
-    let timer;
-    const roundOver = new Promise((done) => {
-      timer = setTimeout(() => done(void 0), waitRound);
-    });
-    return Promise.race([attempt, roundOver]).finally(() => clearTimeout(timer));
-  }
-  /**
-   * Lets retries go to a node one at a time, so that each finds an idle connection. Otherwise `fetch` would open new
-   * ones, with a slow lookup for each. It waits for at most `patience` milliseconds, and returns a function that ends
-   * the turn. It polls, because Workers let requests share no promise.
-   */
-  async takeTurn(node, patience2) {
-    const waited = stopwatch();
-    while (performance.now() < (this.turnEnds[node] ?? 0) && waited() < patience2) await sleep(backoff(0));
-    const end = performance.now() + longestTurn;
-    this.turnEnds[node] = end;
-    return () => {
-      if (this.turnEnds[node] === end) this.turnEnds[node] = 0;
-    };
-  }
-  leave(node) {
-    if (this.current === node) this.current = (node + 1) % this.servers.length;
-  }
-  /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  async exchange(node, request, patience2, call, open, inBatch) {
-    const server = this.servers[node];
-    const began = performance.now();
-    let attempt;
-    let gaveUp;
-    const checkTime = () => {
-      const left = Math.min(began + patience2.most, this.dueAt(attempt, began, patience2.usual)) - performance.now();
-      if (left >= 1) {
-        timer = setTimeout(checkTime, Math.min(left, 500));
-        return;
-      }
-      gaveUp = "late";
-      attempt?.abort();
-    };
-    let timer = setTimeout(checkTime, patience2.usual);
-    const unwatch = this.liveness.watch(node, (successor) => {
-      if (this.current === node) this.current = successor;
-      gaveUp = "silent";
-      attempt?.abort();
-    });
-    try {
-      attempt = inBatch ? inBatch(request) : this.senderTo(node).send(request);
-      open.add(attempt);
-      const response = await attempt.response;
-      this.liveness.heardFrom(node);
-      const session = call.sawSession && response.headers?.get("Conclave-Session");
-      if (session) call.sawSession?.(session);
-      if (response.ok) this.servedAt[node] = performance.now();
-      return interpret(server, response, await response.text(), call.returns ?? "rev");
-    } catch (error) {
-      if (error === returned) return returned;
-      const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? "safe" : "unknown";
-      if (gaveUp === "silent") {
-        return new ConclaveError8("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
-      }
-      if (isForFramework(error) || !canBuild(server, request)) throw error;
-      const step = attempt?.resolvedAt === Infinity ? "the lookup of its name" : "it";
-      const late = `${step} took more than ${Math.round(performance.now() - began)} ms`;
-      const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : Object(error).cause ?? error;
-      const slow = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: "slow_connection" } : void 0;
-      const details = lacksFiles(error) ? { reason: "no_files" } : slow;
-      return new ConclaveError8("unavailable", `no response from ${server}: ${reason}`, retry, details);
-    } finally {
-      clearTimeout(timer);
-      if (attempt) open.delete(attempt);
-      unwatch();
-    }
-  }
-  /**
-   * Returns when to give up an attempt. The time of a DNS lookup does not count, because a retry would only start
-   * another lookup. `fetch` does not report when a lookup ends, so we assume that it lasts until any node responds.
-   */
-  dueAt(attempt, began, patience2) {
-    if (attempt?.resolvedAt !== void 0) return Math.max(began, attempt.resolvedAt) + patience2;
-    return this.liveness.areAllSilent(began) ? Infinity : began + patience2;
-  }
-};
-function queryString(query) {
-  let text = "";
-  for (const name in query) {
-    const value = query[name];
-    if (value === void 0) continue;
-    const isPlain2 = value === true || /^[\w-]*$/.test(`${value}`);
-    text += (text ? "&" : "?") + (isPlain2 ? `${name}=${value}` : new URLSearchParams([[name, `${value}`]]));
-  }
-  return text;
-}
-function bearer(token) {
-  const text = token.trim();
-  if (/[\0\r\n\u0100-\uffff]/.test(text)) throw badRequest("token: it has a character that no header can have");
-  return `Bearer ${text}`;
-}
-function canBuild(server, request) {
-  try {
-    return !!new Request(server + request.path, fetchOptions(request));
-  } catch {
-    return false;
-  }
-}
-
-// src/acquire.ts
-async function acquire(api, path, owner, timing, terms) {
-  const { wait, signal } = timing;
-  if (typeof wait !== "number" || !(wait >= 0)) throw badRequest(`wait: must be 0 or more milliseconds, not ${wait}`);
-  const acquisition = new Acquisition(api, path, owner, timing, terms);
-  try {
-    return await acquisition.untilConfirmed(() => acquisition.askUntilAnswered());
-  } catch (error) {
-    if (signal?.aborted || wait === 0 || !hasCode(error, "locked")) throw error;
-  }
-  const waitForGrant = () => acquisition.untilConfirmed(() => acquisition.askAndWait());
-  return api.transport.queues?.admitWait(waitForGrant) ?? waitForGrant();
-}
-var Acquisition = class {
-  constructor(api, path, owner, timing, terms) {
-    __publicField(this, "api", api);
-    __publicField(this, "path", path);
-    __publicField(this, "owner", owner);
-    __publicField(this, "timing", timing);
-    __publicField(this, "terms", terms);
-    __publicField(this, "until");
-    /** Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant. */
-    __publicField(this, "instance");
-    this.until = performance.now() + timing.wait;
-    this.instance = api.held && crypto.randomUUID();
-  }
-  /**
-   * Returns a grant whose lease is fresh. If one ends before the caller has seen it, it asks again. The same goes for a
-   * wait whose node falls silent: under the old key, its late copy would take over the place, and then cancel it.
-   */
-  async untilConfirmed(ask) {
-    const { ttl, wait, signal } = this.timing;
-    for (; ; ) {
-      let grant;
-      try {
-        grant = await ask();
-        if (grant.age() > ttl / 3) await (signal ? unlessAborted(signal, grant.renew()) : grant.renew());
-        return grant;
-      } catch (error) {
-        if (signal?.aborted) return this.abandon(grant);
-        await grant?.release();
-        const waitsLonger = hasCode(error, "lock_timeout") && this.timeLeft() > 1;
-        const again = waitsLonger || hasCode(error, "not_holder") || wait > 0 && isSilence(error);
-        if (!again || grant && this.timeLeft() <= 0) throw error;
-      }
-    }
-  }
-  /** Asks without waiting. A long wait outlasts what one request does not, such as an outage of five minutes. */
-  async askUntilAnswered() {
-    let unsure = false;
-    for (let failures = 0; ; failures++) {
-      try {
-        return await this.askNow();
-      } catch (error) {
-        if (!(error instanceof ConclaveError9) || this.timing.signal?.aborted) throw error;
-        const isOutage = error.retry !== "never" && error.code !== "unauthenticated";
-        const goesOn = isOutage && this.timeLeft() > this.api.transport.options.timeout;
-        if (!goesOn) throw unsure ? verdict(error, true, settleLocks) : error;
-        unsure || (unsure = error.retry === "unknown");
-      }
-      await sleep(backoff(failures));
-    }
-  }
-  /** The request may queue and retry for as long as the call may wait. */
-  askNow() {
-    const { signal } = this.timing;
-    const timeout = Math.min(Math.max(this.api.transport.options.timeout, Math.ceil(this.timeLeft())), longestTimeout);
-    const request = this.ask(0, { kind: "acquires", timeout, withdraw: signal });
-    if (!signal) return request;
-    return unlessAborted(signal, request).catch((error) => {
-      if (!signal.aborted) throw error;
-      return this.abandon(request.catch((error2) => error2.retry === "unknown" ? this.findGrant() : void 0));
-    });
-  }
-  /** Waits for the rest of the time. */
-  askAndWait() {
-    const { signal } = this.timing;
-    const left = Math.max(1, Math.floor(this.timeLeft()));
-    return this.ask(left, { signal }).catch((error) => {
-      if (hasCode(error, "stale_fence")) releaseLater(this.findGrant());
-      if (!signal?.aborted) throw error;
-      return this.abandon(this.findGrant());
-    });
-  }
-  timeLeft() {
-    return this.until - performance.now();
-  }
-  /** Only another request of the owner reveals a grant whose response was lost. */
-  findGrant() {
-    const timeout = Math.min(Math.max(this.timing.ttl, this.api.transport.options.timeout), longestTimeout);
-    return this.ask(0, { kind: "releases", timeout });
-  }
-  /** Throws at once, and releases in the background what the cancelled call has got (H9 of writing-a-client.md). */
-  abandon(grant) {
-    releaseLater(grant);
-    throw this.timing.signal?.reason;
-  }
-  async ask(wait, limits) {
-    const { api, path, owner, instance, terms } = this;
-    const { ttl } = this.timing;
-    const age = stopwatch();
-    const body = { ...terms, owner, instance, ttl_ms: ttl, wait_ms: Math.min(wait, Number.MAX_SAFE_INTEGER) };
-    const call = { method: "POST", path, body, wait, returns: "fence", settledBy: settleLocks, ...limits };
-    const isCleanUp = limits.kind === "releases";
-    const { fence } = await (isCleanUp ? api.call(call) : api.change(call, { opens: !terms.passive }));
-    return new Grant(api, path, owner, ttl, fence, age);
-  }
-};
-function releaseLater(grant) {
-  Promise.resolve(grant).then(
-    (held) => held?.release(),
-    () => void 0
-    // there is no grant, or it expires by itself
-  );
-}
-var Grant = class {
-  constructor(api, path, owner, ttl, fence, age) {
-    __publicField(this, "api", api);
-    __publicField(this, "path", path);
-    __publicField(this, "owner", owner);
-    __publicField(this, "ttl", ttl);
-    __publicField(this, "fence", fence);
-    __publicField(this, "age", age);
-    /** It gives up after a TTL, or when `isOver` says that the lock has ended. */
-    __publicField(this, "renew", async (isOver = () => false, noToken) => {
-      const { api, path, owner, ttl, fence } = this;
-      const age = stopwatch();
-      const call = { method: "PUT", path, body: { fence, owner }, returns: "expires_in_ms", repeatable: true };
-      const confirmed = (sent) => {
-        if (sent() < this.age()) this.age = sent;
-      };
-      const renewal = { ttl, confirmed, noToken, isOver: () => isOver() || age() >= ttl };
-      await api.call({ ...call, kind: "renewals", timeout: ttl, renewal });
-    });
-  }
-  /** Returns the error of a release that fails. The lock then expires by itself. */
-  release() {
-    const { api, path, owner, fence } = this;
-    return api.call({ method: "DELETE", path, query: { fence, owner }, settledBy: settleLocks, kind: "releases" }).then(
-      () => void 0,
-      (error) => error
-    );
-  }
-};
-
-// src/lease.ts
-import { ConclaveError as ConclaveError10 } from "../client/index.js";
-var sessionOver = "the room's session has ended";
-var Lease = class {
-  constructor(name, ttl, grant, renewer) {
-    __publicField(this, "name", name);
-    __publicField(this, "ttl", ttl);
-    __publicField(this, "grant", grant);
-    __publicField(this, "renewer", renewer);
-    __publicField(this, "lost", new AbortController());
-    __publicField(this, "signal", this.lost.signal);
-    __publicField(this, "room");
-    /** The context of the call that has taken the lock, from which a token function may take its tenant. */
-    __publicField(this, "inContext");
-    __publicField(this, "ended", false);
-    /** Tells the renewer, while that has the lease. */
-    __publicField(this, "onEnd");
-    __publicField(this, "renewal");
-    __publicField(this, "expiry");
-    __publicField(this, "whyUnrenewed", "it could not be renewed in time");
-    __publicField(this, "encoded");
-    this.room = name.room;
-    this.inContext = renewer ? captureContext() : (run) => run();
-    this.carryOn();
-  }
-  /** The lock's item in a request for many. */
-  get item() {
-    if (!this.encoded) {
-      const text = JSON.stringify(this.name);
-      this.encoded = { text, bytes: new TextEncoder().encode(text).length };
-    }
-    return this.encoded;
-  }
-  age() {
-    return this.grant.age();
-  }
-  untilDue() {
-    return this.ttl / 4 - this.age();
-  }
-  /** Notes that a request of this age has renewed the lock. One that has run out meanwhile stays lost. */
-  extend(age) {
-    if (this.left() > 0 && age() < this.age()) this.grant.age = age;
-  }
-  /** Follows a confirmation. */
-  carryOn() {
-    if (this.ended) return;
-    if (this.renewer && this.left() > 0) {
-      this.stopTimers();
-      this.renewer.add(this);
-    } else this.renewAlone();
-  }
-  /** Renews the lock with its own requests, from when it is due until one of them succeeds. */
-  renewAlone() {
-    this.check();
-    this.renewIn(this.untilDue());
-  }
-  renewIn(ms) {
-    if (!this.ended) this.renewal = setTimeout(() => void this.renew(), Math.max(0, ms));
-  }
-  async renew() {
-    const began = performance.now();
-    const noToken = (error) => {
-      this.whyUnrenewed = error.message;
-    };
-    try {
-      await this.inContext(() => this.grant.renew(() => this.ended, noToken));
-    } catch (error) {
-      this.failed(error);
-      return this.renewIn(began + this.ttl / 4 - performance.now());
-    }
-    this.carryOn();
-  }
-  failed(error) {
-    if (this.ended) return;
-    if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
-    if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
-    if (isFinalRefusal(error) || !(error instanceof ConclaveError10)) this.whyUnrenewed = `${Object(error).message}`;
-  }
-  /** A tenth of the TTL is a margin for late timers. */
-  left() {
-    return 0.9 * this.ttl - this.age();
-  }
-  /** Aborts the signal if the last confirmation is too old, and otherwise watches for that until the next one. */
-  check() {
-    if (this.ended) return;
-    clearTimeout(this.expiry);
-    const left = this.left();
-    if (left <= 0) this.lose(this.whyUnrenewed);
-    else this.expiry = setTimeout(() => this.check(), Math.min(left, 1e3));
-  }
-  lose(reason) {
-    this.end();
-    const { key } = this.name;
-    this.lost.abort(
-      new ConclaveError10("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
-    );
-  }
-  end() {
-    if (this.ended) return;
-    this.ended = true;
-    this.stopTimers();
-    this.onEnd?.();
-  }
-  stopTimers() {
-    clearTimeout(this.renewal);
-    clearTimeout(this.expiry);
-    this.renewal = this.expiry = void 0;
-  }
-};
-
 // src/renewer.ts
-import { ConclaveError as ConclaveError11 } from "../client/index.js";
 var maxBytes = 32 * 1024;
 var envelope = '{"locks":[]}';
 var shortestStep = 62.5;
@@ -1969,7 +1276,7 @@ var Renewer = class {
       open.add(attempt);
       const response = await attempt.response;
       const result = interpret(server, response, await response.text(), "not_renewed");
-      if (result instanceof ConclaveError11) {
+      if (result instanceof ConclaveError8) {
         return response.status === 503 && result.retry === "safe" ? "unavailable" : void 0;
       }
       const { not_renewed } = result;
@@ -1999,11 +1306,11 @@ async function withLock(api, target, work, options) {
 }
 async function hold(api, { store, key, guardsAll }, options) {
   checkOptions("a lock", options, ["ttl", "wait", "shared", "permits", "data", "delay", "passive", "signal"]);
-  const { ttl = 15e3, wait = 3e4, shared, permits, data, delay, passive, signal } = options;
-  const { owner = crypto.randomUUID(), grants = [], guards: guards2 = [] } = api.held ?? {};
+  const { ttl = 15e3, wait = 3e4, shared: shared2, permits, data, delay, passive, signal } = options;
+  const { owner = crypto.randomUUID(), grants = [], guards: guards3 = [] } = api.held ?? {};
   if (grants.some((held) => held.room === api.room && held.store === store && held.key === key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
-  const mode = shared ? "shared" : void 0;
+  const mode = shared2 ? "shared" : void 0;
   const terms = { mode, permits, data: data && copy(data), delay_ms: delay, passive: passive || void 0 };
   signal?.throwIfAborted();
   const grant = await acquire(api, lockPath(store, key), owner, { ttl, wait, signal }, terms);
@@ -2022,9 +1329,9 @@ async function hold(api, { store, key, guardsAll }, options) {
   };
   if (lease.signal.aborted) await release();
   lease.signal.throwIfAborted();
-  const guarded = { owner, grants: [...grants, own], guards: [...guards2, own] };
+  const guarded = { owner, grants: [...grants, own], guards: [...guards3, own] };
   return {
-    api: api.holding(guardsAll ? guarded : { ...guarded, guards: guards2 }),
+    api: api.holding(guardsAll ? guarded : { ...guarded, guards: guards3 }),
     inRoom: (room, roomOptions) => room === void 0 ? api.holding(guarded) : api.other(room, roomOptions, guarded),
     fence,
     signal: lease.signal,
@@ -2032,9 +1339,56 @@ async function hold(api, { store, key, guardsAll }, options) {
   };
 }
 
+// src/numbers.ts
+import { exactNumber } from "../client/index.js";
+var marker;
+var hasRoundedInteger = (holder) => Object.entries(holder).some(
+  ([field, value]) => isContainer(value) ? hasRoundedInteger(value) : exactNumber(holder, field) !== void 0 && Math.abs(value) > Number.MAX_SAFE_INTEGER
+);
+var isContainer = (value) => typeof value === "object" && value !== null;
+var mark = (digits) => (marker ?? (marker = crypto.randomUUID())) + digits;
+var WatchedValue = class {
+  constructor(entry) {
+    __publicField(this, "holder");
+    __publicField(this, "cleanUps", []);
+    __publicField(this, "isEncoding", false);
+    this.holder = { value: structuredClone(entry.value) };
+    this.watch(this.holder, entry);
+  }
+  /** Uses accessors, because the function could not pass a proxy to `structuredClone`. */
+  watch(own, stored) {
+    for (const [field, value] of Object.entries(own)) {
+      if (isContainer(value)) this.watch(value, stored[field]);
+      const digits = exactNumber(stored, field);
+      if (!digits) continue;
+      const get = () => this.isEncoding ? mark(digits) : value;
+      const set = (next) => Reflect.defineProperty(own, field, { value: next, writable: true });
+      Object.defineProperty(own, field, { get, set });
+      this.cleanUps.push(() => Object.getOwnPropertyDescriptor(own, field)?.get && set(value));
+    }
+  }
+  /** Returns the function's result for `withDigits`, and ends the watching. */
+  encode(result) {
+    this.isEncoding = true;
+    try {
+      return copy(result);
+    } finally {
+      this.isEncoding = false;
+      for (const cleanUp of this.cleanUps) cleanUp();
+    }
+  }
+};
+var exactCopy = (value) => JSON.parse(
+  JSON.stringify(value, function(field, item) {
+    const digits = exactNumber(this, field);
+    return digits ? mark(digits) : item;
+  })
+);
+var withDigits = (json) => marker ? json.replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1") : json;
+
 // src/transaction.ts
 import {
-  ConclaveError as ConclaveError12
+  ConclaveError as ConclaveError9
 } from "../client/index.js";
 function storeOf(options) {
   const store = "store" in options ? options.store : "default";
@@ -2072,7 +1426,13 @@ function refuseComputed(op) {
   if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`);
 }
 var maxSteps = 128;
-var idOf = ({ room, store, key }) => JSON.stringify([room, store, key]);
+var Known = class {
+  constructor() {
+    __publicField(this, "entries", /* @__PURE__ */ new Map());
+    __publicField(this, "lists", /* @__PURE__ */ new Map());
+  }
+};
+var idOf = ({ room, store, key, prefix }) => JSON.stringify([room, store, key ?? prefix]);
 var Run = class {
   constructor(api, known) {
     __publicField(this, "api", api);
@@ -2087,7 +1447,7 @@ var Run = class {
   }
   /**
    * Checks that the reads form a consistent snapshot, and with `write` also applies the writes. After a conflict, it
-   * returns the keys that were read, as they are now (W13 of writing-a-client.md).
+   * returns what was read, as it is now (W13 of writing-a-client.md).
    */
   async commit(write) {
     this.over = true;
@@ -2101,15 +1461,22 @@ var Run = class {
     refuseTooMany(conditions.length, operations.length);
     const keys = conditions.filter((read) => "key" in read);
     const otherwise = keys.map(({ room, store, key }) => ({ do: "get", room, store, key }));
+    const lists = conditions.filter((read) => "prefix" in read);
+    const comparesKeys = !operations.length && lists.length > 0;
+    const transaction = comparesKeys ? { conditions: lists, operations: otherwise } : { conditions, operations };
     const others = [...this.rooms].filter(([name, asked]) => name !== this.api.room && (asked.session || asked.lasting));
-    const rooms2 = others.length ? Object.fromEntries(others) : void 0;
+    const rooms = others.length ? Object.fromEntries(others) : void 0;
     try {
       const api = this.api.with(this.rooms.get(this.api.room) ?? {});
-      const { applied, results } = await api.txn({ conditions, operations, otherwise, rooms: rooms2 });
-      return applied ? void 0 : knownFrom(otherwise, results);
+      const { applied, results } = await api.txn({ ...transaction, otherwise, rooms });
+      if (!applied) return knownFrom(otherwise, results);
+      if (!comparesKeys || keys.every((read, i) => read.rev === results[i]?.entry?.rev)) return void 0;
+      const known = knownFrom(otherwise, results);
+      for (const attempt of this.attempts) await attempt.copyLists(known);
+      return known;
     } catch (error) {
       if (operations.length || !hasCode(error, "no_session")) throw error;
-      return conditions.some((read) => read.rev || read.count) ? /* @__PURE__ */ new Map() : void 0;
+      return conditions.some((read) => read.rev || read.count) ? new Known() : void 0;
     }
   }
 };
@@ -2123,10 +1490,10 @@ function refuseTooMany(reads, writes) {
   }
 }
 function knownFrom(gets, results) {
-  const known = /* @__PURE__ */ new Map();
+  const known = new Known();
   for (const [i, get] of gets.entries()) {
     const entry = results[i]?.entry;
-    if (entry !== void 0) known.set(idOf(get), entry ?? void 0);
+    if (entry !== void 0) known.entries.set(idOf(get), entry ?? void 0);
   }
   return known;
 }
@@ -2166,9 +1533,21 @@ var Attempt = class _Attempt {
   fetch(key) {
     const { known, sources } = this.run;
     const id = idOf({ room: this.otherRoom, store: this.store, key });
-    const read = known.has(id) ? Promise.resolve(known.get(id)) : this.api.entry(this.store, key);
-    sources.add(known.has(id) ? known : read);
+    const read = known.entries.has(id) ? Promise.resolve(known.entries.get(id)) : this.api.entry(this.store, key);
+    sources.add(known.entries.has(id) ? known : read);
     return read;
+  }
+  fetchList(prefix) {
+    const { known, sources } = this.run;
+    const list = known.lists.get(idOf({ room: this.otherRoom, store: this.store, prefix }));
+    const read = list ? Promise.resolve(list) : this.api.entries(this.store, prefix);
+    sources.add(list ? known : read);
+    return read;
+  }
+  /** Adds the lists that were read to what is known, once the servers have confirmed them. */
+  async copyLists(known) {
+    const { otherRoom: room, store } = this;
+    for (const [prefix, read] of this.lists) known.lists.set(idOf({ room, store, prefix }), await read);
   }
   async get(key) {
     const write = this.operations.findLast((op) => op.key === key || deletesPrefixOf(op, key));
@@ -2176,8 +1555,7 @@ var Attempt = class _Attempt {
     return structuredClone(write ? write.value : (await this.stored(key))?.value);
   }
   async entries(prefix) {
-    if (!this.lists.has(prefix)) this.lists.set(prefix, this.api.entries(this.store, prefix));
-    this.run.sources.add(this.lists.get(prefix));
+    if (!this.lists.has(prefix)) this.lists.set(prefix, this.fetchList(prefix));
     const writes = [...this.operations];
     const values = new Map((await this.lists.get(prefix)).items.map((entry) => [entry.key, entry.value]));
     for (const op of writes) {
@@ -2244,7 +1622,7 @@ async function transact(api, store, work) {
   const session = api.inOneSession();
   let known;
   for (let conflicts = 1; ; conflicts++) {
-    const run = new Run(session, known ?? /* @__PURE__ */ new Map());
+    const run = new Run(session, known ?? new Known());
     let outcome;
     try {
       outcome = { result: await work(new Attempt(session, store, run)) };
@@ -2257,13 +1635,13 @@ async function transact(api, store, work) {
       return outcome.result;
     }
     if (conflicts > 1 && Date.now() >= deadline) {
-      throw new ConclaveError12(
+      throw new ConclaveError9(
         "conflict",
         `others changed what the transaction read, ${conflicts} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
     }
     if (conflicts > 2) {
-      known = void 0;
+      if (run.operations.length) known = void 0;
       await sleep(backoff(Math.min(conflicts - 3, 5)));
     }
   }
@@ -2455,8 +1833,12 @@ var ServerRoom = class extends ServerStore {
     checkOptions("open", options, ["state", "lasting", "silence", "linger", "grace", "idleTimeout", "profile", "keep"]);
     const { state, silence, linger, grace, idleTimeout, ...rest } = options;
     const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout };
-    const choosesLifetime = linger !== void 0 || idleTimeout !== void 0;
-    const lasting = rest.lasting ?? (choosesLifetime ? void 0 : __privateGet(this, _api2).options.lasting);
+    if (__privateGet(this, _api2).options.lasting && (rest.lasting === false || linger !== void 0 || idleTimeout !== void 0)) {
+      throw badRequest(
+        "open: the handle declares the room persistent, but lasting: false, linger and idleTimeout are for a temporary one; leave them out, or use a handle without lasting"
+      );
+    }
+    const lasting = rest.lasting ?? __privateGet(this, _api2).options.lasting;
     const body = { ...rest, ...times, lasting, stores: state && { default: state } };
     const { session } = await __privateGet(this, _api2).change({ method: "PUT", body, returns: "session" });
     return { session };
@@ -2531,10 +1913,10 @@ var ServerRoom = class extends ServerStore {
 _api2 = new WeakMap();
 
 // src/vacancies.ts
-import { ConclaveError as ConclaveError13 } from "../client/index.js";
+import { ConclaveError as ConclaveError10 } from "../client/index.js";
 var pauseAfterRefusal = 250;
 var pauseAfterPass = 1e3;
-var longestPause3 = 3e4;
+var longestPause2 = 3e4;
 var Vacancies = class {
   constructor(onPauseEnd) {
     __publicField(this, "onPauseEnd", onPauseEnd);
@@ -2560,7 +1942,7 @@ var Vacancies = class {
       this.sessions.delete(session);
       room.isFree = false;
       endPause(room);
-      room.turn?.abort(new ConclaveError13("session_ended", sessionOver));
+      room.turn?.abort(new ConclaveError10("session_ended", sessionOver));
     }
     this.file(room);
   }
@@ -2594,7 +1976,7 @@ var Vacancies = class {
       this.file(room);
       this.onPauseEnd();
     };
-    room.pause = setTimeout(end, Math.min(ms, longestPause3));
+    room.pause = setTimeout(end, Math.min(ms, longestPause2));
   }
   /** Adds a room to the vacant ones, or removes it, according to its state. */
   file(room) {
@@ -2619,12 +2001,12 @@ function endPause(room) {
 }
 
 // src/watch-rooms.ts
-import { ConclaveError as ConclaveError14, parseJSON as parseJSON3 } from "../client/index.js";
+import { ConclaveError as ConclaveError11, parseJSON as parseJSON3 } from "../client/index.js";
 var responseTimeout2 = 6e3;
-var longestSilence2 = 45e3;
+var longestSilence = 45e3;
 var mostUnreadable = 5;
 var promptResume = 2e3;
-var Silence = class extends ConclaveError14 {
+var Silence = class extends ConclaveError11 {
 };
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
@@ -2643,6 +2025,8 @@ var RoomsWatch = class {
     __publicField(this, "lastId");
     __publicField(this, "failures", 0);
     __publicField(this, "unreadable", 0);
+    /** Since the last frame, the watch has waited for the second of a revocation to pass. */
+    __publicField(this, "hasOutwaitedRevocation", false);
     /** From the end of a stream to the next frame: the latest failure, and the timer that logs it. */
     __publicField(this, "outage");
   }
@@ -2661,9 +2045,11 @@ var RoomsWatch = class {
       const error = yield* this.follow(servers[node]);
       this.signal.throwIfAborted();
       const mayBeStale = error.code === "unauthenticated" && !(wasRefused && this.failures > 0);
+      const outwaits = isRevoked(error) && !options.isTokenFixed && !this.hasOutwaitedRevocation;
+      this.hasOutwaitedRevocation || (this.hasOutwaitedRevocation = outwaits);
       wasRefused = error.code === "unauthenticated" && isFinalRefusal(error);
-      if (isFinalRefusal(error) && !mayBeStale) throw error;
-      const pause = Number(error.details.retry_after_ms ?? 0) + backoff(this.failures++);
+      if (isFinalRefusal(error) && !mayBeStale && !outwaits) throw error;
+      const pause = (outwaits ? revokedFor : Number(error.details.retry_after_ms ?? 0)) + backoff(this.failures++);
       if (!this.lastId && age() + pause >= options.timeout) throw error;
       if (this.lastId) this.noteOutage(error);
       await unlessAborted(this.signal, sleep(pause));
@@ -2685,7 +2071,7 @@ var RoomsWatch = class {
   /** Yields the updates of one connection, and returns why it has ended. */
   async *follow(server) {
     const headers = await this.headers();
-    if (headers instanceof ConclaveError14) return headers;
+    if (headers instanceof ConclaveError11) return headers;
     const send = senderFor(this.transport.options.fetch, server);
     const attempt = send({ method: "GET", path: this.path, headers, mayWait: true });
     const hangUp = () => attempt.abort();
@@ -2712,6 +2098,7 @@ var RoomsWatch = class {
           const frame = parseJSON3(line.slice("data: ".length));
           this.lastId = id;
           this.failures = 0;
+          this.hasOutwaitedRevocation = false;
           if (this.outage) this.endOutage();
           if (frame.events) this.unreadable = 0;
           for (const update of this.copy.receive(frame)) {
@@ -2719,17 +2106,17 @@ var RoomsWatch = class {
             yield update;
           }
         }
-        timer = setTimeout(giveUp, longestSilence2);
+        timer = setTimeout(giveUp, longestSilence);
       }
-      return new ConclaveError14("unavailable", `${server} has ended the stream`, "safe");
+      return new ConclaveError11("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
       if (isSilent) {
-        return new Silence("unavailable", `${server} has sent nothing for ${longestSilence2 / 1e3} s`, "safe");
+        return new Silence("unavailable", `${server} has sent nothing for ${longestSilence / 1e3} s`, "safe");
       }
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
-        return new ConclaveError14("internal", `the stream from ${server} is garbled: ${error}`, "never");
+        return new ConclaveError11("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
-      return new ConclaveError14("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
+      return new ConclaveError11("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
     } finally {
       clearTimeout(timer);
       this.signal.removeEventListener("abort", hangUp);
@@ -2742,7 +2129,7 @@ var RoomsWatch = class {
     const { options } = this.transport;
     const asked = askForToken(() => options.token(this.pattern), options.timeout);
     const token = await unlessAborted(this.signal, Promise.resolve(asked));
-    if (token instanceof ConclaveError14) return token;
+    if (token instanceof ConclaveError11) return token;
     return token ? { ...headers, Authorization: bearer(token) } : headers;
   }
 };
@@ -2864,13 +2251,13 @@ var Replica = class {
   }
   /** Asks for vacant rooms while there is space. */
   fill() {
-    const { rooms: rooms2, turns, closed, options } = this;
-    while (rooms2.size > 0 && turns.size < options.capacity && this.asking < mostAsking && !closed.aborted) {
+    const { rooms, turns, closed, options } = this;
+    while (rooms.size > 0 && turns.size < options.capacity && this.asking < mostAsking && !closed.aborted) {
       const stop = new AbortController();
-      const room = rooms2.take(stop);
+      const room = rooms.take(stop);
       const turn = this.serve(room, stop).then((outcome) => {
         turns.delete(turn);
-        rooms2.giveBack(room, outcome);
+        rooms.giveBack(room, outcome);
         this.fill();
       });
       turns.add(turn);
@@ -2937,8 +2324,8 @@ async function signToken(key, claims) {
   const secret = secretOf(key);
   checkOptions("signToken", claims, ["user", "room", "role", "name", "ref", "vars", "profile", "audience", "ttl"]);
   const { user, audience, ttl = 6e5, ...rest } = claims;
-  const rooms2 = [claims.room].flat();
-  for (const [name, values] of Object.entries({ user: [user], role: [claims.role], room: rooms2 })) {
+  const rooms = [claims.room].flat();
+  for (const [name, values] of Object.entries({ user: [user], role: [claims.role], room: rooms })) {
     if (!values.length || values.some((value) => typeof value !== "string" || !value)) {
       throw badRequest(`${name}: must be a string that is not empty`);
     }
@@ -2964,8 +2351,925 @@ function backendTokens(key) {
   };
 }
 
+// src/transport.ts
+import { ConclaveError as ConclaveError16 } from "../client/index.js";
+
+// src/batch-ordered.ts
+import { ConclaveError as ConclaveError12 } from "../client/index.js";
+var returned = new ConclaveError12("unavailable", "the batch did not carry the write", "safe");
+var handBack = () => {
+  throw returned;
+};
+var OrderedBatch = class {
+  constructor(batcher, node, first, authorization) {
+    __publicField(this, "batcher", batcher);
+    __publicField(this, "node", node);
+    __publicField(this, "authorization", authorization);
+    /** By their writes, in order. A write that has not made its attempt yet has none. */
+    __publicField(this, "parts", /* @__PURE__ */ new Map());
+    __publicField(this, "missing", 0);
+    this.expect(first);
+  }
+  expect(write) {
+    this.parts.set(write, void 0);
+    this.missing++;
+  }
+  send(write, request) {
+    const part = new Part(request, encodePart(request, this.authorization), handBack);
+    this.parts.set(write, part);
+    this.arrived();
+    return part;
+  }
+  /** Stops waiting for a write, unless it has made its attempt. */
+  leave(write) {
+    if (!this.parts.get(write) && this.parts.delete(write)) this.arrived();
+  }
+  arrived() {
+    if (--this.missing === 0) this.batcher.sendTogether([...this.parts.values()], this.authorization);
+  }
+};
+
+// src/liveness.ts
+var patience = 400;
+var checkLimit = 5e3;
+var Liveness = class {
+  constructor(servers, fetch2) {
+    __publicField(this, "servers", servers);
+    __publicField(this, "fetch", fetch2);
+    /** When each node has last responded. */
+    __publicField(this, "heard", /* @__PURE__ */ new Map());
+    __publicField(this, "checks", /* @__PURE__ */ new Map());
+  }
+  heardFrom(node) {
+    this.heard.set(node, performance.now());
+    this.checks.delete(node);
+  }
+  /** Reports whether there are other nodes to probe, and no node has responded since this time. */
+  areAllSilent(since) {
+    return this.servers.length > 1 && [...this.heard.values()].every((at) => at < since);
+  }
+  /** Calls `leave` if a node ignores a probe that another one responds to. Returns a function that ends the watch. */
+  watch(node, leave) {
+    if (this.servers.length < 2) return () => void 0;
+    const began = performance.now();
+    let endCheck;
+    const look = () => {
+      const now = performance.now();
+      const quiet = Math.min(Math.max(patience, (now - began) / 2), checkLimit);
+      const check = this.checks.get(node);
+      if (check && now - check.began < (check.anyEnded ? checkLimit : 3 * checkLimit)) {
+        if (check.successor !== void 0) return leave(check.successor);
+      } else if (now - (this.heard.get(node) ?? -Infinity) >= quiet) {
+        endCheck?.();
+        endCheck = this.check(node);
+      }
+      timer = setTimeout(look, quiet / 8);
+    };
+    let timer = setTimeout(look, patience);
+    return () => {
+      clearTimeout(timer);
+      endCheck?.();
+    };
+  }
+  /** Begins a round of probes, and returns a function that ends them. */
+  check(node) {
+    const check = { began: performance.now() };
+    const isOpen = () => this.checks.get(node) === check && check.successor === void 0;
+    const stop = new AbortController();
+    const probe = (target) => this.probe(target, stop.signal).finally(() => check.anyEnded = true);
+    const ask = async (other) => {
+      if (other !== node && isOpen() && await probe(other)) check.successor ?? (check.successor = other);
+    };
+    const timer = setTimeout(() => Promise.all(this.servers.map((_, other) => ask(other))), patience);
+    this.checks.set(node, check);
+    void probe(node);
+    return () => {
+      clearTimeout(timer);
+      stop.abort();
+      if (isOpen()) this.checks.delete(node);
+    };
+  }
+  async probe(node, signal) {
+    const { fetch: fetch2 } = this;
+    try {
+      const init = { method: "GET", headers: new Headers(), cache: "no-store", redirect: "manual", signal };
+      const response = await fetch2(`${this.servers[node]}/livez`, init);
+      await response.text();
+      this.heardFrom(node);
+      return response.ok;
+    } catch {
+      return false;
+    }
+  }
+};
+
+// src/order.ts
+var maxActive = 2 * maxOrderedParts;
+var freshToken = 1e3;
+var WriteOrder = class {
+  constructor() {
+    __publicField(this, "keys", /* @__PURE__ */ new Map());
+  }
+  /** Puts a write behind the earlier ones of its key. The caller must `end` it. */
+  enter(key) {
+    let queue = this.keys.get(key);
+    if (!queue) {
+      queue = { active: [], inFlight: 0, goesAlone: false };
+      this.keys.set(key, queue);
+    }
+    return new QueuedWrite(this, key, queue);
+  }
+};
+var QueuedWrite = class {
+  constructor(order, key, queue) {
+    __publicField(this, "order", order);
+    __publicField(this, "key", key);
+    __publicField(this, "queue", queue);
+    __publicField(this, "state", "active");
+    __publicField(this, "isInFlight", false);
+    __publicField(this, "isOvertaken", false);
+    __publicField(this, "batch");
+    __publicField(this, "waiting");
+    if (queue.active.length < maxActive) queue.active.push(this);
+    else {
+      this.state = "backlog";
+      queue.backlog ?? (queue.backlog = new Fifo());
+      queue.backlog.push(this);
+    }
+  }
+  get isInBacklog() {
+    return this.state === "backlog";
+  }
+  get follows() {
+    return this.state === "active" && this.queue.active[0] !== this;
+  }
+  /** Reports whether other writes of the key come first. Such a write must hold no slot, which they may need. */
+  get mustWait() {
+    return this.queue.active[0] !== this || this.queue.inFlight > 0;
+  }
+  /** Waits for the turn of an attempt, or without a candidate until the write has left the backlog. */
+  wait(left, candidate) {
+    if (this.state === "ended") return "late";
+    if (!this.mustWait) return this.ownTurn();
+    return new Promise((resolve) => {
+      const wake = (turn) => {
+        this.waiting = void 0;
+        clearTimeout(timer);
+        resolve(turn);
+      };
+      const [since, patience2] = [performance.now(), Math.max(0, patienceFor(left))];
+      const timer = setTimeout(wake, patience2, "late");
+      this.waiting = { candidate, since, until: since + patience2, wake };
+    });
+  }
+  /** Starts the attempt of the first write. Returns a batch from `open` if others follow it. */
+  lead(first, open) {
+    const { queue } = this;
+    const limit = queue.goesAlone ? 1 : Math.min(queue.active.length, maxOrderedParts);
+    queue.goesAlone = false;
+    if (queue.active.length > 1) this.refreshTokens();
+    let batch;
+    let { length } = first;
+    for (let i = 1; i < limit; i++) {
+      const write = queue.active[i];
+      const next = write.isOvertaken ? void 0 : write.readyCandidate();
+      if (!next || !next.token !== !first.token) break;
+      length += next.length + (next.token === first.token ? 0 : next.token?.length ?? 0);
+      if (length > maxBatchLength) break;
+      batch ?? (batch = open());
+      if (!batch || !next.ticket?.takeSpareSlot()) break;
+      batch.expect(write);
+      write.takeOff(batch);
+      write.waiting?.wake(batch);
+    }
+    this.takeOff(batch);
+    return batch;
+  }
+  /** Follows each attempt. `returned` means that its batch has handed it back unsent. */
+  landed(outcome) {
+    if (!this.isInFlight) return;
+    const { queue } = this;
+    this.isInFlight = false;
+    this.batch?.leave(this);
+    this.batch = void 0;
+    queue.inFlight--;
+    if (outcome === "returned") queue.goesAlone = true;
+    if (outcome === "applied" && this.state === "active") {
+      for (const earlier of queue.active) {
+        if (earlier === this) break;
+        earlier.isOvertaken = true;
+      }
+    }
+    this.advance();
+  }
+  /** Lets the later writes go on. This one gets no further turn. */
+  end() {
+    const { queue, state } = this;
+    if (state === "ended") return;
+    this.state = "ended";
+    if (state === "active") queue.active.splice(queue.active.indexOf(this), 1);
+    this.landed("failed");
+    this.refill();
+    if (queue.active.length) this.advance();
+    else this.order.keys.delete(this.key);
+  }
+  takeOff(batch) {
+    this.isInFlight = true;
+    this.queue.inFlight++;
+    this.batch = batch;
+  }
+  ownTurn() {
+    return this.isOvertaken ? "overtaken" : "first";
+  }
+  /** Returns the attempt with which the write waits, unless it is too old. */
+  readyCandidate() {
+    const { waiting } = this;
+    const now = performance.now();
+    if (waiting && now >= waiting.until) waiting.wake("late");
+    else if (waiting && now - waiting.since > freshToken) waiting.wake("again");
+    return this.waiting?.candidate;
+  }
+  /** Moves writes up from the backlog. */
+  refill() {
+    const { queue } = this;
+    while (queue.backlog && !queue.backlog.isEmpty && queue.active.length < maxActive) {
+      const next = queue.backlog.shift();
+      if (next.state === "ended") continue;
+      next.state = "active";
+      queue.active.push(next);
+      next.waiting?.wake("again");
+    }
+  }
+  /** Wakes the first write if its turn has come. */
+  advance() {
+    const first = this.queue.active[0];
+    if (!first?.waiting || first.mustWait) return;
+    if (first.readyCandidate()) first.waiting.wake(first.ownTurn());
+    else this.refreshTokens();
+  }
+  /** Wakes all writes whose tokens are old. If each found that out at its turn, they would go one by one. */
+  refreshTokens() {
+    for (const write of this.queue.active) write.readyCandidate();
+  }
+};
+
+// src/repeats.ts
+import { ConclaveError as ConclaveError13 } from "../client/index.js";
+var longestSilence2 = 5e3;
+var Repeats = class {
+  constructor() {
+    /** How long the latest renewal that has succeeded took, in milliseconds. */
+    __publicField(this, "roundTrip", 0);
+  }
+  /**
+   * Returns how long the latest attempt may go unanswered before the next one is sent. A frozen node leaves the others
+   * fast, whereas an overload slows all responses. So repeats are no faster than the last response.
+   */
+  pause(ttl, wasRepeated) {
+    const first = Math.min(ttl / 5, longestSilence2);
+    return wasRepeated ? Math.min(first, Math.max(ttl / 20, this.roundTrip)) : first;
+  }
+  /**
+   * Sends an attempt of a single renewal, and its repeats. Returns the first success or final refusal, or else the error
+   * of the last attempt that was open.
+   */
+  untilAnswered(renewal, send) {
+    let timer;
+    return new Promise((resolve, reject) => {
+      let [sent, open] = [0, 0];
+      const attempt = (isRepeat) => {
+        const [number, age] = [++sent, stopwatch()];
+        open++;
+        timer = setTimeout(() => renewal.isOver() || attempt(true), this.pause(renewal.ttl, isRepeat));
+        send(isRepeat).then((result) => {
+          open--;
+          if (result instanceof ConclaveError13) {
+            if (open && result.code !== "rate_limited" && !isFinalRefusal(result)) return;
+          } else {
+            this.roundTrip = age();
+            renewal.confirmed(age);
+            renewal.hasLaterAttempts = number < sent;
+          }
+          resolve(result);
+        }, reject);
+      };
+      attempt(false);
+    }).finally(() => clearTimeout(timer));
+  }
+};
+
+// src/running-call.ts
+import { ConclaveError as ConclaveError14 } from "../client/index.js";
+
+// src/guards.ts
+var guards2 = { "Conclave-Fences": "fences", "Conclave-Session": "session", "Idempotency-Key": "idempotency-key" };
+function nameGuards(headers) {
+  let names = "";
+  for (const [header2, name] of Object.entries(guards2)) if (headers[header2]) names += `${names && "."}${name}`;
+  if (names) headers["Content-Type"] = `application/json; guards=${names}`;
+}
+
+// src/sequences.ts
+var longestPause3 = 6e4;
+var idle = [];
+var Sequence = class _Sequence {
+  constructor() {
+    __publicField(this, "name", "");
+    __publicField(this, "number", 0);
+    __publicField(this, "usedAt", -Infinity);
+  }
+  /** Returns a sequence that no call is using. */
+  static borrow() {
+    return idle.pop() ?? new _Sequence();
+  }
+  /** Returns the key of a new request. Once it has arrived, the cluster refuses late copies of all earlier ones. */
+  nextKey() {
+    const now = Date.now();
+    if (now - this.usedAt >= longestPause3) {
+      this.name = crypto.randomUUID();
+      this.number = 0;
+    }
+    this.usedAt = now;
+    return this.sealKey();
+  }
+  /** Returns the key after the latest one. It has the same name, however old that is. */
+  sealKey() {
+    return `~${this.name}~${++this.number}`;
+  }
+  giveBack() {
+    idle.push(this);
+  }
+};
+
+// src/running-call.ts
+var wholeListTime = 6e4;
+var waitRound = 13e3;
+var longestRequest = waitRound + 2e3;
+var slowToken = 1e3;
+var shortestRetry = (timeout) => Math.min(timeout / 10, 500);
+var missedTurns = {
+  late: "the write timed out before its turn among the writes of its key; the nodes may be slow or down",
+  overtaken: "the write was not retried, because a later one of its key has succeeded",
+  unsealed: "the write timed out behind one of its room whose outcome is unknown; the nodes may be slow or down"
+};
+var RunningCall = class {
+  constructor(transport, room, roomPath, call) {
+    __publicField(this, "transport", transport);
+    __publicField(this, "room", room);
+    __publicField(this, "call", call);
+    /** The attempts that have no response yet. */
+    __publicField(this, "open", /* @__PURE__ */ new Set());
+    /** Returns the milliseconds since the call began, including its time in the queue. */
+    __publicField(this, "age", stopwatch());
+    __publicField(this, "timeout");
+    __publicField(this, "wait");
+    /** The age after which no retry begins. */
+    __publicField(this, "retryFor");
+    __publicField(this, "needsKey");
+    __publicField(this, "path");
+    __publicField(this, "headers", {});
+    __publicField(this, "body");
+    /** Absent if the call does not queue. */
+    __publicField(this, "ticket");
+    /** Absent if the call has no order. */
+    __publicField(this, "write");
+    /** It is borrowed for the first attempt, so that calls in a queue need none. */
+    __publicField(this, "sequence");
+    /** The `Authorization` of the latest attempt that was sent. */
+    __publicField(this, "sentWith");
+    /** The node of the present attempt, and the batch that it shares with other writes of its key. */
+    __publicField(this, "node", 0);
+    __publicField(this, "together");
+    __publicField(this, "failures", 0);
+    __publicField(this, "previous");
+    /** An earlier attempt may have been applied. */
+    __publicField(this, "unsure", false);
+    /** A round of the wait has passed. */
+    __publicField(this, "queued", false);
+    /** The age by which the token function must succeed. */
+    __publicField(this, "tokenDue");
+    /** How much longer the call waits for a token that a revocation does not cover. */
+    __publicField(this, "revocationLeft", revokedFor);
+    this.timeout = call.timeout ?? transport.options.timeout;
+    this.wait = call.wait ?? 0;
+    this.retryFor = Math.max(this.timeout, this.wait + Math.min(this.timeout, 1e3));
+    this.needsKey = call.method !== "GET" && !call.repeatable && !call.once;
+    this.path = `${roomPath}${call.path ?? ""}${queryString(call.query)}`;
+    this.ticket = call.kind && transport.queues?.ticket(room, call.kind);
+    this.write = call.ordered?.order.enter(call.ordered.key);
+  }
+  /** Repeats the request until it has a final response or its time is up. */
+  async run() {
+    try {
+      if (this.write?.isInBacklog && await this.write.wait(this.timeout) === "late") throw this.missed("late");
+      if (this.ticket && !this.write?.mustWait && !this.ticket.takeFreeSlot()) await this.takeSlot();
+      this.encode();
+      for (; ; ) {
+        const result = await this.attempt();
+        this.call.signal?.throwIfAborted();
+        if (result instanceof ConclaveError14) await this.backOff(result);
+        else if (result) return result;
+      }
+    } catch (error) {
+      if (hasCode(error, "unknown_outcome")) this.seal();
+      throw error;
+    } finally {
+      this.sequence?.giveBack();
+      this.ticket?.end();
+      this.write?.end();
+    }
+  }
+  encode() {
+    const { call, headers } = this;
+    if (call.body && !this.wait) this.body = withDigits(toJSON(call.body));
+    if (call.body) headers["Content-Type"] = "application/json";
+    if (call.session) headers["Conclave-Session"] = call.session;
+    if (call.fences) headers["Conclave-Fences"] = call.fences;
+  }
+  /** Returns a response's body, an error, or nothing if the next attempt follows at once. */
+  async attempt() {
+    this.node = this.transport.current;
+    this.together = void 0;
+    const isSlow = this.previous?.details.reason === "slow_connection";
+    const endTurn = isSlow ? await this.transport.takeTurn(this.node, (this.retryFor - this.age()) / 2) : void 0;
+    try {
+      const noToken = await this.authorize();
+      if (noToken) return noToken;
+      return await this.awaitTurn() ? await this.send() : void 0;
+    } finally {
+      endTurn?.();
+    }
+  }
+  /** Gives the attempt its token. Returns the failure of the token function, if that may be retried. */
+  async authorize() {
+    this.tokenDue ?? (this.tokenDue = Math.min(this.age() + this.tokenTime, this.timeout + this.wait));
+    try {
+      const token = await this.token(this.tokenDue - this.age());
+      if (token instanceof ConclaveError14) {
+        this.call.renewal?.noToken?.(token);
+        return token;
+      }
+      this.tokenDue = void 0;
+      if (token) this.headers.Authorization = bearer(token);
+      return void 0;
+    } catch (error) {
+      if (!this.unsure && !this.queued) throw error;
+      throw hasCode(error, "forbidden") ? verdict(error, true) : unknownOutcome(`no token for a retry: ${error}`);
+    }
+  }
+  /** A lock may wait for ever, but not for its token function. */
+  get tokenTime() {
+    return this.call.renewal ? this.timeout : Math.min(this.timeout, this.transport.options.timeout);
+  }
+  /** Calls the token function. If that takes long, the call gives its slot to the others. */
+  token(patience2) {
+    const { ticket } = this;
+    const token = askForToken(() => this.transport.options.token(this.room), patience2);
+    if (!ticket || !(token instanceof Promise)) return token;
+    const timer = setTimeout(() => ticket.hasSlot && ticket.end(), slowToken);
+    return token.finally(() => clearTimeout(timer));
+  }
+  /**
+   * Waits for the earlier writes of the key, for a slot, and for the seals of the call's rooms. Returns false if the
+   * attempt must begin again, with a new token.
+   */
+  async awaitTurn() {
+    const { write, ticket, call } = this;
+    const length = call.goesAlone ? Infinity : partLength(this.path, this.body);
+    const own = { token: this.headers.Authorization, length, ticket };
+    const next = write ? write.wait(this.timeout - this.age(), own) : "first";
+    const turn = next instanceof Promise ? await next : next;
+    if (turn === "again") return false;
+    if (turn === "late" || turn === "overtaken") throw this.missed(turn);
+    if (ticket && !ticket.hasSlot) await this.takeSlot();
+    const blocked = turn === "first" ? call.sealed?.seals.blockedRoom(call.sealed.rooms) : void 0;
+    if (blocked !== void 0) {
+      await this.awaitSeals(blocked);
+      return false;
+    }
+    if (!write) return true;
+    this.together = turn === "first" ? write.lead(own, () => this.transport.orderedBatch(write, own.token)) : turn;
+    this.node = this.together?.node ?? this.transport.current;
+    return true;
+  }
+  async awaitSeals(room) {
+    const sealed = this.call.sealed?.seals.wait(room, patienceFor(this.timeout - this.age()));
+    this.ticket?.freeSlot();
+    if (!await sealed) throw this.missed("unsealed");
+  }
+  async takeSlot() {
+    const { withdraw } = this.call;
+    if (!this.ticket || await this.ticket.takeSlot(this.timeout - this.age(), withdraw)) return;
+    throw verdict(withdraw?.aborted ? withdrawn() : tooManyCalls(), this.unsure);
+  }
+  /** Returns the error of a write that gets no turn. */
+  missed(why) {
+    const { previous } = this;
+    const message = missedTurns[why];
+    const error = previous ? new ConclaveError14(previous.code, `${message}: ${previous.message}`, previous.retry, previous.details) : new ConclaveError14("unavailable", message, "safe");
+    return verdict(error, this.unsure);
+  }
+  /** Sends an attempt whose turn has come, and returns what `attempt` does. */
+  async send() {
+    const { wait, write } = this;
+    this.checkWanted();
+    const left = wait && (this.failures || this.queued ? Math.max(1, Math.floor(wait - this.age())) : wait);
+    const asked = Math.min(left, longestRequest);
+    const attempt = this.exchange(this.nextRequest(asked), asked);
+    const result = await (left > asked ? atMost(waitRound, attempt) : attempt).catch((error) => {
+      throw this.unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
+    });
+    write?.landed(result === returned ? "returned" : result instanceof ConclaveError14 ? "failed" : "applied");
+    if (result === returned) {
+      this.ticket?.freeSlot();
+      return void 0;
+    }
+    if (!result) {
+      this.queued = true;
+      this.failures = 0;
+    }
+    return result;
+  }
+  checkWanted() {
+    const { call, previous } = this;
+    call.signal?.throwIfAborted();
+    if (call.withdraw?.aborted) throw verdict(withdrawn(), this.unsure);
+    const isTooOld = this.needsKey && !this.wait && this.age() >= longestTimeout;
+    if (previous && isTooOld) throw verdict(previous, this.unsure, call.settledBy);
+  }
+  /** Returns the request of an attempt that waits for a lock for `asked` milliseconds. */
+  nextRequest(asked) {
+    const { call, headers, wait } = this;
+    if (wait) this.body = toJSON({ ...call.body, wait_ms: asked });
+    if (this.needsKey && (wait || !this.sequence)) {
+      this.sequence ?? (this.sequence = Sequence.borrow());
+      headers["Idempotency-Key"] = this.sequence.nextKey();
+    }
+    nameGuards(headers);
+    this.sentWith = headers.Authorization;
+    const batch = call.kind && !call.goesAlone ? batchKinds[call.kind] : void 0;
+    const { method, withdraw } = call;
+    return { method, path: this.path, headers, body: this.body, mayWait: wait > 0, batch, withdraw };
+  }
+  exchange(request, asked) {
+    const { call, transport, write, together } = this;
+    const most = Math.max(1, this.timeout + this.wait - this.age()) + (call.isLarge ? wholeListTime : 0);
+    const patience2 = { usual: call.isLarge ? most : Math.min(most, responseTimeout + asked), most };
+    const inBatch = write && together?.send.bind(together, write);
+    const send = (node) => transport.exchange(node, request, patience2, call, this.open, inBatch);
+    return call.renewal ? transport.renew(call.renewal, this.node, send) : send(this.node);
+  }
+  /** Follows a failed attempt: it throws the call's error, or waits until the next attempt is due. */
+  async backOff(error) {
+    const pause = this.pauseAfterRevocation(error) ?? this.pauseAfter(error);
+    this.failures++;
+    this.previous = error;
+    this.ticket?.freeSlot();
+    await sleep(pause);
+    if (!this.write?.mustWait) await this.takeSlot();
+  }
+  /** Returns nothing unless a token that is signed later may help. A renewal pauses in steps that its lease outlasts. */
+  pauseAfterRevocation(error) {
+    const { renewal } = this.call;
+    if (!isRevoked(error) || this.transport.options.isTokenFixed || renewal?.isOver()) return void 0;
+    const pause = Math.min(this.revocationLeft, renewal ? renewal.ttl / 8 : Infinity);
+    if (pause <= 0 || !this.hasTimeAfter(pause)) return void 0;
+    this.revocationLeft -= pause;
+    return pause;
+  }
+  /** Returns the pause before a retry, or throws if there is none. */
+  pauseAfter(error) {
+    this.throwIfFinal(error);
+    this.unsure || (this.unsure = this.needsKey && error.retry === "unknown");
+    if (this.call.withdraw?.aborted) throw verdict(withdrawn(), this.unsure);
+    this.transport.leaveAfter(error, this.node);
+    const follows = this.together && this.write?.follows;
+    const pause = Number(error.details.retry_after_ms ?? 0) + (follows ? 0 : backoff(this.failures));
+    const mayBeApplied = this.unsure || this.queued;
+    if (this.tokenDue !== void 0 && this.age() + pause + shortestRetry(this.tokenTime) >= this.tokenDue) {
+      if (!mayBeApplied) throw error;
+      this.tokenDue = void 0;
+    }
+    if (this.hasTimeAfter(pause)) return pause;
+    const message = `no success within ${this.retryFor} ms: ${error.message}`;
+    throw verdict(new ConclaveError14(error.code, message, error.retry, error.details), mayBeApplied, this.call.settledBy);
+  }
+  throwIfFinal(error) {
+    const { call, wait, unsure } = this;
+    if (wait && isSilence(error)) throw error;
+    if (call.once && error.retry === "unknown") throw verdict(error, true);
+    if (call.renewal?.isOver()) throw verdict(error, false);
+    const waitsOn = wait && (unsure || this.queued) && (error.code === "limit_exceeded" || !isFinalRefusal(error));
+    if (error.retry === "never" && !waitsOn) throw verdict(error, unsure, call.settledBy);
+  }
+  hasTimeAfter(pause) {
+    return this.age() + pause + shortestRetry(this.timeout) < this.retryFor;
+  }
+  /** Hands the sequence of an abandoned write to its seal. */
+  seal() {
+    const { sequence, transport, room } = this;
+    if (!sequence || !this.call.sealed) return;
+    this.sequence = void 0;
+    const { seals, rooms } = this.call.sealed;
+    const { token, isTokenFixed } = transport.options;
+    const inContext = captureContext();
+    const ask = (patience2) => askForToken(() => inContext(() => token(room)), patience2);
+    seals.add({ rooms, sequence, transport, authorization: this.sentWith, askForToken: isTokenFixed ? void 0 : ask });
+  }
+};
+function queryString(query) {
+  let text = "";
+  for (const name in query) {
+    const value = query[name];
+    if (value === void 0) continue;
+    const isPlain2 = value === true || /^[\w-]*$/.test(`${value}`);
+    text += (text ? "&" : "?") + (isPlain2 ? `${name}=${value}` : new URLSearchParams([[name, `${value}`]]));
+  }
+  return text;
+}
+
+// src/seals.ts
+import { ConclaveError as ConclaveError15 } from "../client/index.js";
+var maxSeals = 4096;
+var lifetime = 6e5;
+var maxKeys = 256;
+var maxRequests = 32;
+var firstPatience = 1e3;
+var Seals = class {
+  constructor() {
+    /** Oldest first. */
+    __publicField(this, "pending", /* @__PURE__ */ new Set());
+    /** Only the rooms with pending seals: how many those are, and the writes that wait for them. */
+    __publicField(this, "rooms", /* @__PURE__ */ new Map());
+    __publicField(this, "isSending", false);
+  }
+  add(write) {
+    this.pending.add({ ...write, key: write.sequence.sealKey(), age: stopwatch(), failures: 0 });
+    for (const name of write.rooms) {
+      const room = this.rooms.get(name) ?? { seals: 0, waiters: /* @__PURE__ */ new Set() };
+      room.seals++;
+      this.rooms.set(name, room);
+    }
+    if (this.pending.size > maxSeals) this.end(this.pending.values().next().value);
+    if (!this.isSending) void this.sendAll();
+  }
+  /** Returns one of these rooms that has a pending seal. */
+  blockedRoom(rooms) {
+    return this.rooms.size ? rooms.find((name) => this.rooms.has(name)) : void 0;
+  }
+  /** Waits until a blocked room has no pending seal. Returns false after `patience` milliseconds. */
+  wait(room, patience2) {
+    const { waiters } = this.rooms.get(room);
+    return new Promise((resolve) => {
+      const wake = (isSealed = true) => {
+        waiters.delete(wake);
+        clearTimeout(timer);
+        resolve(isSealed);
+      };
+      const timer = setTimeout(wake, Math.max(0, patience2), false);
+      waiters.add(wake);
+    });
+  }
+  /** Lets the writes go ahead. Returns false if the seal had ended already. */
+  end(seal) {
+    if (!this.pending.delete(seal)) return false;
+    for (const name of seal.rooms) {
+      const room = this.rooms.get(name);
+      if (--room.seals) continue;
+      this.rooms.delete(name);
+      for (const wake of room.waiters) wake();
+    }
+    return true;
+  }
+  async sendAll() {
+    this.isSending = true;
+    while (this.pending.size) {
+      const pauses = await Promise.all(this.nextRound().map((group) => this.send(group)));
+      const pause = Math.max(0, ...pauses);
+      if (pause) await sleepInBackground(pause);
+    }
+    this.isSending = false;
+  }
+  /** Returns the seals for each request. Those that have failed most often come last, so that they starve no others. */
+  nextRound() {
+    for (const seal of this.pending) if (seal.age() >= lifetime) this.end(seal);
+    const groups = [];
+    const byToken = /* @__PURE__ */ new Map();
+    for (const seal of [...this.pending].sort((a, b) => a.failures - b.failures)) {
+      const group = byToken.get(seal.authorization);
+      if (group && group.length < maxKeys) {
+        group.push(seal);
+      } else if (groups.length < maxRequests) {
+        const next = [seal];
+        groups.push(next);
+        byToken.set(seal.authorization, next);
+      }
+    }
+    return groups;
+  }
+  /** Makes one attempt, and returns the pause that it needs before the next one. */
+  async send(group) {
+    const { failures } = group.at(-1);
+    const patience2 = Math.min(firstPatience * 2 ** failures, responseTimeout);
+    const result = await postWithValidToken(group, patience2).catch(() => void 0);
+    if (result instanceof ConclaveError15 && result.retry !== "never") {
+      for (const seal of group) seal.failures++;
+      return Number(result.details.retry_after_ms ?? 0) + backoff(failures);
+    }
+    const isSealed = !!result && !(result instanceof ConclaveError15);
+    for (const seal of group) if (this.end(seal) && isSealed) seal.sequence.giveBack();
+    return 0;
+  }
+};
+async function postWithValidToken(group, patience2) {
+  const result = await post(group, patience2);
+  const { askForToken: askForToken2 } = group[0];
+  if (!askForToken2 || !hasCode(result, "unauthenticated") || result.retry !== "never") return result;
+  if (isRevoked(result)) await sleepInBackground(revokedFor);
+  const token = await askForToken2(patience2);
+  if (token instanceof ConclaveError15) return token;
+  for (const seal of group) seal.authorization = token && bearer(token);
+  return post(group, patience2);
+}
+function post(group, patience2) {
+  const { transport, authorization } = group[0];
+  const headers = { "Content-Type": "application/json", ...authorization && { Authorization: authorization } };
+  const body = JSON.stringify({ keys: group.map((seal) => seal.key) });
+  return transport.attemptOnce({ method: "POST", path: "/v1/seals", headers, body }, patience2, "sealed");
+}
+var shared = /* @__PURE__ */ new WeakMap();
+function sealsFor(fetch2, servers) {
+  const name = [...new Set(servers)].sort().join();
+  const ofFetch = shared.get(fetch2) ?? /* @__PURE__ */ new Map();
+  const seals = ofFetch.get(name) ?? new Seals();
+  shared.set(fetch2, ofFetch.set(name, seals));
+  return seals;
+}
+
+// src/transport.ts
+var longestTurn = 1e3;
+var blamesNode = ({ code, details }) => code !== "rate_limited" && code !== "unauthenticated" && details.reason !== "slow_connection" && details.reason !== "no_files";
+var Transport = class {
+  constructor(options) {
+    __publicField(this, "options", options);
+    __publicField(this, "servers");
+    /** The index of the node in use. It moves on when that node fails. */
+    __publicField(this, "current");
+    __publicField(this, "liveness");
+    __publicField(this, "queues");
+    __publicField(this, "ordering");
+    __publicField(this, "repeats", new Repeats());
+    __publicField(this, "senders", []);
+    /** When each node has last served a request. */
+    __publicField(this, "servedAt", []);
+    /** When the present turn of a retry on each node ends. See `takeTurn`. */
+    __publicField(this, "turnEnds", []);
+    /** The locks that are held. One whose session this backend ends itself does not count as lost. */
+    __publicField(this, "grants", /* @__PURE__ */ new Set());
+    this.servers = [options.servers ?? []].flat().flatMap((s) => String(s).split(",")).map((s) => s.trim().replace(/\/+$/, ""));
+    if (!this.servers.length || !this.servers.every((s) => /^https?:\/\/[^/\s@]+(\/\S*)?$/.test(s))) {
+      throw badRequest("servers: must be one or more URLs that begin with http:// or https://, without a password");
+    }
+    if (!(options.timeout > 0 && options.timeout <= longestTimeout)) {
+      throw badRequest(`timeout: must be from 1 to ${longestTimeout} milliseconds, not ${options.timeout}`);
+    }
+    this.current = Math.floor(Math.random() * this.servers.length);
+    this.liveness = new Liveness(this.servers, options.fetch);
+    this.queues = queuesFor(this.servers);
+    if (canShare()) this.ordering = { writes: new WriteOrder(), seals: sealsFor(options.fetch, this.servers) };
+  }
+  /** Returns the order of a new handle's writes. On edge runtimes, one request must not wait for another's write. */
+  orderOfHandle() {
+    return this.ordering ?? { writes: new WriteOrder(), seals: new Seals() };
+  }
+  /** Repeats a request until it has a final response or its time is up. */
+  async request(room, roomPath, call) {
+    const running = new RunningCall(this, room, roomPath, call);
+    try {
+      const result = running.run();
+      return await (call.signal ? unlessAborted(call.signal, result) : result);
+    } finally {
+      if (!call.renewal?.hasLaterAttempts) for (const attempt of running.open) attempt.abort();
+    }
+  }
+  /** Sends a request that needs no slot to the node in use, and returns what `exchange` does. */
+  async attemptOnce(request, patience2, returns) {
+    const node = this.current;
+    const result = await this.exchange(node, request, { usual: patience2, most: patience2 }, { returns }, /* @__PURE__ */ new Set());
+    if (result instanceof ConclaveError16 && result.retry !== "never") this.leaveAfter(result, node);
+    return result;
+  }
+  /** Returns a batch for the writes of one key, unless they must go one by one. */
+  orderedBatch(first, authorization) {
+    const sender = this.senderTo(this.current);
+    const takesBatches = sender instanceof Batcher && !sender.isPaused("writes");
+    return takesBatches ? new OrderedBatch(sender, this.current, first, authorization) : void 0;
+  }
+  senderTo(node) {
+    var _a;
+    (_a = this.senders)[node] ?? (_a[node] = batchingSender(this.options.fetch, this.servers[node]));
+    return this.senders[node];
+  }
+  /** Sends an attempt of a single renewal, and each of its repeats to the next node. They share the call's slot. */
+  renew(renewal, first, send) {
+    let node = first;
+    return this.repeats.untilAnswered(renewal, (isRepeat) => {
+      if (isRepeat) {
+        this.leave(node);
+        node = this.current;
+      }
+      return send(node);
+    });
+  }
+  /**
+   * Lets retries go to a node one at a time, so that each finds an idle connection. Otherwise `fetch` would open new
+   * ones, with a slow lookup for each. It waits for at most `patience` milliseconds, and returns a function that ends
+   * the turn. It polls, because Workers let requests share no promise.
+   */
+  async takeTurn(node, patience2) {
+    if (direct in this.options.fetch) return void 0;
+    const waited = stopwatch();
+    while (performance.now() < (this.turnEnds[node] ?? 0) && waited() < patience2) await sleep(backoff(0));
+    const end = performance.now() + longestTurn;
+    this.turnEnds[node] = end;
+    return () => {
+      if (this.turnEnds[node] === end) this.turnEnds[node] = 0;
+    };
+  }
+  leaveAfter(error, node) {
+    if (blamesNode(error)) this.leave(node);
+  }
+  leave(node) {
+    if (this.current === node) this.current = (node + 1) % this.servers.length;
+  }
+  /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
+  async exchange(node, request, patience2, call, open, inBatch) {
+    const server = this.servers[node];
+    const began = performance.now();
+    let attempt;
+    let gaveUp;
+    const checkTime = () => {
+      const left = Math.min(began + patience2.most, this.dueAt(attempt, began, patience2.usual)) - performance.now();
+      if (left >= 1) {
+        timer = setTimeout(checkTime, Math.min(left, 500));
+        return;
+      }
+      gaveUp = "late";
+      attempt?.abort();
+    };
+    let timer = setTimeout(checkTime, patience2.usual);
+    const unwatch = this.liveness.watch(node, (successor) => {
+      if (this.current === node) this.current = successor;
+      gaveUp = "silent";
+      attempt?.abort();
+    });
+    try {
+      attempt = inBatch ? inBatch(request) : this.senderTo(node).send(request);
+      open.add(attempt);
+      const response = await attempt.response;
+      this.liveness.heardFrom(node);
+      const session = call.sawSession && response.headers?.get("Conclave-Session");
+      if (session) call.sawSession?.(session);
+      if (response.ok) this.servedAt[node] = performance.now();
+      return interpret(server, response, await response.text(), call.returns ?? "rev");
+    } catch (error) {
+      if (error === returned) return returned;
+      const retry = (attempt ? attempt.isUnsent(error) : failedToConnect(error)) ? "safe" : "unknown";
+      if (gaveUp === "silent") {
+        return new ConclaveError16("unavailable", `${server} has fallen silent`, retry, { reason: "silent" });
+      }
+      if (isForFramework(error) || !canBuild(server, request)) throw error;
+      const step = attempt?.resolvedAt === Infinity ? "the lookup of its name" : "it";
+      const late = `${step} took more than ${Math.round(performance.now() - began)} ms`;
+      const reason = gaveUp ? late + timeoutHint(this.options.fetch, server) : Object(error).cause ?? error;
+      const slow = gaveUp && (this.servedAt[node] ?? 0) > began ? { reason: "slow_connection" } : void 0;
+      const details = lacksFiles(error) ? { reason: "no_files" } : slow;
+      return new ConclaveError16("unavailable", `no response from ${server}: ${reason}`, retry, details);
+    } finally {
+      clearTimeout(timer);
+      if (attempt) open.delete(attempt);
+      unwatch();
+    }
+  }
+  /**
+   * Returns when to give up an attempt. The time of a DNS lookup does not count, because a retry would only start
+   * another lookup. `fetch` does not report when a lookup ends, so we assume that it lasts until any node responds.
+   */
+  dueAt(attempt, began, patience2) {
+    if (attempt?.resolvedAt !== void 0) return Math.max(began, attempt.resolvedAt) + patience2;
+    return this.liveness.areAllSilent(began) ? Infinity : began + patience2;
+  }
+};
+function canBuild(server, request) {
+  try {
+    return !!new Request(server + request.path, fetchOptions(request));
+  } catch {
+    return false;
+  }
+}
+
 // src/webhook.ts
-import { ConclaveError as ConclaveError15, parseJSON as parseJSON4 } from "../client/index.js";
+import { ConclaveError as ConclaveError17, parseJSON as parseJSON4 } from "../client/index.js";
 async function verifyWebhook(delivery, options) {
   checkOptions("verifyWebhook", options, ["secret", "tolerance"]);
   const { secret, tolerance = 3e5 } = options;
@@ -2987,7 +3291,7 @@ async function verifyWebhook(delivery, options) {
   }
   return { ...parseJSON4(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError15("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError17("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -3028,6 +3332,7 @@ function createBackend(options) {
     servers,
     timeout,
     fetch: options.fetch ?? globalFetch,
+    isTokenFixed: token ? typeof token !== "function" : !key,
     token: (room) => {
       if (token) return typeof token === "function" ? token(room) : token;
       return ownToken?.();
@@ -3058,7 +3363,7 @@ function createBackend(options) {
 }
 export {
   ALL_ROOMS,
-  ConclaveError16 as ConclaveError,
+  ConclaveError18 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

@@ -3,27 +3,22 @@ import { Fifo, type Ticket } from './queue.js';
 /** What decides whether the next attempt of a write can share a batch. */
 export interface Candidate {
     token?: string;
-    lasting: boolean;
     /** The length of its path and body. It is `Infinity` if the write must go alone. */
     length: number;
     ticket?: Ticket;
 }
 /**
- * How a wait ends. `free`: the write has no order to keep. `first`: it takes a slot, and then calls `lead`. A batch: it
- * has a slot, and follows the first. `again`: it needs a token. `late`: its time is up. `overtaken`: a later write of
- * the key has succeeded, so this one must not be sent again.
+ * How a wait ends. `first`: the write takes a slot, and then calls `lead`. A batch: it has a slot, and follows the
+ * first. `again`: it needs a token. `late`: its time is up. `overtaken`: a later write of the key has succeeded, so
+ * this one must not be sent again.
  */
-export type Turn = 'free' | 'first' | OrderedBatch | 'again' | 'late' | 'overtaken';
+export type Turn = 'first' | OrderedBatch | 'again' | 'late' | 'overtaken';
 /** The unfinished writes of one key. */
 interface KeyQueue {
     /** The oldest writes, in order. */
     active: QueuedWrite[];
     /** Those behind them, including some that have given up. */
     backlog?: Fifo<QueuedWrite>;
-    /** How many of all these are no `add`s. At 0, both lists are empty. */
-    ordered: number;
-    /** The `add`s that run without order, ahead of both lists. */
-    free: number;
     /** The writes whose attempts have no outcome yet. */
     inFlight: number;
     /** The last batch has handed writes back, so the first of them goes alone. */
@@ -33,20 +28,19 @@ interface KeyQueue {
 export declare class WriteOrder {
     readonly keys: Map<string, KeyQueue>;
     /** Puts a write behind the earlier ones of its key. The caller must `end` it. */
-    enter(key: string, isAdd: boolean): QueuedWrite;
+    enter(key: string): QueuedWrite;
 }
 /** One write's position among those of its key. */
 export declare class QueuedWrite {
     private readonly order;
     private readonly key;
     private readonly queue;
-    private readonly isAdd;
     private state;
     private isInFlight;
     private isOvertaken;
     private batch?;
     private waiting?;
-    constructor(order: WriteOrder, key: string, queue: KeyQueue, isAdd: boolean);
+    constructor(order: WriteOrder, key: string, queue: KeyQueue);
     get isInBacklog(): boolean;
     get follows(): boolean;
     /** Reports whether other writes of the key come first. Such a write must hold no slot, which they may need. */
@@ -61,10 +55,9 @@ export declare class QueuedWrite {
     end(): void;
     private takeOff;
     private ownTurn;
-    private setFree;
     /** Returns the attempt with which the write waits, unless it is too old. */
     private readyCandidate;
-    /** Moves writes up from the backlog. If only `add`s are left, it frees them all. */
+    /** Moves writes up from the backlog. */
     private refill;
     /** Wakes the first write if its turn has come. */
     private advance;

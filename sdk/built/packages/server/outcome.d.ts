@@ -6,6 +6,8 @@ export declare const remembered: string[];
 export declare const settleLocks: string[];
 /** Reports whether a node itself has refused a request for good. A proxy's own page has the code `unavailable`. */
 export declare const isFinalRefusal: (error: unknown) => error is ConclaveError;
+/** Reports whether an attempt has ended because its node fell silent. */
+export declare const isSilence: (error: unknown) => boolean;
 export declare const unknownOutcome: (message: string) => ConclaveError;
 export declare const withdrawn: () => ConclaveError;
 /**

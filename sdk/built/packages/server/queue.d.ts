@@ -8,7 +8,7 @@ export type Kind = 'reads' | 'writes' | 'locked' | 'acquires' | 'renewals' | 're
 export declare const maxInFlight = 256;
 /**
  * Bounds the calls of one `RoomQueue` that are in flight or between two attempts. Without it, an outage would let all
- * queued writes start, and the room would have to store a floor for each.
+ * queued writes start, and the cluster would have to keep a record for each.
  */
 export declare const maxStarted: number;
 /** Bounds the calls that wait for locks that others hold. Each has a connection of its own. */
@@ -60,6 +60,8 @@ export declare class Ticket {
     private hasStarted;
     private hasEnded;
     constructor(queue: CallQueue, name: string, isUrgent: boolean);
+    /** Takes a slot if the call need not queue. While one is free, only the calls of a full room wait. */
+    takeFreeSlot(): boolean;
     /**
      * Waits for a slot, unless the call has one. Returns false once too few of its `left` milliseconds remain, or when
      * the signal aborts.

@@ -1,5 +1,5 @@
 import type { Lease } from './lease.js';
-import { type Transport } from './transport.js';
+import type { Transport } from './transport.js';
 /** Returns nothing where the requests that a runtime serves must share no timer. */
 export declare function renewerOf(transport: Transport): Renewer | undefined;
 /**

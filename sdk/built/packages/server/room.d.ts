@@ -7,7 +7,7 @@ export interface OpenOptions<S> {
     state?: Partial<S>;
     /**
      * Makes the room persistent: it keeps its data when everybody has left. This also applies to a live session. Default:
-     * the handle's `lasting`, unless `linger` or `idleTimeout` is given.
+     * the handle's `lasting`. A handle that has it refuses `false`, `linger` and `idleTimeout`.
      */
     lasting?: boolean;
     /** With `lasting`: the inactivity that ends the session; 0 means never. Default: the profile's, or never. */

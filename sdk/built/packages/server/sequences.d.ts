@@ -1,23 +1,13 @@
-/**
- * Numbers idempotency keys. Within a room, only one call uses it at a time. The newest number that a room has seen is
- * therefore also the lowest unanswered one (the floor), so the room keeps one response per sequence.
- */
+/** Numbers idempotency keys. Only one call uses it at a time, so the cluster keeps only its latest response. */
 export declare class Sequence {
     private name;
-    private next;
+    private number;
     private usedAt;
-    /** Gives a request the next key. Its room will refuse late copies of all earlier ones. */
-    number(headers: Record<string, string>): void;
-}
-/** A sequence that one write uses until it has ended. */
-export interface Loan {
-    keys: Sequence;
+    /** Returns a sequence that no call is using. */
+    static borrow(): Sequence;
+    /** Returns the key of a new request. Once it has arrived, the cluster refuses late copies of all earlier ones. */
+    nextKey(): string;
+    /** Returns the key after the latest one. It has the same name, however old that is. */
+    sealKey(): string;
     giveBack(): void;
 }
-/**
- * Gives a write the first sequence that no other write in flight to the same room is using. A room stores a floor for
- * every sequence that it has seen, so it should see no more sequences than it has concurrent writes. One shared
- * sequence would not do, because a long wait for a lock would keep its floor from advancing. All
- * transactions that write other rooms count as one more room, whose name is empty.
- */
-export declare function borrowSequence(name: string): Loan;

@@ -1,4 +1,6 @@
 export declare const sleep: (ms: number) => Promise<void>;
+/** Like `sleep`, but the process may exit meanwhile. */
+export declare const sleepInBackground: (ms: number) => Promise<void>;
 /** Waits for a promise, and resolves to `undefined` if it takes longer than `ms` milliseconds. */
 export declare function atMost<T>(ms: number, promise: Promise<T>): Promise<T | undefined>;
 /** Waits for a promise, and rejects with the signal's reason if that aborts first. */

@@ -1,5 +1,5 @@
 import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type SendOptions, type TopicOf, type TxOperations } from '../client/index.js';
-import { type Clause, type RoomApi, type RoomOptions } from './api.js';
+import { type Clause, type List, type RoomApi, type RoomOptions } from './api.js';
 /** The condition of a write to one key. */
 export interface RevOption {
     /**
@@ -59,8 +59,11 @@ declare const atomics: {
     readonly update: readonly ['value'];
 };
 export declare function atomicOperation(verb: keyof typeof atomics, store: string, key: string, operand: unknown, options?: RevOption, moreOptions?: string[]): Clause;
-/** The entries that a failed commit has returned, all of one revision, by `idOf`. An absent key has `undefined`. */
-type Known = Map<string, Entry | undefined>;
+/** What the servers have shown at one revision, by `idOf`. An absent key has `undefined`. */
+declare class Known {
+    readonly entries: Map<string, Entry<unknown> | undefined>;
+    readonly lists: Map<string, List<Entry<unknown>>>;
+}
 /** One run of a transaction's function. The first of its attempts is for the store of the transaction. */
 declare class Run {
     readonly api: RoomApi;
@@ -75,7 +78,7 @@ declare class Run {
     constructor(api: RoomApi, known: Known);
     /**
      * Checks that the reads form a consistent snapshot, and with `write` also applies the writes. After a conflict, it
-     * returns the keys that were read, as they are now (W13 of writing-a-client.md).
+     * returns what was read, as it is now (W13 of writing-a-client.md).
      */
     commit(write: boolean): Promise<Known | undefined>;
 }
@@ -95,6 +98,9 @@ export declare class Attempt implements ServerTx<Record<string, any>>, TxOperati
     /** Returns an entry as the servers had it, without this transaction's writes. */
     stored(key: string): Promise<Entry | undefined>;
     private fetch;
+    private fetchList;
+    /** Adds the lists that were read to what is known, once the servers have confirmed them. */
+    copyLists(known: Known): Promise<void>;
     get(key: string): Promise<any>;
     entries(prefix: string): Promise<any[]>;
     set(key: string, value: unknown, options?: SetOptions): void;

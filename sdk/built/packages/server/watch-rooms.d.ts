@@ -1,6 +1,6 @@
 import { type Entry, type Lock, type Peer, type RoomEvent } from '../client/index.js';
 import { type RoomPrefix } from './list-rooms.js';
-import { type Transport } from './transport.js';
+import type { Transport } from './transport.js';
 /** What to watch in each room. Without options, that is everything. The start and end of a session always arrive. */
 export interface WatchRoomsOptions {
     /** Keys, or prefixes followed by `*`. */

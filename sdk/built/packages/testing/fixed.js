@@ -1,6 +1,6 @@
 import {
   fixedRoom
-} from "./chunk-5C6W6I3F.js";
+} from "./chunk-4NRZDBHG.js";
 import "./chunk-ESZ4NR74.js";
 export {
   fixedRoom
