@@ -26,7 +26,6 @@ final class Connection {
 
   private var socket: Socket?
   private var race: Race?
-  private var wasWelcomed = false
   /// Grows whenever an attempt or a socket is given up, so that its late events are ignored.
   private var attempt = 0
   private var server: Int
@@ -43,6 +42,8 @@ final class Connection {
   private var tokenTask: Task<Void, Never>?
   private var needsToken = true
   private var tokenWasRefused = false
+  /// When the servers first reported a revocation since they last accepted a `hello`.
+  private var revokedAt: TimeInterval?
 
   private var resume: JSONValue?
   /// The `hello` without a response. It keeps its id, so that the client joins only once.
@@ -241,12 +242,7 @@ final class Connection {
       ("session", welcome["session"]), ("peer", welcome["peer"]), ("key", welcome["resume_key"] ?? resume?["key"]),
     ])
     if core.options.observe { observe(session: welcome["session"]) }
-    // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
-    if !wasWelcomed && welcome["features"]?.array?.contains("socket_floors") != true {
-      let message = "the servers are too old for this client: upgrade them, and finish the upgrade"
-      return core.close(ConclaveError(.badRequest, message))
-    }
-    wasWelcomed = true
+    revokedAt = nil
     delay = min(Self.bystanderDelay, (welcome["grace_ms"]?.double ?? 0) / 1000 / 50)
     liveness.start(pingInterval: (welcome["ping_ms"]?.double ?? 20_000) / 1000)
     core.connected(welcome, helloSentAt: helloSentAt)
@@ -268,6 +264,7 @@ final class Connection {
       core.sessionLost()
       return connect()
     }
+    if error.code == .unauthenticated && error.details["reason"] == "revoked" { return revoked(error) }
     if error.code == .unauthenticated && tokenProvider != nil && !tokenWasRefused {
       tokenWasRefused = needsToken || resume?["peer"] == nil
       needsToken = true
@@ -279,10 +276,19 @@ final class Connection {
     if error.retry == .never && !mayBeBack { core.close(error) } else { retry(after: error, atLeast: error.retryAfter) }
   }
 
+  /// A revocation covers the tokens of its whole second. So the room ends only if a later token is refused too.
+  private func revoked(_ error: ConclaveError) {
+    let since = revokedAt ?? now()
+    (revokedAt, needsToken) = (since, true)
+    let pause = since + 1 - now()
+    if tokenProvider != nil && pause > 0 { retry(after: error, atLeast: pause) } else { core.close(error) }
+  }
+
   private func closed(code: Int?, reason: String) {
     if let code, (4100..<4200).contains(code) {
       let message = reason.isEmpty ? "the server closed the connection with code \(code)" : reason
-      core.close(ConclaveError(Self.finalCodes[code] ?? .unavailable, message))
+      let error = ConclaveError(Self.finalCodes[code] ?? .unavailable, message)
+      if error.code == .unauthenticated { revoked(error) } else { core.close(error) }
     } else if let announcedEnd {
       core.close(announcedEnd)
     } else if code == UnreadableFrames.closeCode {

@@ -25,6 +25,9 @@ const _sleepGap = 3000;
 const _pingTimeout = 2000;
 const _draining = 4002;
 
+/// A revocation covers the tokens of its whole second, so only one that is signed this much later is accepted.
+const _revokedFor = 1000;
+
 // After the crash of a node, the holders of locks and claims reconnect first (C14).
 const _bystanderDelay = 300;
 
@@ -107,6 +110,9 @@ final class Connection {
   Json? _resume;
   bool _needsToken = true;
   bool _tokenRefused = false;
+
+  /// When the servers first reported a revocation since they last accepted a `hello`.
+  int? _revokedAt;
   bool _newSession = false;
   bool _leaving = false;
   int _checkedAt = now();
@@ -244,10 +250,6 @@ final class Connection {
   }
 
   void _greeted(Json ok) {
-    // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
-    if (welcome.isEmpty && !(ok['features'] as List<Object?>? ?? const []).contains('socket_floors')) {
-      return close(badRequest('the servers are too old for this client: upgrade them, and finish the upgrade'));
-    }
     final newPeer = peer != null && ok['peer_resumed'] != true;
     final newSession = _newSession;
     final key = ok['resume_key'] ?? _resume?['key'];
@@ -258,6 +260,7 @@ final class Connection {
     // An observer has made its waiting writes while its local copy still showed the old session.
     if (newSession && peer == null) onSessionLost?.call(sessionEnded);
     _hello = lastError = null;
+    _revokedAt = null;
     _needsToken = _tokenRefused = _newSession = false;
     _failures = 0;
     _delay = min(_bystanderDelay, (ok['grace_ms'] as int? ?? 0) ~/ 50);
@@ -285,6 +288,7 @@ final class Connection {
   }
 
   void _turnedAway(ConclaveException e) {
+    if (e.code == 'unauthenticated' && e.details['reason'] == 'revoked') return _revoked(e);
     if (e.code == 'unauthenticated' && _token != null && !_tokenRefused) {
       _tokenRefused = _needsToken || !_hasKey;
       _needsToken = true;
@@ -304,12 +308,20 @@ final class Connection {
     e.details['action'] == 'call' && _resume == null && _failures < 7 ? _retry(e) : close(e);
   }
 
+  /// Asks for a token that the revocation does not cover, or ends the room if that was refused too.
+  void _revoked(ConclaveException e) {
+    final pause = (_revokedAt ??= now()) + _revokedFor - now();
+    _needsToken = true;
+    _token != null && pause > 0 ? _retry(e, pause) : close(e);
+  }
+
   void _ended(int code, String reason) {
     final message = reason.isEmpty ? 'the connection has ended with code $code' : reason;
     if (code == UnreadableFrames.closeCode) return _cannotRead(message);
     if (code == _draining) _delay = 0; // the node paces its clients itself
     if (_leaving || code < 4100 || code > 4199) return _retry(unavailable(message));
-    close(ConclaveException(_finalCodes[code] ?? 'unavailable', message));
+    final e = ConclaveException(_finalCodes[code] ?? 'unavailable', message);
+    e.code == 'unauthenticated' ? _revoked(e) : close(e);
   }
 
   void _retry(ConclaveException why, [int atLeast = 0]) {

@@ -77,17 +77,19 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
                 return ConclaveException("internal", error.message, cause = error)
             }
             if (socket?.isDraining == true) bystanderDelay = 0 // The node paces its clients itself.
+            val isRevoked = error.code == "unauthenticated" && (error.reason == "revoked" || socket?.isDenied == true)
+            val awaitsToken = isRevoked && tokens.revoked()
             socket?.abort()
             socket = null
             isWelcomed = false
-            if (error.retry == Retry.NEVER && !carriesOnAfter(error)) return error
+            if (error.retry == Retry.NEVER && !awaitsToken && !carriesOnAfter(error)) return error
             lastError = error
             wakeups.tryReceive()
             core.disconnected(error)
             if (successor == null) awaitNextAttempt()
             failures++
             bystanderDelay = 0
-            delay(error.pauseMillis)
+            delay(if (awaitsToken) REVOKED_FOR else error.pauseMillis)
         }
     }
 
@@ -134,13 +136,6 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         val key = welcome.string("resume_key") ?: resume?.string("key")
         resume =
             welcome.string("session")?.let { fields("session" to it, "peer" to welcome.string("peer"), "key" to key) }
-        // This is the last feature that 0.15.0 has gained. A cluster that lacks it only later is opening older data.
-        if (!core.joined.isCompleted && !welcome.lists("features", "socket_floors")) {
-            socket.leave()
-            throw badRequest(
-                "the servers are too old for this client: upgrade them, and finish the upgrade",
-            )
-        }
         helloId = null
         failures = 0
         bystanderDelay = minOf(BYSTANDER_DELAY, (welcome.long("grace_ms") ?: 0) / 50)
@@ -213,7 +208,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
                 true
             }
 
-            error.code == "unauthenticated" -> tokens.refused()
+            error.code == "unauthenticated" -> error.reason != "revoked" && tokens.refused()
 
             else -> error.details.string("action") == "call" && resume == null && failures < CALL_ATTEMPTS
         }

@@ -23,8 +23,6 @@ internal fun JsonObject.obj(name: String) = this[name] as? JsonObject
 
 internal fun JsonObject.objects(name: String) = (this[name] as? JsonArray).orEmpty().filterIsInstance<JsonObject>()
 
-internal fun JsonObject.lists(name: String, item: String) = JsonPrimitive(item) in (this[name] as? JsonArray).orEmpty()
-
 /** Builds an object without the fields that are `null`, because the servers refuse `null` for an option. */
 internal fun fields(vararg fields: Pair<String, Any?>) =
     JsonObject(fields.filter { it.second != null }.associate { it.first to toJson(it.second) })

@@ -16,6 +16,7 @@ import okio.ByteString
 
 private const val TOO_LARGE = 1009
 private const val DRAINING = 4002
+private const val UNAUTHENTICATED = 4100
 
 /** The answer to a server's close frame. With 1000, the peer would leave the room. */
 private const val GIVEN_UP = 4000
@@ -45,6 +46,9 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
 
     /** The node has closed the socket because it stops. */
     @Volatile var isDraining = false
+
+    /** The node has closed the socket because of its token. */
+    @Volatile var isDenied = false
 
     private val socket = factory.newWebSocket(Request.Builder().url(url).build(), Listener())
 
@@ -94,6 +98,7 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
         override fun onClosing(webSocket: WebSocket, code: Int, reason: String) {
             webSocket.close(GIVEN_UP, null) // OkHttp releases the connection only after both close frames.
             isDraining = code == DRAINING
+            isDenied = code == UNAUTHENTICATED
             val message = reason.ifEmpty { "$server closed the connection with code $code" }
             val retry = if (code in 4100..4199) Retry.NEVER else Retry.SAFE
             val error = ConclaveException(finalCodes[code] ?: "unavailable", message, retry)

@@ -9,6 +9,9 @@ private const val FETCH_TIMEOUT = 30_000L
 /** A `hello` has at most 32 KiB, so anything longer is probably an error page. */
 private const val MAX_LENGTH = 30_000
 
+/** A revocation covers the tokens of its whole second, so only one that is signed this much later is accepted. */
+internal const val REVOKED_FOR = 1_000L
+
 /** Decides when the application is asked for a token, and whether a refused token ends the room. */
 internal class Tokens(private val scope: CoroutineScope, options: RoomOptions) {
     private val fixed = options.fixedToken
@@ -18,6 +21,7 @@ internal class Tokens(private val scope: CoroutineScope, options: RoomOptions) {
     private var unused: String? = null
     private var needed = true
     private var refusedOnce = false
+    private var revokedOnce = false
 
     var isFetching = false
         private set
@@ -49,12 +53,22 @@ internal class Tokens(private val scope: CoroutineScope, options: RoomOptions) {
         unused = null
         needed = false
         refusedOnce = false
+        revokedOnce = false
     }
 
     /** Forgets the refusals so far. The next attempt gets a fresh token. */
     fun startOver() {
         accepted()
         needed = true
+    }
+
+    /** Records a revocation, and reports whether a fresh token should be tried after [REVOKED_FOR]. */
+    fun revoked(): Boolean {
+        if (fetch == null || revokedOnce) return false
+        unused = null
+        revokedOnce = true
+        needed = true
+        return true
     }
 
     /** Records a refusal as `unauthenticated`, and reports whether a fresh token should be tried. */

@@ -85,7 +85,7 @@ private class ScriptedNode : WebSocket.Factory {
     }
 }
 
-private const val WELCOME = """"features":["socket_floors"],"rev":1,"now":"2026-07-01T12:00:00.000Z""""
+private const val WELCOME = """"rev":1,"now":"2026-07-01T12:00:00.000Z""""
 private const val PEER = """"session":"s1","peer":"p1","resume_key":"k""""
 
 private fun CoroutineScope.launchNow(block: suspend CoroutineScope.() -> Unit) =
@@ -112,7 +112,7 @@ class ScriptedNodeTest {
         val statuses = room.statusChanges.record()
         node.cut()
         assertEquals(listOf(null, "t2", "t3", "t4"), List(4) { node.refuse("unknown_key").string("token") })
-        node.refuse("revoked")
+        assertEquals(listOf("t5", "t6"), List(2) { node.refuse("revoked").string("token") })
         assertEquals("revoked", List(2) { statuses.receive() }.last().let { (it as Status.Closed).error?.reason })
     }
 
