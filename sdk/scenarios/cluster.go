@@ -166,9 +166,18 @@ func (c *cluster) stop() {
 
 // token returns a new token each time. With a negative lifetime, it has expired.
 func (c *cluster) token(user, role string, lifetime time.Duration) string {
-	token := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-		"sub": user, "role": role, "room": "*", "exp": time.Now().Add(lifetime).Unix(), "jti": rand.Text(),
-	})
+	return c.sign(jwt.MapClaims{"sub": user, "role": role, "exp": time.Now().Add(lifetime).Unix()})
+}
+
+// laterToken returns a token that seems to be signed after what a scenario revokes. Nodes allow a minute of clock skew.
+func (c *cluster) laterToken(user, role string) string {
+	issued := time.Now().Add(55 * time.Second)
+	return c.sign(jwt.MapClaims{"sub": user, "role": role, "iat": issued.Unix(), "exp": issued.Add(time.Hour).Unix()})
+}
+
+func (c *cluster) sign(claims jwt.MapClaims) string {
+	claims["room"], claims["jti"] = "*", rand.Text()
+	token := jwt.NewWithClaims(jwt.SigningMethodHS256, claims)
 	token.Header["kid"] = "test"
 	signed, err := token.SignedString([]byte(c.secret))
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 )
 
 // requestKinds are what faults and journal entries call the requests of an HTTP client.
-var requestKinds = []string{"write", "read", "acquire", "renew", "release", "watch", "batch", "renewals"}
+var requestKinds = []string{"write", "read", "acquire", "renew", "release", "watch", "batch", "renewals", "seals"}
 
 // slowResponse is how long the fault "slow" holds a response.
 const slowResponse = 4 * time.Second
@@ -32,6 +32,9 @@ type front struct {
 	links    []*link           // guarded by mu
 	bodies   map[string]string // of the first request with each Idempotency-Key; guarded by mu
 	late     *lateCopy         // guarded by mu
+	names    map[string]bool   // of the sequences that the client has used; guarded by mu
+	dropped  string            // the header that does not pass; guarded by mu
+	lastAt   time.Time         // when the latest request arrived; guarded by mu
 }
 
 // link is one connection of the client. The proxy's mu guards its fields.
@@ -45,7 +48,10 @@ type linkKey struct{}
 
 func startFront(nodes []string, roomID string, j *journal, roundTrip time.Duration) (*proxy, error) {
 	p := &proxy{journal: j, roomID: roomID, faults: map[string][]fault{}, ended: make(chan struct{})}
-	p.front = &front{proxy: p, nodes: nodes, upstream: &http.Transport{DisableKeepAlives: true}, bodies: map[string]string{}}
+	p.front = &front{
+		proxy: p, nodes: nodes, upstream: &http.Transport{DisableKeepAlives: true},
+		bodies: map[string]string{}, names: map[string]bool{}, lastAt: time.Now(),
+	}
 	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
@@ -83,6 +89,8 @@ func (f *front) apply(c command) error {
 	switch action := linkActions[c.Do]; {
 	case slices.Contains(requestKinds, c.On):
 		f.faults[c.On] = append(f.faults[c.On], c.Faults...)
+	case c.Drop != nil:
+		f.dropped = *c.Drop
 	case c.Do == "down" || c.Do == "up":
 		f.down = c.Do == "down"
 	case action != nil:
@@ -98,6 +106,25 @@ func (f *front) apply(c command) error {
 
 var renewalPart = regexp.MustCompile(`"PUT",\s*"path":\s*"[^"]*/locks/`)
 
+// sequenceKey matches a key of the rule H14, and captures its name.
+var sequenceKey = regexp.MustCompile(`~([\w-]{16,64})~[1-9]\d*`)
+
+// isOfThisRun reports whether a request names the run's room, or seals one of its sequences. A client of a finished run
+// may still know this port.
+func (f *front) isOfThisRun(r *http.Request, body []byte) bool {
+	namesRoom := strings.Contains(r.RequestURI, f.roomID) || bytes.Contains(body, []byte(f.roomID))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, key := range sequenceKey.FindAllStringSubmatch(r.Header.Get("Idempotency-Key")+string(body), -1) {
+		if namesRoom {
+			f.names[key[1]] = true
+		} else if f.names[key[1]] {
+			return true
+		}
+	}
+	return namesRoom
+}
+
 func kindOfRequest(r *http.Request) string {
 	ofLock := map[string]string{http.MethodPost: "acquire", http.MethodPut: "renew", http.MethodDelete: "release"}
 	switch {
@@ -105,6 +132,8 @@ func kindOfRequest(r *http.Request) string {
 		return "batch"
 	case r.URL.Path == "/v1/renewals":
 		return "renewals"
+	case r.URL.Path == "/v1/seals":
+		return "seals"
 	case strings.HasSuffix(r.URL.Path, "/events"):
 		return "watch"
 	case r.Method == http.MethodGet:
@@ -117,8 +146,7 @@ func kindOfRequest(r *http.Request) string {
 
 func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
-	ofThisRun := strings.Contains(r.RequestURI, f.roomID) || bytes.Contains(body, []byte(f.roomID))
-	if err != nil || !ofThisRun { // a client of a finished run may still know this port
+	if err != nil || !f.isOfThisRun(r, body) {
 		panic(http.ErrAbortHandler)
 	}
 	l, kind, key := r.Context().Value(linkKey{}).(*link), kindOfRequest(r), r.Header.Get("Idempotency-Key")
@@ -127,9 +155,15 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.audit.violations = append(f.audit.violations, fmt.Errorf("a repeat differs from its first copy (H1): %s", body))
 	}
 	f.bodies[key] = string(body)
+	pause := time.Since(f.lastAt)
+	f.lastAt = time.Now()
+	r.Header.Del(f.dropped)
 	f.mu.Unlock()
 	singly := kind == "renew" || kind == "batch" && renewalPart.Match(body)
-	f.note("request", map[string]any{"kind": kind, "key": key, "connection": l.number, "renews_singly": singly})
+	f.note("request", map[string]any{
+		"kind": kind, "key": key, "connection": l.number, "renews_singly": singly, "pause_ms": pause.Milliseconds(),
+		"of_sequence": key != "" && sequenceKey.FindString(key) == key,
+	})
 	for node := l.number; f.respond(w, r, body, f.nodes[node%len(f.nodes)]); {
 		node++
 	}

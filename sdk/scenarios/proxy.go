@@ -41,7 +41,6 @@ type proxy struct {
 	toHang  int                // how many of the next sockets get no response, whatever their node
 	hanging int                // how many such connections the client has open
 	pingMs  int                // replaces ping_ms in the responses to hellos, unless it is 0
-	older   bool               // new sockets act like those of a node from before 0.15.0
 	garbled string             // frames of the stream with this text become unreadable, unless it is ""
 	stopped bool
 	peer    string // from the last response to a hello
@@ -172,9 +171,10 @@ type command struct {
 	Close  int     // closes the client's socket with this code
 	Inject *string // sends this text frame to the client
 	Garble string
-	Hang   int // so many of the next sockets never open
-	PingMs int `json:"ping_ms"`
-	Uplink int `json:"uplink_kbps"`
+	Drop   *string // an HTTP client's proxy no longer passes this header; "" passes all again
+	Hang   int     // so many of the next sockets never open
+	PingMs int     `json:"ping_ms"`
+	Uplink int     `json:"uplink_kbps"`
 }
 
 // socketActions apply to all sockets that are open.
@@ -189,7 +189,6 @@ var socketActions = map[string]func(*socket){
 	"skip_to_reset":     func(s *socket) { s.skipping, s.heldStream, s.holdsStream = true, nil, false },
 	"release":           (*socket).release,
 	"release_responses": (*socket).releaseResponses,
-	"older_nodes":       func(*socket) {},
 	"refuse_new":        func(*socket) {},
 }
 
@@ -226,7 +225,6 @@ func (p *proxy) apply(c command) error {
 	p.garbled = cmp.Or(c.Garble, p.garbled)
 	p.toHang += c.Hang
 	p.pingMs = cmp.Or(c.PingMs, p.pingMs)
-	p.older = p.older || c.Do == "older_nodes"
 	p.down = c.Do == "down" || c.Do == "refuse_new" || p.down && c.Do != "up"
 	if c.Do == "silence_node" {
 		if p.silent = whoeverIsNext; len(p.sockets) > 0 {

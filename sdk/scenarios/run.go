@@ -125,7 +125,13 @@ func (r *run) setUp(ctx context.Context, drivers []*driver) error {
 	return nil
 }
 
-func (r *run) path(rest string) string { return "/v1/rooms/" + url.PathEscape(r.room) + rest }
+// path resolves a path below the room's. One that begins with /v1/ is complete already.
+func (r *run) path(rest string) string {
+	if strings.HasPrefix(rest, "/v1/") {
+		return rest
+	}
+	return "/v1/rooms/" + url.PathEscape(r.room) + rest
+}
 
 func (r *run) everybody() []*client { return slices.Concat(slices.Collect(maps.Values(r.clients))...) }
 
@@ -157,6 +163,7 @@ func (r *run) expand(text json.RawMessage, c *client) json.RawMessage {
 	if c != nil {
 		s = strings.ReplaceAll(s, "$name", c.name)
 	}
+	s = strings.ReplaceAll(s, "$run", strings.TrimPrefix(r.room, r.scenario.Prefix))
 	for name, value := range r.saved.Range {
 		s = strings.ReplaceAll(s, fmt.Sprint("$", name), fmt.Sprint(value))
 	}

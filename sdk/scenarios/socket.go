@@ -23,7 +23,6 @@ type socket struct {
 	refusedAt    time.Time              // when the proxy last refused a request
 	withheld     int                    // the id of the tally whose counts are withheld
 
-	older    bool // see proxy.older
 	silent   bool // nothing passes in either direction, not even the end of the connection
 	mute     bool // nothing reaches the client any more
 	stalled  bool // what is for the client waits for a release
@@ -46,7 +45,7 @@ type pendingRequest struct {
 
 func openSocket(p *proxy, nodeIndex int, client, node *websocket.Conn) *socket {
 	s := &socket{
-		p: p, client: newEnd(client), node: newEnd(node), nodeIndex: nodeIndex, older: p.older,
+		p: p, client: newEnd(client), node: newEnd(node), nodeIndex: nodeIndex,
 		audit: socketAudit{answered: map[int]bool{}}, pending: map[int]pendingRequest{},
 	}
 	p.work.Go(s.client.write)
@@ -171,11 +170,6 @@ func (s *socket) response(frame object, data []byte) {
 	delete(s.pending, id)
 	if request.kind == "hello" && ok.has("peer") {
 		s.p.peer = ok.text("peer")
-	}
-	if request.kind == "hello" && s.older {
-		ok["features"] = encode([]string{"lasting", "presence"})
-		frame["ok"] = encode(ok)
-		data = encode(frame)
 	}
 	switch f := request.fault; {
 	case f.name == "lose_response_and_cut":

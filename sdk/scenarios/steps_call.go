@@ -13,6 +13,9 @@ import (
 	"time"
 )
 
+// freshTokens is more than a scenario's token function is asked for.
+const freshTokens = 1000
+
 // task is a call step that is under way, for all clients that it addresses.
 type task struct {
 	done     chan struct{} // closed when all have their outcomes
@@ -155,6 +158,13 @@ func (r *run) tokens(user, role string, list json.RawMessage) json.RawMessage {
 			tokens[i] = r.cluster.token(user, role, -time.Hour)
 		case "stranger":
 			tokens[i] = r.cluster.token("not-"+user, role, time.Hour)
+		case "later":
+			tokens[i] = r.cluster.laterToken(user, role)
+		case "fresh": // it comes last, and stands for many different tokens
+			tokens[i] = r.cluster.token(user, role, time.Hour)
+			for range freshTokens {
+				tokens = append(tokens, r.cluster.token(user, role, time.Hour))
+			}
 		case "stop":
 			tokens[i] = kind
 		}

@@ -138,10 +138,20 @@ func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
 		return nil
 	case "check":
 		_, err = b.http.Transact(ctx, b.room, func(tx *client.Tx) error {
+			if c.Prefix != "" {
+				entries, err := tx.Entries(ctx, c.Prefix)
+				if err != nil {
+					return err
+				}
+				ok["count"] = len(entries)
+			}
 			value, _, err := client.GetAs[json.RawMessage](ctx, tx, c.Key)
 			ok["value"] = string(value)
 			return err
 		})
+		return err
+	case "open_briefly":
+		_, err = b.http.Put(ctx, b.room, "n", 1, client.OpenSession(time.Minute))
 		return err
 	case "spend":
 		return b.spend(ctx, c, ok)

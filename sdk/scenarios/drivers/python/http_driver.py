@@ -111,7 +111,15 @@ class Client:
 
     async def burst(self, c: Fields) -> Fields:
         sums = await asyncio.gather(*(run(self._room.add, c["key"], 1) for _ in range(c["count"])))
-        return {"span": max(sums) - min(sums) + 1}
+        return {"span": max(sums) - min(sums) + 1, "misplaced": sum(n != i for i, n in enumerate(sums, min(sums)))}
+
+    async def chat(self, c: Fields) -> Fields:
+        await asyncio.gather(*(self._room.send(c["key"], i) for i in range(c["count"])))
+        kept = await self._room.kept(c["key"], limit=c["count"])
+        return {"length": len(kept), "misplaced": sum(message.data != i for i, message in enumerate(kept))}
+
+    async def open_briefly(self, _: Fields) -> None:
+        await run(functools.partial(self._room.open, idle_timeout=60))
 
     async def series(self, c: Fields) -> Fields:
         key = c["key"]
@@ -140,7 +148,17 @@ class Client:
         return await run(self._room.transact, function if ASYNC else lambda tx: decide(tx, tx.get(key)))
 
     async def check(self, c: Fields) -> Fields:
-        return {"value": json.dumps(await self._transact(c["key"], lambda _, value: value))}
+        if "prefix" not in c:
+            return {"value": json.dumps(await self._transact(c["key"], lambda _, value: value))}
+
+        def both(tx: conclave.Transaction) -> Fields:
+            return {"count": len(tx.to_dict(c["prefix"])), "value": json.dumps(tx.get(c["key"]))}
+
+        async def both_async(tx: conclave.AsyncTransaction) -> Fields:
+            return {"count": len(await tx.to_dict(c["prefix"])), "value": json.dumps(await tx.get(c["key"]))}
+
+        result: Fields = await run(self._room.transact, both_async if ASYNC else both)
+        return result
 
     async def spend(self, c: Fields) -> Fields:
         def less(credit: int | None) -> int:

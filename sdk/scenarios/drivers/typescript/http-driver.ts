@@ -74,8 +74,15 @@ class Client {
     add: async c => ({ sum: await (c.under ? this.held.store : this.room).add(c.key, JSON.parse(c.value)) }),
     burst: async c => {
       const sums = await Promise.all(Array.from({ length: c.count }, () => this.room.add(c.key, 1)))
-      return { span: Math.max(...sums) - Math.min(...sums) + 1 }
+      const least = Math.min(...sums)
+      return { span: Math.max(...sums) - least + 1, misplaced: sums.filter((sum, i) => sum !== least + i).length }
     },
+    chat: async ({ key, count }) => {
+      await Promise.all(Array.from({ length: count }, (_, i) => this.room.send(key, i)))
+      const kept = await this.room.messages(key)
+      return { length: kept.length, misplaced: kept.filter((message, i) => message.data !== i).length }
+    },
+    open_briefly: async () => void (await this.room.open({ idleTimeout: 60_000 })),
     series: async ({ key, count }) => {
       const emptied = this.room.set(key, [])
       await Promise.all([emptied, ...Array.from({ length: count }, (_, i) => this.room.append(key, [i]))])
@@ -83,7 +90,11 @@ class Client {
       return { length: list.length, misplaced: list.filter((item, i) => item !== i).length }
     },
     cancel: async () => void this.waiting.abort(new ConclaveError('unavailable', 'the call was cancelled', 'safe')),
-    check: async c => ({ value: JSON.stringify(await this.room.transact(tx => tx.get(c.key))) }),
+    check: ({ key, prefix }) =>
+      this.room.transact(async tx => ({
+        count: prefix ? (await tx.entries(prefix)).length : undefined,
+        value: JSON.stringify(await tx.get(key)),
+      })),
     spend: async ({ key, alone }) => {
       const less = (credit?: number) => {
         if (!credit) throw new RangeError('no credit')
