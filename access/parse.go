@@ -120,6 +120,12 @@ func (p *Policy) parseRole(at string, n node, r *role) error {
 	lines := 0
 	for _, m := range n.members {
 		at := join(at, m.name)
+		if m.name == FieldMember {
+			if err := p.parseMember(at, m.value, r); err != nil {
+				return err
+			}
+			continue
+		}
 		allowed := Actions(m.name)
 		if allowed == nil {
 			return errorAt(at, "no such action")
@@ -131,6 +137,9 @@ func (p *Policy) parseRole(at string, n node, r *role) error {
 			p.keptMessages = cmp.Or(p.keptMessages, at)
 		}
 		rules, err := p.parseRules(at, m.name, allowed[0], m.value)
+		if m.name == Join.String() {
+			rules, err = p.parseJoin(at, m.value, r)
+		}
 		if err == nil && allowed[0] == Tally {
 			p.tallyLine, err = cmp.Or(p.tallyLine, at), exactPrefixes(rules)
 		}
@@ -147,6 +156,9 @@ func (p *Policy) parseRole(at string, n node, r *role) error {
 		}
 		// Deleting a counter would change it by any amount.
 		r.rules[Delete] = slices.DeleteFunc(r.rules[Delete], func(r rule) bool { return r.step != nil })
+	}
+	if r.all && r.joinsExisting {
+		return errorAt(join(at, "join"), "existing has no effect beside all, which includes join: true; list the actions")
 	}
 	return nil
 }

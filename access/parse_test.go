@@ -33,7 +33,7 @@ func TestParse_names_the_line(t *testing.T) {
 		{`version: 1`, `roles: missing`},
 		{`{version: 2, roles: {}}`, `version: want 1`},
 		{`{version: "1", roles: {}}`, `version: want 1`},
-		{`roles: {guest: {join: false}}`, `roles.guest.join: want true; leave the line out`},
+		{`roles: {guest: {join: false}}`, `roles.guest.join: want true or existing; leave the line out`},
 		{`roles: {guest: {join: lobby}}`, `roles.guest.join: want true`},
 		{`roles: {guest: {read: false}}`, `roles.guest.read: want true, a pattern`},
 		{`roles: {guest: {read: []}}`, `roles.guest.read: the list is empty`},

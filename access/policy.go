@@ -58,6 +58,8 @@ type Policy struct {
 	roles map[string]*role
 	text  []byte // see JSON
 
+	memberKeys []MemberKey // see MemberKeys
+
 	keep    []Keep
 	profile string
 	reserve int   // percent
@@ -72,6 +74,7 @@ type Policy struct {
 	appRule      string // see AppRule
 	quotaRule    string // see QuotaRule
 	nestedValue  string // see NestedValue
+	privateRule  string // see PrivateRule
 }
 
 // Limits are bounds of all rooms under a policy together; 0: no bound.
@@ -85,6 +88,9 @@ type Limits struct {
 type role struct {
 	rules [actions][]rule
 	all   bool // it has the line "all"
+
+	memberKey     *MemberKey // nil: its users need none
+	joinsExisting bool       // see JoinsOnlyExisting
 }
 
 // rule allows an action for the names that fit it, while its conditions hold.

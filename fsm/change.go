@@ -221,6 +221,7 @@ func (c *change) publish() {
 	}
 	f := frameOf(c.rev, c.events)
 	f.Policy = c.policy.policyOrNil()
+	c.dismissFormerMembers(f)
 	c.out.Frames = append(c.out.Frames, RoomFrame{
 		Room: c.room, Session: ses.ID, Floor: c.floor, Frame: f, Ended: c.ended != nil, Last: c.ended,
 		Holder: holderOf(ses, c.policy), sessionBytes: bytes, lasting: ses.Lasting,

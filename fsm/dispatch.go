@@ -288,6 +288,9 @@ func (c *change) checkSession(cmd *Command) *Refusal {
 			return no
 		}
 	}
+	if c.ses == nil && cmd.Kind == CommandJoin {
+		return c.rights.mayStartByJoining()
+	}
 	if c.ses == nil {
 		return nil
 	}

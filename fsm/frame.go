@@ -23,7 +23,7 @@ type Frame struct {
 	encodeOnce sync.Once
 	encoded    []byte
 
-	sortedPuts atomic.Pointer[[]int] // see putsByKey
+	sortedWrites atomic.Pointer[[]int] // see writesByKey
 }
 
 // stored is an entry that was put into a store. Its event can be made from it.

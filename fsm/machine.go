@@ -51,6 +51,7 @@ type Published struct {
 type RoomChange struct {
 	Room   string
 	Moved  []string // ids of these peers, sorted
+	Users  []string // whose member keys were deleted, sorted
 	Ended  bool     // a session of the room has ended
 	Queues bool     // watchers are told of the queue of a lock
 	Spans  []string // of this node's requests that have changed the room, if they are traced; package cluster sets them
@@ -192,6 +193,7 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 	}
 	for i := range p.Changed {
 		slices.Sort(p.Changed[i].Moved)
+		slices.Sort(p.Changed[i].Users)
 	}
 	m.idle.dropIdleFrames(m.state.now)
 	m.idle.dropEnded(m.state.now, maxIdleDropped+len(frames))
@@ -206,6 +208,9 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 func (c *RoomChange) add(f *RoomFrame, r *Ring) {
 	if f.Ended {
 		c.Ended, c.EndedRings = true, append(c.EndedRings, r)
+	}
+	if len(f.Frame.Policy.MemberKeys()) > 0 {
+		c.Users = slices.AppendSeq(c.Users, f.Frame.UnlistedUsers())
 	}
 	departs := f.Ended
 	for _, e := range f.Frame.parts().others {

@@ -21,14 +21,16 @@ func (c *change) join(cmd *Command, r *Result) *Refusal {
 		p.ID = peerID(c.rev)
 	}
 	state := "joined"
-	if old := c.ses.Peer(c.rejoins); old != nil {
+	if old := c.ses.Peer(c.rejoins); old != nil && !old.Dismissed {
 		c.endConnection(old)
 		*p, state = *old, "attached"
 		if c.has(repeatedJoinHasNewKey) {
 			p.Key = hashed(j.Key)
 		}
 	} else {
-		if old := c.ses.Peer(p.ID); old != nil {
+		if old := c.ses.Peer(p.ID); old != nil && old.Dismissed {
+			return refuse(CodeUnavailable, "an earlier peer with this id is about to leave")
+		} else if old != nil {
 			c.endConnection(old)
 			p.JoinedAt, p.JoinedRev, state = old.JoinedAt, old.JoinedRev, "attached"
 		} else if no := c.withinShare("peers", c.ses.Limits.Peers, c.ses.peers.len()+1); no != nil {
@@ -141,7 +143,7 @@ func (c *change) detach(old *Peer, extraGrace int64) {
 	p := *old
 	p.Attached, p.Gen, p.Node, p.Incarnation, p.TTL = false, c.rev, "", 0, 0
 	asHolder := c.holdersGrace(&p)
-	if c.ses.Grace+asHolder == 0 || c.isBanned(&p) {
+	if c.ses.Grace+asHolder == 0 || c.isBanned(&p) || p.Dismissed {
 		c.leave(&p, "grace")
 		return
 	}
@@ -227,7 +229,7 @@ func (c *change) leaveCommand(cmd *Command) *Refusal {
 // leave removes a peer from the session, with the entries bound to it, its locks and its waits. If it was the
 // last peer, the session may end.
 func (c *change) leave(p *Peer, reason string) {
-	if reason == "grace" && c.isBanned(p) {
+	if reason == "grace" && (c.isBanned(p) || p.Dismissed) {
 		reason = "removed"
 	}
 	last := c.ses.peers.len() == 1

@@ -95,6 +95,15 @@ func (c *change) setPolicy(set *SetPolicy) *Refusal {
 	return nil
 }
 
+// neededRules is Command.NeededRules for a change of a policy.
+func (set *SetPolicy) neededRules() (rules int, line string) {
+	policy, _ := access.Parse(set.Text) // setPolicy reports the error
+	if line := policy.PrivateRule(); line != "" {
+		return roomsCanBePrivate, line
+	}
+	return 0, ""
+}
+
 // Conflict refuses the change if it expects another revision of the policy than the present one.
 func (set *SetPolicy) Conflict(rev uint64) *Refusal {
 	if set.IfRev != nil && *set.IfRev != rev {

@@ -27,6 +27,17 @@ func (s *State) revoked(user string, t *Token) bool {
 	return s.refuses(revokedUser(user), t.Issued) || s.refuses(revokedKey(t.Key), ofKey)
 }
 
+// RefuseRevoked refuses a caller whose token was revoked. t may be nil.
+func (v *View) RefuseRevoked(user string, t *Token) *Refusal {
+	if t != nil && v.s.revoked(user, t) {
+		return revokedToken()
+	}
+	return nil
+}
+
+// Token returns the token from which the caller has its rights, nil if there is none.
+func (r *Rights) Token() *Token { return r.token }
+
 // refuses reports whether a revocation is in force for a token that was issued at a time, in Unix s.
 func (s *State) refuses(name string, issued int64) bool {
 	r, ok := s.revocations.get(name)

@@ -13,6 +13,9 @@ type Rights struct {
 	Who    access.Who
 	policy *access.Policy
 	bound  bool
+
+	token       *Token // nil for a caller that no policy binds, or that is not there
+	memberSince uint64 // see MemberSince
 }
 
 // May reports whether the caller may do something. The arguments are those of access.Policy.May.
@@ -64,7 +67,8 @@ func (r Rights) Under(p *access.Policy) Rights {
 }
 
 // Rights returns what a caller may do in a room. It refuses a caller whose token was revoked, one who is barred from
-// the session, and a peer whose role must not be one any more. A peer that is not in the session may do nothing.
+// the session or is not a member, and a peer whose role must not be one any more. A peer that is not in the session may
+// do nothing.
 func (v *View) Rights(room string, by *Caller) (Rights, *Refusal) {
 	return v.s.rights(room, v.Session(room), by)
 }
@@ -82,6 +86,9 @@ func (v *View) Why(room string, by *Caller, do access.Action, store, name string
 	if !ok {
 		return "", Forbidden(do, store, name)
 	}
+	if no := r.mayStartByJoining(); no != nil && do == access.Join && v.Session(room) == nil {
+		return "", no
+	}
 	return line, nil
 }
 
@@ -98,7 +105,7 @@ func (s *State) rights(room string, ses *Session, by *Caller) (Rights, *Refusal)
 	if t == nil {
 		return Rights{}, nil
 	}
-	r := Rights{bound: true, policy: s.policyFor(room, ses).policyOrNil()}
+	r := Rights{bound: true, policy: s.policyFor(room, ses).policyOrNil(), token: t}
 	r.Who = access.Who{User: by.User, Peer: t.Peer, Role: t.Role, Vars: t.Vars, Opens: t.Opens}
 	if ses != nil {
 		r.Who.Role = ses.roleOf(by.User, t.Role)
@@ -112,10 +119,13 @@ func (s *State) peerRights(ses *Session, p *Peer) (Rights, *Refusal) {
 	if t == nil {
 		return Rights{}, nil
 	}
-	r := Rights{bound: true, policy: s.policyFor(ses.Room, ses).policyOrNil()}
+	r := Rights{bound: true, policy: s.policyFor(ses.Room, ses).policyOrNil(), token: t}
 	r.Who = access.Who{User: p.User, Peer: p.ID, Role: p.Role, Vars: t.Vars, Opens: t.Opens}
 	if no := s.admits(ses, &r, t); no != nil {
 		return r, no
+	}
+	if p.Dismissed {
+		return r, NotAMember()
 	}
 	return r, r.allow(access.Join, "", "", nil)
 }
@@ -126,14 +136,18 @@ func PeerRights(p *Peer, policy *access.Policy) Rights {
 		return Rights{}
 	}
 	who := access.Who{User: p.User, Peer: p.ID, Role: p.Role, Vars: p.Token.Vars, Opens: p.Token.Opens}
-	return Rights{Who: who, policy: policy, bound: true}
+	return Rights{Who: who, policy: policy, bound: true, token: p.Token}
 }
 
-// admits refuses callers whatever they want to do.
+// admits refuses callers whatever they want to do. It also sets r.memberSince.
 func (s *State) admits(ses *Session, r *Rights, t *Token) *Refusal {
+	var listed bool
+	r.memberSince, listed = r.ListedIn(ses)
 	switch {
 	case s.revoked(r.Who.User, t):
 		return revokedToken()
+	case !listed: // before the ban, which would tell that there is a session
+		return NotAMember()
 	case ses != nil && ses.barred(r.Who.User) && banConcerns(r.Who.Role):
 		until, why := "before its session ends", Details{Reason: "barred"}
 		if ses.BarredByCall(r.Who.User) {

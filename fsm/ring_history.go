@@ -39,8 +39,8 @@ func (r *Ring) PreviousValue(f *Frame, i int) []byte {
 		}
 		i = len(f.Events)
 	}
-	put := f.lastPut(e, i)
-	if put == nil {
+	put := f.lastWrite(e, i)
+	if put == nil || put.Type != EventPut {
 		return nil
 	}
 	return put.Entry.Value
@@ -67,31 +67,31 @@ func (r *Ring) slotUpTo(rev uint64) slot {
 	return slot{}
 }
 
-// lastPut returns the frame's last put of e's key before the index end, or nil. The frame must be filled.
-func (f *Frame) lastPut(e *Event, end int) *Event {
-	puts := f.putsByKey()
-	n, _ := slices.BinarySearchFunc(puts, end, func(at, end int) int { return cmp.Or(compareKeys(f.Events[at], e), at-end) })
-	if n == 0 || compareKeys(f.Events[puts[n-1]], e) != 0 {
+// lastWrite returns the frame's last put or delete of e's key before the index end, or nil. The frame must be filled.
+func (f *Frame) lastWrite(e *Event, end int) *Event {
+	writes := f.writesByKey()
+	n, _ := slices.BinarySearchFunc(writes, end, func(at, end int) int { return cmp.Or(compareKeys(f.Events[at], e), at-end) })
+	if n == 0 || compareKeys(f.Events[writes[n-1]], e) != 0 {
 		return nil
 	}
-	return f.Events[puts[n-1]]
+	return f.Events[writes[n-1]]
 }
 
-// putsByKey returns the indices of the frame's puts, sorted by key and then by index. The frame keeps the result,
+// writesByKey returns the indices of the frame's puts and deletes, sorted by key and then by index. The frame keeps the result,
 // because the events of one page may each refer to a different large transaction.
-func (f *Frame) putsByKey() []int {
-	if known := f.sortedPuts.Load(); known != nil {
+func (f *Frame) writesByKey() []int {
+	if known := f.sortedWrites.Load(); known != nil {
 		return *known
 	}
-	var puts []int
+	var writes []int
 	for i, e := range f.Events {
-		if e.Type == EventPut {
-			puts = append(puts, i)
+		if e.Type == EventPut || e.Type == EventDelete {
+			writes = append(writes, i)
 		}
 	}
-	slices.SortFunc(puts, func(a, b int) int { return cmp.Or(compareKeys(f.Events[a], f.Events[b]), a-b) })
-	f.sortedPuts.Store(&puts)
-	return puts
+	slices.SortFunc(writes, func(a, b int) int { return cmp.Or(compareKeys(f.Events[a], f.Events[b]), a-b) })
+	f.sortedWrites.Store(&writes)
+	return writes
 }
 
 func compareKeys(a, b *Event) int {

@@ -157,6 +157,9 @@ const (
 	responsesOutliveSessions = 14 // see remembered_rooms.go and remembered_shares.go
 	transactionsOpenRooms    = 14 // each room that the chosen branch writes, and no other: see TxnRoom
 
+	roomsCanBePrivate = 15 // see members.go
+	bansHaveARevision = 15 // see userRecord.BarredRev
+
 	sequencesHaveRecords = 15 // see sequences.go
 )
 

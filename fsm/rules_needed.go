@@ -7,6 +7,8 @@ import "fmt"
 // for a command that all clusters take.
 func (cmd *Command) NeededRules() (rules int, field string) {
 	switch t := cmd.Txn; {
+	case cmd.Policy != nil:
+		return cmd.Policy.neededRules()
 	case !t.NamesOtherRooms():
 	case len(t.Rooms) > 0 || len(t.OtherRooms()) >= maxRoomsAtFirst:
 		return transactionsOpenRooms, "rooms"

@@ -44,9 +44,13 @@ func (c *change) noteClaims(t *Txn, ops []Operation) {
 }
 
 // Resumable is like Peer, but leaves out a peer that stays at this cluster time only for its locks and claims. If it
-// could resume, released clients would keep locks that they have given up.
+// could resume, released clients would keep locks that they have given up. It also leaves out a dismissed peer, whose
+// user may join as a new one.
 func (s *Session) Resumable(id string, now int64) *Peer {
 	p := s.Peer(id)
+	if p != nil && p.Dismissed {
+		return nil
+	}
 	if p != nil && s.Grace < shortestGrace && p.ExtraGrace == gracelessLease-s.Grace && now >= p.Deadline-p.ExtraGrace {
 		return nil
 	}

@@ -21,6 +21,10 @@ type userRecord struct {
 	BarredByCall bool  `cbor:"6,keyasint,omitempty"` // that removal has set Barred, so a newer connection lifts it
 
 	InterruptedAt int64 `cbor:"7,keyasint,omitempty"` // when the call server dropped that connection in order to stop
+
+	// BarredRev is the revision at which Barred was set, 0 if that is not known. A ban has no event, so a watcher that
+	// lags learns from it where its stream ends.
+	BarredRev uint64 `cbor:"8,keyasint,omitempty"`
 }
 
 const (
@@ -49,6 +53,24 @@ func (c *change) isBannable(p *Peer) bool {
 
 // isBanned reports whether a peer has to leave because of a ban.
 func (c *change) isBanned(p *Peer) bool { return c.ses.barred(p.User) && c.isBannable(p) }
+
+// BannedIn reports whether the caller is banned in a state of a session, which may be nil, and since which revision.
+// That is 0 if it is not known.
+func (r *Rights) BannedIn(ses *Session) (since uint64, banned bool) {
+	if ses == nil || r.token == nil || !banConcerns(r.Who.Role) {
+		return 0, false
+	}
+	u, _ := ses.users.get(r.Who.User)
+	return u.BarredRev, u.Barred
+}
+
+// RoleIn returns the role that a caller without a peer has in a state of a session.
+func (r *Rights) RoleIn(ses *Session) string {
+	if r.token == nil {
+		return r.Who.Role
+	}
+	return ses.roleOf(r.Who.User, r.token.Role)
+}
 
 // Barred calls f for each user that cannot come back, sorted, until f returns false.
 func (s *Session) Barred(f func(user string) bool) {
@@ -137,6 +159,9 @@ func (c *change) bar(user string) *Refusal {
 
 // barAs is bar with a new record of the user.
 func (c *change) barAs(user string, u userRecord) *Refusal {
+	if !u.Barred && c.has(bansHaveARevision) {
+		u.BarredRev = c.rev
+	}
 	u.Barred = true
 	if no := c.setUser(user, u); no != nil {
 		return no

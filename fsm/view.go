@@ -37,6 +37,7 @@ type Peer struct {
 	Data        []byte `cbor:"7,keyasint,omitempty"`
 	Attached    bool   `cbor:"8,keyasint,omitempty"`
 	HasClaimed  bool   `cbor:"22,keyasint,omitempty"` // see noteClaims; beside Attached, it takes no memory
+	Dismissed   bool   `cbor:"23,keyasint,omitempty"` // its user has lost a member key: it may do nothing, and leaves by its timer
 	Gen         uint64 `cbor:"9,keyasint"`            // generation: revision of its last join, attach or detach
 	Node        string `cbor:"10,keyasint,omitempty"`
 	Incarnation uint64 `cbor:"11,keyasint,omitempty"`

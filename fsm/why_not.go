@@ -11,8 +11,14 @@ import (
 // must not learn this, and it is no part of the state.
 func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name string) string {
 	r, no := v.Rights(room, by)
+	if no.IsNotAMember() {
+		return r.whyNotAMember(v.Session(room))
+	}
 	if no != nil || !r.bound || builtIn(r.Who.Role) {
 		return ""
+	}
+	if do == access.Join && v.Session(room) == nil && r.mayStartByJoining() != nil {
+		return r.whyNoStart()
 	}
 	if !r.policy.Has(r.Who.Role) {
 		return fmt.Sprintf("the policy of this room has no role %q", r.Who.Role)
@@ -36,6 +42,12 @@ func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name str
 // that name.
 func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name string) string {
 	r, no := v.Rights(room, by)
+	switch {
+	case action == access.FieldMember:
+		return r.whyNotAMember(v.Session(room))
+	case reason == access.JoinExisting:
+		return r.whyNoStart()
+	}
 	actions := actionsBehind(action)
 	if action == "room" && no == nil && r.None() != nil {
 		return fmt.Sprintf("the policy of this room allows the role %q nothing", r.Who.Role)

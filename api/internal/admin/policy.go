@@ -144,6 +144,9 @@ func (s *Handlers) operate(c *gin.Context, in *web.Input, cmd *fsm.Command) (*fs
 	if err := protocol.CheckSize(cmd); err != nil {
 		return nil, err
 	}
+	if err := s.svc.RequireRules(c.Request.Context(), cmd); err != nil {
+		return nil, err
+	}
 	r, err := s.node.Do(c.Request.Context(), cmd)
 	if err := protocol.Outcome(r, err); err != nil {
 		return nil, err

@@ -99,6 +99,9 @@ func rulesOf(policy *access.Policy, document *policytext.Document) (rules []wire
 			for _, action := range access.Actions(member) {
 				rule.Actions = append(rule.Actions, action.String())
 			}
+			if member == access.FieldMember {
+				rule.Actions = []string{member}
+			}
 			add := func(path string, allows json.RawMessage) {
 				rule.Path, rule.Line, rule.Allows = path, document.LineOf(path), allows
 				rules = append(rules, rule)

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 
 	"conclave/api/internal/limit"
@@ -64,8 +65,8 @@ func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket,
 	if size > fsm.MaxCommandBytes {
 		return Ticket{}, protocol.CheckSize(c)
 	}
-	if no := s.checkValues(c, size); no != nil {
-		return Ticket{}, no
+	if no := s.checkValues(c, size); no != nil { // it names the session's limit, so a stranger must not get it
+		return Ticket{}, cmp.Or[error](s.Allowed(ctx, c.Room, &c.Caller, Anything), no)
 	}
 	t := Ticket{session: a.Session, logWork: max(size-plainBytes, 0) / 2, part: a.Place > 0, written: written}
 	if a.Parts > fewParts {

@@ -234,7 +234,7 @@ func (s *Service) SeemsRevoked(who *Principal) bool {
 // revokedIn returns an error if a token is revoked as of a view.
 func revokedIn(v *fsm.View, id *token.Identity) error {
 	by := CallerWith(id, netip.Addr{})
-	if _, no := v.Rights("", &by); no != nil {
+	if no := v.RefuseRevoked(by.User, by.Token); no != nil {
 		return no
 	}
 	return nil

@@ -48,6 +48,7 @@ func (k *Socket) clientError(r *request, err error) *wire.Error {
 type item struct {
 	send    func() error // runs on the writer's goroutine
 	answer  bool         // sending it takes a request of this weight out of the window
+	closes  bool         // it only closes the socket
 	weight  int
 	request *request // the request that gets no further answer, if any
 }

@@ -52,8 +52,12 @@ func (a *attachment) lastCommand(clientCode int) *fsm.Command {
 	defer a.mu.Unlock()
 	a.leaving = a.leaving || clientCode == websocket.CloseNormalClosure
 	switch k.closeCode {
-	case wire.CloseReplaced, wire.CloseSessionEnded, wire.CloseRemoved:
+	case wire.CloseReplaced, wire.CloseSessionEnded:
 		return nil // another connection has the peer, or it is gone
+	case wire.CloseRemoved:
+		if !k.peerStays() {
+			return nil
+		}
 	}
 	if !k.joined || a.left || k.caller.Kind != fsm.CallerPeer {
 		return nil

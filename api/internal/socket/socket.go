@@ -210,7 +210,7 @@ func (k *Socket) closeWith(code int, text string) {
 // closeAfterAnswers is closeWith once the writer has got through its queue. A socket that is closing gives up a snapshot
 // that is due, and with it the responses that must follow it.
 func (k *Socket) closeAfterAnswers(code int, text string) {
-	k.push(item{send: func() error {
+	k.push(item{closes: true, send: func() error {
 		k.closeWith(code, text)
 		return nil
 	}})

@@ -106,10 +106,10 @@ func (k *Socket) readSession(
 	}
 	respond := func() error {
 		v := k.writer.view()
-		session, err := protocol.LiveSession(v, k.room, k.session)
-		var x service.Sight
+		x, err := k.handler.svc.SightOf(v, k.room, &k.caller)
+		var session *fsm.Session
 		if err == nil {
-			x, err = k.handler.svc.SightOf(v, k.room, &k.caller)
+			session, err = protocol.LiveSession(v, k.room, k.session)
 		}
 		if err == nil {
 			err = may(&x)

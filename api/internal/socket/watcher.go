@@ -24,16 +24,17 @@ func (k *Socket) Wake(list []watch.RoomChange) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	placesDue := k.waits.noteChanges(list)
-	if placesDue || k.joined && (k.mail.watching || list == nil || mayEndAttachment(list, k.caller.Peer)) {
+	if placesDue || k.joined && (k.mail.watching || list == nil || mayEndAttachment(list, &k.caller)) {
 		k.wakeWriter()
 	}
 }
 
-// mayEndAttachment reports whether any of the changes may end a peer's attachment.
-func mayEndAttachment(list []watch.RoomChange, peer string) bool {
+// mayEndAttachment reports whether any of the changes may end a peer's attachment, or a user's membership.
+func mayEndAttachment(list []watch.RoomChange, by *fsm.Caller) bool {
 	return slices.ContainsFunc(list, func(c watch.RoomChange) bool {
-		_, moved := slices.BinarySearch(c.Moved, peer)
-		return moved || c.Ended
+		_, moved := slices.BinarySearch(c.Moved, by.Peer)
+		_, unlisted := slices.BinarySearch(c.Users, by.User)
+		return moved || unlisted || c.Ended
 	})
 }
 

@@ -5,17 +5,18 @@ import (
 	"testing/synctest"
 
 	"conclave/api/internal/watch"
+	"conclave/fsm"
 	"conclave/internal/memnet"
 )
 
 func TestMayEndAttachment(t *testing.T) {
 	changes := []watch.RoomChange{{Moved: []string{"p1"}}, {}, {Moved: []string{"p3", "p4"}}}
 	for peer, want := range map[string]bool{"p1": true, "p2": false, "p3": true, "p4": true, "p5": false} {
-		if got := mayEndAttachment(changes, peer); got != want {
+		if got := mayEndAttachment(changes, &fsm.Caller{Peer: peer}); got != want {
 			t.Errorf("%s is concerned: %v", peer, got)
 		}
 	}
-	if !mayEndAttachment([]watch.RoomChange{{}, {Ended: true}}, "p5") {
+	if !mayEndAttachment([]watch.RoomChange{{}, {Ended: true}}, &fsm.Caller{Peer: "p5"}) {
 		t.Error("the end of a session concerns everybody")
 	}
 }

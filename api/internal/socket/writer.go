@@ -23,6 +23,8 @@ type writer struct {
 	out    outbox
 	stream *watch.Stream // nil before hello
 	held   *fsm.View     // that the stream has followed in the present round; nil if it has no session
+
+	finishing bool // see finishWrites
 }
 
 // mailbox is what other goroutines leave for the writer. Socket.mu guards it.
@@ -125,7 +127,7 @@ func (w *writer) writeRound(rnd *round) error {
 	if w.stream != nil {
 		v, now, err := w.stream.FollowDue(len(rnd.items) > 0 || rnd.closeCode != 0)
 		if err != nil {
-			return err
+			return w.finishWrites(rnd.items, err)
 		}
 		if session = now; session != nil {
 			w.held = v
@@ -153,7 +155,7 @@ func (w *writer) writeRound(rnd *round) error {
 	for i := range rnd.items {
 		it := &rnd.items[i]
 		if err := it.send(); err != nil {
-			return err
+			return w.finishWrites(rnd.items[i+1:], err)
 		}
 		if it.send = nil; it.request != nil { // the rest of the round may take long
 			w.k.mail.inbox.AddResults(-it.request.valueBytes)

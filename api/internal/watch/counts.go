@@ -128,6 +128,9 @@ func (s *Stream) sendFinalCounts(final *counts) error {
 	case s.Self != "" && s.Rights != nil:
 		sight.May = fsm.PeerRights(peer, final.policy)
 	}
+	if _, listed := sight.May.ListedIn(final.session); !listed {
+		return nil
+	}
 	for _, t := range s.tallies {
 		if results, counted := final.tallies[t.scope]; counted && t.rev < final.rev {
 			t.rev = final.rev - 1 // an observer goes on with the room, which is empty at that revision

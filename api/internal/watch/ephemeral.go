@@ -103,7 +103,7 @@ func (s *Stream) SendEphemeral(
 	if len(s.earlyPresence) > 0 {
 		es, s.earlyPresence = append(s.earlyPresence, es...), nil
 	}
-	if len(es) == 0 {
+	if len(es) == 0 || s.removedSince(v) {
 		return nil, nil
 	}
 	var few [4][]byte
@@ -114,6 +114,7 @@ func (s *Stream) SendEphemeral(
 		switch {
 		case !here && e.Rev > v.Rev(), here && s.withholdsJoin(session.Peer(e.By.Peer)):
 			early = append(early, e)
+		case e.Rev < s.Rights.memberSince() && e.Message.Topic != presence.Topic: // it was sent while the user was out
 		case here && s.passes(e.Event()) && s.seesPresence(e): // not here: the session has ended, or the sender has left
 			encoded = append(encoded, e.Event().Encoded(encodeEphemeral))
 			s.cause.note(e.By.Peer, e.Size())

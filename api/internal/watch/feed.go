@@ -217,6 +217,9 @@ func (f *feed) advance() {
 			complete = f.index.match(e) && complete
 			f.deltas.earn(e)
 		}
+		for user := range frame.UnlistedUsers() {
+			f.index.note(interest{class: classUser, name: user}, frame.Rev)
+		}
 	}
 	f.index.report(f.mark)
 	if !complete || newPolicy {

@@ -28,7 +28,7 @@ const (
 	classMessage
 	classPeer
 	classSelf // the events of the follower's own peer and locks; they are never delayed
-	classUser // the peers of an observer's user, whose role and ban apply to the observer too
+	classUser // the peers of an observer's user, whose role and ban apply to the observer too, and its member keys
 )
 
 // hasPatterns reports whether followers can select names of the class by a prefix.

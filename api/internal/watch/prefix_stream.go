@@ -139,7 +139,7 @@ func (s *PrefixStream) Step() (more bool, _ error) {
 	if v == nil {
 		return false, nil
 	}
-	if _, no := v.Rights("", &s.by); no != nil {
+	if no := v.RefuseRevoked(s.by.User, s.by.Token); no != nil {
 		return false, accessLost(no)
 	}
 	if v.Cluster() != s.cluster {

@@ -242,6 +242,9 @@ func (s *Stream) Reset(why protocol.Reset) error {
 		return err
 	}
 	s.Rights.shown()
+	if s.Rights.PeerIsGone() { // the cursor skips the frame in which it has left
+		s.Rights.shutOut()
+	}
 	s.Cursor, s.Session, s.resumedAt = v.Rev(), "", 0
 	s.setRing(ring)
 	if session != nil {

@@ -169,7 +169,7 @@ func (s *Stream) Resume(session string, rev uint64) bool {
 		return false
 	}
 	// The watcher's copy has the rights of v. They may be different when the stream first follows a view.
-	if s.Rights.look(v, s.room, live) != nil {
+	if s.Rights.look(v, s.room, live) != nil || s.Rights.memberSince() > rev {
 		return false
 	}
 	s.Session, s.Cursor, s.presenceDue, s.resumedAt = session, rev, true, rev
@@ -201,14 +201,15 @@ func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
 	for resets := 0; ; resets++ {
 		v, session, ring := s.View()
 		s.updatePeer(session)
-		if err := s.Rights.look(v, s.room, session); err != nil {
-			return nil, nil, err
+		why, err := s.checkAccess(v, session, ring)
+		if err == nil {
+			err = s.sendChangedHints()
 		}
-		if err := s.sendChangedHints(); err != nil {
-			return nil, nil, err
+		var next stretch
+		if why == "" && err == nil {
+			next = s.skip(v, all || s.cannotWait(ring))
+			why, err = s.sendStretch(v, session, ring, next)
 		}
-		next := s.skip(v, all || s.cannotWait(ring))
-		why, err := s.sendStretch(v, session, ring, next)
 		switch {
 		case err != nil:
 			return nil, nil, err

@@ -29,6 +29,10 @@ type watcherRights struct {
 	hinted      *fsm.Rights   // the watcher has the hints of these rights; nil if it gets none
 
 	since, policiesRev uint64 // the revision from which now is unchanged; the PoliciesRev of its view
+
+	listed bool        // the member keys that now needs have existed since the stream's cursor
+	out    bool        // the watcher sees nothing of further frames, until it gets a snapshot
+	lost   *AccessLost // the user is no longer a member, and has been sent the events before that
 }
 
 // AccessLost is the error of a stream whose watcher may not watch any more.
@@ -58,10 +62,13 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	w.gone = w.by.Kind == fsm.CallerPeer && (session == nil || session.Peer(w.by.Peer) == nil)
 	if w.gone && w.started {
 		w.now.May = fsm.NoRights() // but the events until its end are still for the peer
+		if no := v.RefuseRevoked(w.at.May.Who.User, w.at.May.Token()); no != nil {
+			return accessLost(no)
+		}
 		return nil
 	}
 	may, no := v.Rights(room, &w.by)
-	if no != nil {
+	if no != nil && (!no.IsNotAMember() || !w.started) {
 		return accessLost(no)
 	}
 	isUser := may.Who.Role != access.Server && may.Who.Role != access.Operator
@@ -72,9 +79,12 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 		!maps.Equal(was.Vars, may.Who.Vars) {
 		w.since, w.policiesRev = v.Rev(), v.PoliciesRev()
 	}
-	w.now = service.Sight{May: may, Self: w.by.Peer}
+	w.now, w.since = service.Sight{May: may, Self: w.by.Peer}, max(w.since, may.MemberSince())
 	if err := service.Observe(&w.now); err != nil {
 		no, _ := errors.AsType[*fsm.Refusal](err)
+		return accessLost(no)
+	}
+	if no != nil { // last, because only a former member is still sent the events before the refusal
 		return accessLost(no)
 	}
 	if !w.started {
@@ -83,12 +93,20 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	return nil
 }
 
+// memberSince is fsm.Rights.MemberSince, as of the latest view.
+func (w *watcherRights) memberSince() uint64 {
+	if w == nil {
+		return 0
+	}
+	return w.now.May.MemberSince()
+}
+
 // PeerIsGone reports whether the watcher was a peer that is gone.
 func (w *watcherRights) PeerIsGone() bool { return w != nil && w.gone }
 
 // reach takes the rights as of a frame.
 func (w *watcherRights) reach(f *fsm.Frame) {
-	if w == nil || !w.at.May.Bound() {
+	if w == nil || w.out || !w.at.May.Bound() {
 		return
 	}
 	same := w.at.May.IsUnder(f.Policy)
@@ -101,11 +119,18 @@ func (w *watcherRights) reach(f *fsm.Frame) {
 			same = false
 		}
 	}
-	if !same {
+	switch {
+	case same:
+	case may.NeedsOnlyKeysOf(&w.at.May), w.listed && may.NeedsOnlyKeysOf(&w.now.May):
 		w.at.May = may
 		w.moved = w.moved || !may.SeesOwnAlike(&w.had.May)
+	default: // nothing tells whether the user had the member key that this role or policy needs
+		w.shutOut()
 	}
 }
+
+// shutOut hides all further frames from the watcher.
+func (w *watcherRights) shutOut() { w.at.May, w.out, w.moved = fsm.NoRights(), true, true }
 
 // mayChange reports whether the rights may change in the frames after a revision and up to v. p is the watcher's peer.
 func (w *watcherRights) mayChange(v *fsm.View, p *fsm.Peer, rev uint64) bool {
@@ -132,7 +157,7 @@ func (w *watcherRights) untilChange(frames []*fsm.Frame) (n int, changes bool) {
 
 // sees reports whether the watcher may see an event of the last frame, or its own part of it.
 func (w *watcherRights) sees(e *fsm.Event) bool {
-	return w == nil || w.at.SeesEvent(e) || w.at.OwnEvent(e) != nil
+	return w == nil || !w.out && (w.at.SeesEvent(e) || w.at.OwnEvent(e) != nil)
 }
 
 // ownPart returns the encoding of an event of the last frame of which the watcher sees only its own part, otherwise nil.
@@ -160,7 +185,7 @@ func (w *watcherRights) changed() bool {
 // shown notes that the watcher has all that it may see as of the latest view.
 func (w *watcherRights) shown() {
 	if w != nil && !w.gone {
-		w.at, w.had, w.moved = w.now, w.now, false
+		w.at, w.had, w.moved, w.out = w.now, w.now, false, false
 	}
 }
 
