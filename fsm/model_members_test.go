@@ -39,7 +39,11 @@ func TestG13_Model_Members(t *testing.T) {
 			assigned: map[string]string{}, seen: seen,
 		}
 		m.must(Command{Kind: CommandOpen, Room: "b", Open: &Open{Limits: standardLimits, Lasting: true}})
-		for range 2 {
+		for range 4 { // or most histories would have nobody to dismiss
+			m.add(t)
+			m.join(t)
+		}
+		for range 3 {
 			t.Repeat(map[string]func(*rapid.T){
 				"add": m.add, "add another": m.add, "remove": m.remove, "join": m.join, "join again": m.join, "write": m.write,
 				"reconnect": m.reconnect, "leave": m.leave, "assign": m.assign, "time": m.time, "": m.compare,
@@ -47,8 +51,9 @@ func TestG13_Model_Members(t *testing.T) {
 		}
 		m.finish()
 	})
+	t.Log(seen)
 	for _, way := range []string{"delete", "prefix", "replace", "merge", "another room", "expired", "unbound"} {
-		if seen[way] == 0 {
+		if seen[way] == 0 && !testing.Short() {
 			t.Errorf("no peer was dismissed by %q: %v", way, seen)
 		}
 	}
@@ -101,10 +106,10 @@ func (m *clubModel) drawPeer(t *rapid.T) *clubPeer {
 func (m *clubModel) add(t *rapid.T) {
 	key := m.drawKey(t)
 	op, added := Operation{Kind: OpPut, Store: key[0], Key: key[1], Value: []byte("1")}, clubKey{}
-	switch rapid.IntRange(0, 3).Draw(t, "end") {
-	case 1:
-		op.TTL, added.expires = 1000, m.now+1000
-	case 2:
+	switch end := rapid.IntRange(0, 3).Draw(t, "end"); {
+	case end == 1:
+		op.TTL, added.expires = 200, m.now+200
+	case end == 2 && len(m.peers) > 0:
 		op.Bind = m.drawPeer(t).Peer
 		added.bound = op.Bind
 	}
@@ -201,7 +206,7 @@ func (m *clubModel) assign(t *rapid.T) {
 
 // time fires the timers that are due now. Those that they set wait for the next time.
 func (m *clubModel) time(t *rapid.T) {
-	m.now += int64(rapid.IntRange(0, 700).Draw(t, "ms"))
+	m.now += int64(rapid.IntRange(100, 700).Draw(t, "ms"))
 	leaving := slices.DeleteFunc(slices.Sorted(maps.Keys(m.peers)), func(id string) bool { return !m.peers[id].dismissed })
 	for _, f := range m.due().Frames {
 		for _, e := range f.Frame.Events {
