@@ -306,7 +306,11 @@ class Transport(abc.ABC):
                 if write and own:
                     batch = self._batch_for(write, turn, own)
                     server, moves = batch.server if batch else self._server, self._moves
-                if call.needs_key and KEY not in headers:
+                if wait and previous and isinstance(body, dict):
+                    # A new request is as safe as a repeat: its owner gets the same grant, or the same place in line.
+                    wait = max(0.001, until - now())
+                    data, headers = dumps(body | {"wait_ms": round(wait * 1000)}).encode(), headers | call.next_key()
+                elif call.needs_key and KEY not in headers:
                     headers |= call.next_key()
                 signed = headers | naming_guards(headers) | bearer(token)
                 call.token, call.may_be_applied = token, True
@@ -369,10 +373,6 @@ class Transport(abc.ABC):
             if now() + pause + min(call.timeout / 10, 0.5) >= begun + retry_for:
                 break
             await self._rest(call, pause)
-            if wait and call.needs_key and isinstance(body, dict):
-                # A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
-                wait = max(0.001, until - now())
-                data, headers = dumps(body | {"wait_ms": round(wait * 1000)}).encode(), headers | call.next_key()
         if turn in _MISSED_TURNS:
             raise verdict(_missed_turn(turn, previous), unsure)
         message = f"no success within {retry_for:g} s: {error.message}"
