@@ -39,7 +39,7 @@ export type RoomUpdate =
       rev: number
       entries: Entry<any>[]
       peers: Peer[]
-      locks: Lock[]
+      locks: NamedLock[]
       reset?: string
     }
   | { type: 'events'; room: string; session: string; rev: number; events: RoomEvent[] }
@@ -47,11 +47,13 @@ export type RoomUpdate =
   | { type: 'synced'; rev: number }
   | { type: 'missed' }
 
+type NamedLock = Lock & { store: string; key: string }
+
 interface Page {
   session: string | null
   stores: Record<string, Entry[]>
   peers: Peer[]
-  locks: Lock[]
+  locks: NamedLock[]
 }
 
 /** A frame of `GET /v1/events`. */
@@ -84,12 +86,18 @@ export function watchRooms(transport: Transport, prefix: RoomPrefix, options?: W
   const { signal, ...filter } = options ?? {}
   if (signal !== undefined && typeof signal?.aborted !== 'boolean') throw badRequest('signal: must be an AbortSignal')
   const { pattern, query } = selection(prefix, filter)
-  return new RoomsWatch(transport, pattern, `/v1/events?${query}`, signal).updates()
+  return new EventWatch(transport, pattern, `/v1/events?${query}`, new Sessions(), signal).updates()
+}
+
+/** Turns the frames of a stream into what its watch yields. */
+export interface FrameReader<F, Update> {
+  /** A new connection has begun. */
+  forgetPages(): void
+  receive(frame: F): Iterable<Update>
 }
 
 /** Follows one stream after another, each from the last id of the one before. */
-class RoomsWatch {
-  private readonly copy = new Sessions()
+export class EventWatch<F extends { events?: unknown }, Update> {
   private lastId?: string
   private failures = 0
   private unreadable = 0
@@ -102,10 +110,11 @@ class RoomsWatch {
     private readonly transport: Transport,
     private readonly pattern: string,
     private readonly path: string,
+    private readonly copy: FrameReader<F, Update>,
     private readonly signal = new AbortController().signal,
   ) {}
 
-  async *updates(): AsyncGenerator<RoomUpdate, void, undefined> {
+  async *updates(): AsyncGenerator<Update, void, undefined> {
     try {
       yield* this.followAll()
     } finally {
@@ -113,7 +122,7 @@ class RoomsWatch {
     }
   }
 
-  private async *followAll(): AsyncGenerator<RoomUpdate, void, undefined> {
+  private async *followAll(): AsyncGenerator<Update, void, undefined> {
     const { servers, options } = this.transport
     const age = stopwatch()
     let wasRefused = false
@@ -150,7 +159,7 @@ class RoomsWatch {
   }
 
   /** Yields the updates of one connection, and returns why it has ended. */
-  private async *follow(server: string): AsyncGenerator<RoomUpdate, ConclaveError, undefined> {
+  private async *follow(server: string): AsyncGenerator<Update, ConclaveError, undefined> {
     const headers = await this.headers()
     if (headers instanceof ConclaveError) return headers
     const send = senderFor(this.transport.options.fetch, server)
@@ -170,13 +179,13 @@ class RoomsWatch {
       }
       if (!response.body) return badRequest('fetch: its response has no body to read events from')
       this.copy.forgetPages()
-      let id: string | undefined
+      let id = this.lastId // not all frames have one
       for await (const lines of linesOf(response)) {
         clearTimeout(timer) // the loop's body may take any time
         for (const line of lines) {
           if (line.startsWith('id: ')) id = line.slice('id: '.length)
           if (!line.startsWith('data: ')) continue
-          const frame = parseJSON(line.slice('data: '.length)) as unknown as Frame
+          const frame = parseJSON(line.slice('data: '.length)) as unknown as F
           this.lastId = id
           this.failures = 0
           this.hasOutwaitedRevocation = false

@@ -1,8 +1,9 @@
-"""The connections of a watch of many rooms. Each resumes at the last id of the one before."""
+"""The connections of a stream of events. Each resumes at the last id of the one before."""
 
 import asyncio
 import contextlib
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Iterable
+from typing import Protocol
 
 import aiohttp
 from yarl import URL
@@ -29,17 +30,25 @@ class _SilenceError(ConclaveError):
     """A stream has stalled. That is an outage already, however promptly the watch resumes."""
 
 
-class RoomsWatch:
-    def __init__(self, transport: AsyncTransport, query: str) -> None:
-        self._transport, self._path = transport, f"/v1/events?{query}"
-        self._sessions = Sessions()
+class FrameReader[T](Protocol):
+    """Turns the frames of a stream into what its watch yields."""
+
+    def forget_pages(self) -> None:
+        """Note that a new connection has begun."""
+
+    def receive(self, frame: Object) -> Iterable[T]: ...
+
+
+class EventWatch[T]:
+    def __init__(self, transport: AsyncTransport, path: str, reader: FrameReader[T]) -> None:
+        self._transport, self._path, self._reader = transport, path, reader
         self._last_id: str | None = None
         self._failures = self._unreadable = 0
         # From the end of a stream to the next frame: the latest failure, and the timer that logs it.
         self._cause = ""
         self._outage: asyncio.TimerHandle | None = None
 
-    async def updates(self) -> AsyncGenerator[RoomUpdate]:
+    async def updates(self) -> AsyncGenerator[T]:
         try:
             async with contextlib.aclosing(self._follow_all()) as updates:
                 async for update in updates:
@@ -47,7 +56,7 @@ class RoomsWatch:
         finally:
             self._end_outage()
 
-    async def _follow_all(self) -> AsyncGenerator[RoomUpdate]:
+    async def _follow_all(self) -> AsyncGenerator[T]:
         transport, begun, chances = self._transport, now(), Chances()
         while True:
             server, moves = transport._server, transport._moves
@@ -56,7 +65,7 @@ class RoomsWatch:
                     async for frame in frames:
                         chances.restore()
                         self._end_outage()
-                        for update in self._sessions.receive(frame):
+                        for update in self._reader.receive(frame):
                             yield update
                 error = ConclaveError("unavailable", f"{server} has ended the stream", "safe")
             except ConclaveError as failure:
@@ -102,8 +111,8 @@ class RoomsWatch:
                 with contextlib.closing(await asyncio.wait_for(request, _RESPONSE_TIMEOUT)) as response:
                     if response.content_type != EVENT_STREAM:
                         raise _refusal(server, response, await response.read())
-                    self._sessions.forget_pages()
-                    lines, event_id = Lines(), None
+                    self._reader.forget_pages()
+                    lines, event_id = Lines(), self._last_id  # not all frames have one
                     async for chunk in response.content.iter_any():
                         for line in lines.feed(chunk):
                             if line.startswith(b"id: "):
@@ -129,6 +138,11 @@ class RoomsWatch:
         if "events" in frame:
             self._unreadable = 0
         return frame
+
+
+class RoomsWatch(EventWatch[RoomUpdate]):
+    def __init__(self, transport: AsyncTransport, query: str) -> None:
+        super().__init__(transport, f"/v1/events?{query}", Sessions())
 
 
 def _refusal(server: str, response: aiohttp.ClientResponse, content: bytes) -> ConclaveError:
