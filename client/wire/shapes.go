@@ -50,14 +50,16 @@ type Holder struct {
 	ExpiresInMs *int64          `json:"expires_in_ms,omitempty"`
 	TTLMs       int64           `json:"ttl_ms,omitempty"` // with ?who=true
 	DelayMs     int64           `json:"delay_ms,omitempty"`
+	Passive     bool            `json:"passive,omitempty"` // the grant does not keep its room alive
 	Data        json.RawMessage `json:"data,omitempty"`
 	Who
 }
 
 // Waiter is one owner in the queue of a lock.
 type Waiter struct {
-	Owner string `json:"owner"`
-	Since string `json:"since"`
+	Owner   string `json:"owner"`
+	Since   string `json:"since"`
+	Passive bool   `json:"passive,omitempty"`
 	Who
 }
 

@@ -177,6 +177,7 @@ func appendLockOf(
 		if h.Delay > 0 {
 			b = AppendNumber(b, "delay_ms", uint64(h.Delay))
 		}
+		b = appendPassive(b, h.Passive)
 		if h.Data != nil {
 			b = AppendRaw(b, "data", h.Data)
 		}
@@ -191,6 +192,7 @@ func appendLockOf(
 		b, sep = append(b, sep...), ","
 		b = AppendString(append(b, `{"owner":`...), sess.ShowOwner(w.Owner))
 		b = AppendTime(AppendName(b, "since"), w.Since)
+		b = appendPassive(b, w.Passive)
 		if who {
 			b = appendWho(b, sess, w.Owner, w.Address)
 		}
@@ -203,6 +205,13 @@ func appendLockOf(
 		}
 	}
 	return append(b, '}')
+}
+
+func appendPassive(b []byte, isPassive bool) []byte {
+	if !isPassive {
+		return b
+	}
+	return append(b, `,"passive":true`...)
 }
 
 // AppendEvent appends an event. Every watcher that may see it gets these bytes.

@@ -53,13 +53,20 @@ func (r *Records) Refused(v *fsm.View, c *fsm.Command, err error) {
 		r.waiting.Add(-size)
 		e := protocol.WireError(err)
 		room := cmp.Or(detailOf(e, "room"), c.Room) // whoever may inspect one room must not learn the keys of another
-		if w := describe(v, room, c, e); w.Do != "" {
+		if w := describe(v, room, c, e); w.Do != "" && !isLostRace(c, e) {
 			w.Node = r.node
 			r.noteRefusal(strings.Clone(room), &refusal{w, at, 1, strings.Clone(c.Caller.Address)})
 		}
 	}) {
 		r.waiting.Add(-size)
 	}
+}
+
+// isLostRace reports whether a request for a passive lock has come too late. Replicas that share rooms cause these all
+// the time, and they would displace the refusals that matter.
+func isLostRace(c *fsm.Command, e *wire.Error) bool {
+	isLate := e.Code == wire.Locked || e.Code == wire.NoSession || e.Code == wire.SessionEnded
+	return isLate && c.Acquire != nil && c.Acquire.Lock.Passive
 }
 
 func (r *Records) noteRefusal(room string, added *refusal) {

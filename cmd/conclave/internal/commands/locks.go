@@ -85,13 +85,20 @@ func printLocks(w io.Writer, locks []wire.Lock) {
 			if h.ExpiresInMs != nil {
 				until = in(*h.ExpiresInMs)
 			}
-			line("holds", h.Owner, h.Who, h.Since, until, h.Fence, cli.Cell(shorten(h.Data)))
+			line(lockState("holds", h.Passive), h.Owner, h.Who, h.Since, until, h.Fence, cli.Cell(shorten(h.Data)))
 		}
 		if len(l.Holders) == 0 {
 			line("delayed", "-", wire.Who{}, "-", known(l.DelayEndsInMs > 0, in(l.DelayEndsInMs)), "-", "-")
 		}
 		for _, waiter := range l.Queue {
-			line("waits", waiter.Owner, waiter.Who, waiter.Since, "-", "-", "-")
+			line(lockState("waits", waiter.Passive), waiter.Owner, waiter.Who, waiter.Since, "-", "-", "-")
 		}
 	}
+}
+
+func lockState(state string, isPassive bool) string {
+	if isPassive {
+		return state + ",passive"
+	}
+	return state
 }
