@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -23,6 +24,7 @@ type Fenced struct {
 	joined *Room // nil over HTTP
 	h      *HTTP
 	given  requestOptions // the options of Fenced.Room
+	tenure *tenure        // nil unless ServeRooms has taken the outermost lock
 }
 
 // Fenced returns a handle whose writes depend on a lock that this Room has taken. With any other lock, they fail
@@ -107,7 +109,8 @@ func (f *Fenced) Send(ctx context.Context, topic string, data any, opts ...SendO
 		if err := f.checkHTTP("Send"); err != nil {
 			return 0, err
 		}
-		return f.h.Send(ctx, f.room, topic, data, slices.Concat([]SendOption{f.option()}, opts)...)
+		rev, err := f.h.Send(ctx, f.room, topic, data, slices.Concat([]SendOption{f.option()}, opts)...)
+		return rev, f.noted(err)
 	}
 	m, err := newMessage(topic, data, opts)
 	if err != nil {
@@ -162,7 +165,8 @@ func (f *Fenced) under(txn txnFunc) txnFunc {
 				f.addFences(&ops[i])
 			}
 		}
-		return txn(ctx, t)
+		result, err := txn(ctx, t)
+		return result, f.noted(err)
 	}
 }
 
@@ -179,7 +183,16 @@ func (f *Fenced) write(ctx context.Context, op operation, opts []WriteOption) (*
 	}
 	addFences := writeFunc(func(c *change) error { f.addFences(&c.Op); return nil })
 	all := slices.Concat([]WriteOption{f.option(), LockOwner(f.lock.owner)}, opts, []WriteOption{addFences})
-	return f.h.write(ctx, f.room, op, all)
+	result, err := f.h.write(ctx, f.room, op, all)
+	return result, f.noted(err)
+}
+
+// noted returns the error of a change, once a handler of ServeRooms has learned what it says about its lock.
+func (f *Fenced) noted(err error) error {
+	if f.tenure != nil && errors.Is(err, ErrStaleFence) {
+		f.tenure.noteStaleFence(err)
+	}
+	return err
 }
 
 // locks returns those on which the handle's changes depend.
@@ -205,7 +218,7 @@ func (f *Fenced) checkHeld() error {
 	}
 	for _, l := range f.locks() {
 		if err := l.Err(); err != nil {
-			return lostError(l, err)
+			return f.noted(lostError(l, err))
 		}
 	}
 	return nil

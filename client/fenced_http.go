@@ -68,15 +68,21 @@ func (f *Fenced) EnsureRoom(ctx context.Context, opts ...OpenOption) (_ *RoomInf
 		return nil, false, err
 	}
 	fenced := openFunc(func(o *opening) { o.request = f.options() })
-	return f.h.EnsureRoom(ctx, f.room, slices.Concat([]OpenOption{fenced}, opts)...)
+	info, opened, err := f.h.EnsureRoom(ctx, f.room, slices.Concat([]OpenOption{fenced}, opts)...)
+	return info, opened, f.noted(err)
 }
 
-// EndRoom ends the room's session, and with it the room's locks.
+// EndRoom ends the room's session, and with it the room's locks. A handler of ServeRooms that ends its own room then has
+// 30 s before its context ends.
 func (f *Fenced) EndRoom(ctx context.Context, opts ...RequestOption) error {
 	if err := f.checkHTTP("EndRoom"); err != nil {
 		return err
 	}
-	return f.h.EndRoom(ctx, f.room, f.before(opts)...)
+	end := func() error { return f.h.EndRoom(ctx, f.room, f.before(opts)...) }
+	if f.tenure != nil && f.room == f.tenure.room {
+		return f.noted(f.tenure.endRoom(end))
+	}
+	return f.noted(end())
 }
 
 // SetPeer changes the name, ref or data of a peer.
@@ -84,7 +90,7 @@ func (f *Fenced) SetPeer(ctx context.Context, peer string, to Self, opts ...Requ
 	if err := f.checkHTTP("SetPeer"); err != nil {
 		return err
 	}
-	return f.h.SetPeer(ctx, f.room, peer, to, f.before(opts)...)
+	return f.noted(f.h.SetPeer(ctx, f.room, peer, to, f.before(opts)...))
 }
 
 // SetRole changes the role of a peer.
@@ -92,7 +98,7 @@ func (f *Fenced) SetRole(ctx context.Context, peer, role string, opts ...Request
 	if err := f.checkHTTP("SetRole"); err != nil {
 		return err
 	}
-	return f.h.SetRole(ctx, f.room, peer, role, f.before(opts)...)
+	return f.noted(f.h.SetRole(ctx, f.room, peer, role, f.before(opts)...))
 }
 
 // RemovePeer removes a peer, and bans its user.
@@ -100,7 +106,7 @@ func (f *Fenced) RemovePeer(ctx context.Context, peer string) error {
 	if err := f.checkHTTP("RemovePeer"); err != nil {
 		return err
 	}
-	return f.h.removePeer(ctx, f.room, peer, true, f.options())
+	return f.noted(f.h.removePeer(ctx, f.room, peer, true, f.options()))
 }
 
 // DisconnectPeer removes a peer without banning its user.
@@ -108,7 +114,7 @@ func (f *Fenced) DisconnectPeer(ctx context.Context, peer string) error {
 	if err := f.checkHTTP("DisconnectPeer"); err != nil {
 		return err
 	}
-	return f.h.removePeer(ctx, f.room, peer, false, f.options())
+	return f.noted(f.h.removePeer(ctx, f.room, peer, false, f.options()))
 }
 
 // Bar bans a user.
@@ -116,7 +122,7 @@ func (f *Fenced) Bar(ctx context.Context, user string) error {
 	if err := f.checkHTTP("Bar"); err != nil {
 		return err
 	}
-	return f.h.changeBan(ctx, http.MethodPut, f.room, user, f.options())
+	return f.noted(f.h.changeBan(ctx, http.MethodPut, f.room, user, f.options()))
 }
 
 // Unbar lifts the ban of a user.
@@ -124,7 +130,7 @@ func (f *Fenced) Unbar(ctx context.Context, user string) error {
 	if err := f.checkHTTP("Unbar"); err != nil {
 		return err
 	}
-	return f.h.changeBan(ctx, http.MethodDelete, f.room, user, f.options())
+	return f.noted(f.h.changeBan(ctx, http.MethodDelete, f.room, user, f.options()))
 }
 
 // Break takes a lock away from its holders.
@@ -132,7 +138,7 @@ func (f *Fenced) Break(ctx context.Context, key string, in ...StoreOption) error
 	if err := f.checkHTTP("Break"); err != nil {
 		return err
 	}
-	return f.h.breakLock(ctx, f.room, key, nil, in, f.options())
+	return f.noted(f.h.breakLock(ctx, f.room, key, nil, in, f.options()))
 }
 
 // BreakFence ends the grant with this fence.
@@ -140,7 +146,7 @@ func (f *Fenced) BreakFence(ctx context.Context, key string, fence uint64, in ..
 	if err := f.checkHTTP("BreakFence"); err != nil {
 		return err
 	}
-	return f.h.breakLock(ctx, f.room, key, &fence, in, f.options())
+	return f.noted(f.h.breakLock(ctx, f.room, key, &fence, in, f.options()))
 }
 
 // TakeLock is HTTP.Lock. The request depends on the handle's lock, but the new lock outlasts that.
@@ -148,7 +154,8 @@ func (f *Fenced) TakeLock(ctx context.Context, key string, opts ...LockOption) (
 	if err := f.checkHTTP("TakeLock"); err != nil {
 		return nil, err
 	}
-	return f.h.Lock(ctx, f.room, key, f.beforeLock(opts)...)
+	l, err := f.h.Lock(ctx, f.room, key, f.beforeLock(opts)...)
+	return l, f.noted(err)
 }
 
 // TryLock is TakeLock without a wait.
@@ -156,7 +163,8 @@ func (f *Fenced) TryLock(ctx context.Context, key string, opts ...LockOption) (*
 	if err := f.checkHTTP("TryLock"); err != nil {
 		return nil, err
 	}
-	return f.h.TryLock(ctx, f.room, key, f.beforeLock(opts)...)
+	l, err := f.h.TryLock(ctx, f.room, key, f.beforeLock(opts)...)
+	return l, f.noted(err)
 }
 
 // Acquire is TakeLock without renewals.
@@ -164,7 +172,8 @@ func (f *Fenced) Acquire(ctx context.Context, key string, opts ...LockOption) (*
 	if err := f.checkHTTP("Acquire"); err != nil {
 		return nil, err
 	}
-	return f.h.Acquire(ctx, f.room, key, f.beforeLock(opts)...)
+	grant, err := f.h.Acquire(ctx, f.room, key, f.beforeLock(opts)...)
+	return grant, f.noted(err)
 }
 
 // WithLock takes a lock as TakeLock does, calls work and releases the lock. The context of work also ends if the
@@ -175,7 +184,7 @@ func (f *Fenced) WithLock(
 	if err := f.checkHTTP("WithLock"); err != nil {
 		return err
 	}
-	return f.h.WithLock(ctx, f.room, key, func(ctx context.Context, l *Lock) error {
+	return f.noted(f.h.WithLock(ctx, f.room, key, func(ctx context.Context, l *Lock) error {
 		if err := f.checkHeld(); err != nil {
 			return err
 		}
@@ -189,7 +198,7 @@ func (f *Fenced) WithLock(
 			return errors.Join(lost, err)
 		}
 		return err
-	}, f.beforeLock(opts)...)
+	}, f.beforeLock(opts)...))
 }
 
 // WithFencedLock is WithLock for work whose changes depend on both locks. They have one owner, because a write can name

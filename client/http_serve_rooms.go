@@ -3,49 +3,68 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
+	"crypto/rand"
 	"log/slog"
-	"runtime/debug"
 	"strings"
-	"sync"
 	"time"
 
 	"conclave/client/wire"
 )
 
 const (
-	// ownerTTL is how long a room waits for a replica that has died.
-	ownerTTL = 3 * time.Second
-	// maxAsking limits the requests for locks in flight. Hundreds at once would delay the renewals of the held ones, and
-	// most would go to rooms that another replica has just taken.
-	maxAsking = 16
+	// defaultOwnerTTL outlasts the slowest election: a lock is renewed after a third of it, and trusted for nine tenths.
+	defaultOwnerTTL = 7 * time.Second
+	maxReplicaName  = 128 // bytes
 )
 
-// RoomHandler serves a room, and makes all its changes through held. It must return when ctx ends.
+// RoomHandler serves a room, and makes all its changes through held. It must return when ctx ends. By then,
+// held.Lock().Err() says whether the room has ended or the lock was lost, and is nil after a cancellation.
 type RoomHandler func(ctx context.Context, room string, held *Fenced) error
 
 // ServeOptions are the settings of ServeRooms.
 type ServeOptions struct {
 	// Capacity is the maximum number of rooms that this replica serves at once. It must be at least 1.
 	Capacity int
-	// Key is the key of the lock in each room; "" means "owner".
+	// Key is the key of the lock in each room; "" means "owner". Nobody else can write it while the room is served.
 	Key string
+	// When makes the replica take only rooms in which these keys of the default store have these values, as in a
+	// policy's while: up to 8 keys, and no objects or lists. nil also matches an absent key. It stops no running handler.
+	When map[string]any
+	// TTL is the lease of each lock, from 1 s to 24 h; 0 means 7 s. With a shorter one, a dead replica is replaced
+	// sooner, and a shorter outage of the cluster stops handlers.
+	TTL time.Duration
+	// Name identifies this replica in the data of its locks, which guests can read. It has at most 128 bytes; "" means a
+	// random id. The replica logs it at its start.
+	Name string
+	// OnLoad is called with the first load, and after each change. The calls come one after another, and skip the loads
+	// that have passed meanwhile.
+	OnLoad func(Load)
 	// Drain, once it is closed, makes the replica take no more rooms. ServeRooms returns nil when the handlers that are
 	// running have finished.
 	Drain <-chan struct{}
 }
 
+// Load is what a fleet of replicas can scale by.
+type Load struct {
+	Serving int // the rooms whose handlers run in this replica
+	Waiting int // the rooms that no replica serves, so all replicas report about the same number
+}
+
 // ServeRooms shares the live rooms whose names begin with prefix among all replicas that call it. Each room has one
-// handler, which runs under a Passive lock. If a replica dies or pauses, one with space takes over within 5 s.
+// handler, which runs under a Passive lock. If a replica dies or pauses, one with space takes over within the TTL and
+// 2 s. ServeRooms never ends a room: a handler does that with Fenced.EndRoom, and then has 30 s to finish.
 //
-// A handler's context ends when its room ends, its lock is lost, or ctx ends. A handler that returns or panics before
-// that passes the room on, and this replica waits for 1 to 30 s before it takes that room again. Errors go to
-// Config.Logger, or without one to slog.Default. ServeRooms never ends a room: a handler does that with Fenced.EndRoom.
+// A handler's context ends when somebody else ends its room, its lock is lost, or ctx ends. A handler that returns or
+// panics before that passes the room on, and this replica waits for 1 to 30 s before it takes that room again. Errors,
+// and whatever keeps a room from being served for 10 s, go to Config.Logger, or without one to slog.Default.
 //
-// Unless it is drained, it runs until ctx ends, the client is closed or a server refuses its watch, and returns that
-// error. All handlers have returned by then, and unless the client was closed, their locks are released.
+// Unless it is drained, it runs until ctx ends, the client is closed, a server refuses its watch, or the cluster lacks
+// the rules for passive locks, and returns that error. All handlers have returned by then, and unless the client was
+// closed, their locks are released.
 func (h *HTTP) ServeRooms(ctx context.Context, prefix string, handler RoomHandler, opts ServeOptions) error {
+	opts.Key, opts.TTL = cmp.Or(opts.Key, "owner"), cmp.Or(opts.TTL, defaultOwnerTTL)
+	opts.Name = cmp.Or(opts.Name, strings.ToLower(rand.Text()[:8]))
+	when, err := newRoomCondition(opts.When)
 	switch {
 	case prefix == "":
 		return wire.Errorf(wire.BadRequest, "the prefix of the rooms is empty")
@@ -55,128 +74,15 @@ func (h *HTTP) ServeRooms(ctx context.Context, prefix string, handler RoomHandle
 		return wire.Errorf(wire.BadRequest, "Capacity must be at least 1, not %d", opts.Capacity)
 	case strings.Contains(opts.Key, "*"):
 		return wire.Errorf(wire.BadRequest, `Key must not have a "*"`)
+	case opts.TTL < time.Second || opts.TTL > 24*time.Hour:
+		return wire.Errorf(wire.BadRequest, "TTL must be from 1s to 24h, not %v", opts.TTL)
+	case len(opts.Name) > maxReplicaName:
+		return wire.Errorf(wire.BadRequest, "Name must have at most %d bytes, not %d", maxReplicaName, len(opts.Name))
+	case err != nil:
+		return err
 	}
-	opts.Key = cmp.Or(opts.Key, "owner")
-	r := &replica{h: h, handler: handler, opts: opts, log: cmp.Or(h.cfg.Logger, slog.Default())}
-	r.rooms = &vacancies{sessions: map[string]*sharedRoom{}}
+	log := cmp.Or(h.cfg.Logger, slog.Default()).With("replica", opts.Name)
+	log.Info("serving rooms", "prefix", prefix)
+	r := &replica{h: h, handler: handler, opts: opts, when: when, log: log}
 	return r.run(ctx, prefix)
-}
-
-// replica is one call of ServeRooms (O1 to O4 of writing-a-client.md).
-type replica struct {
-	h       *HTTP
-	handler RoomHandler
-	opts    ServeOptions
-	log     *slog.Logger
-	turns   sync.WaitGroup // the calls of serve, which begin only under mu
-
-	mu      sync.Mutex
-	rooms   *vacancies // guarded by mu
-	serving int        // the rooms whose lock this replica holds or asks for; guarded by mu
-	asking  int        // the requests for locks in flight; guarded by mu
-}
-
-func (r *replica) run(ctx context.Context, prefix string) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer context.AfterFunc(r.h.ctx, func() { cancel(ErrClosed) })()
-	var watch sync.WaitGroup
-	watch.Go(func() {
-		for u, err := range r.h.WatchRooms(ctx, prefix, Keys(r.opts.Key)) {
-			if err != nil {
-				cancel(err)
-				return
-			}
-			r.update(ctx, func() { r.rooms.note(u) })
-		}
-	})
-	select {
-	case <-ctx.Done():
-	case <-r.opts.Drain:
-	}
-	r.update(ctx, func() {}) // waits for an update that may still be starting turns
-	r.turns.Wait()
-	err := context.Cause(ctx)
-	cancel(nil)
-	watch.Wait()
-	r.update(ctx, r.rooms.endPauses)
-	return err
-}
-
-// update makes a change under mu, and then asks for vacant rooms while there is space.
-func (r *replica) update(ctx context.Context, change func()) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	change()
-	for len(r.rooms.vacant) > 0 && r.serving < r.opts.Capacity && r.asking < maxAsking && r.takesRooms(ctx) {
-		turn, stop := context.WithCancelCause(ctx)
-		room := r.rooms.take(stop)
-		r.serving++
-		r.asking++
-		r.turns.Go(func() {
-			defer stop(nil)
-			r.serve(ctx, turn, room)
-		})
-	}
-}
-
-func (r *replica) takesRooms(ctx context.Context) bool {
-	select {
-	case <-r.opts.Drain:
-		return false
-	default:
-		return ctx.Err() == nil
-	}
-}
-
-// serve runs the handler under the room's lock, unless another replica was faster. turn ends with ctx or the room.
-func (r *replica) serve(ctx, turn context.Context, room *sharedRoom) {
-	outcome := turnRefused
-	defer r.update(ctx, func() { // also after runtime.Goexit
-		r.serving--
-		if outcome == turnRefused {
-			r.asking--
-		}
-		r.rooms.giveBack(room, outcome, func(change func()) { r.update(ctx, change) })
-	})
-	err := r.h.WithFencedLock(turn, room.name, r.opts.Key, func(locked context.Context, held *Fenced) error {
-		outcome = turnStopped
-		r.update(ctx, func() { r.asking-- })
-		if r.takesRooms(locked) {
-			outcome = turnPassed // unless the handler returns
-			outcome = r.handle(locked, room.name, held)
-		}
-		return nil
-	}, Passive(), InSession(room.session), TTL(ownerTTL), Wait(0))
-	isExpected := errors.Is(err, ErrLocked) || errors.Is(err, ErrNoSession) || errors.Is(err, ErrSessionEnded)
-	switch {
-	case err == nil || isExpected || turn.Err() != nil:
-	case outcome == turnRefused:
-		r.log.Warn("cannot take a room", "room", room.name, "err", err)
-	default:
-		r.log.Warn("lost a room", "room", room.name, "err", err)
-	}
-}
-
-func (r *replica) handle(ctx context.Context, room string, held *Fenced) turnOutcome {
-	err := r.callHandler(ctx, room, held)
-	isStopped := ctx.Err() != nil
-	reportsStop := isStopped &&
-		(errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)) || errors.Is(err, ErrStaleFence))
-	if err != nil && !reportsStop {
-		r.log.Error("the handler of a room has failed", "room", room, "err", err)
-	}
-	if isStopped {
-		return turnStopped
-	}
-	return turnPassed
-}
-
-// callHandler turns a panic into an error, so that one room cannot take the replica's other rooms with it.
-func (r *replica) callHandler(ctx context.Context, room string, held *Fenced) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
-		}
-	}()
-	return r.handler(ctx, room, held)
 }

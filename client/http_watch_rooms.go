@@ -36,12 +36,12 @@ type RoomEntries = wire.RoomEntries
 // Like a Stream, it resumes on any server, and asks the TokenSource again for each connection. It ends with an error
 // when ctx ends or a server refuses the watch. Leaving the loop closes the connection.
 func (h *HTTP) WatchRooms(ctx context.Context, prefix string, filter ...Filter) iter.Seq2[RoomUpdate, error] {
-	return h.watchRooms(ctx, prefix, filter, checkRoomPrefix(prefix, "WatchAllRooms"))
+	return h.watchRooms(ctx, prefix, filter, checkRoomPrefix(prefix, "WatchAllRooms"), nil)
 }
 
 // WatchAllRooms is WatchRooms for all rooms that the token is for.
 func (h *HTTP) WatchAllRooms(ctx context.Context, filter ...Filter) iter.Seq2[RoomUpdate, error] {
-	return h.watchRooms(ctx, "", filter, nil)
+	return h.watchRooms(ctx, "", filter, nil, nil)
 }
 
 // RoomsWith yields the live rooms whose names begin with prefix, sorted by name, each with the entries that keys
@@ -77,8 +77,9 @@ func (h *HTTP) roomsWith(ctx context.Context, prefix string, keys Filter, bad er
 	}, func(p *wire.RoomsEntries) ([]RoomEntries, string) { return p.Rooms, p.Next })
 }
 
+// watchRooms passes the outcome of each read to onRead, unless that is nil.
 func (h *HTTP) watchRooms(
-	ctx context.Context, prefix string, filters []Filter, bad error,
+	ctx context.Context, prefix string, filters []Filter, bad error, onRead func(error),
 ) iter.Seq2[RoomUpdate, error] {
 	if len(filters) > 1 {
 		bad = wire.Errorf(wire.BadRequest, "a watch of several rooms takes one filter, which may have many keys")
@@ -89,8 +90,15 @@ func (h *HTTP) watchRooms(
 		s.path, s.refused = "/v1/events", errors.Join(bad, s.refused)
 		s.query = strings.TrimSuffix("prefix="+url.QueryEscape(prefix)+"&"+s.query, "&")
 		w := &roomsWatch{stream: s, sessions: map[string]string{}}
+		read := func(ctx context.Context) error {
+			err := w.read(ctx)
+			if onRead != nil {
+				onRead(err)
+			}
+			return err
+		}
 		for {
-			err := s.await(ctx, w.read, func() bool { return len(w.ready) > 0 })
+			err := s.await(ctx, read, func() bool { return len(w.ready) > 0 })
 			if err != nil {
 				yield(RoomUpdate{}, err)
 				return
