@@ -6,6 +6,12 @@ import { captureContext, type InContext } from './runtime.js'
 
 export const sessionOver = "the room's session has ended"
 
+/** Returns the error of a lost lock. Its `cause` is the servers' refusal, if there was one. */
+export function lockLost(key: string, reason: string, cause?: unknown): ConclaveError {
+  const error = new ConclaveError('not_holder', `the lock of ${JSON.stringify(key)} is lost: ${reason}`, 'never', { key })
+  return cause ? Object.assign(error, { cause }) : error
+}
+
 /** What a lease needs of its grant. */
 interface Renewable {
   /** How long ago the last request was sent that has shown the lock to be held. */
@@ -103,7 +109,7 @@ export class Lease {
   private failed(error: unknown) {
     if (this.ended) return // the release may have overtaken it
     if (hasCode(error, 'not_holder', 'forbidden')) this.lose(error.message)
-    if (hasCode(error, 'no_session', 'session_ended')) this.lose(sessionOver)
+    if (hasCode(error, 'no_session', 'session_ended')) this.lose(sessionOver, error)
     if (isFinalRefusal(error) || !(error instanceof ConclaveError)) this.whyUnrenewed = `${Object(error).message}`
   }
 
@@ -121,12 +127,9 @@ export class Lease {
     else this.expiry = setTimeout(() => this.check(), Math.min(left, 1_000)) // timers stop during sleep
   }
 
-  lose(reason: string): void {
+  lose(reason: string, cause?: unknown): void {
     this.end()
-    const { key } = this.name
-    this.lost.abort(
-      new ConclaveError('not_holder', `the lock of ${JSON.stringify(key)} is lost: ${reason}`, 'never', { key }),
-    )
+    this.lost.abort(lockLost(this.name.key, reason, cause))
   }
 
   end(): void {

@@ -36,6 +36,8 @@ export interface LockHolder {
   since: string
   /** What the holder has passed as `data`. */
   data?: unknown
+  /** Present if the grant does not keep its room alive. */
+  passive?: true
 }
 
 export const lockPath = (store: string, key: string) => `/locks/${segment('store', store)}/${segment('key', key)}`
@@ -82,7 +84,7 @@ export async function withLock<T>(
 export async function hold(api: RoomApi, { store, key, guardsAll }: Target, options: LockOptions): Promise<Holding> {
   checkOptions('a lock', options, ['ttl', 'wait', 'shared', 'permits', 'data', 'delay', 'passive', 'signal'])
   const { ttl = 15_000, wait = 30_000, shared, permits, data, delay, passive, signal } = options
-  const { owner = crypto.randomUUID(), grants = [], guards = [] } = api.held ?? {}
+  const { owner = crypto.randomUUID(), grants = [], guards = [], around } = api.held ?? {}
   if (grants.some(held => held.room === api.room && held.store === store && held.key === key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`)
   const mode = shared ? 'shared' : undefined
@@ -103,11 +105,11 @@ export async function hold(api: RoomApi, { store, key, guardsAll }: Target, opti
     api.transport.grants.delete(session)
     // The lease has been checked against the clock, so an expiry came after the work.
     if (hasCode(refusal, 'not_holder') && refusal.details.reason !== 'expired') lease.lose(refusal.message)
-    if (hasCode(refusal, 'no_session', 'session_ended') && !session.endedHere) lease.lose(sessionOver)
+    if (hasCode(refusal, 'no_session', 'session_ended') && !session.endedHere) lease.lose(sessionOver, refusal)
   }
   if (lease.signal.aborted) await release() // the machine may have slept before it read the last response
   lease.signal.throwIfAborted()
-  const guarded = { owner, grants: [...grants, own], guards: [...guards, own] }
+  const guarded = { owner, grants: [...grants, own], guards: [...guards, own], around }
   return {
     api: api.holding(guardsAll ? guarded : { ...guarded, guards }),
     inRoom: (room, roomOptions) => (room === undefined ? api.holding(guarded) : api.other(room, roomOptions, guarded)),

@@ -1,21 +1,19 @@
-import { RoomApi } from './api.js'
-import { badRequest, hasCode, segment } from './input.js'
-import { sessionOver } from './lease.js'
+import { badRequest, segment } from './input.js'
 import type { RoomPrefix } from './list-rooms.js'
 import { checkOptions } from './options.js'
-import { ServerRoom } from './room.js'
-import type { AcquiredLock, HeldLock } from './store.js'
+import { Replica } from './replica.js'
+import { RoomCondition } from './room-condition.js'
+import type { ServedRoom } from './tenure.js'
 import type { Transport } from './transport.js'
-import { type SharedRoom, type TurnOutcome, Vacancies } from './vacancies.js'
-import { watchRooms } from './watch-rooms.js'
 
 /**
  * Serves a room, and makes all its changes through `held`. It must return when `signal` aborts, which is also
- * `held.signal`.
+ * `held.signal`. The signal's reason has the code `session_ended` if the room has ended, and `not_holder` if the lock
+ * was lost. After a cancellation, it is that of the call's own signal.
  */
 export type RoomHandler<S extends object = Record<string, any>> = (
   room: string,
-  held: HeldLock<S>,
+  held: ServedRoom<S>,
   signal: AbortSignal,
 ) => unknown
 
@@ -23,21 +21,40 @@ export type RoomHandler<S extends object = Record<string, any>> = (
 export interface ServeRoomsOptions {
   /** The maximum number of rooms that this replica serves at once. */
   capacity: number
-  /** The key of the lock in each room. Default: `owner`. */
+  /** The key of the lock in each room. Nobody else can write it while the room is served. Default: `owner`. */
   key?: string
+  /**
+   * Takes only rooms in which these keys of the default store have these values, as in a policy's `while`: up to 8
+   * keys, and no objects or lists. `null` also matches an absent key. It stops no running handler.
+   */
+  when?: Record<string, string | number | boolean | null>
+  /**
+   * The lease of each lock, in milliseconds. With a shorter one, a dead replica is replaced sooner, and a shorter outage
+   * of the cluster stops handlers. Default: 7,000.
+   */
+  ttl?: number
+  /** Names this replica in the data of its locks, which guests can read. Default: a random id, which it logs. */
+  name?: string
+  /** Is called with the first load, and after each change. */
+  onLoad?: (load: Load) => unknown
   /** Makes the replica take no more rooms. The call resolves when the handlers that are running have finished. */
   drain?: AbortSignal
   /** Tells all handlers to stop. The call rejects with the signal's reason when they have returned. */
   signal?: AbortSignal
 }
 
-/** How long a room waits for a replica that has died. */
-const ownerTtl = 3_000
-/**
- * Limits the requests for locks in flight. Hundreds at once would delay the renewals of the held ones, and most would
- * go to rooms that another replica has just taken.
- */
-const mostAsking = 16
+/** What a fleet of replicas can scale by. */
+export interface Load {
+  /** The rooms whose handlers run in this replica. */
+  serving: number
+  /** The rooms that no replica serves, so all replicas report about the same number. */
+  waiting: number
+}
+
+/** It outlasts the slowest election. */
+const defaultTtl = 7_000
+const longestTtl = 86_400_000
+const longestName = 128
 
 export async function serveRooms(
   transport: Transport,
@@ -45,119 +62,24 @@ export async function serveRooms(
   handler: RoomHandler<any>,
   options: ServeRoomsOptions,
 ): Promise<void> {
-  checkOptions('serveRooms', options, ['capacity', 'key', 'drain', 'signal'])
-  const { capacity, key = 'owner', drain, signal } = options ?? {}
+  checkOptions('serveRooms', options, ['capacity', 'key', 'when', 'ttl', 'name', 'onLoad', 'drain', 'signal'])
+  const { capacity, key = 'owner', ttl = defaultTtl, name = '', onLoad, drain, signal } = options ?? {}
   if (typeof handler !== 'function') throw badRequest('serveRooms: the handler must be a function')
   if (!Number.isInteger(capacity) || capacity < 1) {
     throw badRequest(`capacity: must be an integer of at least 1, not the ${typeof capacity} ${capacity}`)
   }
   if (segment('key', key).includes('*')) throw badRequest('key: must not have a "*"')
-  for (const [name, given] of Object.entries({ drain, signal })) {
-    if (given !== undefined && !(given instanceof AbortSignal)) throw badRequest(`${name}: must be an AbortSignal`)
+  if (!Number.isInteger(ttl) || ttl < 1_000 || ttl > longestTtl) {
+    throw badRequest(`ttl: must be from 1000 to ${longestTtl} milliseconds, not the ${typeof ttl} ${ttl}`)
   }
-  await new Replica(transport, handler, { capacity, key, drain, signal }).run(prefix)
-}
-
-/** One call of `serveRooms` (O1 to O4 of writing-a-client.md). */
-class Replica {
-  private readonly rooms = new Vacancies(() => this.fill())
-  /** The rooms whose lock this replica holds or asks for. */
-  private readonly turns = new Set<Promise<void>>()
-  private asking = 0
-  private readonly watchEnd = new AbortController()
-  /** Aborts when the handlers must stop. */
-  private readonly stopped: AbortSignal
-  /** Aborts when the replica takes no more rooms. */
-  private readonly closed: AbortSignal
-
-  constructor(
-    private readonly transport: Transport,
-    private readonly handler: RoomHandler<any>,
-    private readonly options: ServeRoomsOptions & { key: string },
-  ) {
-    this.stopped = AbortSignal.any([options.signal ?? [], this.watchEnd.signal].flat())
-    this.closed = AbortSignal.any([options.drain ?? [], this.stopped].flat())
+  if (typeof name !== 'string' || new TextEncoder().encode(name).length > longestName) {
+    throw badRequest(`name: must be a string of at most ${longestName} bytes`)
   }
-
-  async run(prefix: RoomPrefix): Promise<void> {
-    const { stopped, closed } = this
-    const stopTurns = () => this.rooms.stopTurns(stopped.reason)
-    stopped.addEventListener('abort', stopTurns, { once: true })
-    const watch = this.follow(prefix).catch(error => this.watchEnd.abort(error))
-    if (!closed.aborted) await new Promise(resolve => closed.addEventListener('abort', resolve, { once: true }))
-    await Promise.all(this.turns)
-    const isDrained = !stopped.aborted
-    this.watchEnd.abort()
-    await watch
-    this.rooms.endPauses()
-    if (!isDrained) throw stopped.reason
+  if (onLoad !== undefined && typeof onLoad !== 'function') throw badRequest('onLoad: must be a function')
+  for (const [option, given] of Object.entries({ drain, signal })) {
+    if (given !== undefined && !(given instanceof AbortSignal)) throw badRequest(`${option}: must be an AbortSignal`)
   }
-
-  private async follow(prefix: RoomPrefix): Promise<void> {
-    for await (const update of watchRooms(this.transport, prefix, { keys: [this.options.key], signal: this.stopped })) {
-      this.rooms.note(update)
-      this.fill()
-    }
-  }
-
-  /** Asks for vacant rooms while there is space. */
-  private fill(): void {
-    const { rooms, turns, closed, options } = this
-    while (rooms.size > 0 && turns.size < options.capacity && this.asking < mostAsking && !closed.aborted) {
-      const stop = new AbortController()
-      const room = rooms.take(stop)
-      const turn: Promise<void> = this.serve(room, stop).then(outcome => {
-        turns.delete(turn)
-        rooms.giveBack(room, outcome)
-        this.fill()
-      })
-      turns.add(turn)
-    }
-  }
-
-  /** Runs the handler under the room's lock, unless another replica was faster. */
-  private async serve(room: SharedRoom, stop: AbortController): Promise<TurnOutcome> {
-    this.asking++
-    const lock = await this.ask(room, stop.signal)
-    this.asking--
-    if (!lock) return 'refused'
-    this.fill()
-    const { fence, signal: lost, store } = lock
-    lost.addEventListener('abort', () => {
-      const { message } = lost.reason
-      const isExpected = stop.signal.aborted || message.endsWith(sessionOver)
-      if (!isExpected) console.warn('conclave: lost the room %s: %s', JSON.stringify(room.name), message)
-      stop.abort(lost.reason)
-    })
-    const mayStart = !(this.closed.aborted || stop.signal.aborted || lost.aborted)
-    const held = { fence, store, room: lock.room, signal: stop.signal }
-    const outcome = mayStart ? await this.handle(room.name, held) : 'stopped'
-    await lock.release().catch(() => undefined) // it only repeats the loss
-    return outcome
-  }
-
-  private async ask({ name, session }: SharedRoom, signal: AbortSignal): Promise<AcquiredLock<any> | undefined> {
-    try {
-      const room = new ServerRoom(new RoomApi(this.transport, name, { session }))
-      return await room.acquire(this.options.key, { passive: true, ttl: ownerTtl, wait: 0, signal })
-    } catch (error) {
-      const isExpected = signal.aborted || hasCode(error, 'locked', 'no_session', 'session_ended')
-      if (!isExpected) console.warn('conclave: cannot take the room %s:', JSON.stringify(name), error)
-      return undefined
-    }
-  }
-
-  private async handle(room: string, held: HeldLock<any>): Promise<TurnOutcome> {
-    const { signal } = held
-    try {
-      await this.handler(room, held, signal)
-    } catch (error) {
-      // Node's own functions wrap the signal's reason in an AbortError.
-      const reportsStop = [error, Object(error).cause].includes(signal.reason) || hasCode(error, 'stale_fence')
-      if (!(signal.aborted && reportsStop)) {
-        console.error('conclave: the handler of the room %s has failed:', JSON.stringify(room), error)
-      }
-    }
-    return signal.aborted ? 'stopped' : 'passed'
-  }
+  const when = new RoomCondition(options.when)
+  const settings = { capacity, key, when, ttl, name: name || crypto.randomUUID().slice(0, 8), onLoad, drain, signal }
+  await new Replica(transport, handler, settings).run(prefix)
 }

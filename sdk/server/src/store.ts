@@ -226,7 +226,8 @@ export class ServerStore<S extends object = Record<string, any>> {
   /** Lists who holds a lock, in the order of their grants. The list is empty if nobody does. */
   async lockHolders(key: LockOf<S>): Promise<LockHolder[]> {
     const lock = await this.#api.read<{ holders: LockHolder[] }>(lockPath(this.#name, key), 'holders')
-    return (lock?.holders ?? []).map(({ fence, since, data }) => ({ fence, since, data }))
+    const holders = lock?.holders ?? []
+    return holders.map(({ fence, since, data, passive }) => ({ fence, since, data, ...(passive && { passive }) }))
   }
 
   /**

@@ -1,92 +1,176 @@
-import { ConclaveError } from '@conclave/client'
-import { sessionOver } from './lease.js'
+import type { RoomCondition } from './room-condition.js'
+import { overdueAfter, type Tenure } from './tenure.js'
 import type { RoomUpdate } from './watch-rooms.js'
 
 /** The pauses before a replica asks for a room again. Each doubles when it is repeated. */
 const pauseAfterRefusal = 250
 const pauseAfterPass = 1_000
 const longestPause = 30_000
+/** How long a handler must run to reset the pause after a pass. */
+const healthyRun = 60_000
 
 /**
- * How a replica's turn in a room has ended: it has not got the lock, the handler was told to stop or has not started,
- * or the handler has returned by itself.
+ * A replica waits before it asks. The random part lets most replicas see the winner's grant instead of asking too, and
+ * the part that grows with the load outweighs a shorter distance to the cluster.
  */
-export type TurnOutcome = 'refused' | 'stopped' | 'passed'
+const longestJitter = 250
+const waitWhenFull = 200
+/** With more vacant rooms than this, replicas seldom choose the same one, so they do not wait. */
+const fewVacancies = 16
 
-export interface SharedRoom {
-  readonly name: string
-  readonly session: string
+/**
+ * How a replica's turn in a room has ended: it has not got the lock or the condition no longer holds; the handler was
+ * told to stop or has not started; the handler has returned by itself; or the room has ended.
+ */
+export type TurnOutcome = 'refused' | 'stopped' | 'passed' | 'ended'
+
+type Timer = ReturnType<typeof setTimeout>
+
+export class SharedRoom {
   /** The watch shows no holder. */
-  isFree: boolean
-  /** Its index among the vacant rooms. */
-  index?: number
-  /** Ends this replica's turn, while it has one. */
-  turn?: AbortController
-  pause?: ReturnType<typeof setTimeout>
+  isFree = true
+  hasEnded = false
+  turn?: Tenure
+  /** When the turn's handler has started. */
+  startedAt?: number
+
+  /** Its place among the rooms that the replica may ask for. */
+  pool?: SharedRoom[]
+  index = 0
+  /** When a replica without load asks for it. */
+  askAt = 0
+  /** It needs a handler, and has none. */
+  waits = false
+  isOverdue = false
+  /** Makes it overdue. */
+  deadline?: Timer
+  pause?: Timer
+
   /** The failed requests since the lock has last changed. */
-  refusals: number
+  refusals = 0
+  /** Why the last turn had no handler. */
+  refusal?: unknown
   /** How often the handler has returned by itself. */
-  passes: number
+  passes = 0
+  /** The last obstacle that was logged. */
+  logged?: string
+
+  constructor(
+    readonly name: string,
+    readonly session: string,
+    /** See `RoomCondition.unmetIn`. */
+    public unmet: number,
+  ) {}
+
+  /** Records news of the lock, which ends the pause after a refusal. */
+  setFree(isFree: boolean): void {
+    if (this.refusals > 0) {
+      this.endPause()
+      this.refusal = undefined
+    }
+    this.isFree = isFree
+    this.refusals = 0
+  }
+
+  endPause(): void {
+    clearTimeout(this.pause)
+    this.pause = undefined
+  }
 }
 
-/** Knows which rooms a replica may ask for, from a watch of one key. No step takes longer with more rooms. */
+const random = (rooms: SharedRoom[]) => rooms[Math.floor(Math.random() * rooms.length)]!
+
+/**
+ * Knows which rooms a replica may ask for, from a watch of the lock and the condition. No step takes longer with more
+ * rooms.
+ */
 export class Vacancies {
+  /** How many rooms wait for a handler, and how many of those are overdue. */
+  waiting = 0
+  waitingLong = 0
   private readonly sessions = new Map<string, SharedRoom>()
-  /** The rooms that are free, and have neither a turn nor a pause. */
-  private readonly vacant: SharedRoom[] = []
+  /** The rooms that wait, and have neither a turn nor a pause. */
+  private readonly recent: SharedRoom[] = []
+  private readonly overdue: SharedRoom[] = []
 
-  constructor(private readonly onPauseEnd: () => void) {}
-
-  get size(): number {
-    return this.vacant.length
-  }
+  constructor(
+    private readonly key: string,
+    private readonly when: RoomCondition,
+    private readonly onPauseEnd: () => void,
+    private readonly onOverdue: (room: SharedRoom) => void,
+  ) {}
 
   note(update: RoomUpdate): void {
     if (update.type === 'synced' || update.type === 'missed') return
-    const { room: name, session } = update
-    const room = this.sessions.get(session) ?? { name, session, isFree: true, refusals: 0, passes: 0 }
-    this.sessions.set(session, room)
+    const { key, when } = this
+    const room = this.sessions.get(update.session) ?? new SharedRoom(update.room, update.session, when.unmetIn([]))
+    this.sessions.set(room.session, room)
     if (update.type === 'state') {
-      setFree(room, !update.locks.some(lock => lock.holders.length > 0))
+      room.setFree(!update.locks.some(lock => lock.key === key && lock.holders.length > 0))
+      room.unmet = when.unmetIn(update.entries)
     } else if (update.type === 'events') {
       for (const event of update.events) {
-        if (event.type === 'lock' && event.state !== 'queue') setFree(room, event.state !== 'acquired')
+        if (event.type === 'lock' && event.key === key && event.state !== 'queue') {
+          room.setFree(event.state !== 'acquired')
+        } else if (event.type === 'put') room.unmet = when.after(room.unmet, event.key, event.value)
+        else if (event.type === 'delete') room.unmet = when.after(room.unmet, event.key)
       }
     } else {
-      this.sessions.delete(session)
-      room.isFree = false
-      endPause(room)
-      room.turn?.abort(new ConclaveError('session_ended', sessionOver))
+      this.sessions.delete(room.session)
+      room.hasEnded = true
+      room.endPause()
+      room.turn?.roomEnded()
     }
     this.file(room)
   }
 
-  /** Begins a turn in a random vacant room, so that replicas seldom ask for the same one. */
-  take(turn: AbortController): SharedRoom {
-    const room = this.vacant[Math.floor(Math.random() * this.vacant.length)]!
+  /**
+   * Returns a random room among those whose wait is over, for a replica that uses this share of its capacity. Without
+   * one, it returns how long the shortest wait lasts, which is `Infinity` if no room is vacant.
+   */
+  choose(share: number): SharedRoom | number {
+    if (this.overdue.length) return random(this.overdue)
+    if (this.recent.length > fewVacancies) return random(this.recent)
+    const now = performance.now() - share * waitWhenFull
+    const due = this.recent.filter(room => room.askAt <= now)
+    return due.length ? random(due) : Math.min(...this.recent.map(room => room.askAt - now))
+  }
+
+  /** Begins a turn. */
+  take(room: SharedRoom, turn: Tenure): void {
     room.turn = turn
     this.file(room)
-    return room
+  }
+
+  /** Notes that the handler of a turn runs. */
+  start(room: SharedRoom): void {
+    room.startedAt = performance.now()
+    this.file(room)
   }
 
   /** Ends a turn. */
-  giveBack(room: SharedRoom, outcome: TurnOutcome): void {
-    room.turn = undefined
-    if (outcome === 'passed' && this.sessions.has(room.session)) {
+  giveBack(room: SharedRoom, outcome: TurnOutcome, refusal: unknown): void {
+    if (performance.now() - (room.startedAt ?? Infinity) >= healthyRun) {
+      room.passes = 0
+      room.logged = undefined
+    }
+    room.turn = room.startedAt = undefined
+    room.refusal = refusal
+    room.hasEnded ||= outcome === 'ended'
+    if (outcome === 'passed' && !room.hasEnded) {
       this.pause(room, pauseAfterPass * 2 ** room.passes++)
       room.refusals = 0
-    } else if (outcome === 'refused' && room.isFree) {
+    } else if (outcome === 'refused' && room.isFree && !room.hasEnded) {
       this.pause(room, pauseAfterRefusal * 2 ** room.refusals++) // the watch is behind, or the request has failed
     }
     this.file(room)
   }
 
-  stopTurns(reason: unknown): void {
-    for (const room of this.sessions.values()) room.turn?.abort(reason)
-  }
-
-  endPauses(): void {
-    for (const room of this.sessions.values()) endPause(room)
+  stopTimers(): void {
+    for (const room of this.sessions.values()) {
+      room.endPause()
+      clearTimeout(room.deadline)
+    }
   }
 
   private pause(room: SharedRoom, ms: number): void {
@@ -98,27 +182,37 @@ export class Vacancies {
     room.pause = setTimeout(end, Math.min(ms, longestPause))
   }
 
-  /** Adds a room to the vacant ones, or removes it, according to its state. */
+  /** Puts a room into the pool that its state calls for. */
   private file(room: SharedRoom): void {
-    if (room.isFree && !room.turn && room.pause === undefined) {
-      room.index ??= this.vacant.push(room) - 1
-    } else if (room.index !== undefined) {
-      const last = this.vacant.pop()!
-      if (last !== room) this.vacant[room.index] = last
+    this.setWaiting(room, !room.hasEnded && !room.unmet && room.startedAt === undefined && (room.isFree || !!room.turn))
+    const mayAsk = room.waits && !room.turn && room.pause === undefined
+    const pool = mayAsk ? (room.isOverdue ? this.overdue : this.recent) : undefined
+    if (pool === room.pool) return
+    if (room.pool) {
+      const last = room.pool.pop()!
+      if (last !== room) room.pool[room.index] = last
       last.index = room.index
-      room.index = undefined
+    }
+    room.pool = pool
+    if (pool) {
+      room.index = pool.push(room) - 1
+      room.askAt = performance.now() + Math.random() * longestJitter
     }
   }
-}
 
-/** Records news of the lock, which ends the pause after a refusal. */
-function setFree(room: SharedRoom, isFree: boolean): void {
-  if (room.refusals > 0) endPause(room)
-  room.isFree = isFree
-  room.refusals = 0
-}
-
-function endPause(room: SharedRoom): void {
-  clearTimeout(room.pause)
-  room.pause = undefined
+  private setWaiting(room: SharedRoom, waits: boolean): void {
+    if (waits === room.waits) return
+    room.waits = waits
+    this.waiting += waits ? 1 : -1
+    if (room.isOverdue) this.waitingLong--
+    room.isOverdue = false
+    clearTimeout(room.deadline)
+    if (!waits) return
+    room.deadline = setTimeout(() => {
+      room.isOverdue = true
+      this.waitingLong++
+      this.file(room)
+      this.onOverdue(room)
+    }, overdueAfter)
+  }
 }
