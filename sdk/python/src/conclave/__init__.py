@@ -13,15 +13,18 @@ from ._claim import Claim
 from ._connection import VERSION as __version__  # noqa: N811
 from ._errors import ConclaveError, LockLost, Retry
 from ._list_rooms import ALL_ROOMS, AllRooms, ListedRoom
+from ._listen import HeardMessage
 from ._locks import Lock
 from ._model import Author, Change, Entry, KeptMessage, LockHolder, Message, Peer, RoomInfo, Status, StatusChange, Tally
 from ._operations import WriteOptions
 from ._room import ConclaveRoom, Joining, join
 from ._room_updates import RoomEvent, RoomUpdate
+from ._serve_rooms import Load
 from ._signing import sign_token, verify_webhook
 from ._socket import Socket, SocketClosed
 from ._store import Fenced, Fencing, Store
 from ._streams import Stream
+from ._tenure import AsyncServed
 from ._transaction import AsyncTransaction, Transaction
 from ._watch import Watch
 
@@ -35,6 +38,7 @@ __all__ = [
     "AsyncFenced",
     "AsyncHeld",
     "AsyncRoom",
+    "AsyncServed",
     "AsyncStore",
     "AsyncTransaction",
     "Author",
@@ -51,9 +55,11 @@ __all__ = [
     "Entry",
     "Fenced",
     "Fencing",
+    "HeardMessage",
     "Joining",
     "KeptMessage",
     "ListedRoom",
+    "Load",
     "Lock",
     "LockHolder",
     "LockLost",

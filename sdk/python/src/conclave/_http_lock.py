@@ -119,6 +119,7 @@ class HttpLock:
         self._trusted_until = math.inf
         self._for_forks: memoryview[float] | None = None  # `_trusted_until` in shared memory; 0 once the lock has ended
         self._loss: str | None = None
+        self._loss_code: str | None = None  # of the refusal that has shown the loss
 
     @property
     def lost(self) -> bool:
@@ -357,5 +358,7 @@ class HttpLock:
                 self._lose(failure)
 
     def _lose(self, error: ConclaveError) -> None:
+        if not self._loss:
+            self._loss_code = error.code
         self._loss = self._loss or (SESSION_OVER if error.code == "no_session" else error.message)
         self._tell_forks()

@@ -51,11 +51,15 @@ class Peer:
 
 @dataclass(frozen=True)
 class LockHolder:
-    """Somebody who holds a lock: the fencing token and the time of the grant, and the `data` that it has attached."""
+    """Somebody who holds a lock: the fencing token and the time of the grant, and the `data` that it has attached.
+
+    A `passive` grant does not keep its room alive.
+    """
 
     fence: int
     since: datetime
     data: Any = None
+    passive: bool = False
 
 
 @dataclass(frozen=True)
@@ -153,7 +157,7 @@ def to_entry(e: Object) -> Entry:
 
 
 def to_holder(h: Object) -> LockHolder:
-    return LockHolder(h["fence"], to_time(h["since"]), h.get("data"))
+    return LockHolder(h["fence"], to_time(h["since"]), h.get("data"), h.get("passive", False))
 
 
 def to_info(r: Object) -> RoomInfo:
