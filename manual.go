@@ -14,6 +14,7 @@ import (
 //go:embed sdk/python/README.md sdk/dart/README.md sdk/kotlin/README.md sdk/swift/README.md
 //go:embed docs/guides/backends/main.go docs/guides/result/main.go sdk/server/examples/service.ts
 //go:embed sdk/python/examples/service.py sdk/python/examples/livekit_agent.py sdk/dart/conclave/example/main.dart
+//go:embed docs/guides/replicas/main.go sdk/server/examples/replica.ts sdk/python/examples/replica.py
 //go:embed sdk/kotlin/example/Standup.kt sdk/swift/Example/main.swift
 //go:embed api/openapi.yaml
 var manual embed.FS
