@@ -77,6 +77,12 @@ livekit: $(NPM_CI) $(LIVEKIT)/server bin/conclave ## calls on a real LiveKit ser
 soak: $(NPM_CI) bin/conclave ## 50 TypeScript clients write while nodes are killed again and again: make soak SOAK=600
 	cd sdk && SOAK=$(SOAK) CONCLAVE=$(CURDIR)/bin/conclave npm test -w client -- soak
 
+bench-replicas: bin/conclave $(DRIVERS_NEED) ## how replicas share rooms, also beside 0.18.0: make bench-replicas RUN=rest
+	old=$$(mktemp -d) && trap 'rm -rf "$$old"' EXIT && git archive 967b0dd6 | tar -x -C "$$old" && \
+	  go build -C "$$old" -o bin/ ./cmd/conclave ./sdk/scenarios/drivers/goreplica && \
+	  BENCH_REPLICAS="$$old/bin" DRIVERS='$(or $(DRIVERS),all)' CONCLAVE=$(CURDIR)/bin/conclave \
+	  go test -count=1 -timeout 0 -v -run 'BenchReplicas/$(RUN)' ./sdk/scenarios
+
 bench-clients: bin/conclave $(NPM_CI) ## each client's join, write and memory, beside the Go client's
 	BENCH_CLIENTS=1 DRIVERS='$(or $(DRIVERS),all)' CONCLAVE=$(CURDIR)/bin/conclave \
 	  $(GO_TEST) -count=1 -v -run BenchClients ./sdk/scenarios

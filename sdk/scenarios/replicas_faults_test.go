@@ -16,13 +16,13 @@ import (
 const (
 	sharedRooms     = 1000
 	replicaCapacity = 400
-	slowestTakeover = 5 * time.Second
+	slowestTakeover = 9 * time.Second // the default TTL, and 2 s
 )
 
 // TestReplicasUnderFaults lets the programs of TestReplicas share 1,000 rooms, while it kills and pauses replicas,
 // kills the leader, and replaces all replicas.
 func TestReplicasUnderFaults(t *testing.T) {
-	tier.Alone(t) // on a starved machine, leases of 3 s run out by themselves
+	tier.Alone(t) // on a starved machine, leases run out by themselves
 	tier.Long(t)
 	eachReplicaLanguage(t, func(t *testing.T, language replicaLanguage) {
 		c, err := newSuite(t).faulty()
@@ -76,11 +76,15 @@ func (f *fleet) surviveFaults() []replica {
 		return n
 	}
 	before := stops()
+	begun = time.Now()
 	f.cluster.nodes[leader].kill()
 	_, err = f.http.Peers(f.t.Context(), f.prefix+f.anyRoom()) // waits for the next leader
 	must(f.t, err)
 	f.awaitServed(sharedRooms, time.Now(), withPaused...)
-	f.t.Logf("the leader's death has stopped %d handlers", stops()-before)
+	time.Sleep(time.Until(begun.Add(slowestTakeover))) // by then, a lease that was not renewed has run out
+	if stopped := stops() - before; stopped > 0 {
+		f.t.Errorf("the leader's death has stopped %d handlers", stopped)
+	}
 
 	others[0].kill() // the rest have space only if the replica that was paused takes rooms again
 	f.awaitServed(sharedRooms, time.Now(), withPaused[1:]...)

@@ -128,6 +128,13 @@ func (f *fleet) open(names ...string) {
 	opening.Wait()
 }
 
+// patient returns a context for one wait.
+func (f *fleet) patient() context.Context {
+	ctx, cancel := context.WithTimeout(f.t.Context(), patience)
+	f.t.Cleanup(cancel)
+	return ctx
+}
+
 func (f *fleet) await(condition func() error) {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), patience)
@@ -244,6 +251,35 @@ func (r replica) awaitSaid(event, room string, n int) (times []time.Time) {
 		return nil
 	})
 	return times
+}
+
+// logged returns the lines of the replica's log that have a text, except the one with its name.
+func (r replica) logged(text string) (lines []string) {
+	log, _ := os.ReadFile(r.log)
+	for line := range strings.Lines(string(log)) {
+		if strings.Contains(line, text) && !strings.Contains(line, "serving rooms") {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// awaitLoggedOnce waits until the replica has logged a text, and fails if it has done so twice.
+func (r replica) awaitLoggedOnce(text string) {
+	r.fleet.t.Helper()
+	r.fleet.await(func() error {
+		if lines := r.logged(text); len(lines) != 1 {
+			return fmt.Errorf("want one line with %q in the log, got %q", text, lines)
+		}
+		return nil
+	})
+}
+
+func (r replica) checkSilent() {
+	r.fleet.t.Helper()
+	if lines := r.logged(""); len(lines) > 0 {
+		r.fleet.t.Errorf("the replica has logged %q", lines)
+	}
 }
 
 func (r replica) awaitExit() {

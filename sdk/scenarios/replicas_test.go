@@ -28,6 +28,8 @@ const (
 	runPython  = `env PYTHONPATH=sdk/python/src "$(cat "$OUT/python")" `
 )
 
+const shortTTL = `OPTIONS={"ttl":3000}`
+
 // replicaLanguage has the programs of one language.
 type replicaLanguage struct {
 	driver          string // the entry of DRIVERS that selects it
@@ -56,22 +58,41 @@ var replicaScenarios = map[string]struct {
 	rule, key string
 	run       func(*fleet)
 }{
-	"a replica fills its capacity":                    {"O1", "lead", (*fleet).fillCapacity},
-	"rooms end by their own timeouts, and no earlier": {"O1", "", (*fleet).keepLifetimes},
-	"a former owner cannot end a room":                {"O2", "", (*fleet).stallBeforeEnd},
-	"a handler that fails passes its room on":         {"O3", "", (*fleet).passRoomsOn},
-	"a drain interrupts no call":                      {"O4", "", (*fleet).drain},
-	"a cancellation releases each lock by itself":     {"O4", "", (*fleet).cancel},
-	"a refusal ends the call":                         {"O4", "", (*fleet).refuse},
+	"a replica fills its capacity":                     {"O1", "lead", (*fleet).fillCapacity},
+	"rooms end by their own timeouts, and no earlier":  {"O1", "", (*fleet).keepLifetimes},
+	"a former owner cannot end a room":                 {"O2", "", (*fleet).stallBeforeEnd},
+	"a handler that fails passes its room on":          {"O3", "", (*fleet).passRoomsOn},
+	"a drain interrupts no call":                       {"O4", "", (*fleet).drain},
+	"a cancellation releases each lock by itself":      {"O4", "", (*fleet).cancel},
+	"a refusal ends the call":                          {"O4", "", (*fleet).refuse},
+	"the lock names its replica":                       {"O1", "", (*fleet).nameReplicas},
+	"a loaded replica waits before it asks":            {"O1", "", (*fleet).waitByLoad},
+	"a room that has waited long goes first":           {"O1", "", (*fleet).preferOverdue},
+	"a handler that ends its room can finish":          {"O2", "", (*fleet).endOwnRoom},
+	"a write that learns of a loss first is a stop":    {"O2", "", (*fleet).learnByWriting},
+	"missing rules end the call, and no other refusal": {"O4", "", (*fleet).lackRules},
+	"a replica takes only rooms in which when holds":   {"O5", "", (*fleet).chooseRooms},
+	"when is read again after the grant":               {"O5", "", (*fleet).readAgain},
+	"handlers that block as they start cost no lock":   {"O5", "", (*fleet).blockAtStart},
+	"a handler that ignores its stop is logged":        {"O6", "", (*fleet).ignoreStop},
+	"a handler hears each message once":                {"O7", "", (*fleet).listen},
 }
 
 // TestReplicas checks the call that shares rooms among replicas, in each language that has it.
 //
-// A program gets a prefix and its capacity, and the lock's key in LOCK_KEY. SIGTERM drains it, SIGINT cancels it, and
-// SIGUSR2 says that its callers have hung up. It prints its events, each with a room or "-", and the Unix time in ms:
-// ready, draining, and how its call has ended: drained, cancelled or failed. Each handler prints serving, and stopped
-// when it notices that it is told to. What else it does depends on the last part of its room's name:
+// A program gets a prefix and its capacity, the lock's key in LOCK_KEY, and a JSON object with when, name and ttl (in
+// ms) in OPTIONS. SIGTERM drains it, SIGINT cancels it, and SIGUSR2 says that its callers have hung up. It prints its
+// events, each with a room or "-", and the Unix time in ms: ready, draining, and how its call has ended: drained,
+// cancelled or failed. For load, the room is SERVING+WAITING. Each handler prints serving, and stopped when it notices
+// that it is told to. Before that, it prints gone if its handle knows of a loss or an end. What else it does depends on
+// the last part of its room's name:
 //
+//   - bills: it ends its room, and prints saved unless it is stopped within 0.5 s.
+//   - lingers: the same, and then it waits for the stop.
+//   - writes: it writes every 50 ms until that fails; in Python in a TaskGroup, and in Node through Promise.any.
+//   - listens: it prints heard, with ROOM/DATA, for each message on the topic "question" after the id in AFTER.
+//   - tires: it returns at once, except at its fourth start, when it runs for 61 s and prints tired.
+//   - blocks: it blocks its thread for 0.25 s, and then acts as any other.
 //   - returns: it returns at once.
 //   - fails, crashes: it fails with "out of order". The latter is a panic in Go, a synchronous throw in Node, and
 //     a stray CancelledError in Python.
@@ -133,9 +154,7 @@ func (f *fleet) fillCapacity() {
 	if started := r.awaitSaid("serving", "", 3)[2]; started.Before(stopped) {
 		f.t.Error("the replica has served three rooms at once")
 	}
-	if log := r.logTail(); len(log) > 0 {
-		f.t.Errorf("the replica has logged %q", log)
-	}
+	r.checkSilent()
 }
 
 func (f *fleet) keepLifetimes() {
@@ -166,14 +185,14 @@ func (f *fleet) keepLifetimes() {
 
 func (f *fleet) stallBeforeEnd() {
 	f.open("stalls")
-	former := f.start(1)
+	former := f.start(1, shortTTL)
 	former.awaitSaid("serving", "stalls", 1)
 	successor := f.start(1)
 	successor.awaitSaid("ready", "", 1)
 	former.signal(syscall.SIGSTOP)
 	paused := time.Now()
 	replaced := successor.awaitSaid("serving", "stalls", 1)[0]
-	f.checkTime("a paused replica was replaced", replaced.Sub(paused), slowestTakeover)
+	f.checkTime("a paused replica was replaced", replaced.Sub(paused), 5*time.Second)
 	former.tell(syscall.SIGUSR2)
 	former.signal(syscall.SIGCONT)
 	former.awaitSaid("refused", "stalls", 1)
@@ -239,7 +258,7 @@ func (f *fleet) drain() {
 func (f *fleet) cancel() {
 	const longerThanTTL = 4 * time.Second
 	f.open("call", "polite")
-	old := f.start(2)
+	old := f.start(2, shortTTL)
 	old.awaitSaid("serving", "", 2)
 	next := f.start(2)
 	old.tell(syscall.SIGTERM)
@@ -260,6 +279,8 @@ func (f *fleet) refuse() {
 	for why, r := range map[string]replica{
 		"apacity":   f.start(0),
 		"*":         f.start(1, "LOCK_KEY=own*"),
+		"phase":     f.start(1, `OPTIONS={"when":{"phase":[]}}`),
+		"from 1":    f.start(1, `OPTIONS={"ttl":7}`),
 		"signature": f.start(1, "CONCLAVE_SECRET="+rand.Text()+rand.Text()),
 	} {
 		r.awaitSaid("failed", "", 1)
@@ -268,18 +289,4 @@ func (f *fleet) refuse() {
 			f.t.Errorf("want an error with %q", why)
 		}
 	}
-}
-
-func (f *fleet) runExample() {
-	f.open("1")
-	r := f.start(100)
-	f.awaitRoom("1", r.owns)
-	r.tell(syscall.SIGTERM)
-	select {
-	case <-r.ended:
-		f.t.Error("SIGTERM has interrupted a call")
-	case <-time.After(time.Second):
-	}
-	must(f.t, f.http.EndRoom(f.t.Context(), f.prefix+"1"))
-	r.awaitExit()
 }

@@ -4,7 +4,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +14,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -47,10 +50,21 @@ func run(prefix, capacityText string) error {
 	hangUp, stopHangUp := signal.NotifyContext(context.Background(), syscall.SIGUSR2)
 	defer stopHangUp()
 
+	opts := client.ServeOptions{Capacity: capacity, Key: os.Getenv("LOCK_KEY"), Drain: drain.Done()}
+	if err := json.Unmarshal([]byte(cmp.Or(os.Getenv("OPTIONS"), "{}")), &struct {
+		When *map[string]any
+		Name *string
+		TTL  *time.Duration
+	}{&opts.When, &opts.Name, &opts.TTL}); err != nil {
+		return err
+	}
+	opts.TTL *= time.Millisecond
+	opts.OnLoad = func(l client.Load) { say("load", fmt.Sprintf("%s%d+%d", prefix, l.Serving, l.Waiting)) }
+
 	say("ready", "-")
 	err = h.ServeRooms(ctx, prefix, func(ctx context.Context, room string, held *client.Fenced) error {
 		return handle(ctx, room, held, hangUp.Done())
-	}, client.ServeOptions{Capacity: capacity, Key: os.Getenv("LOCK_KEY"), Drain: drain.Done()})
+	}, opts)
 	switch {
 	case err == nil:
 		say("drained", "-")
@@ -62,13 +76,62 @@ func run(prefix, capacityText string) error {
 	return nil
 }
 
+var tiredStarts atomic.Int32
+
 func handle(ctx context.Context, room string, held *client.Fenced, hangUp <-chan struct{}) error {
 	say("serving", room)
 	write := func(ctx context.Context) error {
 		_, err := held.Put(ctx, "agent", map[string]any{"pid": os.Getpid(), "fence": held.Lock().Fence()})
 		return err
 	}
+	stopped := func() {
+		<-ctx.Done()
+		if held.Lock().Err() != nil {
+			say("gone", room)
+		}
+		say("stopped", room)
+	}
 	switch path.Base(room) {
+	case "blocks":
+		time.Sleep(250 * time.Millisecond)
+	case "tires":
+		if tiredStarts.Add(1) == 4 {
+			time.Sleep(61 * time.Second)
+			say("tired", room)
+		}
+		return nil
+	case "bills", "lingers":
+		if err := held.EndRoom(ctx); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(500 * time.Millisecond):
+			say("saved", room)
+		}
+		if path.Base(room) == "lingers" {
+			stopped()
+		}
+		return nil
+	case "writes":
+		for {
+			if err := write(ctx); err != nil {
+				if ctx.Err() != nil {
+					stopped()
+				}
+				return err
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	case "listens":
+		for message, err := range held.Listen(ctx, "question", os.Getenv("AFTER")) {
+			if err != nil {
+				stopped()
+				return err
+			}
+			say("heard", room+"/"+string(message.Data))
+		}
+		return nil
 	case "returns":
 		return nil
 	case "fails":
@@ -82,12 +145,10 @@ func handle(ctx context.Context, room string, held *client.Fenced, hangUp <-chan
 		}
 		return nil
 	case "quiet":
-		<-ctx.Done()
-		say("stopped", room)
+		stopped()
 		return ctx.Err()
 	case "polite":
-		<-ctx.Done()
-		say("stopped", room)
+		stopped()
 		<-hangUp
 		return write(context.WithoutCancel(ctx))
 	}
@@ -97,7 +158,7 @@ func handle(ctx context.Context, room string, held *client.Fenced, hangUp <-chan
 		}
 		select {
 		case <-ctx.Done():
-			say("stopped", room)
+			stopped()
 			return context.Cause(ctx)
 		case <-hangUp:
 			return held.EndRoom(ctx)

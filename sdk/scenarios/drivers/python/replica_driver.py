@@ -2,6 +2,9 @@
 
 import asyncio
 import contextlib
+import itertools
+import json
+import logging
 import os
 import signal
 import sys
@@ -10,6 +13,7 @@ import time
 import conclave
 
 hang_up = asyncio.Event()
+tired_starts = itertools.count(1)
 
 
 def say(event: str, room: str = "-") -> None:
@@ -35,13 +39,37 @@ async def stall(room: str, held: conclave.AsyncFenced) -> None:
             return say("refused", room)
 
 
-async def handle(room: str, held: conclave.AsyncFenced) -> None:
+async def keep_writing(held: conclave.AsyncFenced) -> None:
+    while True:
+        await write(held)
+        await asyncio.sleep(0.05)
+
+
+async def handle(room: str, held: conclave.AsyncServed) -> None:
     say("serving", room)
     kind = room.rpartition("/")[2]
     if kind == "crashes":
         raise asyncio.CancelledError("out of order")
+    if kind == "blocks":
+        time.sleep(0.25)
     try:
         match kind:
+            case "tires":
+                if next(tired_starts) == 4:
+                    await asyncio.sleep(61)
+                    say("tired", room)
+            case "bills" | "lingers":
+                await held.end()
+                await asyncio.sleep(0.5)
+                say("saved", room)
+                if kind == "lingers":
+                    await asyncio.Future()
+            case "writes":
+                async with asyncio.TaskGroup() as group:
+                    group.create_task(keep_writing(held))
+            case "listens":
+                async for message in held.listen("question", after=os.environ.get("AFTER")):
+                    say("heard", f"{room}/{message.data}")
             case "returns":
                 pass
             case "fails":
@@ -57,8 +85,9 @@ async def handle(room: str, held: conclave.AsyncFenced) -> None:
                         await asyncio.wait_for(hang_up.wait(), 5)
                 await held.end()
     except asyncio.CancelledError:  # it swallows the cancellation, as a careless handler would
-        if not hang_up.is_set():
-            say("stopped", room)
+        if held.lost:
+            say("gone", room)
+        say("stopped", room)
         if kind == "polite":
             await hang_up.wait()
             await write(held)
@@ -72,9 +101,14 @@ async def main(prefix: str, capacity: str) -> None:
         say("draining")
 
     async with conclave.AsyncClient(os.environ["CONCLAVE_SERVER"], token=token) as client:
-        key = os.environ["LOCK_KEY"]
+        options = json.loads(os.environ.get("OPTIONS") or "{}")
+        if "ttl" in options:
+            options["ttl"] /= 1000
+        if os.environ["LOCK_KEY"]:
+            options["key"] = os.environ["LOCK_KEY"]
+        options["on_load"] = lambda load: say("load", f"{prefix}{load.serving}+{load.waiting}")
         serving = asyncio.create_task(
-            client.serve_rooms(prefix, handle, capacity=int(capacity), drain=drain, **({"key": key} if key else {}))
+            client.serve_rooms(prefix, handle, capacity=int(capacity), drain=drain, **options)
         )
         loop.add_signal_handler(signal.SIGINT, serving.cancel)
         loop.add_signal_handler(signal.SIGTERM, begin_drain)
@@ -91,4 +125,5 @@ async def main(prefix: str, capacity: str) -> None:
 
 
 if __name__ == "__main__":
+    logging.basicConfig(level=logging.INFO)
     asyncio.run(main(*sys.argv[1:]))
