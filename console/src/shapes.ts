@@ -119,6 +119,7 @@ export interface Owner {
   user?: string
   peer?: string
   address?: string
+  passive?: true
 }
 
 export interface Holder extends Owner {

@@ -7,6 +7,7 @@ import { checkedJson } from '../ui/acts.js'
 import { Check, Failure, Field, verbatim } from '../ui/parts.js'
 import { Key, printable, Text } from '../ui/text.js'
 import { AskInRoom, type InRoom, inSession, useSession } from './dialog.js'
+import { replicaOf } from './replica.js'
 import { nameOf } from './watch.js'
 
 /** Backends often share a user or an address, so their names end with the start of the id that the API shows. */
@@ -141,6 +142,7 @@ export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock
   const listed = useRead<Locks>(stale(path`/v1/rooms/${room}/locks`, query), 1000).data?.locks
   const live = listed?.find(({ key }) => key === lock.key) ?? lock
   const next = live.queue[0]
+  const replica = replicaOf(holder)
   // Only greater fences prove this, because the response may be older than the grant.
   const hasPassedOn = !!holder && live.holders.length > 0 && live.holders.every(({ fence }) => fence > holder.fence)
   const title = (
@@ -164,9 +166,15 @@ export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock
             <Text>{ownerName(next)}</Text> is next in the queue.
           </>
         ) : (
-          'Nobody waits for it.'
+          replica === undefined && 'Nobody waits for it.'
         )}
       </p>
+      {replica !== undefined && (
+        <p>
+          The replica <Text>{replica}</Text> serves this room, and will stop its handler. A replica will then take the
+          room again, perhaps the same one.
+        </p>
+      )}
       <div role="status">
         {hasPassedOn && <p className="note warn">The lock has a new holder, who would keep it. Look at it again.</p>}
       </div>

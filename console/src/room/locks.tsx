@@ -76,6 +76,7 @@ function OneLock(props: LockProps) {
               <span>
                 asked <Ago at={waiter.since} />
               </span>
+              {waiter.passive && <span>passive</span>}
             </span>
           </>
         )}
@@ -123,6 +124,7 @@ function Holds(props: LockProps & { holder: Holder }) {
           </span>
           <span>{ttl_ms ? `lease of ${span(ttl_ms)}` : 'until they leave'}</span>
           <span>fence {holder.fence}</span>
+          {holder.passive && <span title="This lock does not keep the room open.">passive</span>}
         </p>
         {holder.data != null && <Json>{oneLine([holder, 'data'])}</Json>}
       </div>

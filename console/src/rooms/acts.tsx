@@ -5,6 +5,7 @@ import { act, ask, path } from '../api.js'
 import { useCaller } from '../caller.js'
 import { some } from '../format.js'
 import { AskInRoom, type InRoom, inSession, useSession } from '../room/dialog.js'
+import { useReplicas } from '../room/replica.js'
 import { link } from '../route.js'
 import type { Caller, RoomInfo } from '../shapes.js'
 import { Ask } from '../ui/acts.js'
@@ -96,6 +97,7 @@ const toleratedGrowth = 1.1
 export function EndRoom({ room, session, peers }: InRoom & { peers: number }) {
   const target = path`/v1/rooms/${room}`
   const live = useSession({ room, session }).data
+  const replicas = useReplicas(room)
   const people = live?.counts.peers ?? peers
   /** The count that the operator has certainly seen. The live one may have changed just before the click. */
   const confirmed = useRef(peers)
@@ -124,6 +126,12 @@ export function EndRoom({ room, session, peers }: InRoom & { peers: number }) {
           All its keys and locks are deleted. This cannot be undone.
         </p>
       )}
+      {live !== null &&
+        replicas.map(replica => (
+          <p key={replica}>
+            The replica <Text>{replica}</Text> is serving it, and will stop its handler.
+          </p>
+        ))}
     </AskInRoom>
   )
 }

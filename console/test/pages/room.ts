@@ -1,7 +1,20 @@
 import type { Page, Route } from 'playwright-core'
 import { expect, onTestFinished } from 'vitest'
 import { hold } from '../../scripts/scene.js'
-import { button, confirm, expectAccessible, open, part, press, sees, stage, switchToAct, test, type } from './shared.js'
+import {
+  button,
+  confirm,
+  expectAccessible,
+  open,
+  part,
+  press,
+  sees,
+  shot,
+  stage,
+  switchToAct,
+  test,
+  type,
+} from './shared.js'
 
 test('a room shows its state, people, locks and timeline, and an operator acts on people and locks', async () => {
   const ada = await stage.join('call', 'Ada', 'host', { servers: stage.cluster.servers[2], data: { mic: true } })
@@ -179,6 +192,28 @@ test('the Break dialog says when the lock has got a new holder', async () => {
   await stage.api('POST', lock, { ttl_ms: 600_000 })
   await sees(page.getByRole('dialog'), 'The lock has a new holder')
   await stage.api('DELETE', '/v1/rooms/passed')
+})
+
+test('a room that a replica serves says so, and hides the races that other replicas have lost', async () => {
+  const lock = '/v1/rooms/served/locks/default/owner'
+  await stage.api('PUT', '/v1/rooms/served')
+  await stage.api('POST', lock, { ttl_ms: 600_000, passive: true, data: { replica: 'pod-7' } })
+  await stage.api('POST', lock, { ttl_ms: 600_000, passive: true }).catch(() => undefined)
+  await stage.api('PUT', '/v1/rooms/served/stores/default/keys/owner', 1).catch(() => undefined)
+  const page = await open('rooms/served')
+  await sees(part(page, 'Locks'), /passive.*pod-7/)
+  await sees(part(page, 'Timeline'), /Refused.*put/)
+  expect(await part(page, 'Timeline').getByText('Refused', { exact: true }).count()).toBe(1)
+  await switchToAct(page)
+  await shot(page, 'served')
+  await press(button(page, /^Break/))
+  await sees(page.getByRole('dialog'), /pod-7 serves this room.*will then take the room again/)
+  await shot(page, 'served-break')
+  await page.keyboard.press('Escape')
+  await press(button(page, /^End/))
+  await sees(page.getByRole('dialog'), 'pod-7 is serving it')
+  await shot(page, 'served-end')
+  await confirm(page, 'End the room', { room: 'served' })
 })
 
 test('a delay that may end before the request arrives is not broken', async () => {
