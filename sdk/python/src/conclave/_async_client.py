@@ -24,9 +24,10 @@ from ._model import Entry, KeptMessage, LockHolder, Peer, RoomInfo, Tally, to_en
 from ._operations import WriteOptions, at_field, item_list
 from ._remote import Remote
 from ._room_updates import RoomUpdate
-from ._serve_rooms import RoomServer
+from ._serve_rooms import Load, RoomServer
 from ._transaction import AsyncTransaction
 from ._watch_rooms import RoomsWatch
+lazy from ._tenure import AsyncServed
 
 
 class AsyncStore:
@@ -432,32 +433,43 @@ class AsyncClient:
     async def serve_rooms(
         self,
         prefix: str | AllRooms,
-        handler: Callable[[str, AsyncFenced], Awaitable[object]],
+        handler: Callable[[str, AsyncServed], Awaitable[object]],
         *,
         capacity: int,
         key: str = "owner",
+        when: Mapping[str, str | float | bool | None] | None = None,
+        ttl: float | None = None,
+        name: str | None = None,
+        on_load: Callable[[Load], object] | None = None,
         drain: asyncio.Event | None = None,
     ) -> None:
         """Share the live rooms with a prefix among all replicas that call this.
 
         Each room has one handler, which runs under a `passive` lock. If a replica dies or pauses, one with space takes
-        over within 5 s. The call never ends a room: a handler does that with `held.end()`.
+        over within the TTL and 2 s. The call never ends a room: a handler does that with `held.end()`, and then has
+        30 s to finish.
 
-        A handler is cancelled, once, when its room ends, its lock is lost, or this call is cancelled. A handler that
-        returns or raises before that passes the room on, and this replica waits for 1 to 30 s before it takes that room
-        again. Errors go to the logger `conclave`.
+        A handler is cancelled, once, when somebody else ends its room, its lock is lost, or this call is cancelled.
+        `held.lost` is true in the first two cases. A handler that returns or raises before that passes the room on, and
+        this replica waits for 1 to 30 s before it takes that room again. Errors, and whatever keeps a room from being
+        served for 10 s, go to the logger `conclave`.
 
-        The call runs until it is drained or cancelled, or its watch raises as `watch_rooms` would. In any case, all
-        handlers have returned by then, and their locks are released.
+        The call runs until it is drained or cancelled, its watch raises as `watch_rooms` would, or the cluster lacks
+        the rules for passive locks. In any case, all handlers have returned by then, and their locks are released.
 
         Args:
             prefix: The beginning of the rooms' names, which must not be empty, or `ALL_ROOMS`.
             handler: Gets a room's name, and the handle through which it makes all its changes.
             capacity: The maximum number of rooms that this replica serves at once.
-            key: The key of the lock in each room.
+            key: The key of the lock in each room. Nobody else can write that key while the room is served.
+            when: Take only rooms in which these keys of the default store have these values, as in a policy's `while`:
+                up to 8 keys, and no dicts or lists. None also matches an absent key. It stops no running handler.
+            ttl: The lease of each lock in seconds, 7 by default. A shorter one lets a shorter outage stop handlers.
+            name: Names this replica in the data of its locks, which guests can read. The default is a random id.
+            on_load: Is called whenever the number of served or waiting rooms changes. It must not be async.
             drain: Once it is set, the replica takes no more rooms, and the call returns when its handlers have.
         """
-        await RoomServer(self, handler, capacity, key, drain).run(prefix)
+        await RoomServer(self, handler, capacity, key, drain, when, ttl, name, on_load).run(prefix)
 
     async def close(self) -> None:
         """Wait for the releases of locks that are under way, and close the connections of this event loop."""
