@@ -2213,8 +2213,8 @@ components:
             type: object
             properties:
               role: {type: string}
-              actions: {type: array, items: {type: string}, description: "`write` and `all` expand to several actions."}
-              allows: {description: "`true`, a pattern or an object."}
+              actions: {type: array, items: {type: string}, description: "`write` and `all` expand to several actions. A role's member key is listed as the action `member`, which allows nothing."}
+              allows: {description: "`true`, a pattern or an object; for `join`, also `existing`."}
               path: {type: string, description: "The path that a policy test reports, such as `roles.guest.write[1]`."}
               line: {type: integer, format: int64, description: The line number in the text.}
             required: [role, actions, allows, path, line]
@@ -3662,8 +3662,8 @@ components:
         - {const: 4005, title: full, description: "The node has too many connections, in total or from this address. Try another node."}
         - {const: 4100, title: unauthenticated, description: "No valid token arrived in time, or the token was revoked."}
         - {const: 4101, title: forbidden, description: "The origin is not allowed, or the role may no longer `join` or `observe`."}
-        - {const: 4102, title: removed, description: The peer was removed from the room.}
-        - {const: 4103, title: session_ended, description: "The session has ended, and its last event was sent. Observers stay connected for the next session."}
+        - {const: 4102, title: removed, description: "The peer was removed from the room, or the user is banned or is not a member of it."}
+        - {const: 4103, title: session_ended, description: "The session has ended, and its last event was sent. Observers stay connected for the next session, unless they need a member key: those get 4102."}
         - {const: 4104, title: protocol, description: "The client sent a binary frame, a frame above 2 MiB (32 KiB before `hello`) or a frame without a readable `id`."}
         - {const: 4105, title: replaced, description: "A newer connection has taken over the peer. A late `hello` of an older one causes 4003. If both have the same `client`, the server first waits a second, and closes with 4003 instead if the newer one is gone by then."}
 

@@ -36,7 +36,7 @@ func page(t *testing.T, name, language string) (text string, blocks []string) {
 func TestPages_quote_the_code(t *testing.T) {
 	index, _ := page(t, "README", "")
 	pages, err := filepath.Glob("*.md")
-	if err != nil || len(pages) != len(plays)+11 { // also the index, and ten pages without a play
+	if err != nil || len(pages) != len(plays)+12 { // also the index, and the pages without a play
 		t.Errorf("%d pages for %d guides, %v", len(pages), len(plays), err)
 	}
 	for name := range plays {

@@ -53,7 +53,7 @@ export function LockoutWarning({ lockout }: { lockout?: Lockout }) {
       </p>
     )
   }
-  return (Object.keys(losses) as (keyof typeof losses)[]).map(loss => {
+  const lost = (Object.keys(losses) as (keyof typeof losses)[]).map(loss => {
     const roles = lockout.roles[loss]
     return (
       roles.length > 0 && (
@@ -67,4 +67,18 @@ export function LockoutWarning({ lockout }: { lockout?: Lockout }) {
       )
     )
   })
+  const unlisted = lockout.members.map(({ role, key }) => (
+    <p key={role} className="note warn" role="status">
+      Users with the role{' '}
+      <strong>
+        <Text>{role}</Text>
+      </strong>{' '}
+      are locked out of each room that does not have their key{' '}
+      <code>
+        <Text>{key}</Text>
+      </code>
+      , and are disconnected.
+    </p>
+  ))
+  return [lost, unlisted]
 }

@@ -3,7 +3,7 @@ import { oneLine } from '../json.js'
 import type { PolicyCheck, Rule } from '../shapes.js'
 import { Card, Empty } from '../ui/parts.js'
 import { Json, Text } from '../ui/text.js'
-import { restrictions, rulesFor } from './rules.js'
+import { memberKey, restrictions, rulesFor } from './rules.js'
 
 /** The actions of a policy, with the word for what each is about. */
 export const actions: Record<string, 'Key' | 'Topic' | 'Role' | ''> = {
@@ -59,6 +59,16 @@ export function Rights({ check, isDraft, deciding }: { check?: PolicyCheck; isDr
             </tr>
           </thead>
           <tbody>
+            {roles.some(role => memberKey(rules, role)) && (
+              <tr>
+                <th scope="row">member</th>
+                {roles.map(role => (
+                  <td key={role}>
+                    <Membership name={memberKey(rules, role)} />
+                  </td>
+                ))}
+              </tr>
+            )}
             {Object.keys(actions).map(action => (
               <tr key={action}>
                 <th scope="row">{action}</th>
@@ -84,8 +94,21 @@ export function Rights({ check, isDraft, deciding }: { check?: PolicyCheck; isDr
   )
 }
 
+function Membership({ name }: { name?: string }) {
+  if (!name) return <span className="soft">not needed</span>
+  return (
+    <div className="allows">
+      <code>
+        <Text>{name}</Text>
+      </code>
+      <small>must exist for any right</small>
+    </div>
+  )
+}
+
 function Allows({ rule: { allows }, action }: { rule: Rule; action: string }) {
   if (allows === true) return <strong>yes</strong>
+  if (action === 'join') return <strong>only an existing session</strong>
   const where = typeof allows === 'string' ? { key: allows } : allows
   return (
     <>

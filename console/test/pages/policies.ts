@@ -183,6 +183,13 @@ test('each change of a policy says whom it locks out', async () => {
     'Users with the role guest may no longer join, and are disconnected.',
     'Users with the role viewer may no longer observe, so their observers are disconnected.',
   ])
+  const member = { store: 'members', key: '$user' }
+  expect(await warningsFor({ ...roles, guest: { member, join: 'existing' } })).toEqual([
+    'Users with the role guest are locked out of each room that does not have their key members › $user, and are disconnected.',
+  ])
+  await sees(page.getByRole('row', { name: /^member/ }), /members › \$user.*must exist for any right/)
+  await sees(page.getByRole('row', { name: /^join/ }), /only an existing session/)
+  await shot(page, 'policy-member')
   expect(await warningsFor({ host: { read: true } }, 'Close the rooms')).toEqual([
     expect.stringContaining('Everybody has to leave'),
   ])

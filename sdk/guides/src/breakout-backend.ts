@@ -1,23 +1,37 @@
 // breakout-backend.ts
 import type { Backend } from '@conclave/server'
-import { groups, type State } from './breakout'
+import { type Group, groups } from './breakout'
 
-/** Opens the groups as persistent rooms, so that their notes stay when everybody has left. */
-export async function start(backend: Backend) {
+/** Lists the class in the main room. The groups are persistent rooms, so their notes stay when everybody has left. */
+export async function start(backend: Backend, pupils: string[]) {
+  const main = backend.room('standup', { lasting: true })
+  await Promise.all(pupils.map(user => main.set(`member/${user}`, true)))
   for (const group of groups) {
     const { session } = await backend.room(`standup:${group}`, { lasting: true }).open()
     await backend.room('minutes', { lasting: true }).set(`session/${group}`, session)
   }
 }
 
-/** Signs a token for one room. A guest gets only the main room and their own group. */
-export async function tokenFor(backend: Backend, user: string, role: 'host' | 'guest', room: string) {
-  const group = groups.find(group => room === `standup:${group}`)
-  const members = group && (await backend.room<State>('standup').get(`breakout/${group}`))
-  const isAllowed = group ? role === 'host' || members?.includes(user) : room === 'standup'
-  if (!isAllowed) throw new Error(`${user} may not enter ${room}`)
-  return backend.signToken({ user, role, room, ttl: 60_000 })
-}
+/** One token is enough for all rooms, because each of them lists its members. */
+export const tokenFor = (backend: Backend, user: string, role: 'host' | 'guest') =>
+  backend.signToken({ user, role, room: 'standup*', ttl: 60_000 })
+
+/** Moves a pupil in the main room's lists and in the groups' rooms at once. Let only hosts call this. */
+export const move = (backend: Backend, user: string, from: Group | undefined, to: Group) =>
+  backend.room('standup').transact(async tx => {
+    for (const group of groups) {
+      const users: string[] = (await tx.get(`breakout/${group}`)) ?? []
+      if (users.includes(user) !== (group === from)) throw new Error(`somebody else has moved ${user}`)
+      const others = users.filter(other => other !== user)
+      if (group === to) {
+        tx.set(`breakout/${group}`, [...others, user])
+        tx.room(`standup:${group}`).set(`member/${user}`, true)
+      } else if (group === from) {
+        tx.set(`breakout/${group}`, others)
+        tx.room(`standup:${group}`).delete(`member/${user}`)
+      }
+    }
+  })
 
 /** Copies the notes of all groups into the persistent room `minutes`, and then ends the groups. */
 export async function gather(backend: Backend) {

@@ -2,7 +2,8 @@
 import { joinRoom, type Room } from '@conclave/client'
 
 export const groups = ['red', 'blue'] as const
-type Group = (typeof groups)[number]
+export type Group = (typeof groups)[number]
+export type Move = (user: string, from: Group | undefined, to: Group) => Promise<unknown>
 
 // Each group lists user IDs, which survive a rejoin, unlike peer IDs.
 export interface State {

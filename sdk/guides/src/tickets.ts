@@ -8,7 +8,7 @@ export interface Sale {
   [ticket: `ticket/${string}`]: true
 }
 
-/** A fan may be in the room already, so this does not rely on `open({ state })`. A repeat changes only the map. */
+/** Guests can join from now on. A repeat changes only the map. */
 export async function openSale(room: ServerRoom<Sale>, seats: string[], price: number) {
   await room.open({ lasting: true, silence: 0 })
   for (let i = 0; i < seats.length; i += 100) {

@@ -4,8 +4,8 @@ import { createBackend } from '@conclave/server'
 import { expect, onTestFinished, test } from 'vitest'
 import { Network } from '../../test/flaky.js'
 import { clusterWithTokens, secret, setPolicy } from '../../test/tokens.js'
-import { gather, start, tokenFor } from '../src/breakout-backend.js'
-import { policies } from './printed.js'
+import { gather, move, start, tokenFor } from '../src/breakout-backend.js'
+import { policies, until } from './printed.js'
 
 test('guests enter only their own group, whose notes are gathered once', async () => {
   const cluster = await clusterWithTokens()
@@ -14,14 +14,15 @@ test('guests enter only their own group, whose notes are gathered once', async (
   const backend = createBackend({ servers: cluster.servers, key: { id: 'app', secret }, timeout: 60_000 })
   const enter = (room: string, token: string) =>
     joinRoom<any>(room, { servers: cluster.servers, token, WebSocket: new Network().WebSocket, timeout: 60_000 })
-  await backend.room('standup').open({ state: { 'breakout/red': ['ada'] } })
-  await start(backend)
+  await start(backend, ['ada'])
+  await move(backend, 'ada', undefined, 'blue')
 
-  for (const room of ['standup:blue', 'minutes']) {
-    await expect(tokenFor(backend, 'ada', 'guest', room)).rejects.toThrow('may not enter')
-  }
-  const token = await tokenFor(backend, 'ada', 'guest', 'standup:red')
-  await expect(enter('standup:blue', token)).rejects.toMatchObject({ code: 'forbidden' })
+  const token = await tokenFor(backend, 'ada', 'guest')
+  for (const room of ['standup:red', 'minutes']) await expect(enter(room, token)).rejects.toMatchObject({ code: 'forbidden' })
+  const blue = await enter('standup:blue', token)
+  await move(backend, 'ada', 'blue', 'red')
+  await expect(move(backend, 'ada', 'blue', 'red')).rejects.toThrow('somebody else has moved')
+  await until(() => blue.status === 'closed')
   const red = await enter('standup:red', token)
   await red.set('notes', 'Ship it')
   await backend.room('standup:red').set('closed', true)

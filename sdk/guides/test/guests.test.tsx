@@ -97,6 +97,7 @@ const rows: Record<string, Row> = {
     writes: { ...seat, 'set ticket/ME': true },
     page: [guide('tickets'), '1 is held'],
   },
+  spaces: { writes: { 'set post/ME/1': text(2000), 'set seen/ME': text(24) } },
   timer: {
     writes: { 'set timer': 86_400_000, 'set paused': 86_400_000 },
     after: host => startTimer(host, 600_000),

@@ -225,7 +225,7 @@ const rows: Record<string, Row> = {
     adaHosts: true,
     step: s => breakout.moveUser(s.host, 'bob', undefined, 'red'),
     act: s => breakout.moveUser(s.ada, 'bob', undefined, 'blue'),
-    check: (s, outcome) => expect([outcome, values(s.bob, '')]).toEqual(['somebody else has moved bob', [['bob']]]),
+    check: (s, outcome) => expect([outcome, values(s.bob, 'breakout/')]).toEqual(['somebody else has moved bob', [['bob']]]),
     winners: s => breakout.groups.filter(group => s.ada.get(`breakout/${group}`).includes('bob')),
   },
   'only-one: a seat is kept for the grace period': { ...heldSeat, policy: 'Seats' },

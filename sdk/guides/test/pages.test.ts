@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { joinRoom } from '@conclave/client'
+import { createBackend } from '@conclave/server'
 import { build } from 'esbuild'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
@@ -9,6 +10,8 @@ import { hasBrowser, serveFiles, startBrowser } from '../../test/browser.js'
 import { Cluster } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
 import { clusterWithTokens, setPolicy, sign } from '../../test/tokens.js'
+import type { Group } from '../src/breakout.js'
+import { move, start } from '../src/breakout-backend.js'
 import { tokenFor } from '../src/token.js'
 
 const sources = join(import.meta.dirname, '../src')
@@ -92,7 +95,7 @@ test.skipIf(!hasBrowser)('the components work', async () => {
 const turns = {
   hands: ['access', 'Raised hands', 'guest Raise', 'host Waiting: Ada', 'host Call', 'guest Speaking: Ada'],
   stage: ['stage', 'Who may write', 'guest Ask for the stage', 'host On stage: Ada', 'host Clear', 'guest Ask for the stage'],
-  breakout: ['breakout', 'Who may write', 'host Move guest', 'guest 1 in standup:red'],
+  breakout: ['breakout', 'Who may write', 'host Move guest', 'guest 1 in standup:red', 'host Move guest', 'guest 1 in standup:blue', 'host Move guest', 'guest 1 in standup:red'],
 }
 
 test.skipIf(!hasBrowser)('under their policies, the components show the buttons of hosts only to hosts', async () => {
@@ -102,14 +105,15 @@ test.skipIf(!hasBrowser)('under their policies, the components show the buttons 
   onTestFinished(() => cluster.stop())
   const browser = await startBrowser()
   onTestFinished(() => browser.close())
+  const backend = createBackend({ servers: cluster.servers, token: sign('app', 'server') })
+  await start(backend, ['guest'])
   const errors: string[] = []
   for (const [name, [source, heading, ...steps]] of Object.entries(turns)) {
     const text = readFileSync(join(sources, `../../../docs/guides/${source}.md`), 'utf8')
     await setPolicy(cluster, 'standup*', parse(/```yaml\n(.*?)```/s.exec(text.split(`# ${heading}\n`)[1]!)![1]!))
-    const apps = ['host', 'guest'].map(id => {
-      const byRoom = JSON.stringify(Object.fromEntries(['standup', 'standup:red'].map(room => [room, sign(id, id, room)])))
-      return `<div id="${id}"><App me="${id}" token="${sign(id, id)}" tokenFor={async room => (${byRoom})[room]} /></div>`
-    })
+    const apps = ['host', 'guest'].map(
+      id => `<div id="${id}"><App me="${id}" token="${sign(id, id, 'standup*')}" move={window.move} /></div>`,
+    )
     await bundle(
       `import { createRoot } from 'react-dom/client'
       import App from './${name}-app'
@@ -118,6 +122,7 @@ test.skipIf(!hasBrowser)('under their policies, the components show the buttons 
     )
     const page = await browser.newPage()
     page.on('pageerror', e => errors.push(String(e)))
+    await page.exposeFunction('move', (user: string, from: Group | null, to: Group) => move(backend, user, from ?? undefined, to))
     page.on('dialog', dialog => errors.push(dialog.message()) && dialog.dismiss())
     await page.goto(`${files.url}/app.html`)
     for (const step of steps) {

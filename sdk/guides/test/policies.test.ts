@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { joinRoom, type Room } from '@conclave/client'
+import { createBackend } from '@conclave/server'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import type { Cluster } from '../../test/cluster.js'
@@ -16,6 +17,7 @@ import { addJob, doNextJob } from '../src/queue.js'
 import { spotlight } from '../src/spotlight.js'
 import { clearStage, onStage } from '../src/stage.js'
 import { startTimer, timeLeft } from '../src/timer.js'
+import { admitGuests } from './printed.js'
 
 const until = <T>(what: () => T) => vi.waitUntil(what, { timeout: 60_000, interval: 20 })
 const forbidden = (call: unknown) => expect(call).rejects.toMatchObject({ code: 'forbidden' })
@@ -38,7 +40,9 @@ async function under(page: string, heading = 'Who may write', options: object = 
   const text = readFileSync(join(import.meta.dirname, `../../../docs/guides/${page}.md`), 'utf8')
   const name = `room${++rooms}.`
   const policy = /```yaml\n(.*?)```/s.exec(text.split(`# ${heading}\n`)[1]!)![1]!
-  await setPolicy(cluster, `${name}*`, parse(policy.replace('teacher:', 'host:').replace('student:', 'guest:')))
+  const parsed = parse(policy.replace('teacher:', 'host:').replace('student:', 'guest:'))
+  await setPolicy(cluster, `${name}*`, parsed)
+  await admitGuests(createBackend({ servers: cluster.servers, token: sign('app', 'server') }), name, parsed)
   return { host: await enter(name, 'host', options), guest: await enter(name, 'guest', options) }
 }
 
@@ -108,14 +112,14 @@ test('the next in line gets a stage that was cleared', async () => {
   expect(host.get('stage')).toBeUndefined()
 })
 
-test('a guest who rejoins keeps their group, and enters its room', async () => {
+test('a guest who rejoins keeps their group, whose room the list alone does not open', async () => {
   const { host, guest } = await under('breakout', undefined, breakout.options)
   await forbidden(breakout.moveUser(guest, 'guest', undefined, 'blue'))
   await breakout.moveUser(host, 'guest', undefined, 'red')
   await guest.leave()
   const again = await enter(host.name, 'guest', breakout.options)
   expect(again.get('breakout/red')).toEqual([again.self!.user])
-  await (await enter(`${host.name}:red`, 'guest')).set('notes', 'Hi')
+  await forbidden(enter(`${host.name}:red`, 'guest'))
 })
 
 test('the timer', async () => {

@@ -1,11 +1,13 @@
 // The policies that the guides print and the starters ship, and rooms that run under them.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { type Backend, createBackend } from '@conclave/server'
 import type { TestConclave } from '@conclave/testing'
 import { vi } from 'vitest'
 import { parse } from 'yaml'
 
 export interface Policy {
+  grace?: string
   roles: Record<string, Record<string, unknown>>
 }
 
@@ -29,8 +31,15 @@ for (const file of readdirSync(join(root, 'docs/guides')).filter(name => name.en
 }
 for (const name of ['next', 'vite']) policies.set(name, parse(read(`sdk/templates/${name}/policy.yaml`)))
 
-/** Returns the name of a new room that has this policy. */
-export async function roomUnder({ servers, tokenFor }: TestConclave, policy: object): Promise<string> {
+/** Opens a room for Ada, Bob and a user named guest, if its policy does not let them start it. */
+export async function admitGuests(backend: Backend, room: string, { roles }: Policy) {
+  const members = roles.guest?.member ? ['ada', 'bob', 'guest'] : []
+  if (members.length === 0 && roles.guest?.join !== 'existing') return
+  await backend.room(room).open({ state: Object.fromEntries(members.map(user => [`member/${user}`, 'writer'])) })
+}
+
+/** Returns the name of a new room that has this policy, and that guests can join. */
+export async function roomUnder({ servers, tokenFor, key }: TestConclave, policy: Policy): Promise<string> {
   const name = crypto.randomUUID()
   const response = await fetch(`${servers[0]}/v1/policy?rooms=${name}`, {
     method: 'PUT',
@@ -38,6 +47,7 @@ export async function roomUnder({ servers, tokenFor }: TestConclave, policy: obj
     body: JSON.stringify(policy),
   })
   if (!response.ok) throw new Error(await response.text())
+  await admitGuests(createBackend({ servers, key }), name, policy)
   return name
 }
 

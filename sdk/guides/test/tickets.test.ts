@@ -55,9 +55,10 @@ test('a paid seat stays when the buyer leaves, until it is cancelled', async () 
   await until(async () => (await bob.claim('seat/a').take()).mine)
 })
 
-test('the sale opens after an early fan, with a long grace, and a repeat harms no booking', async () => {
-  const fan = await enter('sale-early', 'fan')
+test('an early fan waits for the sale, which has a long grace, and a repeat harms no booking', async () => {
+  await expect(enter('sale-early', 'fan')).rejects.toMatchObject({ code: 'forbidden', details: { reason: 'existing' } })
   const shop = await open('sale-early')
+  const fan = await enter('sale-early', 'fan')
   for (const id of 'ab') expect((await fan.claim(`seat/${id}`).take()).mine).toBe(true)
   await book(shop, 'a', 'fan', 'p1')
   const before = await shop.entries('seat/')

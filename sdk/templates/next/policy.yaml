@@ -5,7 +5,7 @@ reserve: 10%   # guests cannot fill the room
 roles:
   host: {all: true}
   guest:
-    join: true
+    join: existing   # the backend opens a table, and a guest cannot start one that has ended
     peers: true
     read: [open, round, result/*, seat/*, voted/*, vote/$user]   # not the votes of the others
     claim: {key: seat/*, max_keys: 1, value: [$user, true]}   # one seat for each user, in all tabs together

@@ -52,8 +52,8 @@ test('every acknowledged vote is counted, even at the last moment', async () => 
 })
 
 test('the countdown closes the round without a host', async () => {
-  const bob = await join('four', 'bob', 'guest')
   const ada = await join('four', 'ada', 'host')
+  const bob = await join('four', 'bob', 'guest')
   await startRound(ada, undefined, 'Login', 1)
   await ada.leave()
   await expect.poll(() => bob.read('open'), { timeout: 30_000 }).toBeUndefined()
