@@ -44,10 +44,16 @@ func (t *tenure) listen(ctx context.Context, topic, after string, yield func(Eve
 	defer context.AfterFunc(t.ctx, cancel)()
 	stream := t.h.Watch(t.room, KeptMessages(topic))
 	defer stream.Close()
+	outages := newOutageLog(ctx, func(err error) { t.log.Warn("cannot listen, and keeps trying", "err", err) })
+	defer outages.stop()
+	read := outages.around(stream.read)
 	for {
+		if err := stream.await(ctx, read, func() bool { return len(stream.ready) > 0 }); err != nil {
+			return cmp.Or(context.Cause(t.ctx), err)
+		}
 		u, err := stream.Next(ctx)
 		if err != nil {
-			return cmp.Or(context.Cause(t.ctx), err)
+			return err
 		}
 		events := u.Events
 		if u.Snapshot != nil {

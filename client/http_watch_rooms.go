@@ -77,9 +77,9 @@ func (h *HTTP) roomsWith(ctx context.Context, prefix string, keys Filter, bad er
 	}, func(p *wire.RoomsEntries) ([]RoomEntries, string) { return p.Rooms, p.Next })
 }
 
-// watchRooms passes the outcome of each read to onRead, unless that is nil.
+// watchRooms logs its outages, unless outages is nil.
 func (h *HTTP) watchRooms(
-	ctx context.Context, prefix string, filters []Filter, bad error, onRead func(error),
+	ctx context.Context, prefix string, filters []Filter, bad error, outages *outageLog,
 ) iter.Seq2[RoomUpdate, error] {
 	if len(filters) > 1 {
 		bad = wire.Errorf(wire.BadRequest, "a watch of several rooms takes one filter, which may have many keys")
@@ -90,13 +90,7 @@ func (h *HTTP) watchRooms(
 		s.path, s.refused = "/v1/events", errors.Join(bad, s.refused)
 		s.query = strings.TrimSuffix("prefix="+url.QueryEscape(prefix)+"&"+s.query, "&")
 		w := &roomsWatch{stream: s, sessions: map[string]string{}}
-		read := func(ctx context.Context) error {
-			err := w.read(ctx)
-			if onRead != nil {
-				onRead(err)
-			}
-			return err
-		}
+		read := outages.around(w.read)
 		for {
 			err := s.await(ctx, read, func() bool { return len(w.ready) > 0 })
 			if err != nil {

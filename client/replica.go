@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
-	"time"
 
 	"conclave/client/wire"
 )
@@ -33,11 +32,6 @@ type replica struct {
 	isSynced bool   // the watch has shown all rooms
 	wake     alarm  // ends the shortest wait before a request
 	logged   string // the obstacle to all rooms that was logged since none was overdue
-
-	outage      alarm // logs that the watch has no connection
-	inOutage    bool
-	outageCause error
-	lastFrame   time.Time
 }
 
 func (r *replica) run(ctx context.Context, prefix string) error {
@@ -66,15 +60,15 @@ func (r *replica) run(ctx context.Context, prefix string) error {
 	r.update(func() {
 		r.rooms.stopTimers()
 		r.wake.stop()
-		r.outage.stop()
 	})
 	return err
 }
 
 func (r *replica) follow(prefix string) {
-	r.noteRead(errors.New("no server has responded"))
+	outages := newOutageLog(r.ctx, func(err error) { r.log.Warn("cannot watch the rooms, and keeps trying", "err", err) })
+	defer outages.stop()
 	keys := Keys(append([]string{r.opts.Key}, r.when.keys...)...)
-	for u, err := range r.h.watchRooms(r.ctx, prefix, []Filter{keys}, nil, r.noteRead) {
+	for u, err := range r.h.watchRooms(r.ctx, prefix, []Filter{keys}, nil, outages) {
 		if err != nil {
 			r.cancel(err)
 			return
@@ -84,29 +78,6 @@ func (r *replica) follow(prefix string) {
 			r.rooms.note(u)
 		})
 	}
-}
-
-// noteRead gets the outcome of each read of the watch, and logs each long outage once.
-func (r *replica) noteRead(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.outageCause = err
-	switch {
-	case err == nil:
-		r.inOutage, r.lastFrame = false, time.Now()
-		r.outage.stop()
-	case r.inOutage || r.ctx.Err() != nil:
-	case !r.lastFrame.IsZero() && time.Since(r.lastFrame) >= streamSilence: // however soon it resumes now
-		r.inOutage = true
-		r.logOutage()
-	default:
-		r.inOutage = true
-		r.outage.set(overdueAfter, r.update, r.logOutage)
-	}
-}
-
-func (r *replica) logOutage() {
-	r.log.Warn("cannot watch the rooms, and keeps trying", "err", r.outageCause)
 }
 
 func (r *replica) reportLoads(finished <-chan struct{}) {

@@ -56,6 +56,8 @@ export class Tenure {
   private ending = 0
   private sawEnd = false
   private isRunning = false
+  /** From now on, a change that the handler has left behind gets `stale_fence` without any loss. */
+  private isReleasing = false
   private timer?: ReturnType<typeof setTimeout>
   private failure?: { error: unknown }
 
@@ -118,6 +120,7 @@ export class Tenure {
    * room had ended.
    */
   async finish(): Promise<void> {
+    this.isReleasing = true
     await this.lock?.release().catch(() => undefined) // it only repeats the loss
     if (!this.failure) return
     const { error } = this.failure
@@ -153,7 +156,8 @@ export class Tenure {
     try {
       return await (endsRoom ? this.endRoom(send) : send())
     } catch (error) {
-      if (hasCode(error, 'stale_fence') && this.state === 'held' && !this.ending) await this.noteStaleFence(error)
+      const isNews = this.state === 'held' && !this.ending && !this.isReleasing
+      if (isNews && hasCode(error, 'stale_fence')) await this.noteStaleFence(error)
       throw error
     }
   }

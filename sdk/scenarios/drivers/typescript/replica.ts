@@ -50,6 +50,7 @@ async function serve(room: string, held: ServedRoom, signal: AbortSignal): Promi
       for await (const { data } of held.listen('question', { after: process.env.AFTER })) say('heard', `${room}/${data}`)
       return
     case 'returns':
+      setTimeout(() => write().catch(() => undefined), 500) // it finds the lock released, which is no loss
       return
     case 'fails':
       throw new Error('out of order')
