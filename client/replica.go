@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"conclave/client/wire"
@@ -25,13 +26,13 @@ type replica struct {
 	turns   sync.WaitGroup // the calls of serve, which begin only under mu
 	changed chan struct{}  // the load may have changed
 
-	mu       sync.Mutex // guards the rest
-	rooms    *vacancies
-	serving  int    // the handlers that run, or whose locks are being released
-	asking   int    // the turns whose handlers have not started
-	isSynced bool   // the watch has shown all rooms
-	wake     alarm  // ends the shortest wait before a request
-	logged   string // the obstacle to all rooms that was logged since none was overdue
+	mu        sync.Mutex // guards the rest
+	rooms     *vacancies
+	serving   int      // the handlers that run, or whose locks are being released
+	asking    int      // the turns whose handlers have not started
+	isSynced  bool     // the watch has shown all rooms
+	wake      alarm    // ends the shortest wait before a request
+	obstacles []string // to all rooms, which were logged since none was overdue
 }
 
 func (r *replica) run(ctx context.Context, prefix string) error {
@@ -117,7 +118,7 @@ func (r *replica) update(change func()) {
 		r.turns.Go(func() { r.serve(room, turn) })
 	}
 	if r.rooms.waitingLong == 0 {
-		r.logged = ""
+		r.obstacles = nil
 	}
 	select {
 	case r.changed <- struct{}{}:
@@ -184,33 +185,40 @@ func (r *replica) noteRefusal(room *sharedRoom, refusal error) {
 	case isRefusal && e.Details["reason"] == "rules":
 		r.cancel(refusal)
 	default:
-		r.logOnce(&room.logged, "cannot take a room", "room", room.name, "err", refusal)
+		r.logRefusal(room)
+	}
+}
+
+func (r *replica) logRefusal(room *sharedRoom) {
+	if !room.loggedRefusal {
+		room.loggedRefusal = true
+		r.log.Warn("cannot take a room", "room", room.name, "err", room.refusal)
 	}
 }
 
 // logOverdue says why a room has had no handler for a while.
 func (r *replica) logOverdue(room *sharedRoom) {
 	const nobody = "a room has had no handler for 10 s: "
+	obstacle := "the requests for locks are slow"
 	switch {
 	case r.ctx.Err() != nil:
-	case room.turn != nil && room.refusal == nil:
-		r.logOnce(&room.logged, nobody+"the servers do not respond", "room", room.name)
+		return
 	case !r.takesRooms():
-		r.logOnce(&r.logged, nobody+"this replica is draining", "room", room.name)
+		obstacle = "this replica is draining"
 	case room.refusal != nil:
-		r.logOnce(&room.logged, "cannot take a room", "room", room.name, "err", room.refusal)
+		r.logRefusal(room)
+		return
 	case room.pause.isSet():
-		r.logOnce(&room.logged, nobody+"its handler keeps returning or failing", "room", room.name)
-	case r.isFull():
-		r.logOnce(&r.logged, nobody+"this replica is full", "room", room.name, "capacity", r.opts.Capacity)
-	default:
-		r.logOnce(&r.logged, nobody+"this replica is still asking for other rooms", "room", room.name)
+		if !room.loggedPause {
+			r.log.Warn(nobody+"its handler keeps returning or failing", "room", room.name)
+		}
+		room.loggedPause = true
+		return
+	case room.turn == nil && r.isFull():
+		obstacle = "this replica is full"
 	}
-}
-
-func (r *replica) logOnce(last *string, message string, args ...any) {
-	if *last != message {
-		*last = message
-		r.log.Warn(message, args...)
+	if !slices.Contains(r.obstacles, obstacle) {
+		r.obstacles = append(r.obstacles, obstacle)
+		r.log.Warn(nobody+obstacle, "room", room.name)
 	}
 }

@@ -65,10 +65,11 @@ type sharedRoom struct {
 	deadline  alarm // makes it overdue
 	pause     alarm
 
-	refusals int    // the failed requests since the lock has last changed
-	refusal  error  // why the last turn had no handler, or nil
-	passes   int    // how often the handler has returned by itself
-	logged   string // the last obstacle that was logged
+	refusals int   // the failed requests since the lock has last changed
+	refusal  error // why the last turn had no handler, or nil
+	passes   int   // how often the handler has returned by itself
+
+	loggedRefusal, loggedPause bool // since the last healthy run
 }
 
 // note applies an update of the watch.
@@ -147,7 +148,7 @@ func (v *vacancies) start(room *sharedRoom) {
 // giveBack ends a turn.
 func (v *vacancies) giveBack(room *sharedRoom, outcome turnOutcome, refusal error) {
 	if !room.startedAt.IsZero() && time.Since(room.startedAt) >= healthyRun {
-		room.passes, room.logged = 0, ""
+		room.passes, room.loggedRefusal, room.loggedPause = 0, false, false
 	}
 	room.turn, room.startedAt, room.refusal = nil, time.Time{}, refusal
 	room.hasEnded = room.hasEnded || outcome == turnEnded

@@ -26,8 +26,8 @@ export class Replica {
   private serving = 0
   /** Ends the shortest wait before a request. */
   private wake?: ReturnType<typeof setTimeout>
-  /** The obstacle to all rooms that was logged since none was overdue. */
-  private readonly obstacle: { logged?: string } = {}
+  /** The obstacles to all rooms that were logged since none was overdue. */
+  private readonly obstacles = new Set<string>()
   /** What was last reported. There is none until the watch has shown all rooms. */
   private load?: Load
   private readonly end = new AbortController()
@@ -87,7 +87,7 @@ export class Replica {
       rooms.take(room, turn)
       turns.set(turn, this.takeTurn(room, turn))
     }
-    if (!rooms.waitingLong) this.obstacle.logged = undefined
+    if (!rooms.waitingLong && this.obstacles.size) this.obstacles.clear()
     this.reportLoad().catch(error => console.error('conclave: onLoad has failed:', error))
   }
 
@@ -134,24 +134,23 @@ export class Replica {
 
   /** Says why a room has had no handler for a while. */
   private logOverdue(room: SharedRoom): void {
-    const log = (of: { logged?: string }, cause: string) => {
-      if (of.logged === cause) return
-      of.logged = cause
+    const log = (logged: Set<string>, cause: string) => {
+      if (logged.has(cause)) return
+      logged.add(cause)
       console.warn('conclave: the room %s has had no handler for 10 s: %s', JSON.stringify(room.name), cause)
     }
     if (this.stopped.aborted) return
-    if (room.turn?.isGranted && this.starts.queued) log(this.obstacle, 'handlers block the event loop as they start')
-    else if (room.turn && !room.refusal) log(room, 'the servers do not respond')
-    else if (this.closed.aborted) log(this.obstacle, 'this replica is draining')
+    if (this.closed.aborted) log(this.obstacles, 'this replica is draining')
     else if (room.refusal) logRefusal(room)
-    else if (room.pause !== undefined) log(room, 'its handler keeps returning or failing')
-    else if (this.turns.size >= this.settings.capacity) log(this.obstacle, 'this replica is full')
-    else log(this.obstacle, 'this replica is still asking for other rooms')
+    else if (room.pause !== undefined) log(room.logged, 'its handler keeps returning or failing')
+    else if (!room.turn && this.turns.size >= this.settings.capacity) log(this.obstacles, 'this replica is full')
+    else if (this.starts.queued) log(this.obstacles, 'handlers block the event loop as they start')
+    else log(this.obstacles, 'the requests for locks are slow, or the event loop is blocked')
   }
 }
 
 function logRefusal(room: SharedRoom): void {
-  if (room.logged === 'refusal') return
-  room.logged = 'refusal'
+  if (room.logged.has('refusal')) return
+  room.logged.add('refusal')
   console.warn('conclave: cannot take the room %s: %s', JSON.stringify(room.name), `${room.refusal}`)
 }

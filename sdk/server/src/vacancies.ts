@@ -52,8 +52,8 @@ export class SharedRoom {
   refusal?: unknown
   /** How often the handler has returned by itself. */
   passes = 0
-  /** The last obstacle that was logged. */
-  logged?: string
+  /** The obstacles that were logged since the last healthy run. */
+  readonly logged = new Set<string>()
 
   constructor(
     readonly name: string,
@@ -152,7 +152,7 @@ export class Vacancies {
   giveBack(room: SharedRoom, outcome: TurnOutcome, refusal: unknown): void {
     if (performance.now() - (room.startedAt ?? Infinity) >= healthyRun) {
       room.passes = 0
-      room.logged = undefined
+      room.logged.clear()
     }
     room.turn = room.startedAt = undefined
     room.refusal = refusal

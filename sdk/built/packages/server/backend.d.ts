@@ -48,14 +48,15 @@ export interface Backend {
     watchRooms(prefix: RoomPrefix, options?: WatchRoomsOptions): AsyncGenerator<RoomUpdate, void, undefined>;
     /**
      * Shares the live rooms with a prefix among all replicas that call it. Each room has one handler, which runs under a
-     * `passive` lock. If a replica dies or pauses, one with space takes over within 5 s.
+     * `passive` lock. If a replica dies or pauses, one with space takes over within the TTL and 2 s. The call never ends a
+     * room: a handler does that with `held.room().end()`, and then has 30 s to finish.
      *
-     * A handler's signal aborts when its room ends, its lock is lost, or the call is cancelled. A handler that returns or
-     * throws before that passes the room on, and this replica waits for 1 to 30 s before it takes that room again. Errors
-     * go to the console. The call never ends a room: a handler does that with `held.room().end()`.
+     * A handler's signal aborts when somebody else ends its room, its lock is lost, or the call is cancelled. A handler
+     * that returns or throws before that passes the room on, and this replica waits for 1 to 30 s before it takes that
+     * room again. Errors, and whatever keeps a room from being served for 10 s, go to the console.
      *
-     * It runs until it is drained or cancelled, or its watch throws as `watchRooms` would. In any case, all handlers have
-     * returned by then, and their locks are released.
+     * It runs until it is drained or cancelled, its watch throws as `watchRooms` would, or the cluster lacks the rules for
+     * passive locks. In any case, all handlers have returned by then, and their locks are released.
      */
     serveRooms<S extends object = Record<string, any>>(prefix: RoomPrefix, handler: RoomHandler<S>, options: ServeRoomsOptions): Promise<void>;
     /** Signs a user's token with the backend's `key`. */

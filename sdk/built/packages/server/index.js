@@ -517,6 +517,10 @@ function captureContext() {
 
 // src/lease.ts
 var sessionOver = "the room's session has ended";
+function lockLost(key, reason, cause) {
+  const error = new ConclaveError5("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key });
+  return cause ? Object.assign(error, { cause }) : error;
+}
 var Lease = class {
   constructor(name, ttl, grant, renewer) {
     __publicField(this, "name", name);
@@ -589,7 +593,7 @@ var Lease = class {
   failed(error) {
     if (this.ended) return;
     if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
-    if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
+    if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver, error);
     if (isFinalRefusal(error) || !(error instanceof ConclaveError5)) this.whyUnrenewed = `${Object(error).message}`;
   }
   /** A tenth of the TTL is a margin for late timers. */
@@ -604,12 +608,9 @@ var Lease = class {
     if (left <= 0) this.lose(this.whyUnrenewed);
     else this.expiry = setTimeout(() => this.check(), Math.min(left, 1e3));
   }
-  lose(reason) {
+  lose(reason, cause) {
     this.end();
-    const { key } = this.name;
-    this.lost.abort(
-      new ConclaveError5("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
-    );
+    this.lost.abort(lockLost(this.name.key, reason, cause));
   }
   end() {
     if (this.ended) return;
@@ -1307,7 +1308,7 @@ async function withLock(api, target, work, options) {
 async function hold(api, { store, key, guardsAll }, options) {
   checkOptions("a lock", options, ["ttl", "wait", "shared", "permits", "data", "delay", "passive", "signal"]);
   const { ttl = 15e3, wait = 3e4, shared: shared2, permits, data, delay, passive, signal } = options;
-  const { owner = crypto.randomUUID(), grants = [], guards: guards3 = [] } = api.held ?? {};
+  const { owner = crypto.randomUUID(), grants = [], guards: guards3 = [], around } = api.held ?? {};
   if (grants.some((held) => held.room === api.room && held.store === store && held.key === key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
   const mode = shared2 ? "shared" : void 0;
@@ -1325,11 +1326,11 @@ async function hold(api, { store, key, guardsAll }, options) {
     const refusal = await (lease.signal.aborted ? atMost(1e3, grant.release()) : grant.release());
     api.transport.grants.delete(session);
     if (hasCode(refusal, "not_holder") && refusal.details.reason !== "expired") lease.lose(refusal.message);
-    if (hasCode(refusal, "no_session", "session_ended") && !session.endedHere) lease.lose(sessionOver);
+    if (hasCode(refusal, "no_session", "session_ended") && !session.endedHere) lease.lose(sessionOver, refusal);
   };
   if (lease.signal.aborted) await release();
   lease.signal.throwIfAborted();
-  const guarded = { owner, grants: [...grants, own], guards: [...guards3, own] };
+  const guarded = { owner, grants: [...grants, own], guards: [...guards3, own], around };
   return {
     api: api.holding(guardsAll ? guarded : { ...guarded, guards: guards3 }),
     inRoom: (room, roomOptions) => room === void 0 ? api.holding(guarded) : api.other(room, roomOptions, guarded),
@@ -1765,7 +1766,8 @@ var _ServerStore = class _ServerStore {
   /** Lists who holds a lock, in the order of their grants. The list is empty if nobody does. */
   async lockHolders(key) {
     const lock = await __privateGet(this, _api).read(lockPath(__privateGet(this, _name), key), "holders");
-    return (lock?.holders ?? []).map(({ fence, since, data }) => ({ fence, since, data }));
+    const holders = lock?.holders ?? [];
+    return holders.map(({ fence, since, data, passive }) => ({ fence, since, data, ...passive && { passive } }));
   }
   /**
    * Takes a lock away from its holders, so that the next waiter gets it, and reports whether anybody held it. With the
@@ -1912,116 +1914,56 @@ var ServerRoom = class extends ServerStore {
 };
 _api2 = new WeakMap();
 
-// src/vacancies.ts
-import { ConclaveError as ConclaveError10 } from "../client/index.js";
-var pauseAfterRefusal = 250;
-var pauseAfterPass = 1e3;
-var longestPause2 = 3e4;
-var Vacancies = class {
-  constructor(onPauseEnd) {
-    __publicField(this, "onPauseEnd", onPauseEnd);
-    __publicField(this, "sessions", /* @__PURE__ */ new Map());
-    /** The rooms that are free, and have neither a turn nor a pause. */
-    __publicField(this, "vacant", []);
+// src/starts.ts
+var longestStart = 10;
+var nextRound = () => new Promise((done) => (Object(globalThis).setImmediate ?? setTimeout)(done));
+var Starts = class {
+  constructor() {
+    /** The starts that have not happened yet. */
+    __publicField(this, "queued", 0);
+    __publicField(this, "last", Promise.resolve());
   }
-  get size() {
-    return this.vacant.length;
-  }
-  note(update) {
-    if (update.type === "synced" || update.type === "missed") return;
-    const { room: name, session } = update;
-    const room = this.sessions.get(session) ?? { name, session, isFree: true, refusals: 0, passes: 0 };
-    this.sessions.set(session, room);
-    if (update.type === "state") {
-      setFree(room, !update.locks.some((lock) => lock.holders.length > 0));
-    } else if (update.type === "events") {
-      for (const event of update.events) {
-        if (event.type === "lock" && event.state !== "queue") setFree(room, event.state !== "acquired");
-      }
-    } else {
-      this.sessions.delete(session);
-      room.isFree = false;
-      endPause(room);
-      room.turn?.abort(new ConclaveError10("session_ended", sessionOver));
-    }
-    this.file(room);
-  }
-  /** Begins a turn in a random vacant room, so that replicas seldom ask for the same one. */
-  take(turn) {
-    const room = this.vacant[Math.floor(Math.random() * this.vacant.length)];
-    room.turn = turn;
-    this.file(room);
-    return room;
-  }
-  /** Ends a turn. */
-  giveBack(room, outcome) {
-    room.turn = void 0;
-    if (outcome === "passed" && this.sessions.has(room.session)) {
-      this.pause(room, pauseAfterPass * 2 ** room.passes++);
-      room.refusals = 0;
-    } else if (outcome === "refused" && room.isFree) {
-      this.pause(room, pauseAfterRefusal * 2 ** room.refusals++);
-    }
-    this.file(room);
-  }
-  stopTurns(reason) {
-    for (const room of this.sessions.values()) room.turn?.abort(reason);
-  }
-  endPauses() {
-    for (const room of this.sessions.values()) endPause(room);
-  }
-  pause(room, ms) {
-    const end = () => {
-      room.pause = void 0;
-      this.file(room);
-      this.onPauseEnd();
-    };
-    room.pause = setTimeout(end, Math.min(ms, longestPause2));
-  }
-  /** Adds a room to the vacant ones, or removes it, according to its state. */
-  file(room) {
-    if (room.isFree && !room.turn && room.pause === void 0) {
-      room.index ?? (room.index = this.vacant.push(room) - 1);
-    } else if (room.index !== void 0) {
-      const last = this.vacant.pop();
-      if (last !== room) this.vacant[room.index] = last;
-      last.index = room.index;
-      room.index = void 0;
-    }
+  /** Calls `start` in its turn, and returns its result. It must not throw. */
+  run(start) {
+    this.queued++;
+    return new Promise((resolve) => {
+      this.last = this.last.then(async () => {
+        this.queued--;
+        const began = performance.now();
+        resolve(start());
+        await nextRound();
+        const blocked = performance.now() - began;
+        if (blocked > longestStart) await sleep(blocked);
+      });
+    });
   }
 };
-function setFree(room, isFree) {
-  if (room.refusals > 0) endPause(room);
-  room.isFree = isFree;
-  room.refusals = 0;
-}
-function endPause(room) {
-  clearTimeout(room.pause);
-  room.pause = void 0;
-}
+
+// src/tenure.ts
+import { ConclaveError as ConclaveError11 } from "../client/index.js";
 
 // src/watch-rooms.ts
-import { ConclaveError as ConclaveError11, parseJSON as parseJSON3 } from "../client/index.js";
+import { ConclaveError as ConclaveError10, parseJSON as parseJSON3 } from "../client/index.js";
 var responseTimeout2 = 6e3;
 var longestSilence = 45e3;
 var mostUnreadable = 5;
 var promptResume = 2e3;
-var Silence = class extends ConclaveError11 {
+var Silence = class extends ConclaveError10 {
 };
 function watchRooms(transport, prefix, options) {
   checkOptions("watchRooms", options, ["keys", "store", "topics", "types", "signal"]);
   const { signal, ...filter } = options ?? {};
   if (signal !== void 0 && typeof signal?.aborted !== "boolean") throw badRequest("signal: must be an AbortSignal");
   const { pattern, query } = selection(prefix, filter);
-  return new RoomsWatch(transport, pattern, `/v1/events?${query}`, signal).updates();
+  return new EventWatch(transport, pattern, `/v1/events?${query}`, new Sessions(), signal).updates();
 }
-var RoomsWatch = class {
-  constructor(transport, pattern, path, signal = new AbortController().signal) {
+var EventWatch = class {
+  constructor(transport, pattern, path, copy2, signal = new AbortController().signal) {
     __publicField(this, "transport", transport);
     __publicField(this, "pattern", pattern);
     __publicField(this, "path", path);
+    __publicField(this, "copy", copy2);
     __publicField(this, "signal", signal);
-    __publicField(this, "copy", new Sessions());
     __publicField(this, "lastId");
     __publicField(this, "failures", 0);
     __publicField(this, "unreadable", 0);
@@ -2071,7 +2013,7 @@ var RoomsWatch = class {
   /** Yields the updates of one connection, and returns why it has ended. */
   async *follow(server) {
     const headers = await this.headers();
-    if (headers instanceof ConclaveError11) return headers;
+    if (headers instanceof ConclaveError10) return headers;
     const send = senderFor(this.transport.options.fetch, server);
     const attempt = send({ method: "GET", path: this.path, headers, mayWait: true });
     const hangUp = () => attempt.abort();
@@ -2089,7 +2031,7 @@ var RoomsWatch = class {
       }
       if (!response.body) return badRequest("fetch: its response has no body to read events from");
       this.copy.forgetPages();
-      let id;
+      let id = this.lastId;
       for await (const lines of linesOf(response)) {
         clearTimeout(timer);
         for (const line of lines) {
@@ -2108,15 +2050,15 @@ var RoomsWatch = class {
         }
         timer = setTimeout(giveUp, longestSilence);
       }
-      return new ConclaveError11("unavailable", `${server} has ended the stream`, "safe");
+      return new ConclaveError10("unavailable", `${server} has ended the stream`, "safe");
     } catch (error) {
       if (isSilent) {
         return new Silence("unavailable", `${server} has sent nothing for ${longestSilence / 1e3} s`, "safe");
       }
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
-        return new ConclaveError11("internal", `the stream from ${server} is garbled: ${error}`, "never");
+        return new ConclaveError10("internal", `the stream from ${server} is garbled: ${error}`, "never");
       }
-      return new ConclaveError11("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
+      return new ConclaveError10("unavailable", `no events from ${server}: ${Object(error).cause ?? error}`, "safe");
     } finally {
       clearTimeout(timer);
       this.signal.removeEventListener("abort", hangUp);
@@ -2129,7 +2071,7 @@ var RoomsWatch = class {
     const { options } = this.transport;
     const asked = askForToken(() => options.token(this.pattern), options.timeout);
     const token = await unlessAborted(this.signal, Promise.resolve(asked));
-    if (token instanceof ConclaveError11) return token;
+    if (token instanceof ConclaveError10) return token;
     return token ? { ...headers, Authorization: bearer(token) } : headers;
   }
 };
@@ -2197,115 +2139,567 @@ var Sessions = class {
   }
 };
 
-// src/serve-rooms.ts
-var ownerTtl = 3e3;
+// src/listen.ts
+var isLater = (id, than) => id.length === than.length ? id > than : id.length > than.length;
+function listen(transport, listener, topic, options) {
+  checkOptions("listen", options, ["after"]);
+  const after = options?.after ?? "";
+  if (segment("topic", topic).includes("*")) throw badRequest('topic: must not have a "*"');
+  if (typeof after !== "string" || !/^(m[0-9a-z]+)?$/.test(after)) {
+    throw badRequest(`after: ${JSON.stringify(after)} is not the id of a message`);
+  }
+  const { room, session, signal, returned: returned2 } = listener;
+  const path = `/v1/rooms/${segment("room", room)}/events?type=message&topic=${segment("topic", topic)}&kept=true`;
+  const watch = new EventWatch(transport, room, path, messagesOf(session, after), AbortSignal.any([signal, returned2]));
+  return untilEnd(watch.updates(), listener);
+}
+async function* untilEnd(messages, { signal, returned: returned2, onEnd }) {
+  try {
+    for await (const message of messages) {
+      if (message === "ended") break;
+      yield message;
+    }
+  } catch (error) {
+    if (error === returned2.reason) return;
+    throw error;
+  }
+  onEnd();
+  signal.throwIfAborted();
+}
+function messagesOf(session, after) {
+  return {
+    forgetPages() {
+    },
+    *receive({ snapshot, events }) {
+      if (snapshot && snapshot.session !== session) yield "ended";
+      for (const { type, state, id, data, from, name, at } of snapshot?.messages ?? events ?? []) {
+        if (type === "session" && state === "ended") yield "ended";
+        if (type !== "message" || id && !isLater(id, after)) continue;
+        after = id ?? after;
+        yield { id, data, from: { ...from, name }, at };
+      }
+    }
+  };
+}
+
+// src/tenure.ts
+var overdueAfter = 1e4;
+var afterOwnEnd = 3e4;
+var longestLookup = 1e3;
+var saysRoomEnded = (error) => hasCode(error, "no_session", "session_ended");
+var leavesOf = (error) => error instanceof AggregateError && error.errors.length ? error.errors.flatMap(leavesOf) : [Object(error).name === "AbortError" ? Object(error).cause ?? error : error];
+var Tenure = class {
+  constructor(transport, name, session) {
+    __publicField(this, "transport", transport);
+    __publicField(this, "name", name);
+    __publicField(this, "session", session);
+    __publicField(this, "stopped", new AbortController());
+    __publicField(this, "signal", this.stopped.signal);
+    /** The room's session, for reads. */
+    __publicField(this, "room");
+    __publicField(this, "api");
+    __publicField(this, "key", "");
+    __publicField(this, "lock");
+    __publicField(this, "state", "held");
+    /** The handler's own requests to end the room that are in flight, and whether the room has ended meanwhile. */
+    __publicField(this, "ending", 0);
+    __publicField(this, "sawEnd", false);
+    __publicField(this, "isRunning", false);
+    /** From now on, a change that the handler has left behind gets `stale_fence` without any loss. */
+    __publicField(this, "isReleasing", false);
+    __publicField(this, "timer");
+    __publicField(this, "failure");
+    this.api = new RoomApi(transport, name, { session });
+    this.room = new ServerRoom(this.api);
+  }
+  get isGranted() {
+    return !!this.lock;
+  }
+  get hasRoomEnded() {
+    return this.state === "room ended" || this.state === "ended by handler";
+  }
+  async acquire(key, terms) {
+    const around = (send, ends) => this.change(send, ends === this.name);
+    const room = new ServerRoom(this.api.holding({ owner: crypto.randomUUID(), grants: [], guards: [], around }));
+    this.key = key;
+    this.lock = await room.acquire(key, { ...terms, passive: true, wait: 0, signal: this.signal });
+    const { signal } = this.lock;
+    const onLoss = () => saysRoomEnded(signal.reason.cause) ? this.roomEnded() : this.lose(signal.reason);
+    if (signal.aborted) onLoss();
+    else signal.addEventListener("abort", onLoss);
+  }
+  /** Calls the handler. It never rejects. */
+  async run(handler) {
+    const { signal } = this;
+    const { fence, store, room } = this.lock;
+    const returned2 = new AbortController();
+    const onEnd = () => this.roomEnded();
+    const listener = { room: this.name, session: this.session, signal, returned: returned2.signal, onEnd };
+    const held = {
+      fence,
+      store,
+      room,
+      signal,
+      listen: (topic, options) => listen(this.transport, listener, topic, options)
+    };
+    this.isRunning = true;
+    try {
+      await handler(this.name, held, signal);
+    } catch (error) {
+      const isReason = (leaf) => signal.aborted && [leaf, Object(leaf).cause].includes(signal.reason);
+      if (!leavesOf(error).every(isReason)) this.failure = { error };
+    }
+    this.isRunning = false;
+    clearTimeout(this.timer);
+    returned2.abort();
+  }
+  /**
+   * Releases the lock, and logs the handler's failure. Only the release may show that a read has failed because the
+   * room had ended.
+   */
+  async finish() {
+    this.isReleasing = true;
+    await this.lock?.release().catch(() => void 0);
+    if (!this.failure) return;
+    const { error } = this.failure;
+    const isGone = this.state === "lost" || this.state === "room ended";
+    const reportsStop = (leaf) => hasCode(leaf, "stale_fence", "not_holder") || saysRoomEnded(leaf);
+    if (isGone && leavesOf(error).every(reportsStop)) return;
+    console.error("conclave: the handler of the room %s has failed:", JSON.stringify(this.name), error);
+  }
+  stop(reason) {
+    if (this.signal.aborted) return;
+    this.setTimer(overdueAfter, () => this.warn("its handler still runs 10 s after its stop, and keeps its place"));
+    this.stopped.abort(reason);
+  }
+  /** Stops the handler, unless the end may be its own. */
+  roomEnded() {
+    this.sawEnd = true;
+    if (this.ending || this.state !== "held") return;
+    this.state = "room ended";
+    this.stop(new ConclaveError11("session_ended", sessionOver));
+  }
+  lose(loss) {
+    if (this.state !== "held") return;
+    this.state = "lost";
+    console.warn("conclave: lost the room %s: %s", JSON.stringify(this.name), loss.message);
+    this.stop(loss);
+  }
+  /** Sends a change of the handler. If it shows that the lock is gone, the handler is told before the change rejects. */
+  async change(send, endsRoom) {
+    try {
+      return await (endsRoom ? this.endRoom(send) : send());
+    } catch (error) {
+      const isNews = this.state === "held" && !this.ending && !this.isReleasing;
+      if (isNews && hasCode(error, "stale_fence")) await this.noteStaleFence(error);
+      throw error;
+    }
+  }
+  async endRoom(send) {
+    this.ending++;
+    try {
+      const result = await send();
+      if (this.state === "held") {
+        this.state = "ended by handler";
+        if (!this.signal.aborted) this.setTimer(afterOwnEnd, () => this.stopAfterOwnEnd());
+      }
+      return result;
+    } finally {
+      this.ending--;
+      if (this.sawEnd) this.roomEnded();
+    }
+  }
+  stopAfterOwnEnd() {
+    this.warn("stopping its handler, which still runs 30 s after it has ended the room");
+    this.stop(new ConclaveError11("session_ended", sessionOver));
+  }
+  async noteStaleFence({ details, message }) {
+    if (details.room !== this.name || details.store !== "default" || details.key !== this.key) return;
+    const hasEnded = this.room.info().then((info) => !info, saysRoomEnded);
+    if (await atMost(longestLookup, hasEnded)) this.roomEnded();
+    else this.lose(lockLost(this.key, message));
+  }
+  /** Replaces the timer of a handler that is running. */
+  setTimer(ms, ring) {
+    clearTimeout(this.timer);
+    if (this.isRunning) this.timer = setTimeout(ring, ms);
+  }
+  warn(text) {
+    console.warn("conclave: the room %s: %s", JSON.stringify(this.name), text);
+  }
+};
+
+// src/vacancies.ts
+var pauseAfterRefusal = 250;
+var pauseAfterPass = 1e3;
+var longestPause2 = 3e4;
+var healthyRun = 6e4;
+var longestJitter = 250;
+var waitWhenFull = 200;
+var fewVacancies = 16;
+var SharedRoom = class {
+  constructor(name, session, unmet) {
+    __publicField(this, "name", name);
+    __publicField(this, "session", session);
+    __publicField(this, "unmet", unmet);
+    /** The watch shows no holder. */
+    __publicField(this, "isFree", true);
+    __publicField(this, "hasEnded", false);
+    __publicField(this, "turn");
+    /** When the turn's handler has started. */
+    __publicField(this, "startedAt");
+    /** Its place among the rooms that the replica may ask for. */
+    __publicField(this, "pool");
+    __publicField(this, "index", 0);
+    /** When a replica without load asks for it. */
+    __publicField(this, "askAt", 0);
+    /** It needs a handler, and has none. */
+    __publicField(this, "waits", false);
+    __publicField(this, "isOverdue", false);
+    /** Makes it overdue. */
+    __publicField(this, "deadline");
+    __publicField(this, "pause");
+    /** The failed requests since the lock has last changed. */
+    __publicField(this, "refusals", 0);
+    /** Why the last turn had no handler. */
+    __publicField(this, "refusal");
+    /** How often the handler has returned by itself. */
+    __publicField(this, "passes", 0);
+    /** The last obstacle that was logged. */
+    __publicField(this, "logged");
+  }
+  /** Records news of the lock, which ends the pause after a refusal. */
+  setFree(isFree) {
+    if (this.refusals > 0) {
+      this.endPause();
+      this.refusal = void 0;
+    }
+    this.isFree = isFree;
+    this.refusals = 0;
+  }
+  endPause() {
+    clearTimeout(this.pause);
+    this.pause = void 0;
+  }
+};
+var random = (rooms) => rooms[Math.floor(Math.random() * rooms.length)];
+var Vacancies = class {
+  constructor(key, when, onPauseEnd, onOverdue) {
+    __publicField(this, "key", key);
+    __publicField(this, "when", when);
+    __publicField(this, "onPauseEnd", onPauseEnd);
+    __publicField(this, "onOverdue", onOverdue);
+    /** How many rooms wait for a handler, and how many of those are overdue. */
+    __publicField(this, "waiting", 0);
+    __publicField(this, "waitingLong", 0);
+    __publicField(this, "sessions", /* @__PURE__ */ new Map());
+    /** The rooms that wait, and have neither a turn nor a pause. */
+    __publicField(this, "recent", []);
+    __publicField(this, "overdue", []);
+  }
+  note(update) {
+    if (update.type === "synced" || update.type === "missed") return;
+    const { key, when } = this;
+    const room = this.sessions.get(update.session) ?? new SharedRoom(update.room, update.session, when.unmetIn([]));
+    this.sessions.set(room.session, room);
+    if (update.type === "state") {
+      room.setFree(!update.locks.some((lock) => lock.key === key && lock.holders.length > 0));
+      room.unmet = when.unmetIn(update.entries);
+    } else if (update.type === "events") {
+      for (const event of update.events) {
+        if (event.type === "lock" && event.key === key && event.state !== "queue") {
+          room.setFree(event.state !== "acquired");
+        } else if (event.type === "put") room.unmet = when.after(room.unmet, event.key, event.value);
+        else if (event.type === "delete") room.unmet = when.after(room.unmet, event.key);
+      }
+    } else {
+      this.sessions.delete(room.session);
+      room.hasEnded = true;
+      room.endPause();
+      room.turn?.roomEnded();
+    }
+    this.file(room);
+  }
+  /**
+   * Returns a random room among those whose wait is over, for a replica that uses this share of its capacity. Without
+   * one, it returns how long the shortest wait lasts, which is `Infinity` if no room is vacant.
+   */
+  choose(share) {
+    if (this.overdue.length) return random(this.overdue);
+    if (this.recent.length > fewVacancies) return random(this.recent);
+    const now = performance.now() - share * waitWhenFull;
+    const due = this.recent.filter((room) => room.askAt <= now);
+    return due.length ? random(due) : Math.min(...this.recent.map((room) => room.askAt - now));
+  }
+  /** Begins a turn. */
+  take(room, turn) {
+    room.turn = turn;
+    this.file(room);
+  }
+  /** Notes that the handler of a turn runs. */
+  start(room) {
+    room.startedAt = performance.now();
+    this.file(room);
+  }
+  /** Ends a turn. */
+  giveBack(room, outcome, refusal) {
+    if (performance.now() - (room.startedAt ?? Infinity) >= healthyRun) {
+      room.passes = 0;
+      room.logged = void 0;
+    }
+    room.turn = room.startedAt = void 0;
+    room.refusal = refusal;
+    room.hasEnded || (room.hasEnded = outcome === "ended");
+    if (outcome === "passed" && !room.hasEnded) {
+      this.pause(room, pauseAfterPass * 2 ** room.passes++);
+      room.refusals = 0;
+    } else if (outcome === "refused" && room.isFree && !room.hasEnded) {
+      this.pause(room, pauseAfterRefusal * 2 ** room.refusals++);
+    }
+    this.file(room);
+  }
+  stopTimers() {
+    for (const room of this.sessions.values()) {
+      room.endPause();
+      clearTimeout(room.deadline);
+    }
+  }
+  pause(room, ms) {
+    const end = () => {
+      room.pause = void 0;
+      this.file(room);
+      this.onPauseEnd();
+    };
+    room.pause = setTimeout(end, Math.min(ms, longestPause2));
+  }
+  /** Puts a room into the pool that its state calls for. */
+  file(room) {
+    this.setWaiting(room, !room.hasEnded && !room.unmet && room.startedAt === void 0 && (room.isFree || !!room.turn));
+    const mayAsk = room.waits && !room.turn && room.pause === void 0;
+    const pool = mayAsk ? room.isOverdue ? this.overdue : this.recent : void 0;
+    if (pool === room.pool) return;
+    if (room.pool) {
+      const last = room.pool.pop();
+      if (last !== room) room.pool[room.index] = last;
+      last.index = room.index;
+    }
+    room.pool = pool;
+    if (pool) {
+      room.index = pool.push(room) - 1;
+      room.askAt = performance.now() + Math.random() * longestJitter;
+    }
+  }
+  setWaiting(room, waits) {
+    if (waits === room.waits) return;
+    room.waits = waits;
+    this.waiting += waits ? 1 : -1;
+    if (room.isOverdue) this.waitingLong--;
+    room.isOverdue = false;
+    clearTimeout(room.deadline);
+    if (!waits) return;
+    room.deadline = setTimeout(() => {
+      room.isOverdue = true;
+      this.waitingLong++;
+      this.file(room);
+      this.onOverdue(room);
+    }, overdueAfter);
+  }
+};
+
+// src/replica.ts
 var mostAsking = 16;
+var Replica = class {
+  constructor(transport, handler, settings) {
+    __publicField(this, "transport", transport);
+    __publicField(this, "handler", handler);
+    __publicField(this, "settings", settings);
+    __publicField(this, "rooms");
+    __publicField(this, "starts", new Starts());
+    /** The rooms whose lock this replica holds or asks for, and the ends of those turns. */
+    __publicField(this, "turns", /* @__PURE__ */ new Map());
+    /** The turns whose handlers have started. */
+    __publicField(this, "serving", 0);
+    /** Ends the shortest wait before a request. */
+    __publicField(this, "wake");
+    /** The obstacle to all rooms that was logged since none was overdue. */
+    __publicField(this, "obstacle", {});
+    /** What was last reported. There is none until the watch has shown all rooms. */
+    __publicField(this, "load");
+    __publicField(this, "end", new AbortController());
+    /** Aborts when the handlers must stop. */
+    __publicField(this, "stopped");
+    /** Aborts when the replica takes no more rooms. */
+    __publicField(this, "closed");
+    const update = () => this.update();
+    this.rooms = new Vacancies(settings.key, settings.when, update, (room) => this.logOverdue(room));
+    this.stopped = AbortSignal.any([settings.signal ?? [], this.end.signal].flat());
+    this.closed = AbortSignal.any([settings.drain ?? [], this.stopped].flat());
+  }
+  async run(prefix) {
+    const { stopped, closed, settings } = this;
+    const updates = watchRooms(this.transport, prefix, { keys: [settings.key, ...settings.when.keys], signal: stopped });
+    console.warn("conclave: serving rooms as the replica %s", JSON.stringify(settings.name));
+    stopped.addEventListener("abort", () => {
+      for (const turn of this.turns.keys()) turn.stop(stopped.reason);
+    });
+    const watch = this.follow(updates).catch((error) => this.end.abort(error));
+    if (!closed.aborted) await new Promise((resolve) => closed.addEventListener("abort", resolve, { once: true }));
+    await Promise.all(this.turns.values());
+    const isDrained = !stopped.aborted;
+    this.end.abort();
+    await watch;
+    this.rooms.stopTimers();
+    clearTimeout(this.wake);
+    if (!isDrained) throw stopped.reason;
+  }
+  async follow(updates) {
+    for await (const update of updates) {
+      if (update.type === "synced") this.load = { serving: -1, waiting: -1 };
+      this.rooms.note(update);
+      this.update();
+    }
+  }
+  /** Asks for vacant rooms while there is space, and reports the load. */
+  update() {
+    const { rooms, turns, closed, settings } = this;
+    while (turns.size < settings.capacity && turns.size - this.serving < mostAsking && !closed.aborted) {
+      const room = rooms.choose(turns.size / settings.capacity);
+      if (typeof room === "number") {
+        clearTimeout(this.wake);
+        if (room < Infinity) this.wake = setTimeout(() => this.update(), Math.ceil(room));
+        break;
+      }
+      const turn = new Tenure(this.transport, room.name, room.session);
+      rooms.take(room, turn);
+      turns.set(turn, this.takeTurn(room, turn));
+    }
+    if (!rooms.waitingLong) this.obstacle.logged = void 0;
+    this.reportLoad().catch((error) => console.error("conclave: onLoad has failed:", error));
+  }
+  async reportLoad() {
+    const load = { serving: this.serving, waiting: this.rooms.waiting };
+    if (!this.load || load.serving === this.load.serving && load.waiting === this.load.waiting) return;
+    this.load = { ...load };
+    await this.settings.onLoad?.(load);
+  }
+  async takeTurn(room, turn) {
+    let outcome;
+    let refusal;
+    try {
+      outcome = await this.serve(room, turn);
+    } catch (error) {
+      outcome = turn.isGranted ? "passed" : "refused";
+      if (!turn.signal.aborted) refusal = error;
+    }
+    await turn.finish();
+    if (turn.hasRoomEnded || saysRoomEnded(refusal)) [outcome, refusal] = ["ended", void 0];
+    if (room.startedAt !== void 0) this.serving--;
+    this.turns.delete(turn);
+    this.rooms.giveBack(room, outcome, refusal);
+    if (hasCode(refusal, "bad_request") && refusal.details.reason === "rules") this.end.abort(refusal);
+    else if (refusal && !hasCode(refusal, "locked")) logRefusal(room);
+    this.update();
+  }
+  /** Runs the handler under the room's lock. It throws if another replica was faster. */
+  async serve(room, turn) {
+    const { key, ttl, name, when } = this.settings;
+    await turn.acquire(key, { ttl, data: { replica: name } });
+    if (!await when.holdsNow(turn.room)) return "refused";
+    return this.starts.run(async () => {
+      if (this.closed.aborted || turn.signal.aborted || room.hasEnded) return "stopped";
+      this.serving++;
+      this.rooms.start(room);
+      if (!this.starts.queued) this.update();
+      await turn.run(this.handler);
+      return turn.signal.aborted ? "stopped" : "passed";
+    });
+  }
+  /** Says why a room has had no handler for a while. */
+  logOverdue(room) {
+    const log = (of, cause) => {
+      if (of.logged === cause) return;
+      of.logged = cause;
+      console.warn("conclave: the room %s has had no handler for 10 s: %s", JSON.stringify(room.name), cause);
+    };
+    if (this.stopped.aborted) return;
+    if (room.turn?.isGranted && this.starts.queued) log(this.obstacle, "handlers block the event loop as they start");
+    else if (room.turn && !room.refusal) log(room, "the servers do not respond");
+    else if (this.closed.aborted) log(this.obstacle, "this replica is draining");
+    else if (room.refusal) logRefusal(room);
+    else if (room.pause !== void 0) log(room, "its handler keeps returning or failing");
+    else if (this.turns.size >= this.settings.capacity) log(this.obstacle, "this replica is full");
+    else log(this.obstacle, "this replica is still asking for other rooms");
+  }
+};
+function logRefusal(room) {
+  if (room.logged === "refusal") return;
+  room.logged = "refusal";
+  console.warn("conclave: cannot take the room %s: %s", JSON.stringify(room.name), `${room.refusal}`);
+}
+
+// src/room-condition.ts
+var mostKeys = 8;
+var RoomCondition = class {
+  constructor(when = {}) {
+    __publicField(this, "keys");
+    __publicField(this, "values");
+    if (tagOf(when) !== "Object") throw badRequest("when: must be an object of keys and their values");
+    this.keys = Object.keys(when);
+    this.values = Object.values(when);
+    if (this.keys.length > mostKeys) throw badRequest(`when: can name at most ${mostKeys} keys, not ${this.keys.length}`);
+    for (const [i, key] of this.keys.entries()) {
+      const value = this.values[i];
+      if (segment("key", key).includes("*")) throw badRequest(`when: ${JSON.stringify(key)} must not have a "*"`);
+      if (!(value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value))) {
+        throw badRequest(`when: the value of ${JSON.stringify(key)} must be a string, a number, a boolean or null`);
+      }
+    }
+  }
+  /** Returns a bit for each key that has another value among these entries. */
+  unmetIn(entries) {
+    const unmet = this.keys.reduce((bits, key) => this.after(bits, key), 0);
+    return entries.reduce((bits, { key, value }) => this.after(bits, key, value), unmet);
+  }
+  /** Applies a key's new value, which is left out if the key is absent. */
+  after(unmet, key, value = null) {
+    const i = this.keys.indexOf(key);
+    if (i < 0) return unmet;
+    return value === this.values[i] ? unmet & ~(1 << i) : unmet | 1 << i;
+  }
+  /** Reads the keys at one revision, because the watch may be behind. */
+  async holdsNow(room) {
+    if (!this.keys.length) return true;
+    const values = await room.transact((tx) => Promise.all(this.keys.map((key) => tx.get(key))));
+    return !this.unmetIn(this.keys.map((key, i) => ({ key, value: values[i] })));
+  }
+};
+
+// src/serve-rooms.ts
+var defaultTtl = 7e3;
+var longestTtl = 864e5;
+var longestName = 128;
 async function serveRooms(transport, prefix, handler, options) {
-  checkOptions("serveRooms", options, ["capacity", "key", "drain", "signal"]);
-  const { capacity, key = "owner", drain, signal } = options ?? {};
+  checkOptions("serveRooms", options, ["capacity", "key", "when", "ttl", "name", "onLoad", "drain", "signal"]);
+  const { capacity, key = "owner", ttl = defaultTtl, name = "", onLoad, drain, signal } = options ?? {};
   if (typeof handler !== "function") throw badRequest("serveRooms: the handler must be a function");
   if (!Number.isInteger(capacity) || capacity < 1) {
     throw badRequest(`capacity: must be an integer of at least 1, not the ${typeof capacity} ${capacity}`);
   }
   if (segment("key", key).includes("*")) throw badRequest('key: must not have a "*"');
-  for (const [name, given] of Object.entries({ drain, signal })) {
-    if (given !== void 0 && !(given instanceof AbortSignal)) throw badRequest(`${name}: must be an AbortSignal`);
+  if (!Number.isInteger(ttl) || ttl < 1e3 || ttl > longestTtl) {
+    throw badRequest(`ttl: must be from 1000 to ${longestTtl} milliseconds, not the ${typeof ttl} ${ttl}`);
   }
-  await new Replica(transport, handler, { capacity, key, drain, signal }).run(prefix);
+  if (typeof name !== "string" || new TextEncoder().encode(name).length > longestName) {
+    throw badRequest(`name: must be a string of at most ${longestName} bytes`);
+  }
+  if (onLoad !== void 0 && typeof onLoad !== "function") throw badRequest("onLoad: must be a function");
+  for (const [option, given] of Object.entries({ drain, signal })) {
+    if (given !== void 0 && !(given instanceof AbortSignal)) throw badRequest(`${option}: must be an AbortSignal`);
+  }
+  const when = new RoomCondition(options.when);
+  const settings = { capacity, key, when, ttl, name: name || crypto.randomUUID().slice(0, 8), onLoad, drain, signal };
+  await new Replica(transport, handler, settings).run(prefix);
 }
-var Replica = class {
-  constructor(transport, handler, options) {
-    __publicField(this, "transport", transport);
-    __publicField(this, "handler", handler);
-    __publicField(this, "options", options);
-    __publicField(this, "rooms", new Vacancies(() => this.fill()));
-    /** The rooms whose lock this replica holds or asks for. */
-    __publicField(this, "turns", /* @__PURE__ */ new Set());
-    __publicField(this, "asking", 0);
-    __publicField(this, "watchEnd", new AbortController());
-    /** Aborts when the handlers must stop. */
-    __publicField(this, "stopped");
-    /** Aborts when the replica takes no more rooms. */
-    __publicField(this, "closed");
-    this.stopped = AbortSignal.any([options.signal ?? [], this.watchEnd.signal].flat());
-    this.closed = AbortSignal.any([options.drain ?? [], this.stopped].flat());
-  }
-  async run(prefix) {
-    const { stopped, closed } = this;
-    const stopTurns = () => this.rooms.stopTurns(stopped.reason);
-    stopped.addEventListener("abort", stopTurns, { once: true });
-    const watch = this.follow(prefix).catch((error) => this.watchEnd.abort(error));
-    if (!closed.aborted) await new Promise((resolve) => closed.addEventListener("abort", resolve, { once: true }));
-    await Promise.all(this.turns);
-    const isDrained = !stopped.aborted;
-    this.watchEnd.abort();
-    await watch;
-    this.rooms.endPauses();
-    if (!isDrained) throw stopped.reason;
-  }
-  async follow(prefix) {
-    for await (const update of watchRooms(this.transport, prefix, { keys: [this.options.key], signal: this.stopped })) {
-      this.rooms.note(update);
-      this.fill();
-    }
-  }
-  /** Asks for vacant rooms while there is space. */
-  fill() {
-    const { rooms, turns, closed, options } = this;
-    while (rooms.size > 0 && turns.size < options.capacity && this.asking < mostAsking && !closed.aborted) {
-      const stop = new AbortController();
-      const room = rooms.take(stop);
-      const turn = this.serve(room, stop).then((outcome) => {
-        turns.delete(turn);
-        rooms.giveBack(room, outcome);
-        this.fill();
-      });
-      turns.add(turn);
-    }
-  }
-  /** Runs the handler under the room's lock, unless another replica was faster. */
-  async serve(room, stop) {
-    this.asking++;
-    const lock = await this.ask(room, stop.signal);
-    this.asking--;
-    if (!lock) return "refused";
-    this.fill();
-    const { fence, signal: lost, store } = lock;
-    lost.addEventListener("abort", () => {
-      const { message } = lost.reason;
-      const isExpected = stop.signal.aborted || message.endsWith(sessionOver);
-      if (!isExpected) console.warn("conclave: lost the room %s: %s", JSON.stringify(room.name), message);
-      stop.abort(lost.reason);
-    });
-    const mayStart = !(this.closed.aborted || stop.signal.aborted || lost.aborted);
-    const held = { fence, store, room: lock.room, signal: stop.signal };
-    const outcome = mayStart ? await this.handle(room.name, held) : "stopped";
-    await lock.release().catch(() => void 0);
-    return outcome;
-  }
-  async ask({ name, session }, signal) {
-    try {
-      const room = new ServerRoom(new RoomApi(this.transport, name, { session }));
-      return await room.acquire(this.options.key, { passive: true, ttl: ownerTtl, wait: 0, signal });
-    } catch (error) {
-      const isExpected = signal.aborted || hasCode(error, "locked", "no_session", "session_ended");
-      if (!isExpected) console.warn("conclave: cannot take the room %s:", JSON.stringify(name), error);
-      return void 0;
-    }
-  }
-  async handle(room, held) {
-    const { signal } = held;
-    try {
-      await this.handler(room, held, signal);
-    } catch (error) {
-      const reportsStop = [error, Object(error).cause].includes(signal.reason) || hasCode(error, "stale_fence");
-      if (!(signal.aborted && reportsStop)) {
-        console.error("conclave: the handler of the room %s has failed:", JSON.stringify(room), error);
-      }
-    }
-    return signal.aborted ? "stopped" : "passed";
-  }
-};
 
 // src/token.ts
 var day = 864e5;
@@ -2662,10 +3056,14 @@ var Repeats = class {
 import { ConclaveError as ConclaveError14 } from "../client/index.js";
 
 // src/guards.ts
-var guards2 = { "Conclave-Fences": "fences", "Conclave-Session": "session", "Idempotency-Key": "idempotency-key" };
+var guards2 = [
+  ["Conclave-Fences", "fences"],
+  ["Conclave-Session", "session"],
+  ["Idempotency-Key", "idempotency-key"]
+];
 function nameGuards(headers) {
   let names = "";
-  for (const [header2, name] of Object.entries(guards2)) if (headers[header2]) names += `${names && "."}${name}`;
+  for (const [header2, name] of guards2) if (headers[header2]) names += `${names && "."}${name}`;
   if (names) headers["Content-Type"] = `application/json; guards=${names}`;
 }
 

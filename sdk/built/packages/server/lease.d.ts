@@ -1,6 +1,9 @@
+import { ConclaveError } from '../client/index.js';
 import type { Renewer } from './renewer.js';
 import { type InContext } from './runtime.js';
 export declare const sessionOver = "the room's session has ended";
+/** Returns the error of a lost lock. Its `cause` is the servers' refusal, if there was one. */
+export declare function lockLost(key: string, reason: string, cause?: unknown): ConclaveError;
 /** What a lease needs of its grant. */
 interface Renewable {
     /** How long ago the last request was sent that has shown the lock to be held. */
@@ -57,7 +60,7 @@ export declare class Lease {
     private left;
     /** Aborts the signal if the last confirmation is too old, and otherwise watches for that until the next one. */
     check(): void;
-    lose(reason: string): void;
+    lose(reason: string, cause?: unknown): void;
     end(): void;
     private stopTimers;
 }

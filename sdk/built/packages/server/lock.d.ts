@@ -28,6 +28,8 @@ export interface LockHolder {
     since: string;
     /** What the holder has passed as `data`. */
     data?: unknown;
+    /** Present if the grant does not keep its room alive. */
+    passive?: true;
 }
 export declare const lockPath: (store: string, key: string) => string;
 /** Which lock to acquire. With `guardsAll`, the holder's writes to other keys depend on it too. */

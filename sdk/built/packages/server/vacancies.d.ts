@@ -1,40 +1,82 @@
+import type { RoomCondition } from './room-condition.js';
+import { type Tenure } from './tenure.js';
 import type { RoomUpdate } from './watch-rooms.js';
 /**
- * How a replica's turn in a room has ended: it has not got the lock, the handler was told to stop or has not started,
- * or the handler has returned by itself.
+ * How a replica's turn in a room has ended: it has not got the lock or the condition no longer holds; the handler was
+ * told to stop or has not started; the handler has returned by itself; or the room has ended.
  */
-export type TurnOutcome = 'refused' | 'stopped' | 'passed';
-export interface SharedRoom {
+export type TurnOutcome = 'refused' | 'stopped' | 'passed' | 'ended';
+type Timer = ReturnType<typeof setTimeout>;
+export declare class SharedRoom {
     readonly name: string;
     readonly session: string;
+    /** See `RoomCondition.unmetIn`. */
+    unmet: number;
     /** The watch shows no holder. */
     isFree: boolean;
-    /** Its index among the vacant rooms. */
-    index?: number;
-    /** Ends this replica's turn, while it has one. */
-    turn?: AbortController;
-    pause?: ReturnType<typeof setTimeout>;
+    hasEnded: boolean;
+    turn?: Tenure;
+    /** When the turn's handler has started. */
+    startedAt?: number;
+    /** Its place among the rooms that the replica may ask for. */
+    pool?: SharedRoom[];
+    index: number;
+    /** When a replica without load asks for it. */
+    askAt: number;
+    /** It needs a handler, and has none. */
+    waits: boolean;
+    isOverdue: boolean;
+    /** Makes it overdue. */
+    deadline?: Timer;
+    pause?: Timer;
     /** The failed requests since the lock has last changed. */
     refusals: number;
+    /** Why the last turn had no handler. */
+    refusal?: unknown;
     /** How often the handler has returned by itself. */
     passes: number;
+    /** The last obstacle that was logged. */
+    logged?: string;
+    constructor(name: string, session: string, 
+    /** See `RoomCondition.unmetIn`. */
+    unmet: number);
+    /** Records news of the lock, which ends the pause after a refusal. */
+    setFree(isFree: boolean): void;
+    endPause(): void;
 }
-/** Knows which rooms a replica may ask for, from a watch of one key. No step takes longer with more rooms. */
+/**
+ * Knows which rooms a replica may ask for, from a watch of the lock and the condition. No step takes longer with more
+ * rooms.
+ */
 export declare class Vacancies {
+    private readonly key;
+    private readonly when;
     private readonly onPauseEnd;
+    private readonly onOverdue;
+    /** How many rooms wait for a handler, and how many of those are overdue. */
+    waiting: number;
+    waitingLong: number;
     private readonly sessions;
-    /** The rooms that are free, and have neither a turn nor a pause. */
-    private readonly vacant;
-    constructor(onPauseEnd: () => void);
-    get size(): number;
+    /** The rooms that wait, and have neither a turn nor a pause. */
+    private readonly recent;
+    private readonly overdue;
+    constructor(key: string, when: RoomCondition, onPauseEnd: () => void, onOverdue: (room: SharedRoom) => void);
     note(update: RoomUpdate): void;
-    /** Begins a turn in a random vacant room, so that replicas seldom ask for the same one. */
-    take(turn: AbortController): SharedRoom;
+    /**
+     * Returns a random room among those whose wait is over, for a replica that uses this share of its capacity. Without
+     * one, it returns how long the shortest wait lasts, which is `Infinity` if no room is vacant.
+     */
+    choose(share: number): SharedRoom | number;
+    /** Begins a turn. */
+    take(room: SharedRoom, turn: Tenure): void;
+    /** Notes that the handler of a turn runs. */
+    start(room: SharedRoom): void;
     /** Ends a turn. */
-    giveBack(room: SharedRoom, outcome: TurnOutcome): void;
-    stopTurns(reason: unknown): void;
-    endPauses(): void;
+    giveBack(room: SharedRoom, outcome: TurnOutcome, refusal: unknown): void;
+    stopTimers(): void;
     private pause;
-    /** Adds a room to the vacant ones, or removes it, according to its state. */
+    /** Puts a room into the pool that its state calls for. */
     private file;
+    private setWaiting;
 }
+export {};

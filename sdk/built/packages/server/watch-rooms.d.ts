@@ -29,7 +29,7 @@ export type RoomUpdate = {
     rev: number;
     entries: Entry<any>[];
     peers: Peer[];
-    locks: Lock[];
+    locks: NamedLock[];
     reset?: string;
 } | {
     type: 'events';
@@ -47,5 +47,44 @@ export type RoomUpdate = {
 } | {
     type: 'missed';
 };
+type NamedLock = Lock & {
+    store: string;
+    key: string;
+};
 /** Checks the arguments at once, and connects when the loop begins. */
 export declare function watchRooms(transport: Transport, prefix: RoomPrefix, options?: WatchRoomsOptions): AsyncGenerator<RoomUpdate, void, undefined>;
+/** Turns the frames of a stream into what its watch yields. */
+export interface FrameReader<F, Update> {
+    /** A new connection has begun. */
+    forgetPages(): void;
+    receive(frame: F): Iterable<Update>;
+}
+/** Follows one stream after another, each from the last id of the one before. */
+export declare class EventWatch<F extends {
+    events?: unknown;
+}, Update> {
+    private readonly transport;
+    private readonly pattern;
+    private readonly path;
+    private readonly copy;
+    private readonly signal;
+    private lastId?;
+    private failures;
+    private unreadable;
+    /** Since the last frame, the watch has waited for the second of a revocation to pass. */
+    private hasOutwaitedRevocation;
+    /** From the end of a stream to the next frame: the latest failure, and the timer that logs it. */
+    private outage?;
+    constructor(transport: Transport, pattern: string, path: string, copy: FrameReader<F, Update>, signal?: AbortSignal);
+    updates(): AsyncGenerator<Update, void, undefined>;
+    private followAll;
+    /** It takes a timer, because the next attempt, or its token function, may hang. */
+    private noteOutage;
+    private endOutage;
+    private warn;
+    /** Yields the updates of one connection, and returns why it has ended. */
+    private follow;
+    /** A failure of the token function is an outage like any other, unless it says stop. */
+    private headers;
+}
+export {};

@@ -78,7 +78,7 @@ class RoomServer:
         self._starts = Starts()
         self._wake: asyncio.TimerHandle | None = None  # ends the shortest wait before a request
         self._load: Load | None = None  # what was last reported; None until the watch has shown all rooms
-        self.logged = ""  # the obstacle to all rooms that was logged since none was overdue
+        self._obstacles: set[str] = set()  # to all rooms, which were logged since none was overdue
 
     async def run(self, prefix: str | AllRooms) -> None:
         log.info("serving rooms as the replica %r", self._name)
@@ -135,7 +135,7 @@ class RoomServer:
             self._rooms.take(room, turn)
             self._turns[turn] = asyncio.create_task(self._take_turn(room, turn), context=self._context.copy())
         if not self._rooms.waiting_long:
-            self.logged = ""
+            self._obstacles.clear()
         load = Load(self._serving, self._rooms.waiting)
         if self._on_load and self._load not in (None, load):
             self._load = load
@@ -196,30 +196,28 @@ class RoomServer:
     def _log_overdue(self, room: SharedRoom) -> None:
         """Say why a room has had no handler for a while."""
 
-        def log_once(of: SharedRoom | RoomServer, cause: str) -> None:
-            if of.logged != cause:
-                of.logged = cause
+        def log_once(logged: set[str], cause: str) -> None:
+            if cause not in logged:
+                logged.add(cause)
                 log.warning("the room %r has had no handler for 10 s: %s", room.name, cause)
 
         if self._is_stopped:
             return
-        if room.turn and room.turn.held and self._starts.queued:
-            log_once(self, "handlers block the event loop as they start")
-        elif room.turn and not room.refusal:
-            log_once(room, "the servers do not respond")
-        elif not self._takes_rooms:
-            log_once(self, "this replica is draining")
+        if not self._takes_rooms:
+            log_once(self._obstacles, "this replica is draining")
         elif room.refusal:
             _log_refusal(room)
         elif room.pause:
-            log_once(room, "its handler keeps returning or failing")
-        elif len(self._turns) >= self._capacity:
-            log_once(self, "this replica is full")
+            log_once(room.logged, "its handler keeps returning or failing")
+        elif not room.turn and len(self._turns) >= self._capacity:
+            log_once(self._obstacles, "this replica is full")
+        elif self._starts.queued:
+            log_once(self._obstacles, "handlers block the event loop as they start")
         else:
-            log_once(self, "this replica is still asking for other rooms")
+            log_once(self._obstacles, "the requests for locks are slow, or the event loop is blocked")
 
 
 def _log_refusal(room: SharedRoom) -> None:
-    if room.logged != "refusal":
-        room.logged = "refusal"
+    if "refusal" not in room.logged:
+        room.logged.add("refusal")
         log.warning("cannot take the room %r: %r", room.name, room.refusal)

@@ -5,7 +5,7 @@ import math
 import random
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal
 
 from ._room_condition import RoomCondition
@@ -51,7 +51,7 @@ class SharedRoom:
     refusals: int = 0  # the failed requests since the lock has last changed
     refusal: Exception | None = None  # why the last turn had no handler
     passes: int = 0  # how often the handler has returned by itself
-    logged: str = ""  # the last obstacle that was logged
+    logged: set[str] = field(default_factory=set)  # the obstacles that were logged since the last healthy run
 
     def set_free(self, is_free: bool) -> None:
         """Record news of the lock, which ends the pause after a refusal."""
@@ -129,7 +129,7 @@ class Vacancies:
     def give_back(self, room: SharedRoom, outcome: TurnOutcome, refusal: Exception | None) -> None:
         """End a turn."""
         if room.started_at is not None and time.monotonic() - room.started_at >= _HEALTHY_RUN:
-            room.passes, room.logged = 0, ""
+            room.passes, room.logged = 0, set()
         room.turn, room.started_at, room.refusal = None, None, refusal
         room.has_ended |= outcome == "ended"
         if outcome == "passed" and not room.has_ended:
