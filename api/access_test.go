@@ -107,6 +107,7 @@ var routeRules = map[string]struct {
 	"GET /v1/events":                             {who: backends},
 	"POST /v1/batch":                             {body: `{"requests":[{"method":"GET","path":"/v1/rooms/r/locks"}]}`, who: everybody},
 	"POST /v1/renewals":                          {body: `{"locks":[{"room":"r","key":"k","fence":1,"owner":"o"}]}`, who: backends},
+	"POST /v1/seals":                             {body: `{"keys":["~a-random-name-of-a-client~2"]}`, who: everybody},
 	"GET /v1/rooms/:room/socket":                 {who: public}, // see verbRules
 
 	"GET /metrics":                         {who: operators},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"conclave/api/internal/admin"
 	"conclave/api/internal/limit"
 	"conclave/api/internal/web"
 )
@@ -42,4 +43,13 @@ func (s *Server) ClientWarnings() (all []string) {
 			"raise --address-share")
 	}
 	return all
+}
+
+// ResponseWarning returns a warning while a share of the memory for responses is nearly full, and otherwise "". All nodes
+// have the same shares, so only the leader warns.
+func (s *Server) ResponseWarning() string {
+	if st := s.node.OwnStatus(); st.Leader != st.ID {
+		return ""
+	}
+	return admin.ResponseWarning(s.node.View().FullestResponseShare())
 }

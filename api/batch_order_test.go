@@ -20,7 +20,7 @@ func TestG11_TheWritesOfABatchAreAppliedInOrder(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newTestServer(t, unhurried())
 		s.open("r")
-		for padding, groups := range map[int]int64{0: 1, 2000: 3} {
+		for _, padding := range []int{0, 2000} {
 			var parts []wire.BatchRequest
 			for i := range 50 {
 				value := fmt.Sprintf(`"%d%s"`, i, strings.Repeat(" ", padding))
@@ -36,8 +36,8 @@ func TestG11_TheWritesOfABatchAreAppliedInOrder(t *testing.T) {
 					t.Fatalf("got the revisions %v, want %d and the one before", got, rev)
 				}
 			}
-			if got, asked := s.store.groups.Load()-before, s.store.reads.Load()-reads; got != groups || asked != 1 {
-				t.Errorf("the batch has taken %d groups and %d reads, want %d and 1", got, asked, groups)
+			if got, asked := s.store.groups.Load()-before, s.store.reads.Load()-reads; got != 1 || asked != 1 {
+				t.Errorf("the batch has taken %d groups and %d reads, want one of each", got, asked)
 			}
 		}
 	})
@@ -97,20 +97,6 @@ func TestG11_NoWriteOvertakesARateLimitedOne(t *testing.T) {
 		replies[0].want(201)
 		replies[1].refused(wire.RateLimited)
 		replies[2].refused(wire.RateLimited)
-	})
-}
-
-func TestBatch_NoGroupFollowsOneThatHasFailed(t *testing.T) {
-	memnet.Bubble(t, func(t *testing.T) {
-		s := newTestServer(t, unhurried())
-		s.open("r")
-		s.store.breakWith(&cluster.UnknownError{Reason: "no outcome in time"})
-		replies := s.batch(slices.Repeat([]wire.BatchRequest{partFor("PUT", keys+"k", `"`+strings.Repeat("x", 8000)+`"`)}, 40))
-		replies[0].refused(wire.UnknownOutcome)
-		replies[39].refused(wire.Unavailable)
-		if n := s.store.groups.Load(); n != 1 {
-			t.Errorf("%d groups were submitted", n)
-		}
 	})
 }
 

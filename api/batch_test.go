@@ -136,7 +136,6 @@ func TestBatch_RefusesWhatItMayNotCarry(t *testing.T) {
 			partFor("GET", "", ""),
 			partFor("GET", "/%zz", ""),
 			partFor("GET", "http://localhost"+keys+"k", ""),
-			partFor("PUT", keys+"k", "1", "Authorization", "Bearer other"),
 			partFor("PUT", keys+"k", "1", "x-forwarded-for", "192.0.2.1"),
 			partFor("PUT", keys+"k", "1", "X-Request-ID", "a\nb"),
 		}

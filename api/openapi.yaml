@@ -26,6 +26,11 @@ info:
     method returns 405 and `bad_request`. A body is limited to 2 MiB. A trailing slash, and a body in a request that
     takes none, are refused.
 
+    **Guards.** A proxy may drop headers that it does not know. To rule that out, name the ones that you send in
+    Content-Type, also without a body: `application/json; guards=fences.session`. The names are `fences`, `session`,
+    `idempotency-key`, `if-match` and `if-none-match`. If a named header is missing, the request is refused with
+    `bad_request` and the reason `missing_guard`.
+
     **Errors** are problem details (RFC 9457), with a `code` from a fixed list and a `retry` field that says whether a
     retry can help.
 
@@ -491,7 +496,8 @@ paths:
       summary: List recently refused writes, with the reasons
       description: >-
         The nodes keep these in memory for up to a day, and the response combines all nodes. The room needs no live
-        session. For servers and operators.
+        session. A request for a passive lock that was taken, or whose room had ended, is not listed. For servers and
+        operators.
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1290,11 +1296,13 @@ paths:
       tags: [keys]
       summary: Send several requests at once
       description: >-
-        Each part is authorized, limited, audited, counted and answered as if it had come alone with the batch's token.
-        A batch is not atomic. Its writes are applied in order, and its reads and renewals in no order. If a write gets
-        `batch_bytes` or an error of the class `safe` in place of being attempted, all later writes of its room get the
-        same. After a transaction that was refused before its body was read, those of all rooms do. The response is sent when all parts have finished. If the batch itself is refused with a status from 400
-        to 499, or with 503, no part has run.
+        Each part is authorized, limited, audited, counted and answered as if it had come alone, with its own
+        `Authorization` or else that of the batch, which must be valid in either case. A batch is not atomic. Its writes
+        are applied in order, and its reads and renewals in no order. If a write gets `batch_bytes`, `request_memory`,
+        `unauthenticated` or an error of the class `safe`, no later write of its room is attempted: each gets the same
+        error, or `unavailable`. After a transaction that was refused before its body was read, that applies to all rooms.
+        The response is sent when all parts have finished. If the batch itself is refused with a status from 400 to 499,
+        or with 503, no part has run.
 
 
         A part may use the routes `stores/{store}`, `stores/{store}/keys/{key}`, `txn`, `locks` and
@@ -1343,6 +1351,31 @@ paths:
           description: All locks that are not listed have been renewed.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/RenewalsResult"}}}
+  /v1/seals:
+    post:
+      operationId: sealWrites
+      tags: [keys]
+      summary: Make sure that abandoned writes are not applied later
+      description: >-
+        Uses up idempotency keys of the caller's subject. Send the key after that of each write which you have given up.
+        After a success, each such write has either been applied, or will be refused. The request may be repeated, and an
+        overload never refuses it. It needs rules 15.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Seals"}}}
+      responses:
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/LimitExceeded"}
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/UnknownOutcome"}
+        "200":
+          description: All keys are used up.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/SealsResult"}}}
   /v1/rooms/{room}/socket:
     parameters:
       - {$ref: "#/components/parameters/roomParameter"}
@@ -2053,18 +2086,26 @@ components:
       name: Idempotency-Key
       in: header
       description: >-
-        A random key. If the same subject retries the request within ten minutes, it gets the original response, and the
-        request is not applied again. A different request with the same key fails with `bad_request`. Once the request's
-        session has ended, a key that is not numbered (see Idempotency-Floor) fails with `unknown_outcome` and the reason
-        `forgotten`, unless the request names that session, comes from a peer, ends the room or writes several rooms.
+        If the same subject retries the request within ten minutes, it gets the original response, and the request is not
+        applied again. A different request with the same key fails with `bad_request`.
+
+
+        A key of the form `~NAME~NUMBER` belongs to a sequence. NAME has 16 to 64 random characters of `A-Za-z0-9_-`, and
+        NUMBER is decimal, from 1, without leading zeros. The cluster remembers only the response to the highest number
+        of each name, in whichever room, and refuses lower ones with `unknown_outcome` and the reason `forgotten`.
+
+
+        Any other key should be random, and applies to one room. Once the request's session has ended, a key that is not
+        numbered (see Idempotency-Floor) fails with `unknown_outcome` and the reason `forgotten`, unless the request
+        names that session, comes from a peer, ends the room or writes several rooms.
       schema: {type: string, minLength: 1, maxLength: 128}
     Idempotency-Floor:
       name: Idempotency-Floor
       in: header
       description: >-
-        For long-lived clients, whose Idempotency-Key is a random name of at least 16 characters, a dot, and a sequence
-        number of 16 digits: the lowest number that the client may still retry. The servers forget the responses below
-        it, and refuse late copies of those requests with `unknown_outcome`.
+        With an Idempotency-Key that is a random name of at least 16 characters, a dot, and a number of 16 digits: the
+        lowest number that the client may still retry. The room forgets the responses below it, and refuses late copies
+        of those requests with `unknown_outcome`. This takes memory in each room, so prefer `~NAME~NUMBER`.
       schema: {type: string, pattern: "^[0-9]+$"}
     If-Match:
       name: If-Match
@@ -3111,6 +3152,7 @@ components:
               expires_in_ms: {$ref: "#/components/schemas/Millis", description: "The remaining time according to the leader. It is absent in snapshots, if the leader is unreachable, and for a lock without a TTL."}
               ttl_ms: {$ref: "#/components/schemas/Millis", description: "With `who`, the full length of the lease."}
               delay_ms: {$ref: "#/components/schemas/Millis"}
+              passive: {const: true, description: The grant does not keep its room alive.}
               data: {$ref: "#/components/schemas/Value"}
               user: {type: string, description: This field and the next three are present only with `who`.}
               peer: {$ref: "#/components/schemas/ID"}
@@ -3124,6 +3166,7 @@ components:
             properties:
               owner: {type: string}
               since: {$ref: "#/components/schemas/Time"}
+              passive: {const: true, description: The request is for a passive lock.}
               user: {type: string, description: This field and the next three are present only with `who`.}
               peer: {$ref: "#/components/schemas/ID"}
               name: {type: string, description: The name of the peer.}
@@ -3431,7 +3474,7 @@ components:
           additionalProperties: {type: string}
           description: >-
             Any of Content-Type, If-Match, If-None-Match, Idempotency-Key, Idempotency-Floor, the `Conclave-` headers,
-            X-Request-ID, traceparent and tracestate. The last three default to those of the batch.
+            Authorization, X-Request-ID, traceparent and tracestate. The last four default to those of the batch.
         body:
           description: >-
             The request's JSON body itself, not a string that contains it. Its bytes are kept, so a retry with the same
@@ -3477,6 +3520,22 @@ components:
           type: array
           items: {type: integer, minimum: 0}
       required: [not_renewed]
+    Seals:
+      type: object
+      properties:
+        keys:
+          description: Idempotency keys of the form `~NAME~NUMBER`.
+          type: array
+          minItems: 1
+          maxItems: 256
+          items: {type: string}
+      required: [keys]
+      additionalProperties: false
+    SealsResult:
+      type: object
+      properties:
+        sealed: {type: integer, minimum: 1, description: The number of keys.}
+      required: [sealed]
     LiveKitEvent: {type: object, description: LiveKit's `WebhookEvent`.}
     Delta:
       description: |

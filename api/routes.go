@@ -85,6 +85,7 @@ func (s *Server) clientRoutes(g *gin.Engine) {
 	s.front.Read(known, "/v1/rooms", s.rooms.ListRooms)
 	s.front.Read(known, "/v1/sessions", s.rooms.ListSessions)
 	known.POST("/v1/renewals", s.front.Handle(s.rooms.PostRenewals))
+	known.POST("/v1/seals", s.front.Handle(s.rooms.PostSeals))
 	room := known.Group("/v1/rooms/:room")
 	s.front.Read(room, "", s.rooms.GetRoom)
 	room.PUT("", s.front.Handle(s.rooms.PutRoom))

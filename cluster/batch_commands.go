@@ -55,6 +55,8 @@ type batcher struct {
 	settings *settingsExchange
 	upgrader *upgrader
 
+	pipelines atomic.Uint64 // the last number for fsm.Command.Pipeline
+
 	wake    signal
 	refusal atomic.Pointer[string] // see Node.RefuseWrites
 

@@ -40,7 +40,7 @@ func (l *Lane) SubmitTraced(span string, c *fsm.Command, done func(*fsm.Result, 
 	}
 }
 
-// SubmitGroup is like SubmitTraced for up to a few hundred commands that reach the log together or not at all. Each is
+// SubmitGroup is like SubmitTraced for the commands of a Group, which reach the log together or not at all. Each is
 // still applied or refused by itself, and done is called with its index. If one is malformed, all get its refusal.
 func (l *Lane) SubmitGroup(span string, commands []*fsm.Command, done func(int, *fsm.Result, error)) {
 	if len(commands) == 0 {
@@ -68,12 +68,23 @@ func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
 		if no := checkCommand(view, p.command, first.size); no != nil {
 			return &fsm.Result{Rev: view.Rev(), Refusal: no}, nil
 		}
+		if err := p.encode(); err != nil {
+			return nil, err
+		}
 	}
 	first.large = first.size > smallCommand
 	return nil, l.push(group)
 }
 
-// push queues a group whose commands have been checked and measured.
+func (p *pendingCommand) encode() (err error) {
+	p.encoded, err = fsm.EncodeCommand(p.command)
+	if err != nil {
+		return &UnavailableError{err.Error()}
+	}
+	return nil
+}
+
+// push queues a group whose commands have been checked, measured and encoded.
 func (l *Lane) push(group []*pendingCommand) error {
 	b, first := l.b, group[0]
 	if why := b.whyNoWrites(); why != "" {
@@ -81,12 +92,6 @@ func (l *Lane) push(group []*pendingCommand) error {
 	}
 	if b.link.longWithoutLeader() {
 		return &UnavailableError{"there has been no leader for some time"}
-	}
-	for _, p := range group {
-		var err error
-		if p.encoded, err = fsm.EncodeCommand(p.command); err != nil {
-			return &UnavailableError{err.Error()}
-		}
 	}
 	b.mu.Lock()
 	if b.closed || b.queuedBytes+first.size > maxQueuedBytes || len(group) > maxBatchCommands {

@@ -38,6 +38,10 @@ type change struct {
 	memory   string                         // the name under which the command is remembered: see memoryRoom
 	request  string                         // its key there
 	client   clientFloor
+	sequence sequenceUse // of the command's idempotency key; recall sets it
+
+	pipeline uint64 // of the last command
+	stops    Stops  // of that pipeline
 
 	answers    access.Answers // of the conditions of the policy, for this caller
 	keptSends  uint64         // how many messages the transaction has kept
@@ -163,7 +167,8 @@ type mark struct {
 	held              Totals
 	callers, lasting  tree[Totals]
 	surplus           surplusPools
-	backends          backendResponses
+	accounts          accounts
+	sequences         sequences
 	events            int
 	grants, deadlines int
 }
@@ -171,7 +176,7 @@ type mark struct {
 func (c *change) mark() mark {
 	c.s.gen++
 	return mark{
-		c.ses, c.s.held, c.s.callers, c.s.lasting, c.s.surplus, c.s.backends,
+		c.ses, c.s.held, c.s.callers, c.s.lasting, c.s.surplus, c.s.accounts, c.s.sequences,
 		len(c.events), len(c.out.WaitEnds), len(c.out.Deadlines),
 	}
 }
@@ -187,7 +192,7 @@ func (c *change) rollback(m mark) {
 	}
 	c.ses, c.changed = m.ses, false
 	c.s.held, c.s.callers, c.s.lasting, c.s.surplus = m.held, m.callers, m.lasting, m.surplus
-	c.s.backends = m.backends
+	c.s.accounts, c.s.sequences = m.accounts, m.sequences
 	c.forgetFences()
 	c.events = c.events[:m.events]
 	c.out.WaitEnds, c.out.Deadlines = c.out.WaitEnds[:m.grants], c.out.Deadlines[:m.deadlines]

@@ -33,7 +33,7 @@ const MaxKeys = 10_000
 // batches could then never be applied.
 func (cmd *Command) Check() *Refusal {
 	f := form{}
-	if cmd.Kind.ofCluster() {
+	if cmd.Kind.ofCluster() || cmd.Kind == CommandSeal {
 		f.check("room", cmd.Room == "")
 	} else {
 		f.name("room", cmd.Room, MaxKeyBytes)
@@ -116,6 +116,8 @@ func (cmd *Command) Check() *Refusal {
 		f.check("auth", cmd.Caller.Kind == CallerPeer && cmd.Caller.Token != nil)
 	case CommandBar, CommandUnbar:
 		f.name("user", cmd.Target, MaxNameBytes)
+	case CommandSeal:
+		f.seals(cmd)
 	case CommandWebhook:
 		f.webhook(cmd.Webhook)
 	case CommandCall:

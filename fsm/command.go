@@ -75,6 +75,8 @@ const (
 	ControlTidy      ControlKind = 14 // timer: a session drops what is too old
 
 	ControlTellChanged ControlKind = 15 // timer: webhooks get the state of a session that has changed
+
+	ControlTidySequences ControlKind = 16 // timer: the records of sequences that have expired are dropped; it has no room
 )
 
 // Control is a command that the leader itself proposes. It is never forwarded.
@@ -129,6 +131,7 @@ const (
 	CommandWebhook CommandKind = 17 // Webhook; it has no room
 	CommandCall    CommandKind = 18 // the call server of the room tells of an event: Call
 	CommandBar     CommandKind = 19 // a backend bans the user Target, who need not be in the room
+	CommandSeal    CommandKind = 20 // use up the keys Seals; it has no room
 )
 
 // Command is one request of a client.
@@ -175,6 +178,9 @@ type Command struct {
 	WaitFloor uint64 `cbor:"26,keyasint,omitempty"` // 0 if no acquire below Floor lacks its outcome
 
 	Fences []Fence `cbor:"27,keyasint,omitempty"` // the command is applied only if all of these grants are held
+
+	Pipeline uint64   `cbor:"28,keyasint,omitempty"` // the same for the writes of one HTTP batch: see pipeline.go
+	Seals    []string `cbor:"29,keyasint,omitempty"` // idempotency keys: see seal.go
 }
 
 // CallerKind is the kind of a Caller.

@@ -12,6 +12,9 @@ func (v *View) Deadlines(f func(Deadline)) {
 		})
 		return true
 	}
+	if d, ok := v.s.sequences.deadline(); ok {
+		f(d)
+	}
 	v.s.memories.scan("", "", func(_ string, memory *Session) bool { return visit(memory) })
 	v.Rooms("", "", visit)
 }
@@ -140,6 +143,9 @@ func (v *View) Lease(r LeaseRef) (d Deadline, ok bool) {
 // and everything else by its place, also if it has changed since the timer was made. ok is false if the thing no longer
 // exists, or does not end by itself.
 func (v *View) Pending(timer Control) (d Deadline, ok bool) {
+	if timer.Kind == ControlTidySequences {
+		return v.s.sequences.deadline()
+	}
 	s := v.s.holderOfResponses(timer.Room)
 	if s == nil || timer.Session != "" && timer.Session != s.ID {
 		return Deadline{}, false

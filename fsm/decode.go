@@ -194,6 +194,10 @@ func (d *decoder) command(c *Command) {
 			c.WaitFloor = d.uint()
 		case 27:
 			d.rest(&c.Fences)
+		case 28:
+			c.Pipeline = d.uint()
+		case 29:
+			d.rest(&c.Seals)
 		default:
 			d.bad = true
 		}

@@ -23,6 +23,8 @@ func (c *change) command(cmd *Command) Result {
 	switch {
 	case cmd.Kind.ofCluster():
 		return c.operate(cmd)
+	case cmd.Kind == CommandSeal:
+		return c.seal(cmd)
 	case cmd.Kind == CommandGreeted:
 		c.greeted(cmd)
 		return Result{Rev: c.s.rev}
@@ -51,8 +53,10 @@ func (c *change) applyOnce(cmd *Command) Result {
 	if old != nil && !c.runsAgain(cmd, old) {
 		return c.replay(cmd, old)
 	}
-	multiRoom := cmd.Txn.WritesOtherRooms()
-	if !multiRoom {
+	if no := c.stops.Check(cmd); no != nil {
+		return c.refused(no)
+	}
+	if !cmd.Txn.WritesOtherRooms() {
 		no = c.checkSession(cmd)
 	}
 	// A lock ends with its room, and its holder must learn that it has lost it. A peer learns first that it has left.
@@ -68,19 +72,38 @@ func (c *change) applyOnce(cmd *Command) Result {
 	if no != nil {
 		return c.refused(no)
 	}
-	if multiRoom {
-		r := c.multiRoomWrite(cmd)
-		if remembers && r.code() != CodeUnavailable {
-			c.remember(cmd, r) // also a refusal, whose late copy could otherwise be applied
+	if c.mayOutgrowShare(cmd) {
+		return c.applyUnlessRecordGrows(cmd)
+	}
+	return c.applyAdmitted(cmd, old != nil, remembers)
+}
+
+// applyAdmitted applies a command that has passed all checks beforehand.
+func (c *change) applyAdmitted(cmd *Command, again, remembers bool) Result {
+	if !cmd.Txn.WritesOtherRooms() {
+		return c.applyInRoom(cmd, again, remembers)
+	}
+	r := c.multiRoomWrite(cmd)
+	if remembers && r.code() != CodeUnavailable {
+		c.remember(cmd, r) // also a refusal, whose late copy could otherwise be applied
+	}
+	return r
+}
+
+// refusedBeforehand is refused, but keeps the refusal in the record of a sequence. With another key, it only remembers
+// that there was no session to end. A late copy would end the next one.
+func (c *change) refusedBeforehand(cmd *Command, no *Refusal) Result {
+	r := c.refused(no)
+	if c.inSequence() && no.Code != CodeUnavailable {
+		remembers, full := c.willRemember(cmd)
+		if full != nil {
+			return c.refused(full)
+		}
+		if remembers {
+			c.remember(cmd, r)
 		}
 		return r
 	}
-	return c.applyInRoom(cmd, old != nil, remembers)
-}
-
-// refusedBeforehand is refused, but remembers that there was no session to end. A late copy would end the next one.
-func (c *change) refusedBeforehand(cmd *Command, no *Refusal) Result {
-	r := c.refused(no)
 	if cmd.Kind != CommandEnd || no.Code != CodeNoSession || !c.outlivesSession(cmd) || c.allow(access.End, "", "") != nil {
 		return r
 	}
@@ -96,7 +119,11 @@ func (c *change) willRemember(cmd *Command) (remembers bool, no *Refusal) {
 	if !cmd.remembers() || c.ses == nil && !c.outlivesSession(cmd) {
 		return cmd.remembers(), nil
 	}
-	c.withResponses(c.memory, func() { no = c.admit(cmd) })
+	if c.inSequence() {
+		no = c.admitSequence(cmd, &c.sequence)
+	} else {
+		c.withResponses(c.memory, func() { no = c.admit(cmd) })
+	}
 	if no != nil && cmd.givesBack() && c.has(memoryInShares) {
 		return false, nil
 	}
@@ -112,10 +139,15 @@ func (c *change) applyInRoom(cmd *Command, again, remembers bool) Result {
 		c.used()
 	}
 	c.commit()
-	if c.ended != nil && cmd.remembers() {
+	recorded := remembers && c.inSequence()
+	if c.ended != nil && cmd.remembers() && !recorded {
 		c.s.rememberEnding(cmd, r)
 	}
 	switch {
+	case recorded:
+		if r.code() != CodeUnavailable {
+			c.remember(cmd, r)
+		}
 	case r.code() == CodeForbidden: // a caller that gets the right may repeat the request
 		return r
 	case !remembers:

@@ -11,14 +11,14 @@
 //   - Commands and results: command.go, verbs.go, result.go, refusal.go. check.go checks a command's form; size.go and
 //     cost.go measure it.
 //   - Their encoding in the log: codec*.go, encode*.go, decode.go.
-//   - Applying, from the outside in: machine.go (raft), apply.go (a log entry), node.go and skips.go (a batch),
-//     dispatch.go (a command), change.go (what it changes).
+//   - Applying, from the outside in: machine.go (raft), apply.go (a log entry), node.go, skips.go and pipeline.go (a
+//     batch), dispatch.go (a command), change.go (what it changes).
 //   - The state: state.go, session*.go, store.go, packed_entry.go, tree.go. Readers use view.go, of_room.go and
 //     tally.go.
 //   - Writes: txn.go, edit.go (several keys), field_condition.go, prefix_condition.go. Computed values: compute*.go,
 //     add.go, patch*.go. Several rooms: other_rooms.go, multi_room.go.
-//   - Responses kept for retries: recall.go, remembered*.go, departed_clients.go, answer*.go, *_floor.go, ending.go. Their
-//     memory: client_reservation.go, surplus.go.
+//   - Responses kept for retries: recall.go, remembered*.go, departed_clients.go, answer*.go, *_floor.go, ending.go. Of
+//     the client libraries: sequence*.go, seal.go. Their memory: client_reservation.go, surplus.go.
 //   - Locks, with the rules of package lock: locking.go, lock_*.go, short_grace.go, passive_locks.go. Any command
 //     can depend on them: fences.go.
 //   - Sessions and peers: lifecycle.go, lasting*.go, linger.go, peer.go, user.go, call.go (a call server's events).

@@ -13,7 +13,7 @@ type writeEncoder struct {
 func (cmd *Command) encodesByHand() bool {
 	return cmd.Join == nil && cmd.Attach == nil && cmd.SetPeer == nil &&
 		cmd.Cancel == nil && cmd.Target == "" && cmd.Reason == "" && cmd.Limits == nil && cmd.Policy == nil &&
-		cmd.Revoke == nil && !cmd.Bar && cmd.Webhook == nil && cmd.Call == nil
+		cmd.Revoke == nil && !cmd.Bar && cmd.Webhook == nil && cmd.Call == nil && len(cmd.Seals) == 0
 }
 
 func (e *writeEncoder) command(cmd *Command) {
@@ -41,6 +41,7 @@ func (e *writeEncoder) command(cmd *Command) {
 	if len(cmd.Fences) > 0 {
 		e.rest(27, &cmd.Fences)
 	}
+	e.uint(28, cmd.Pipeline)
 }
 
 func (e *writeEncoder) caller(c *Caller) {

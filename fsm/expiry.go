@@ -28,6 +28,9 @@ func (c *change) control(ctl *Control) {
 		writable(&c.s.replicas, c.s.gen).Delete(ctl.Node)
 		c.s.updateTotals()
 		return
+	case ControlTidySequences:
+		c.tidySequences()
+		return
 	case ControlHash:
 		// Replicas tell comparisons apart by the index of the entry, so an entry has one at most. After a stall of the
 		// leader's disk, an entry may hold several requests, with timers between them that change the state.

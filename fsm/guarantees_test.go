@@ -322,7 +322,7 @@ func TestG9_IdempotencyKeys(t *testing.T) {
 		if r := w.must(cmd); r.Repeated || r.Ops[0].Version != 3 {
 			t.Errorf("after ten minutes: %+v", r)
 		}
-		if m := &w.s.Publish().Session("r").remembered; m.idems.len() != 1 || m.expiring.len() != 0 {
+		if m := &w.s.Publish().Session("r").remembered; m.idems.len() != 1 || m.expiring.len() != 1 {
 			t.Errorf("%d keys are kept, %d in order", m.idems.len(), m.expiring.len())
 		}
 	})

@@ -32,6 +32,8 @@ func (r HashRequest) Hash() [32]byte {
 // withoutBookkeeping returns a record with only what clients can read. All records but peers are copies already.
 func withoutBookkeeping(record any) any {
 	switch r := record.(type) {
+	case *headerRecord:
+		r.InRoomsUntil = 0
 	case *sessionRecord:
 		r.LastEventRev, r.SweepAt, r.Opener, r.Churn = 0, 0, "", 0
 	case *Peer:

@@ -222,9 +222,9 @@ func (c *change) holdsSharedResponses() bool {
 	return c.has(responsesOutliveSessions) && c.ses.remembered.idems.len() > 0
 }
 
-// scheduleTidy makes sure that the session is tidied within rememberFor.
+// scheduleTidy makes sure that the session is tidied within rememberFor, and soon after its next response expires.
 func (c *change) scheduleTidy() {
-	at := c.s.now + rememberFor
+	at := c.nextFreeing(c.s.now + rememberFor)
 	if s := c.ses; s.tidyAt == 0 || s.tidyAt > at {
 		c.write().tidyAt = at
 		c.deadline(tidyDeadline(c.ses))
@@ -241,7 +241,12 @@ func (c *change) tidy() {
 		c.deadline(tidyDeadline(s))
 		return
 	}
-	c.dropExpiredIdems()
+	c.dropExpiredIdems(maxFreed)
+	if at := c.nextFreeing(forever); at <= c.s.now { // the rest can wait for the last of these steps
+		c.write().tidyAt = at
+		c.deadline(tidyDeadline(c.ses))
+		return
+	}
 	c.dropUnusedClients()
 	if !c.ses.Lasting {
 		c.write().tidyAt = 0
@@ -258,7 +263,8 @@ func (c *change) tidy() {
 			s.userEndedRev = c.rev
 		}
 	}
-	if s.tidyAt = s.nextTidy(c.s.now); s.tidyAt != 0 {
+	s.tidyAt = c.nextFreeing(s.nextTidy(c.s.now))
+	if s.tidyAt != 0 {
 		c.deadline(tidyDeadline(s))
 	}
 }

@@ -36,10 +36,15 @@ func (c *change) keepPlace(store, key string, w *lock.Waiter) {
 		return
 	}
 	payer := place(w.Address, w.Owner.Peer)
-	if c.dropExpiredIdems(); c.roomForIdem(payer) == nil {
-		c.setIdem(placeKey(store, key, w), &idem{
-			answer: answer{rev: w.QueuedAt()}, expires: c.s.now + keepPlaceFor, payer: payer, session: c.ses.ID,
-		})
+	c.dropExpiredIdems(0) // a command may end many waits, so since rules 15 it leaves them to the timer
+	if c.roomForIdem(payer) != nil {
+		return
+	}
+	c.setIdem(placeKey(store, key, w), &idem{
+		answer: answer{rev: w.QueuedAt()}, expires: c.s.now + keepPlaceFor, payer: payer, session: c.ses.ID,
+	})
+	if c.has(responsesAreFreed) {
+		c.scheduleTidy()
 	}
 }
 

@@ -15,6 +15,8 @@ type sentRequest struct {
 	response Result
 	at       int64
 	kept     bool // the rules of that time have promised to remember it
+	sequence int  // 0 unless a record has its response
+	number   int
 }
 
 // lateCopies is a history in which copies of requests arrive at any time.
@@ -22,26 +24,32 @@ type lateCopies struct {
 	*world
 	sent []sentRequest
 	seen map[string]int
+	last map[int]int // the last number of each sequence that has a record
 }
 
 // TestG9_LateCopies_NoRace sends requests again while sessions start and end, across snapshots and across the start of
-// rules 14. No copy of a remembered request may change anything, and each must get the response that G9 promises.
+// rules 14 and 15. No copy of a remembered request may change anything, and each must get the response that G9 promises.
 func TestG9_LateCopies_NoRace(t *testing.T) {
 	tier.NoRace(t)
 	seen := map[string]int{}
 	for i := range 10 {
 		t.Run(fmt.Sprint(i), rapid.MakeCheck(func(t *rapid.T) {
-			h := &lateCopies{world: newWorldAt(t, pick(&generator{t: t}, "rules", []int{ThirteenthRules, NewestRules})), seen: seen}
+			rules := pick(&generator{t: t}, "rules", []int{ThirteenthRules, FourteenthRules, NewestRules})
+			h := &lateCopies{world: newWorldAt(t, rules), seen: seen, last: map[int]int{}}
 			t.Repeat(map[string]func(*rapid.T){
 				"request": h.request, "another request": h.request, "copy": h.copy, "another copy": h.copy,
 				"restart": func(*rapid.T) { h.restart() },
 				"time":    func(t *rapid.T) { h.now += rapid.Int64Range(0, 120_000).Draw(t, "ms"); h.due() },
 				"upgrade": func(*rapid.T) { h.upgrade() },
+				"seal":    h.seal,
 			})
 			h.expireAll()
 		}))
 	}
-	for _, what := range []string{"without a session", "of an ended session", "of rules 13", "not_holder", "forgotten"} {
+	for _, what := range []string{
+		"without a session", "of an ended session", "of rules 13", "not_holder", "forgotten",
+		"in a record", "below a record", "of a sequence under rules 14", "sealed",
+	} {
 		if seen[what] < 3 && !t.Failed() {
 			t.Errorf("the histories have a copy %q only %d times", what, seen[what])
 		}
@@ -69,17 +77,41 @@ func (h *lateCopies) request(t *rapid.T) {
 		cmd.Open = &Open{Limits: standardLimits, Idle: 60_000}
 	}
 	cmd.Idem, cmd.Hash = fmt.Sprintf("a-random-name-of-a-client.%016d", h.seq), fmt.Append(nil, h.seq)
-	if g.n("chosen", 2) == 0 {
+	sequence, number := 0, int(h.seq)+1
+	switch g.n("key", 3) {
+	case 0:
 		cmd.Idem = fmt.Sprint("chosen", h.seq)
+	case 1, 2:
+		sequence = 1 + g.n("sequence", 2)
+		cmd.Idem = sequenceKey(sequence, number)
 	}
 	r := h.one(cmd)
-	kept := multiRoom || r.Session != "" || h.rules > ThirteenthRules && cmd.Open != nil
+	if h.rules < sequencesHaveRecords {
+		sequence = 0
+	}
+	h.last[sequence] = number
+	kept := multiRoom || r.Session != "" || h.rules > ThirteenthRules && cmd.Open != nil || sequence != 0
 	if kept {
-		h.sent = append(h.sent, sentRequest{cmd, r, h.now, multiRoom || h.rules > ThirteenthRules || cmd.Kind == CommandEnd})
+		outlives := multiRoom || h.rules > ThirteenthRules || cmd.Kind == CommandEnd
+		h.sent = append(h.sent, sentRequest{cmd, r, h.now, outlives, sequence, number})
 	}
 }
 
-// upgrade begins rules 14, which also keep what the live sessions have remembered.
+// seal gives up a write that has not arrived yet.
+func (h *lateCopies) seal(t *rapid.T) {
+	if h.rules < sequencesHaveRecords {
+		return
+	}
+	sequence, number := 1+rapid.IntRange(0, 2).Draw(t, "sequence"), int(h.seq)+1
+	write := inSequence(openingAdd("a", Caller{}), sequence, number)
+	h.must(sealOf(Caller{}, sequenceKey(sequence, number+1)))
+	h.do() // so that the next request has a higher number
+	h.last[sequence] = number + 1
+	h.sent = append(h.sent, sentRequest{cmd: write, at: h.now, kept: true, sequence: sequence, number: number})
+	h.seen["sealed"]++
+}
+
+// upgrade begins the next rules. Rules 14 also keep what the live sessions have remembered.
 func (h *lateCopies) upgrade() {
 	for i := range h.sent {
 		if x := &h.sent[i]; !x.kept && h.isLive(x) {
@@ -87,7 +119,7 @@ func (h *lateCopies) upgrade() {
 			h.seen["of rules 13"]++
 		}
 	}
-	h.rules = NewestRules
+	h.rules = min(h.rules+1, NewestRules)
 	h.propose(&LogEntry{})
 }
 
@@ -107,12 +139,19 @@ func (h *lateCopies) copy(t *rapid.T) {
 	ended, rev := x.response.Session != "" && !h.isLive(x), h.s.rev
 	r := h.one(x.cmd)
 	want := code(x.response)
+	inSequence := IsSequenceKey(x.cmd.Idem) && h.rules >= sequencesHaveRecords
+	if inSequence {
+		h.seen[map[bool]string{true: "in a record", false: "of a sequence under rules 14"}[x.sequence != 0]]++
+	}
 	switch acquire := x.cmd.Acquire; {
+	case x.sequence != 0 && x.number < h.last[x.sequence]:
+		want = CodeUnknownOutcome
+		h.seen["below a record"]++
 	case acquire != nil && (ended || want == "" && h.s.Publish().Session(x.cmd.Room).Lock(acquire.Store, acquire.Key).
 		HolderWith(x.response.Fence) == nil):
 		want = CodeNotHolder
 		h.seen["not_holder"]++
-	case ended && x.cmd.hasChosenKey() && x.cmd.Kind != CommandEnd:
+	case ended && x.cmd.hasChosenKey() && !inSequence && x.cmd.Kind != CommandEnd:
 		want = CodeUnknownOutcome
 		h.seen["forgotten"]++
 	case r.Session != x.response.Session || r.Applied != x.response.Applied || !r.Repeated ||
@@ -134,7 +173,7 @@ func (h *lateCopies) expireAll() {
 		h.now += rememberFor
 		h.due()
 	}
-	if s := h.s; s.held != (Totals{}) || s.memories.len()+s.callers.len()+s.backends.shares.len() > 0 {
+	if s := h.s; s.held != (Totals{}) || s.memories.len()+s.callers.len()+s.accounts.shares.len()+s.sequences.checks.len() > 0 {
 		h.t.Fatalf("in the end, the cluster counts %+v in %d memories", s.held, s.memories.len())
 	}
 }

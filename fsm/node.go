@@ -40,11 +40,13 @@ func (c *change) batch(b *Batch, careful bool) BatchOutcome {
 	}
 	out.Results = make([]Result, len(b.Commands))
 	var skips uint64
+	c.pipeline = 0 // each node has its own numbers
 	for i := range b.Commands {
 		if skips > 0 {
 			out.Results[i], skips = c.skipped(), skips-1
 			continue
 		}
+		c.follow(&b.Commands[i])
 		if !c.contain(careful, func() {
 			out.Results[i] = c.command(&b.Commands[i])
 			c.countPolicy()
@@ -54,6 +56,9 @@ func (c *change) batch(b *Batch, careful bool) BatchOutcome {
 			out.Results[i] = Result{Rev: c.s.rev, Refusal: refuse(CodeInternal, "the command could not be applied")}
 		}
 		skips = c.skips(&b.Commands[i], &out.Results[i])
+		if c.pipeline != 0 {
+			c.stops.Note(&b.Commands[i], &out.Results[i])
+		}
 	}
 	writable(&c.s.nodes, c.s.gen).Set(b.Node, n.next(out.Results))
 	return out

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"conclave/lock"
@@ -34,6 +35,9 @@ func (s *State) raise(to int) {
 	s.rules = to
 	if recount {
 		s.countResponses(1)
+	}
+	if from < sequencesHaveRecords && to >= sequencesHaveRecords && s.indexAllExpiries() {
+		s.sequences.inRoomsUntil = s.now + rememberFor
 	}
 	s.updateTotals()
 	if from < responsesGiveWay && to >= responsesGiveWay {
@@ -126,7 +130,7 @@ const earlierPayer = "-\x00"
 
 // unifyMemory gives the remembered answers one form. They keep their code, revision and values.
 func (c *change) unifyMemory(from int) {
-	c.dropExpiredIdems()
+	c.dropExpiredIdems(math.MaxInt)
 	mem := &c.write().remembered
 	mem.sweepAt = 0
 	for key, m := range itemsOf(&mem.idems) {

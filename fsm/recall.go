@@ -31,6 +31,9 @@ func (v *View) RemembersKey(cmd *Command) bool {
 	if cmd.Idem == "" {
 		return false
 	}
+	if u := v.s.sequenceOf(cmd.Caller.User, cmd.Idem); u.number != 0 {
+		return v.s.responseInSequence(cmd, &u) != nil
+	}
 	room, key := cmd.memoryRoom()
 	holder := v.s.holderOfResponses(room)
 	return holder != nil && holder.remembered.idems.has(key)
@@ -44,12 +47,21 @@ func (c *change) outlivesSession(cmd *Command) bool {
 // recall returns the remembered response of a repeated command. A refusal says that the command has no response to get,
 // and must not be applied. An attach is never remembered: each one is for a new connection.
 func (c *change) recall(cmd *Command) (*Result, *Refusal) {
+	c.sequence = sequenceUse{}
 	if !cmd.remembers() {
 		return nil, nil
 	}
-	c.memory, c.request = cmd.memoryRoom()
+	if cmd.Client == "" {
+		c.sequence = c.s.sequenceOf(cmd.Caller.User, cmd.Idem)
+	}
+	if !c.inSequence() {
+		c.memory, c.request = cmd.memoryRoom()
+	}
 	if skipRecall {
 		return nil, nil
+	}
+	if c.inSequence() {
+		return c.recallInSequence(cmd)
 	}
 	if c.outlivesSession(cmd) {
 		return c.recallUnderName(cmd)

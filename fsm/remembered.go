@@ -31,7 +31,7 @@ var (
 type remembered struct {
 	clients   tree[*client]  // by subject and client
 	idems     tree[*idem]    // by subject and idempotency key
-	expiring  tree[struct{}] // the keys of idems that expire before indexedUntil, in that order: see expiryKey
+	expiring  tree[struct{}] // the keys of idems by their expiry: see isIndexed
 	shares    tree[int]      // bytes of idems by group, and by payer: see remembered_shares.go
 	bytes     int            // of the answers of all clients
 	idemBytes int
@@ -169,7 +169,7 @@ func (c *change) admit(cmd *Command) *Refusal {
 		}
 		return nil
 	}
-	c.dropExpiredIdems()
+	c.dropExpiredIdems(freedByCommand)
 	c.raiseFloor(cmd, false)
 	return c.roomForIdem(c.payer(cmd))
 }
@@ -188,6 +188,10 @@ func (cmd *Command) givesBack() bool {
 func (c *change) remember(cmd *Command, r Result) {
 	if c.has(memoryInShares) {
 		r = c.withoutValues(cmd, r)
+	}
+	if c.inSequence() {
+		c.keepInSequence(&c.sequence, idem{newAnswer(0, &r), cmd.Hash, c.s.now + rememberFor, c.payer(cmd), r.Session})
+		return
 	}
 	c.withResponses(c.memory, func() { c.keepResponse(cmd, r) })
 }
@@ -247,6 +251,7 @@ func (c *change) rememberWaitEnd(w *lock.Waiter, r Result) {
 		}
 		return
 	}
+	c.rememberWaitEndInSequence(w.User, w.Idem, &r)
 	key := place(w.User, w.Idem)
 	if m, _ := c.ses.remembered.idems.get(key); w.Idem != "" && m != nil {
 		c.setIdem(key, &idem{newAnswer(0, &r), m.hash, m.expires, m.payer, r.Session})

@@ -2,14 +2,20 @@ package fsm
 
 import (
 	"cmp"
-	"encoding/binary"
+	"math"
 	"slices"
 	"strings"
 )
 
-// indexAhead is how many milliseconds before its expiry a key may enter remembered.expiring. A floor replaces most keys
-// long before that, so they never need to be indexed.
+// indexAhead is how many milliseconds before its expiry a key entered remembered.expiring before rules 15. That took a
+// search of all keys, so now each is indexed at once.
 const indexAhead = 60_000
+
+// A command frees at most so many expired responses, and so many that a floor has passed. Timers free the rest.
+const (
+	freedByCommand = 64
+	freedByFloor   = maxFreed - freedByCommand
+)
 
 // idem is the memory of a request with an idempotency key. Immutable.
 type idem struct {
@@ -20,11 +26,9 @@ type idem struct {
 	session string // in which the request ran; "" if it had none, or wrote several rooms
 }
 
-// expiryKey sorts idempotency keys by the time at which they expire.
-func expiryKey(m *idem, key string) string {
-	var at [8]byte
-	binary.BigEndian.PutUint64(at[:], uint64(m.expires))
-	return string(at[:]) + key
+// isIndexed reports whether an idempotency key belongs into remembered.expiring.
+func (c *change) isIndexed(m *idem) bool {
+	return c.has(responsesAreFreed) || m.expires < c.ses.remembered.indexedUntil
 }
 
 // setIdem keeps an answer under an idempotency key.
@@ -34,8 +38,8 @@ func (c *change) setIdem(key string, m *idem) {
 	if replaced {
 		c.unindexExpiry(key, old)
 	}
-	if m.expires < mem.indexedUntil {
-		writable(&mem.expiring, c.s.gen).Set(expiryKey(m, key), struct{}{})
+	if c.isIndexed(m) {
+		writable(&mem.expiring, c.s.gen).Set(timedKey(m.expires, key), struct{}{})
 	}
 	if replaced && old.payer == m.payer && old.size(key) == m.size(key) { // as whenever a floor is raised
 		return
@@ -51,19 +55,42 @@ func (m *idem) size(key string) int {
 	return 190 + 2*len(key) + len(m.hash) + len(m.payer) + m.answer.size()
 }
 
-// dropExpiredIdems drops the idempotency keys whose time is over.
-func (c *change) dropExpiredIdems() {
-	if c.s.now >= c.ses.remembered.indexedUntil {
-		c.indexExpiries(c.s.now + indexAhead)
+// dropExpiredIdems drops idempotency keys whose time is over: at most so many, or before rules 15 all of them.
+func (c *change) dropExpiredIdems(most int) {
+	if !c.has(responsesAreFreed) {
+		most = math.MaxInt
+		if c.s.now >= c.ses.remembered.indexedUntil {
+			c.indexExpiries(c.s.now + indexAhead)
+		}
 	}
-	later := requestKey(uint64(c.s.now) + 1)
-	for range c.ses.remembered.expiring.len() {
-		at, _, _ := c.ses.remembered.expiring.m.Min()
-		if at >= later {
+	for range most {
+		at, key, ok := firstDue(&c.ses.remembered.expiring)
+		if !ok || at > c.s.now {
 			return
 		}
-		c.dropIdem(at[len(later):])
+		c.dropIdem(key)
 	}
+}
+
+// nextFreeing returns when a timer should free the session's expired responses, or latest if that is sooner.
+func (c *change) nextFreeing(latest int64) int64 {
+	if at, _, ok := firstDue(&c.ses.remembered.expiring); ok && c.has(responsesAreFreed) {
+		return min(latest, at+freeAfter)
+	}
+	return latest
+}
+
+// indexAllExpiries completes remembered.expiring in all rooms, and reports whether any has a key.
+func (s *State) indexAllExpiries() (found bool) {
+	for _, holders := range [...]*tree[*Session]{&s.rooms, &s.memories} {
+		for room, ses := range itemsOf(holders) {
+			if c := (change{s: s, room: room, ses: ses}); ses.remembered.idems.len() > 0 {
+				c.indexExpiries(forever)
+				found = true
+			}
+		}
+	}
+	return found
 }
 
 // indexExpiries adds the keys that expire before until to remembered.expiring.
@@ -71,7 +98,7 @@ func (c *change) indexExpiries(until int64) {
 	mem := &c.write().remembered
 	mem.idems.scan("", "", func(key string, m *idem) bool {
 		if mem.indexedUntil <= m.expires && m.expires < until {
-			writable(&mem.expiring, c.s.gen).Set(expiryKey(m, key), struct{}{})
+			writable(&mem.expiring, c.s.gen).Set(timedKey(m.expires, key), struct{}{})
 		}
 		return true
 	})
@@ -80,8 +107,8 @@ func (c *change) indexExpiries(until int64) {
 
 // unindexExpiry takes a key out of remembered.expiring, if it is there.
 func (c *change) unindexExpiry(key string, m *idem) {
-	if m.expires < c.ses.remembered.indexedUntil {
-		writable(&c.write().remembered.expiring, c.s.gen).Delete(expiryKey(m, key))
+	if c.isIndexed(m) {
+		writable(&c.write().remembered.expiring, c.s.gen).Delete(timedKey(m.expires, key))
 	}
 }
 

@@ -1,6 +1,9 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+	"math"
+)
 
 // The responses to idempotency keys belong to the name of a room, because a late copy of a request may arrive after its
 // session has ended, or before one has begun. The live session holds them. While there is none, a memory does: a Session
@@ -96,7 +99,9 @@ func (c *change) inherit() {
 	}
 	live := c.ses
 	c.ses = memory
-	c.dropExpiredIdems() // or a room whose sessions follow each other closely would never lose them
+	if !c.has(responsesAreFreed) { // or a room whose sessions follow each other closely would never lose them
+		c.dropExpiredIdems(math.MaxInt)
+	}
 	c.dropMemory()
 	memory, c.ses = c.ses, live
 	c.write().remembered = memory.remembered.responses()

@@ -181,8 +181,8 @@ func TestMemory_ATemporaryRoomFreesItsExpiredResponses(t *testing.T) {
 		w.now += rememberFor / 2
 		w.due()
 	}
-	if w.s.backends.bytes != 0 || w.s.Publish().Session("a") == nil {
-		t.Errorf("%d bytes are still charged to the backend", w.s.backends.bytes)
+	if w.s.accounts.bytes != 0 || w.s.Publish().Session("a") == nil {
+		t.Errorf("%d bytes are still charged to the backend", w.s.accounts.bytes)
 	}
 }
 
@@ -192,7 +192,7 @@ func TestG12_ABackendsPeerUsesTheShareOfItsKey(t *testing.T) {
 	join.Caller, join.Join = backendOf("acme", "web"), &Join{Key: "secret", TTL: 60_000}
 	peer := Caller{Kind: CallerPeer, Peer: w.must(join).Peer, User: "web"}
 	w.must(keyed(single("a", peer, putOp("k", "1")), "k"))
-	if used, _ := w.s.backends.shares.get(place("", "acme")); used == 0 {
+	if used, _ := w.s.accounts.shares.get(place("", "acme")); used == 0 {
 		t.Error("the key is not charged for the response")
 	}
 }

@@ -3,12 +3,19 @@ package fsm
 import "strings"
 
 // Each remembered idempotency key has a payer, which belongs to a group. A payer's name is that of its group, a NUL, and
-// its own. Users are grouped by address, because one client can make many peers. Backends have no address, so their group
-// is the signing key, after an empty address and a NUL, and each subject is a payer.
+// its own. A group's name is an address, a NUL, and the signing key. Users are grouped by address, because one client can
+// make many peers. Backends have no address, and each subject is a payer. Before rules 15, only their groups had the key.
+//
+// These are the shares of one room. For those of the cluster, see remembered_accounts.go.
+
+// limitOfResponses is the name of the limit in a refusal.
+const limitOfResponses = "request_memory"
 
 // payer returns whose share of the memory a request uses.
 func (c *change) payer(cmd *Command) string {
 	switch by := &cmd.Caller; {
+	case c.has(usersHaveAccounts):
+		return c.payerWithKey(by)
 	case by.Address == "" && c.asker != nil && c.asker.Token != nil && c.has(responsesOutliveSessions):
 		return place(place("", c.asker.Token.Key), c.asker.User) // a peer's requests carry no token
 	case by.Token == nil:
@@ -20,41 +27,49 @@ func (c *change) payer(cmd *Command) string {
 	return place(cmd.Caller.Address, cmd.Caller.Peer)
 }
 
+func (c *change) payerWithKey(by *Caller) string {
+	token, name, key := by.Token, by.Peer, ""
+	if c.asker != nil {
+		token = c.asker.Token
+	}
+	if token != nil {
+		key = token.Key
+	}
+	if token != nil && by.Address == "" {
+		name = by.User
+	}
+	return by.Address + "\x00" + key + "\x00" + name
+}
+
 // sharesOf returns the names of a payer's group and of the payer.
 func sharesOf(payer string) [2]string {
 	return [...]string{payer[:max(0, strings.LastIndexByte(payer, 0))], payer}
 }
 
-// isBackendPayer reports whether a payer's group is a signing key.
-func isBackendPayer(payer string) bool { return strings.HasPrefix(sharesOf(payer)[0], "\x00") }
-
-// backendResponses are the bytes of the idempotency keys of backends in all rooms. The cluster's totals give an address a
-// share, but not a backend, which could otherwise fill them with the responses of ever new rooms.
-type backendResponses struct {
-	bytes  int
-	shares tree[int] // by group, and by payer
-}
-
 // roomForIdem refuses a payer that has no room for another idempotency key.
 func (c *change) roomForIdem(payer string) *Refusal {
-	mem, cluster := &c.ses.remembered, c.s.most.Bytes
-	most, grows := rememberedKeys, c.room == sharedMemoryRoom && c.has(responsesOutliveSessions)
-	if grows {
-		most = max(most, cluster)
-	}
 	address, _ := splitPlace(payer)
-	no := withinShares(&mem.shares, payer, min(most-mem.idemBytes, c.spare(address)))
-	if no != nil && grows {
-		no.Details.Reason = "cluster"
+	no := withinShares(&c.ses.remembered.shares, payer, c.freeInRoom(address))
+	if no == nil {
+		return c.s.withinAccount(accountOf(payer), "cluster")
 	}
-	if no != nil || cluster == 0 || !isBackendPayer(payer) {
-		return no
-	}
-	no = withinShares(&c.s.backends.shares, payer, max(0, cluster-c.s.backends.bytes))
-	if no != nil {
+	if c.growsWithCluster() {
 		no.Details.Reason = "cluster"
 	}
 	return no
+}
+
+// freeInRoom returns how much more memory the idempotency keys of an address could take in the room of the change.
+func (c *change) freeInRoom(address string) int {
+	most := rememberedKeys
+	if c.growsWithCluster() {
+		most = max(most, c.s.most.Bytes)
+	}
+	return min(most-c.ses.remembered.idemBytes, c.spare(address))
+}
+
+func (c *change) growsWithCluster() bool {
+	return c.room == sharedMemoryRoom && c.has(responsesOutliveSessions)
 }
 
 // withinShares refuses a payer that has used up its share. A group may use half as much as is free, and a payer as much
@@ -64,7 +79,7 @@ func withinShares(shares *tree[int], payer string, free int) *Refusal {
 	for _, name := range sharesOf(payer) {
 		used, _ := shares.get(name)
 		if used >= most {
-			return overLimit("request_memory", most, used+1)
+			return overLimit(limitOfResponses, most, used+1)
 		}
 		most -= used
 	}
@@ -85,10 +100,5 @@ func (c *change) pay(payer string, bytes int) {
 	for _, name := range sharesOf(payer) {
 		addCount(&mem.shares, c.s.gen, name, bytes)
 	}
-	if isBackendPayer(payer) {
-		c.s.backends.bytes += bytes
-		for _, name := range sharesOf(payer) {
-			addCount(&c.s.backends.shares, c.s.gen, name, bytes)
-		}
-	}
+	c.s.countResponse(accountOf(payer), bytes)
 }

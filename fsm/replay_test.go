@@ -625,7 +625,7 @@ func consistent(t *rapid.T, s *Session) {
 		keys += m.size(key)
 		shares[sharesOf(m.payer)[0]] += m.size(key)
 		shares[m.payer] += m.size(key)
-		if s.remembered.expiring.has(expiryKey(m, key)) {
+		if s.remembered.expiring.has(timedKey(m.expires, key)) {
 			indexed++
 		} else if m.expires < s.remembered.indexedUntil {
 			t.Fatalf("%q is not indexed", key)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A long-lived HTTP client numbers its idempotency keys: a random name, a dot, and 16 digits. With each request it sends
+// An HTTP client may number its idempotency keys within a room: a random name, a dot, and 16 digits. With each it sends
 // a floor, below which it will repeat nothing. The session drops the responses below the floor, and refuses late copies
 // of those requests. So the client's memory depends on its requests in flight, not on its rate.
 //
@@ -78,7 +78,7 @@ func (c *change) raiseFloor(cmd *Command, admitted bool) {
 		if key < first {
 			below = append(below, key)
 		}
-		return key < first
+		return key < first && (len(below) < freedByFloor || !c.has(responsesAreFreed))
 	})
 	for _, key := range below {
 		c.dropIdem(key)

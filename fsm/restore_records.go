@@ -44,6 +44,8 @@ func (r *recordReader) record(kind byte, data []byte) error {
 		return r.endedKey(data)
 	case recordSession:
 		return r.session(data)
+	case recordSequence:
+		return r.sequence(data)
 	case recordMemory:
 		return r.memory(data)
 	}
@@ -106,9 +108,10 @@ func (r *recordReader) header(data []byte) error {
 		writable(&s.replicas, s.gen).Set(id, struct{}{})
 	}
 	if r.backup != nil {
-		return r.backup.header(s)
+		err = r.backup.header(s)
 	}
-	return nil
+	s.sequences.inRoomsUntil = r.backup.later(h.InRoomsUntil)
+	return err
 }
 
 func (r *recordReader) policy(data []byte) error {

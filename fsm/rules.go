@@ -160,7 +160,10 @@ const (
 	roomsCanBePrivate = 15 // see members.go
 	bansHaveARevision = 15 // see userRecord.BarredRev
 
-	sequencesHaveRecords = 15 // see sequences.go
+	sequencesHaveRecords = 15 // see sequences.go and seal.go
+	usersHaveAccounts    = 15 // see remembered_accounts.go
+	responsesAreFreed    = 15 // soon after they expire, and by small steps
+	pipelinesStop        = 15 // see pipeline.go
 )
 
 // has reports whether a rule is in force.

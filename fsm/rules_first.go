@@ -1,5 +1,7 @@
 package fsm
 
+import "math"
+
 import "conclave/lock"
 
 // The first rules, where they need more than an if. Only log entries of the release 3b41128 get here.
@@ -10,7 +12,7 @@ func (c *change) admitByCount(cmd *Command) *Refusal {
 	var n, most int
 	switch {
 	case cmd.Client == "":
-		c.dropExpiredIdems()
+		c.dropExpiredIdems(math.MaxInt)
 		n, most = c.ses.remembered.idems.len(), max(10_000, c.ses.Limits.WritesPerS*(rememberFor/1000))
 	case c.ses.remembered.clients.has(c.request):
 		return nil

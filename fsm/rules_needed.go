@@ -9,6 +9,8 @@ func (cmd *Command) NeededRules() (rules int, field string) {
 	switch t := cmd.Txn; {
 	case cmd.Policy != nil:
 		return cmd.Policy.neededRules()
+	case cmd.Kind == CommandSeal || len(cmd.Seals) > 0:
+		return sequencesHaveRecords, "seals"
 	case !t.NamesOtherRooms():
 	case len(t.Rooms) > 0 || len(t.OtherRooms()) >= maxRoomsAtFirst:
 		return transactionsOpenRooms, "rooms"

@@ -72,6 +72,7 @@ var storedTypes = []any{
 // laterTypes are records that only the newest rules write.
 var laterTypes = []any{
 	Webhook{}, noticeRecord{}, KeptMessage{}, lastSendRecord{}, EndedKey{}, goneRecord{}, memoryRecord{},
+	sequenceRecord{},
 }
 
 // TestRules_EveryMemberHasANumber: an earlier version stops at a member that it does not know. So a new one must be

@@ -83,7 +83,7 @@ func (cmd *Command) Size() int {
 	if r := cmd.Revoke; r != nil {
 		n += revokeHeads + len(r.User) + len(r.Key)
 	}
-	n += cmd.Open.size()
+	n += cmd.Open.size() + listSize(cmd.Seals)
 	for i := range cmd.Fences {
 		f := &cmd.Fences[i]
 		n += fenceHeads + len(f.Room) + len(f.Store) + len(f.Key)

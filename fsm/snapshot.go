@@ -43,7 +43,8 @@ const (
 	recordEndedKey    = 20 // of the last notice
 	recordNoticeGone  = 21 // likewise
 
-	recordMemory = 22 // before the sessions; records of the kind recordIdem follow
+	recordMemory   = 22 // before the sessions; records of the kind recordIdem follow
+	recordSequence = 23 // before the sessions
 
 	recordEnd = 255
 )
@@ -70,6 +71,8 @@ type headerRecord struct {
 	InheritedOutboxes int      `cbor:"21,keyasint,omitempty"`
 
 	CRC bool `cbor:"22,keyasint,omitempty"` // see WriteRaftSnapshot
+
+	InRoomsUntil int64 `cbor:"23,keyasint,omitempty"` // see sequences
 }
 
 type savedPolicy struct {
@@ -295,7 +298,7 @@ func (w *recordWriter) state(v *View, wanted func(room string) bool) {
 	h := headerRecord{
 		V: Format(s.rules), Rev: s.rev, Index: s.index, Now: s.now, Cluster: s.cluster, Limits: s.chosen,
 		Wall: s.wall, Former: s.former, Restored: s.restored, PoliciesRev: s.policiesRev, RevokedRev: s.revokedRev,
-		DeletedWebhooks: s.deletedWebhooks, CRC: w.crc,
+		DeletedWebhooks: s.deletedWebhooks, CRC: w.crc, InRoomsUntil: s.sequences.inRoomsUntil,
 	}
 	if !w.backup { // it has no notices
 		h.InheritedOutboxes = s.inheritedOutboxes
@@ -336,6 +339,7 @@ func (w *recordWriter) state(v *View, wanted func(room string) bool) {
 		}
 		return w.err == nil
 	})
+	w.sequences(s)
 	w.memories(s)
 	s.rooms.scan("", "", func(room string, ses *Session) bool {
 		if wanted(room) {

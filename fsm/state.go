@@ -31,7 +31,8 @@ type State struct {
 	replicas tree[struct{}]
 	endings  endings
 
-	memories tree[*Session] // by the names that have no live session: see remembered_rooms.go
+	memories  tree[*Session] // by the names that have no live session: see remembered_rooms.go
+	sequences sequences
 
 	chosen Totals // the limits that an operator has set; 0: it follows the memory of the nodes
 
@@ -49,13 +50,13 @@ type State struct {
 	inheritedOutboxes int
 
 	// These are computed from the fields above, and are not in snapshots.
-	most        Totals           // the limits in force: see updateTotals
-	held        Totals           // what all sessions and outboxes hold
-	callers     tree[Totals]     // the part of held that counts for each address: see change.charge
-	lasting     tree[Totals]     // the part of callers that is in lasting sessions, and of held: see allLasting
-	outboxes    outboxSize       // the part of held that is in outboxes
-	surplus     surplusPools     // responses that held leaves out
-	backends    backendResponses // the part of held that is in the responses to backends
+	most        Totals       // the limits in force: see updateTotals
+	held        Totals       // what all sessions and outboxes hold
+	callers     tree[Totals] // the part of held that counts for each address: see change.charge
+	lasting     tree[Totals] // the part of callers that is in lasting sessions, and of held: see allLasting
+	outboxes    outboxSize   // the part of held that is in outboxes
+	surplus     surplusPools // responses that held leaves out
+	accounts    accounts     // the shares of remembered responses
 	policyBytes int
 	under       tree[Totals] // what the sessions under a policy with limits hold, by the pattern of the policy
 }

@@ -33,8 +33,8 @@ func (w *world) startVisits(newTeller func(name string, patience time.Duration) 
 		}
 	}
 	w.working.Go(porter.keepEnding)
-	for i := range 4 {
-		w.working.Go(newTeller(fmt.Sprint("visitor", i), 0).keepVisiting)
+	for i, patience := range []time.Duration{0, 0, 0, time.Second} {
+		w.working.Go(newTeller(fmt.Sprint("visitor", i), patience).keepVisiting)
 	}
 }
 

@@ -87,7 +87,7 @@ func (h *host) checkRemains() {
 	}
 	h.awaitNone(func(v *fsm.View) []string { return charges(v, true) })
 	if h.seed%10 == 1 { // the wait costs five times as much as the storm
-		time.Sleep(remembers)
+		time.Sleep(remembers + time.Minute) // they are freed within a minute
 		h.awaitNone(func(v *fsm.View) []string { return charges(v, false) })
 	}
 }
@@ -121,7 +121,7 @@ func inhabitants(v *fsm.View) (found []string) {
 // charges lists the timers and charges. While responses are remembered, it leaves out their timers and the bytes.
 func charges(v *fsm.View, remembered bool) (found []string) {
 	v.Deadlines(func(d fsm.Deadline) {
-		if !remembered || d.Timer.Kind != fsm.ControlTidy {
+		if !remembered || d.Timer.Kind != fsm.ControlTidy && d.Timer.Kind != fsm.ControlTidySequences {
 			found = append(found, fmt.Sprintf("the timer %+v", d.Timer))
 		}
 	})

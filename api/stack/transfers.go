@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -27,6 +28,10 @@ type transfer struct {
 	fence   uint64 // of the leader's lock, if it depends on that
 	applied bool
 	err     error
+
+	by           *backend
+	began, ended time.Time
+	sealable     bool // the cluster took seals when it began
 }
 
 // ledger has what the backends of a TransferTrial have seen. The Record's mutex guards it.
@@ -76,7 +81,9 @@ func ledgerTrial(t *testing.T, s sim.Storm, opts Options, start workload) (seen 
 	}
 	log, broken := rec.history.Log()
 	seen, unbalanced := books.check(log, p.repeated)
-	return seen, append(append(wrong, broken...), unbalanced...)
+	abandoned, overtaken := books.checkOrder(log)
+	seen["abandoned"] = abandoned
+	return seen, slices.Concat(wrong, broken, unbalanced, overtaken)
 }
 
 func (w *world) runTellers(s sim.Storm, p *proxy, books *ledger, start workload) {
@@ -143,12 +150,13 @@ func (b *teller) move(id string) client.Txn {
 
 // send runs a transaction in a room, and records its outcome.
 func (b *teller) send(room string, call transfer, t client.Txn, opts ...client.RequestOption) {
+	call.by, call.began, call.sealable = b.backend, time.Now(), b.w.takesSeals()
 	result, err := b.Txn(b.w.ctx, room, t, opts...)
-	call.applied, call.err = err == nil && result.Applied, err
+	call.applied, call.err, call.ended = err == nil && result.Applied, err, time.Now()
 	add(b.w.rec, &b.books.transfers, call)
 }
 
-// keepMoving makes two transfers and a plain write at once, which borrow the same sequences of idempotency keys.
+// keepMoving makes two transfers and a plain write at once, which take turns with the sequences of idempotency keys.
 func (b *teller) keepMoving() {
 	for n := 0; b.w.rest(upTo(b.rand, 200*time.Millisecond)); n++ {
 		var calls sync.WaitGroup

@@ -15,7 +15,7 @@ func TestG17_Storm_Both(t *testing.T) {
 
 func TestG9_Storm_Both(t *testing.T) {
 	tier.Both(t)
-	runLedgerStorms(t, LateCopyTrial, "applied", "failed condition", "ended rooms")
+	runLedgerStorms(t, LateCopyTrial, "applied", "failed condition", "ended rooms", "abandoned")
 }
 
 func runLedgerStorms(t *testing.T, trial func(*testing.T, uint64) (map[string]int, []error), wanted ...string) {

@@ -60,11 +60,11 @@ func (p *programs) upgraded() bool {
 }
 
 // Upgrades keeps making a request that the last release's rules and the newest ones apply differently: under the newest,
-// a transaction that only reads opens no room. Once the last nodes are being upgraded, it also tries to finish the upgrade.
+// a key of a sequence has a record. Once the last nodes are being upgraded, it also tries to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	for i := 0; !stopped(stop); i++ {
 		if i%4 == 0 {
-			k.readWithOpen(fmt.Sprint("annex", i))
+			k.writeInSequence(fmt.Sprint("annex", i), i+1)
 		}
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -75,10 +75,10 @@ func (k *Client) Upgrades(stop <-chan struct{}) {
 	}
 }
 
-// readWithOpen sends a transaction that may open a room, and only reads. Then it ends whatever was opened.
-func (k *Client) readWithOpen(room string) {
-	cmd := single(room, fsm.Operation{Kind: fsm.OpGet, Key: "k"})
-	cmd.Txn.Single = false
+// writeInSequence opens a room with a key of the client's sequence. Then it ends that room.
+func (k *Client) writeInSequence(room string, number int) {
+	cmd := single(room, fsm.Operation{Kind: fsm.OpPut, Key: "k", Value: []byte("1")})
+	cmd.Idem = fmt.Sprintf("~the-sequence-of-an-upgrade~%d", number)
 	k.perform(cmd)
 	k.perform(&fsm.Command{Kind: fsm.CommandEnd, Room: room})
 }

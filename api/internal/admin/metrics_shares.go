@@ -23,6 +23,8 @@ func (c shareCollector) Collect(ch chan<- prometheus.Metric) {
 	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, lastingBytes, "lasting_bytes")
 	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, bytes, "bytes")
 	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, peers, "peers")
+	responses := c.node.View().FullestResponseShare().Ratio
+	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, responses, "request_memory")
 	if c.tokens { // callers without a token have no share of the rooms
 		ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, rooms, "rooms")
 		ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, lastingRooms, "lasting_rooms")

@@ -8,7 +8,8 @@ import (
 	"conclave/fsm"
 )
 
-const whatIsRemembered = "each Idempotency-Key, or each new client that numbers its keys, is remembered for ten minutes"
+const chooseNoKeys = "each Idempotency-Key that a caller chooses is remembered for ten minutes; let a client library " +
+	"choose the keys, or number them in the form ~NAME~NUMBER"
 
 // messageOf returns the message of a refusal, with its explanation or remedy.
 func messageOf(r *fsm.Refusal) string {
@@ -30,12 +31,13 @@ func messageOf(r *fsm.Refusal) string {
 	case r.Details.Limit == "request_memory" && r.Details.Max == 0:
 		message += ": the cluster's limit bytes, or the caller's share of it, is used up; " +
 			"end rooms that are not needed, or raise it with conclave cluster limits"
+	case r.Details.Limit == "request_memory" && r.Details.Reason == fsm.ReasonSequences:
+		message += ": each new client is remembered for ten minutes, once for each call that it has had in flight; " +
+			"reuse clients, or raise the cluster's bytes with conclave cluster limits"
 	case r.Details.Limit == "request_memory" && r.Details.Reason == "cluster":
-		message += ": " + whatIsRemembered + "; reuse clients, and let them choose the keys, " +
-			"or raise the cluster's bytes with conclave cluster limits"
+		message += ": " + chooseNoKeys + ", or raise the cluster's bytes with conclave cluster limits"
 	case r.Details.Limit == "request_memory":
-		message += ": " + whatIsRemembered + "; reuse clients, and let them choose the keys, or number them and send " +
-			"Idempotency-Floor. A nearly full cluster also keeps fewer: see conclave cluster limits"
+		message += ": " + chooseNoKeys + ". A nearly full cluster also keeps fewer: see conclave cluster limits"
 	case r.Details.Limit == "command_keys":
 		message += fmt.Sprintf(": one request changes at most %d keys of a store; delete by longer prefixes, "+
 			"or write and delete the keys in steps, as conclave room import --prune does", r.Details.Max)

@@ -55,13 +55,18 @@ func (s *Handlers) PostRenewals(c *gin.Context, in *web.Input) error {
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(result))
 }
 
-// takeRenewals takes the locks from the body. A name that no lock can have is not an error, but is not renewed.
-func takeRenewals(in *web.Input) []wire.Renewal {
+// refuseRoomHeaders refuses the headers that only a request in a room can have.
+func refuseRoomHeaders(in *web.Input) {
 	for _, name := range []string{protocol.HeaderSession, protocol.HeaderPeer, protocol.HeaderPeerKey} {
 		if _, given := in.Header(name); given {
 			in.Refuse(name, "is not possible here, because this request is about no single room")
 		}
 	}
+}
+
+// takeRenewals takes the locks from the body. A name that no lock can have is not an error, but is not renewed.
+func takeRenewals(in *web.Input) []wire.Renewal {
+	refuseRoomHeaders(in)
 	var body wire.Renewals
 	if json.Unmarshal(in.SmallBytes(), &body, json.RejectUnknownMembers(true)) != nil || len(body.Locks) == 0 {
 		in.Refuse("body", `must be {"locks":[{"room":…,"key":…,"fence":…,"owner":…},…]}, with optional store and session`)

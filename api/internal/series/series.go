@@ -18,12 +18,11 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
+	"conclave/cluster"
 	"conclave/fsm"
 )
 
 const (
-	// groupBytes ends a group, so that it takes no more of a log entry than one large command does.
-	groupBytes = 128 << 10
 	// maxReturned is the size of returned values after which no further write is attempted.
 	maxReturned = 1 << 20
 	// itemBytes is about the work of an empty command.
@@ -145,14 +144,15 @@ func (s *Series) run(ctx context.Context) *wire.Error {
 // can be retried, and returns that too.
 func (s *Series) gather(ctx context.Context) (group []int, _ *wire.Error) {
 	_, together := s.Lane.(groupLane)
-	first, bytes, returned := s.next, 0, s.returned
+	first, returned := s.next, s.returned
+	var size cluster.Group
 	for ; s.next < len(s.steps); s.next++ {
 		st := &s.steps[s.next]
-		size := st.command.Size()
 		if st.IsLeft() || s.next > first && s.next >= s.decided && returned >= maxReturned {
 			break
 		}
-		if len(group) > 0 && (!together || bytes+size > groupBytes) {
+		grown := size
+		if len(group) > 0 && !together || !grown.Add(st.command.Size()) {
 			break
 		}
 		if st.refusal != nil {
@@ -170,7 +170,7 @@ func (s *Series) gather(ctx context.Context) (group []int, _ *wire.Error) {
 			continue
 		}
 		s.admitted++
-		group, bytes, returned = append(group, s.next), bytes+size, returned+s.mayReturn(st.command.Txn)
+		group, size, returned = append(group, s.next), grown, returned+s.mayReturn(st.command.Txn)
 	}
 	return group, nil
 }

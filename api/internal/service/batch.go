@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -60,6 +59,3 @@ func (s *Service) read(ctx context.Context) (*fsm.View, error) {
 	}
 	return s.node.View(), nil
 }
-
-// PassToken gives a part the token of its batch, which is verified for each part as for any request.
-func PassToken(batch, part http.Header) { part["Authorization"] = batch["Authorization"] }

@@ -25,9 +25,12 @@ type Authenticator interface {
 // it verified without the rest of the caller's credentials being considered.
 type SealedToken struct{ text string }
 
+// HeaderToken is the header with the token of a request. Only Bearer may read it.
+const HeaderToken = "Authorization"
+
 // Bearer returns the token in the headers of a request, if any.
 func Bearer(h http.Header) SealedToken {
-	scheme, text, _ := strings.Cut(h.Get("Authorization"), " ")
+	scheme, text, _ := strings.Cut(h.Get(HeaderToken), " ")
 	if !strings.EqualFold(scheme, "bearer") {
 		return SealedToken{}
 	}

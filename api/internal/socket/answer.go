@@ -41,6 +41,9 @@ func (k *Socket) clientError(r *request, err error) *wire.Error {
 	if e.Code == wire.Internal {
 		e = k.handler.svc.InternalError(err, "room", k.room, "do", r.do)
 	}
+	if e.Code == wire.NotFound && k.attachment.wasRemoved() { // as for the requests that come after the close
+		e = wire.Errorf(wire.Forbidden, peerRemoved).With("reason", "removed")
+	}
 	return e
 }
 

@@ -90,7 +90,7 @@ func (a *attachment) check(v *fsm.View, session *fsm.Session) (code int, text st
 			return wire.CloseNoQuorum,
 				"this node was cut off from the cluster, and the peer's grace ran out; join again"
 		}
-		return wire.CloseRemoved, "the peer was removed from the room"
+		return wire.CloseRemoved, peerRemoved
 	case p.Gen <= k.caller.Gen:
 		return 0, ""
 	case p.Attached && a.isLateHello(p):
@@ -101,6 +101,17 @@ func (a *attachment) check(v *fsm.View, session *fsm.Session) (code int, text st
 		return wire.CloseReplaced, "a newer connection of this client has taken over the peer"
 	}
 	return wire.CloseNoQuorum, "the peer was detached by another connection or by the cluster; resume it"
+}
+
+const peerRemoved = "the peer was removed from the room"
+
+// wasRemoved reports whether the socket is about to be closed because somebody has removed its peer.
+func (a *attachment) wasRemoved() bool {
+	k := a.k
+	v := k.handler.node.View()
+	session := v.Session(k.room)
+	return k.caller.Kind == fsm.CallerPeer && session != nil && session.ID == k.session &&
+		session.Peer(k.caller.Peer) == nil && !a.isEnding() && !a.graceExpired(v)
 }
 
 // isLateHello reports whether the peer was taken by a hello that the client sent no later than this socket's. A client

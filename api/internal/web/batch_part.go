@@ -34,13 +34,15 @@ const (
 	ofBatch
 )
 
-// partHeaders are the headers that a part can have besides the token of its batch. It must not choose its address.
+// partHeaders are the headers that a part can have. It must not choose its address. Its token, whether its own or that of
+// the batch, is verified as for any request.
 var partHeaders = map[string]headerSource{
 	"Content-Type": ofPart, "If-Match": ofPart, "If-None-Match": ofPart, "Idempotency-Key": ofPart, headerFloor: ofPart,
 	protocol.HeaderSession: ofPart, protocol.HeaderPeer: ofPart, protocol.HeaderPeerKey: ofPart, HeaderAudit: ofPart,
 	wire.HeaderFences: ofPart,
 	"X-Request-Id":    ofPart | ofBatch, "Traceparent": ofPart | ofBatch, "Tracestate": ofPart | ofBatch,
-	"X-Forwarded-For": ofBatch, "Forwarded": ofBatch,
+	service.HeaderToken: ofPart | ofBatch,
+	"X-Forwarded-For":   ofBatch, "Forwarded": ofBatch,
 }
 
 // responseHeaders are the headers that say something about one part, with their keys in an http.Header.
@@ -95,7 +97,6 @@ func (s *Front) servePart(routes http.Handler, batch *http.Request, p *part) {
 	r := batch.WithContext(batch.Context())
 	r.Method, r.RequestURI, r.Header = p.Method, p.Path, make(http.Header, len(p.Headers)+2)
 	r.Body, r.ContentLength = p, int64(len(p.Body))
-	service.PassToken(batch.Header, r.Header)
 	for name, values := range batch.Header {
 		if partHeaders[name]&ofBatch != 0 {
 			r.Header[name] = values

@@ -56,7 +56,7 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 	}
 	apply := s.svc.DoPaced
 	if p := partOf(in.Request()); p != nil {
-		if bad := p.checkOrder(cmd); bad != nil {
+		if bad := p.checkOrder(in.Request(), cmd); bad != nil {
 			return nil, bad
 		}
 		apply = p.submit

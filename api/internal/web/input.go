@@ -45,6 +45,7 @@ func (s *Front) NewInput(c *gin.Context) *Input {
 	if in.query, err = url.ParseQuery(c.Request.URL.RawQuery); err != nil {
 		in.Refuse("query", "%v", err)
 	}
+	in.requireGuards()
 	return in
 }
 

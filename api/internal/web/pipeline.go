@@ -17,20 +17,26 @@ import (
 	"conclave/fsm"
 )
 
-// groupBytes of bodies end a group, so that it takes no more of a log entry than one large command does.
-const groupBytes = 128 << 10
-
-// errAfterFailure refuses the commands that follow a failed read, or a group without an outcome.
-var errAfterFailure = wire.Errorf(wire.Unavailable, "earlier parts of the batch have failed, so this write was not attempted")
+// These refuse the writes of a batch that follow a failed read, and another token's refusal.
+var (
+	errAfterFailure = wire.Errorf(wire.Unavailable, "earlier parts of the batch have failed, so this write was not attempted")
+	errAfterRefusal = wire.Errorf(wire.Unavailable, "an earlier write of the batch was refused, so this one was not attempted")
+)
 
 // pipeline serves the writes of a batch. It runs their handlers in order, each on a coroutine, until they have a command.
 // Then it submits the commands together, and lets the handlers respond.
 //
 // Until the commands are submitted, only one of the coroutines runs at a time, so the fields need no lock.
 type pipeline struct {
-	waiting []*part                // for the results of their commands, in order
-	debt    time.Duration          // the longest pause that a part has asked for
-	stopped map[string]*wire.Error // by room, or for allRooms: the refusal of a write that its client will send again
+	waiting []*part         // for the results of their commands, in order
+	debt    time.Duration   // the longest pause that a part has asked for
+	stopped map[string]stop // by room, or for allRooms
+}
+
+// stop is the refusal of a write that its client will send again.
+type stop struct {
+	refusal *wire.Error
+	token   service.SealedToken
 }
 
 // allRooms is no room's name.
@@ -58,34 +64,20 @@ func (p *part) submit(ctx context.Context, cmd *fsm.Command) (*fsm.Result, error
 // running.
 func (s *Front) finish(ctx context.Context, pipe *pipeline, running *sync.WaitGroup) {
 	sleep(ctx, pipe.debt)
-	failed := service.SharedReadFailed(ctx) // a second wait would exceed the deadline
-	for rest := pipe.waiting; len(rest) > 0; {
-		calls := nextGroup(rest)
-		if !failed {
-			s.node.DoAll(calls)
-		}
-		skipped := failed
-		for _, p := range rest[:len(calls)] {
-			if skipped {
-				p.call.Err = errAfterFailure
-			}
-			failed = failed || p.call.Err != nil
-			s.resume(p, running)
-		}
-		rest = rest[len(calls):]
+	calls := make([]*cluster.Call, len(pipe.waiting))
+	for i, p := range pipe.waiting {
+		calls[i] = &p.call
 	}
-}
-
-// nextGroup returns the commands of the first parts that enter the log together.
-func nextGroup(parts []*part) []*cluster.Call {
-	calls, bytes := make([]*cluster.Call, 0, len(parts)), 0
-	for _, p := range parts {
-		if bytes += len(p.Path) + len(p.Body); bytes > groupBytes && len(calls) > 0 {
-			break
+	if service.SharedReadFailed(ctx) { // a second wait would exceed the deadline
+		for _, call := range calls {
+			call.Err = errAfterFailure
 		}
-		calls = append(calls, &p.call)
+	} else if len(calls) > 0 {
+		s.node.DoAll(calls)
 	}
-	return calls
+	for _, p := range pipe.waiting {
+		s.resume(p, running)
+	}
 }
 
 // resume lets a handler respond. After anything but a first success, it may ask the leader about a lease, so then the
@@ -107,14 +99,18 @@ func (s *Front) respond(p *part) {
 func (p *part) isAdmitting() bool { return p != nil && p.runner != nil && p.call.Command == nil }
 
 // checkOrder refuses a write that would overtake an earlier one of its batch, in any room that it writes.
-func (p *part) checkOrder(cmd *fsm.Command) *wire.Error {
+func (p *part) checkOrder(r *http.Request, cmd *fsm.Command) *wire.Error {
 	p.otherRooms, p.isDecoded = cmd.Txn.OtherWrittenRooms(), true
 	if p.batch.stopped == nil {
 		return nil
 	}
 	for _, room := range append([]string{cmd.Room, allRooms}, p.otherRooms...) {
-		if e := p.batch.stopped[room]; e != nil {
-			return e
+		switch earlier := p.batch.stopped[room]; {
+		case earlier.refusal == nil:
+		case earlier.token == service.Bearer(r.Header):
+			return earlier.refusal
+		default:
+			return errAfterRefusal
 		}
 	}
 	return nil
@@ -123,17 +119,18 @@ func (p *part) checkOrder(cmd *fsm.Command) *wire.Error {
 // noteRefusal stops the later writes of a batch in the rooms of a part, if that part is to be sent again.
 func noteRefusal(c *gin.Context, e *wire.Error) {
 	p := partOf(c.Request)
-	if !p.isAdmitting() || e != ErrAlone && e.Retry != wire.RetrySafe {
+	if !p.isAdmitting() || e != ErrAlone && e.Retry != wire.RetrySafe && e.Code != wire.Unauthenticated {
 		return
 	}
 	if p.batch.stopped == nil {
-		p.batch.stopped = map[string]*wire.Error{}
+		p.batch.stopped = map[string]stop{}
 	}
+	refused := stop{e, service.Bearer(c.Request.Header)}
 	for _, room := range append([]string{roomOf(c)}, p.otherRooms...) {
-		p.batch.stopped[room] = e
+		p.batch.stopped[room] = refused
 	}
 	if !p.isDecoded && strings.HasSuffix(c.FullPath(), "/txn") { // its body may name any room
-		p.batch.stopped[allRooms] = e
+		p.batch.stopped[allRooms] = refused
 	}
 }
 

@@ -52,6 +52,7 @@ func (c *checker) run(ctx context.Context) {
 		w.set(c.log, "another cluster", c.node.SplitBrain())
 		w.setError(c.log, "join", c.wrongJoinPort(ctx))
 		w.set(c.log, "overload", c.front.OverloadWarning())
+		w.set(c.log, "responses", c.front.ResponseWarning())
 		w.advise(c.log, "clients", c.front.ClientWarnings()...)
 		ready := len(c.node.WhyNotReady()) == 0
 		if ready { // otherwise it may not know the members
