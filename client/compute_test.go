@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -283,7 +284,7 @@ func TestHTTP_writes_that_compute_as_the_protocol_says(t *testing.T) {
 			if err != nil || rev != 9 {
 				t.Errorf("%s answered %d, %v", test.want.Body, rev, err)
 			}
-			if len(*asked) != 1 || (*asked)[0].Key == "" || kind != test.kind {
+			if len(*asked) != 1 || (*asked)[0].Key == "" || !strings.HasPrefix(kind, test.kind+";") {
 				t.Fatalf("asked %+v as %s, want one write with a key of its own as %s", *asked, kind, test.kind)
 			}
 			got := (*asked)[0]

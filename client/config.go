@@ -43,8 +43,8 @@ type Config struct {
 	// Token returns the token; nil sends none. See ServerToken and StaticToken.
 	Token TokenSource
 	// LastingRooms names a backend's persistent rooms; a name may end in "*". Every call that opens, joins, writes or
-	// locks one makes it persistent, unless that call has OpenSession, Linger, IdleTimeout or Passive. An observer opens
-	// nothing. Until one is opened, it reads as empty instead of failing with ErrNoSession.
+	// locks one makes it persistent, and fails with ErrBadRequest if it has OpenSession, Linger or IdleTimeout. An observer
+	// or a Passive lock opens nothing. Until one is opened, it reads as empty instead of failing with ErrNoSession.
 	LastingRooms []string
 	// Fences names up to 16 locks that another process holds, such as this one's parent. An HTTP changes a room only
 	// while all of them are held, and otherwise returns ErrStaleFence. Releases and renewals do not depend on them. Dial
@@ -107,25 +107,32 @@ func (c *Config) logger() *slog.Logger {
 	return c.Logger
 }
 
-// withToken makes a request with a token. If the servers refuse the token and the source has another
-// one now, it makes the request again.
+// errRevoked is the refusal of a token that was issued before a revocation, or in its second.
+var errRevoked error = &wire.Error{Code: wire.Unauthenticated, Details: map[string]any{"reason": "revoked"}}
+
+// withToken makes a request with a token. If the servers refuse the token and the source has another one now, it makes
+// the request again. After a revocation it asks once more in a later second: see the rule C15 of writing-a-client.md.
 func (c *Config) withToken(ctx context.Context, request func(token string) error) error {
 	token, err := c.token(ctx)
 	if err != nil {
 		return err
 	}
 	refused := request(token)
-	if !errors.Is(refused, ErrUnauthenticated) {
-		return refused
+	again := func() {
+		fresh, err := c.token(ctx)
+		if err != nil {
+			refused = err
+		} else if fresh != token {
+			token, refused = fresh, request(fresh)
+		}
 	}
-	fresh, err := c.token(ctx)
-	if err != nil {
-		return err
+	if errors.Is(refused, ErrUnauthenticated) {
+		again()
 	}
-	if fresh == token {
-		return refused
+	if errors.Is(refused, errRevoked) && !errors.As(refused, new(*TokenError)) && sleep(ctx, time.Second) == nil {
+		again()
 	}
-	return request(fresh)
+	return refused
 }
 
 func (c *Config) token(ctx context.Context) (string, error) {

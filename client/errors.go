@@ -56,7 +56,7 @@ func isStop(err error) bool {
 
 // CloseError says why a server closed the connection of a Room. Code is a WebSocket close code:
 // package wire has those of the protocol as Close… constants. After 4000 to 4099 the Room connects
-// again; 4100 to 4199 end it.
+// again; 4100 to 4199 end it, except that after 4100 it first tries a new token.
 type CloseError struct {
 	Code int
 	Text string
@@ -76,7 +76,7 @@ func (e *CloseError) Unwrap() error {
 	switch e.Code {
 	case wire.CloseUnauthenticated:
 		return wire.Errorf(wire.Unauthenticated, "%s", e.Text)
-	case wire.CloseForbidden:
+	case wire.CloseForbidden, wire.CloseRemoved:
 		return wire.Errorf(wire.Forbidden, "%s", e.Text)
 	case wire.CloseSessionEnded:
 		return wire.Errorf(wire.SessionEnded, "%s", e.Text)

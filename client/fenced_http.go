@@ -50,6 +50,8 @@ func (f *Fenced) Room(name string, opts ...RequestOption) *Fenced {
 		other.err = errOnlyOverHTTP(name)
 	case f.joined != nil:
 		other.err = other.given.refuseInRoom()
+	case other.given.open != 0 && !other.given.lasting && f.h.cfg.isLasting(name):
+		other.err = errTemporary(name)
 	case other.given.idempotencyKey != "" || other.given.owner != "":
 		other.err = wire.Errorf(wire.BadRequest, "Fenced.Room takes no IdempotencyKey and no LockOwner")
 	}

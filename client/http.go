@@ -27,6 +27,9 @@ import (
 // up to five minutes, and the servers apply it once; a change of the cluster's members is not sent
 // again. If no attempt tells what became of such a change, the error is ErrUnknownOutcome.
 //
+// A write that was given up is never applied after a later one to its room has succeeded. The client tells the servers
+// so in the background, and its next writes to that room wait for their confirmation.
+//
 // All methods may be called from any goroutine. At most 256 requests for keys and locks are in flight. The others wait
 // in a queue, where releases go first and the rooms take turns. A call that runs out of Config.Patience there, or has
 // too little of its context's time left, fails without being sent. Renewals have 256 slots of their own. A stream, and
@@ -49,6 +52,7 @@ type HTTP struct {
 	shortTimes shortTimes
 	throttled  throttleWarning
 	sequences  sequences
+	seals      *seals
 	queue      callQueue
 	renewals   callQueue
 	renewer    *renewer
@@ -84,7 +88,7 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 	h := &HTTP{cfg: cfg, log: cfg.logger(), bases: bases, patience: cfg.Patience, current: new(atomic.Uint32)}
 	h.dialer = cfg.newDialer(bases, connectLimit)
 	h.abandoned = new(sync.Map)
-	h.renewer = newRenewer(h)
+	h.renewer, h.seals = newRenewer(h), newSeals(h)
 	h.instance = rand.Text()
 	h.health = map[string]*serverHealth{}
 	for _, base := range bases {

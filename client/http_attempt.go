@@ -138,6 +138,7 @@ func (h *HTTP) send(ctx context.Context, c *call, base serverURL, token string) 
 		req.GetBody = nil // otherwise net/http may repeat the request itself, with the whole wait
 	}
 	req.Header = c.header.Clone()
+	nameGuards(req.Header)
 	req.Header.Set("User-Agent", h.cfg.agent())
 	base.logIn(req.Header)
 	if token != "" {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"conclave/client/wire"
@@ -29,7 +30,7 @@ type call struct {
 	releases     bool          // it serves to release a lock, so it goes ahead of queued calls
 	large        bool          // its response is a whole list, of any size
 	onlyReads    bool          // a transaction writes nothing, so it queues with the reads
-	spansRooms   bool          // a transaction writes other rooms, so no room remembers its response
+	writes       []string      // the escaped names of the rooms that it may change, other than by their locks
 	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
 	wait         time.Duration // how much longer than usual the server may take
 	ofWait       bool          // it belongs to a wait for a lock, which has set giveUp
@@ -43,6 +44,7 @@ type call struct {
 	unsure    bool      // an attempt may have been applied
 	slow      bool      // an attempt has reached responseLimit, so the cluster may just need longer
 	refusal   error     // the last response that was not a success
+	token     string    // of the last attempt
 	session   string    // that the last response has named
 	status    int       // of the last response
 	rev       uint64    // of the last response; 0 if it was a refusal
@@ -74,20 +76,20 @@ func (c *call) setBody(body any) {
 // write makes c a write that may be repeated: it has an Idempotency-Key, the caller's or one of its
 // own.
 func (c *call) write(key string) *call {
-	if c.ownKey = key == ""; !c.ownKey {
+	c.ownKey, c.repeat, c.settledBy = key == "", true, rememberedInSequence
+	if !c.ownKey {
 		c.header.Set("Idempotency-Key", key)
+		c.settledBy = remembered
 	}
-	c.repeat, c.settledBy = true, remembered
 	return c
 }
 
-// rememberedAt returns a path in the room that remembers the response. All transactions that write other rooms count as
-// one more room, which has no name.
-func (c *call) rememberedAt() string {
-	if c.spansRooms {
-		return ""
+// inRoom splits the path into the escaped name of its room, and the rest. Both are empty if it names no room.
+func (c *call) inRoom() (room, route string) {
+	if path, ok := strings.CutPrefix(c.path, "/v1/rooms/"); ok {
+		room, route, _ = strings.Cut(path, "/")
 	}
-	return c.path
+	return room, route
 }
 
 func (c *call) name() string { return c.method + " " + c.path }
@@ -125,14 +127,44 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	}
 	ticket := h.ticketFor(c)
 	defer ticket.end()
+	if err := h.takeFirstSlot(ctx, c, ticket); err != nil {
+		return err
+	}
+	if !c.ownKey {
+		return h.attemptUntilFinal(ctx, c, ticket, out)
+	}
+	keys := h.sequences.take()
+	c.header.Set("Idempotency-Key", keys.nextKey())
+	err := h.attemptUntilFinal(ctx, c, ticket, out)
+	if len(c.writes) > 0 && MayHaveApplied(err) {
+		h.seals.add(ctx, c, keys)
+	} else {
+		h.sequences.giveBack(keys)
+	}
+	return err
+}
+
+// takeFirstSlot waits for a slot, and for the seals of the writes that were given up by then.
+func (h *HTTP) takeFirstSlot(ctx context.Context, c *call, ticket *ticket) error {
 	if err := ticket.takeSlot(ctx, c.giveUp); err != nil {
 		return c.leftQueue(err)
 	}
-	if c.ownKey {
-		keys, giveBack := h.sequences.take(c.rememberedAt())
-		defer giveBack()
-		keys.number(c.header)
+	pending := h.seals.pendingIn(c.writes)
+	if pending == nil {
+		return nil
 	}
+	ticket.freeSlot()
+	if err := h.seals.await(ctx, pending, c); err != nil {
+		return err
+	}
+	if err := ticket.takeSlot(ctx, c.giveUp); err != nil {
+		return c.leftQueue(err)
+	}
+	return nil
+}
+
+// attemptUntilFinal makes the attempts of a call that has a slot for the first one.
+func (h *HTTP) attemptUntilFinal(ctx context.Context, c *call, ticket *ticket, out any) error {
 	for {
 		server := h.current.Load()
 		failure := h.attemptInSlot(ctx, c, ticket, server, out)
@@ -152,6 +184,7 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 func (h *HTTP) attemptInSlot(ctx context.Context, c *call, ticket *ticket, server uint32, out any) error {
 	defer ticket.freeSlot()
 	return h.cfg.withToken(ctx, func(token string) error {
+		c.token = token
 		if c.renewal != nil {
 			return h.attemptRenewal(ctx, c, server, token)
 		}

@@ -52,7 +52,7 @@ func (c *call) mayMoveEarly() bool {
 	if c.wait > 0 {
 		return c.ownKey
 	}
-	return c.method == http.MethodGet || c.header.Get("Idempotency-Key") != ""
+	return c.method == http.MethodGet || c.header.Get("Idempotency-Key") != "" || c.path == sealsPath
 }
 
 // attemptUnlessSilent is like attempt, but returns a silentError as soon as the server counts as silent.

@@ -61,9 +61,8 @@ func (w *lockWait) run(ctx context.Context) (*Grant, error) {
 		return nil, wire.Errorf(wire.LimitExceeded, "%d calls of this client already wait for locks; "+
 			"start fewer at once, use TryLock, or join the room", maxWaits).With("limit", "waiting_acquires")
 	}
-	keys, giveBack := w.h.sequences.take(w.call.path)
-	defer giveBack()
-	w.waits, w.keys = true, keys
+	w.waits, w.keys = true, w.h.sequences.take()
+	defer w.h.sequences.giveBack(w.keys)
 	return w.acquire(ctx)
 }
 
@@ -146,7 +145,7 @@ func (w *lockWait) ask(ctx context.Context, server uint32, left time.Duration) (
 		return answer[Grant](ctx, w.h, w.call)
 	case w.call.ownKey:
 		w.setWait(min(left, waitRound+waitOverlap))
-		w.keys.number(w.call.header)
+		w.call.header.Set("Idempotency-Key", w.keys.nextKey())
 	case w.call.failures == 0:
 		w.setWait(min(w.o.wait, longestWait))
 	default: // a retry under the caller's key must be identical, so only hanging up ends it in time

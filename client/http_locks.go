@@ -47,6 +47,7 @@ func (h *HTTP) TryLock(ctx context.Context, room, key string, opts ...LockOption
 func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, opts []LockOption) (*Lock, error) {
 	o, err := newHTTPLockOptions(wait, opts)
 	o.request = h.openingLock(room, o)
+	err = cmp.Or(err, o.request.err)
 	if !o.choosesInstance {
 		o.instance = h.instance
 	}
@@ -133,10 +134,10 @@ func newHTTPLockOptions(wait time.Duration, opts []LockOption) (lockOptions, err
 // it where one process takes a lock and another one goes on with it.
 func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption) (*Grant, error) {
 	o, err := newHTTPLockOptions(noLimit, opts)
-	if err != nil {
+	o.request = h.openingLock(room, o)
+	if err := cmp.Or(err, o.request.err); err != nil {
 		return nil, err
 	}
-	o.request = h.openingLock(room, o)
 	h.fitToHandles(ctx, heldKey{h, room, lockName{storeName(o.store), key}}, &o)
 	if err := h.handles.awaitUndos(ctx, o.ownedLock(room, key)); err != nil {
 		return nil, err

@@ -24,8 +24,10 @@ var (
 	remembered = []wire.Code{
 		wire.Conflict, wire.Locked, wire.StaleFence, wire.NotHolder, wire.LockTimeout, wire.WrongType, wire.NotFound,
 	}
+	// rememberedInSequence adds what they remember only under the client's own keys.
+	rememberedInSequence = append(slices.Clip(remembered), wire.NoSession)
 	// settleLocks adds the end of the session, which leaves no lock whatever an earlier copy has done.
-	settleLocks = append(slices.Clip(remembered), wire.NoSession, wire.SessionEnded)
+	settleLocks = append(slices.Clip(rememberedInSequence), wire.SessionEnded)
 	// settleRenewals adds why a lease cannot be extended any further.
 	settleRenewals = append(slices.Clip(settleLocks), wire.LimitExceeded, wire.Unauthenticated, wire.Forbidden)
 )
@@ -190,6 +192,8 @@ func (c *call) hasShape(h head, body []byte, decoded reflect.Value) bool {
 		return bytes.Contains(body, []byte(`"rev"`)) && out.Key == ""
 	case *TxnResult:
 		return bytes.Contains(body, []byte(`"applied"`))
+	case *wire.SealsResult:
+		return out.Sealed > 0
 	case *wire.Valid:
 		return bytes.Contains(body, []byte(`"valid"`))
 	case *Grant:

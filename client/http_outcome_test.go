@@ -35,7 +35,7 @@ func TestH2_the_verdict(t *testing.T) {
 		{node(wire.BadRequest), false, true},
 		{node(wire.Unauthenticated), false, true},
 		{node(wire.Forbidden), false, true},
-		{node(wire.NoSession), false, true},
+		{node(wire.NoSession), false, false},
 		{node(wire.SessionEnded), false, true},
 		{node(wire.LimitExceeded), false, true},
 		{node(wire.UnknownOutcome), true, true},
@@ -56,6 +56,11 @@ func TestH2_the_verdict(t *testing.T) {
 		if got := c.verdict(test.last); MayHaveApplied(got) != test.unknownIfUnsure {
 			t.Errorf("%v after an unsure attempt: got %v", test.last, got)
 		}
+	}
+	chosen := newCall(http.MethodPut, "/", nil).write("chosen")
+	chosen.doubt(time.Now())
+	if got := chosen.verdict(node(wire.NoSession)); !MayHaveApplied(got) {
+		t.Errorf("no_session after an unsure attempt with a chosen key: got %v", got)
 	}
 }
 
@@ -252,16 +257,12 @@ func TestHTTP_Close_ends_the_connection_of_a_stream(t *testing.T) {
 
 func TestHTTP_clones_of_a_process_share_no_keys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		next := func(s *sequence) string {
-			header := http.Header{}
-			s.number(header)
-			return header.Get("Idempotency-Key")
-		}
+		next := (*sequence).nextKey
 		var parent sequence
 		first, second := next(&parent), next(&parent)
-		clone := sequence{name: parent.name, next: parent.next, usedAt: parent.usedAt}
+		clone := parent
 		time.Sleep(longestPause + time.Second)
-		if a, b := next(&parent), next(&clone); a == b || second != fmt.Sprint(first[:len(first)-1], 1) {
+		if a, b := next(&parent), next(&clone); a == b || second != fmt.Sprint(first[:len(first)-1], 2) {
 			t.Errorf("%s and %s, then %s and in the clone %s", first, second, a, b)
 		}
 	})

@@ -16,7 +16,7 @@ const (
 	// backlog that a node never takes for an overload. A lower bound would limit the rate of a distant client.
 	maxInFlight = 256
 	// maxStarted bounds the calls of one roomQueue that are in flight or between two attempts. Without it, an outage
-	// would let all queued writes start, and the room would have to store a floor for each.
+	// would let all queued writes start, and the cluster would have to store a record for each.
 	maxStarted = 2 * maxInFlight
 	// timeToRespond is how long before its deadline a call leaves the queue, or half of its time if that is less. Sent
 	// any later, it would risk an unknown outcome.
@@ -54,10 +54,9 @@ type ticket struct {
 // ticketFor returns nil unless the call is about keys or locks, and does not wait for a lock. Renewals have slots of
 // their own, because they bypass the log, and must get through while all writes are stalled.
 func (h *HTTP) ticketFor(c *call) *ticket {
-	path, inRoom := strings.CutPrefix(c.path, "/v1/rooms/")
-	room, route, _ := strings.Cut(path, "/")
+	room, route := c.inRoom()
 	ofLock := strings.HasPrefix(route, "locks/")
-	if !inRoom || c.wait > 0 || route != "txn" && !strings.HasPrefix(route, "stores/") && !ofLock {
+	if c.wait > 0 || route != "txn" && !strings.HasPrefix(route, "stores/") && !ofLock {
 		return nil
 	}
 	c.kind = writes

@@ -38,10 +38,10 @@ func crowdedBubble(t *testing.T, respond http.HandlerFunc, test func(t *testing.
 		s := &scripted{t: t, conns: make(chan net.Conn)}
 		c := &crowded{servers: s, proceed: make(chan struct{}), sequences: map[string]bool{}}
 		s.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/livez" || refusesBatch(w, r) {
+			if r.URL.Path == "/livez" || refusesBatch(w, r) || takesSeals(w, r) {
 				return
 			}
-			sequence, _, _ := strings.Cut(r.Header.Get("Idempotency-Key"), ".")
+			sequence, _, _ := strings.CutLast(r.Header.Get("Idempotency-Key"), "~")
 			c.mu.Lock()
 			c.paths = append(c.paths, strings.TrimPrefix(r.URL.Path, "/v1/rooms/"))
 			c.sequences[sequence] = true

@@ -144,7 +144,11 @@ func (h *HTTP) EnsureRoom(ctx context.Context, room string, opts ...OpenOption) 
 	if body.err != nil {
 		return nil, false, body.err
 	}
-	if !body.Lasting && body.Linger == nil && body.IdleTimeout == 0 { // the call has chosen no lifetime
+	switch isTemporary := body.Linger != nil || body.IdleTimeout != 0; {
+	case body.Lasting:
+	case isTemporary && h.isDeclared(room, &body.request):
+		return nil, false, errTemporary(room)
+	case !isTemporary: // the call has chosen no lifetime
 		declared := h.opening(room, body.request).lifetime
 		body.Lasting = declared.lasting
 		if !declared.lasting {

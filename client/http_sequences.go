@@ -2,20 +2,16 @@ package client
 
 import (
 	"crypto/rand"
-	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 )
 
-// sequence numbers idempotency keys. Within a room, only one call uses it at a time. The newest number that a room has
-// seen is therefore also the lowest unanswered one (the floor), so the room keeps one response per sequence.
+// sequence numbers idempotency keys, by the rule H14 of writing-a-client.md. Only one call uses it at a time, so the
+// cluster keeps only its last response, whichever rooms it writes.
 type sequence struct {
-	mu     sync.Mutex // writes to different rooms draw numbers at the same time
 	name   string
-	next   uint64
+	last   uint64
 	usedAt time.Time
 }
 
@@ -23,64 +19,42 @@ type sequence struct {
 // serverless platforms, must not share names with its clones.
 const longestPause = time.Minute
 
-// number gives a request the next key. Its room will refuse late copies of all earlier ones.
-func (s *sequence) number(h http.Header) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// nextKey returns the key for a new request.
+func (s *sequence) nextKey() string {
 	if s.name == "" || requestAge(s.usedAt) > longestPause {
-		s.name, s.next = rand.Text(), 0
+		s.name, s.last = rand.Text(), 0
 	}
+	return s.successor()
+}
+
+// successor returns the key after the last one. Once the cluster has seen it, it refuses late copies of all earlier ones.
+func (s *sequence) successor() string {
 	s.usedAt = time.Now()
-	digits := strconv.FormatUint(s.next, 10)
-	h.Set("Idempotency-Key", s.name+"."+"0000000000000000"[len(digits):]+digits)
-	h.Set("Idempotency-Floor", digits)
-	s.next++
+	s.last++
+	return "~" + s.name + "~" + strconv.FormatUint(s.last, 10)
 }
 
-// sequences gives each write the first sequence that no other write in flight to the same room is using. A room stores
-// a floor for every sequence that it has seen, so it should see no more sequences than it has concurrent writes. One
-// shared sequence would not do, because a long wait for a lock would keep its floor from advancing.
+// sequences lends each call a sequence of its own. The one that was given back last is lent first, so a client uses no
+// more of them than it has calls in flight. The zero value is ready for use.
 type sequences struct {
-	mu    sync.Mutex
-	all   []*sequence
-	rooms map[string]*lentSequences // only the rooms with running writes
+	mu   sync.Mutex
+	free []*sequence
 }
 
-// lentSequences records which sequences the running writes to one room use.
-type lentSequences struct {
-	lent  []bool // by index in sequences.all
-	count int    // how many of them are true
-}
-
-// take reserves a sequence in the room that the path names, until giveBack is called.
-func (p *sequences) take(path string) (s *sequence, giveBack func()) {
-	name, _, _ := strings.Cut(strings.TrimPrefix(path, "/v1/rooms/"), "/")
+func (p *sequences) take() *sequence {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.rooms == nil {
-		p.rooms = map[string]*lentSequences{}
+	last := len(p.free) - 1
+	if last < 0 {
+		return new(sequence)
 	}
-	room := p.rooms[name]
-	if room == nil {
-		room = new(lentSequences)
-		p.rooms[name] = room
-	}
-	if room.count == len(room.lent) {
-		room.lent = append(room.lent, false)
-	}
-	i := slices.Index(room.lent, false)
-	room.lent[i] = true
-	room.count++
-	if i == len(p.all) {
-		p.all = append(p.all, new(sequence))
-	}
-	return p.all[i], func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		room.lent[i] = false
-		room.count--
-		if room.count == 0 {
-			delete(p.rooms, name)
-		}
-	}
+	s := p.free[last]
+	p.free = p.free[:last]
+	return s
+}
+
+func (p *sequences) giveBack(s *sequence) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.free = append(p.free, s)
 }

@@ -112,8 +112,19 @@ func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*
 	c.acquires = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "acquire" })
 	c.releases = slices.ContainsFunc(ops, func(op Op) bool { return op.Do == "release" })
 	c.onlyReads = !slices.ContainsFunc(ops, func(op Op) bool { return op.Do != "get" })
-	c.spansRooms = slices.ContainsFunc(ops, writesOtherRoom)
-	return answer[TxnResult](ctx, h, h.asChange(c, o))
+	h.asChange(c, o).writes = roomsWritten(room, ops)
+	return answer[TxnResult](ctx, h, c)
+}
+
+// roomsWritten returns call.writes for the operations of a transaction in a room.
+func roomsWritten(room string, ops []Op) (rooms []string) {
+	for _, op := range ops {
+		name := url.PathEscape(cmp.Or(op.Room, room))
+		if op.Do != "get" && op.Do != "acquire" && op.Do != "release" && !slices.Contains(rooms, name) {
+			rooms = append(rooms, name)
+		}
+	}
+	return rooms
 }
 
 // write runs a write.

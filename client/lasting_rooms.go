@@ -17,11 +17,29 @@ func (c *Config) isLasting(room string) bool {
 	})
 }
 
-// opening completes the options of a write or a lock. If the call has chosen no lifetime, it gets that of its handle, or
-// else OpenLasting if Config.LastingRooms names its room.
+// isDeclared reports whether Config.LastingRooms, or the handle of a call, declares its room persistent.
+func (h *HTTP) isDeclared(room string, o *requestOptions) bool {
+	return o.declared.lasting || h.cfg.isLasting(room)
+}
+
+// opening completes the options of a write or a lock. In a room that is declared persistent, the call asks for that.
+// Elsewhere, it gets the lifetime of its handle if it has chosen none.
 func (h *HTTP) opening(room string, o requestOptions) requestOptions {
-	o.lifetime = cmp.Or(o.lifetime, o.declared, lifetime{lasting: h.cfg.isLasting(room)})
+	if !h.isDeclared(room, &o) {
+		o.lifetime = cmp.Or(o.lifetime, o.declared)
+		return o
+	}
+	if o.open != 0 && !o.lasting {
+		o.err = cmp.Or(o.err, errTemporary(room))
+	}
+	o.lifetime = lifetime{lasting: true}
 	return o
+}
+
+// errTemporary refuses a temporary lifetime in a room that is declared persistent, whose data it could delete.
+func errTemporary(room string) error {
+	return wire.Errorf(wire.BadRequest, "the room %q is declared persistent, by Config.LastingRooms or by its handle, so "+
+		"OpenSession, Linger and IdleTimeout cannot apply to it; remove the option, or the declaration", room)
 }
 
 // openingLock is opening for an acquire. A passive one is no use of the room, so it opens none.

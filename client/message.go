@@ -100,7 +100,7 @@ func (h *HTTP) Send(ctx context.Context, room, topic string, data any, opts ...S
 	}
 	h.asChange(c, m.request)
 	if m.Ephemeral { // the servers do not remember it, so it must not be repeated
-		c.repeat, c.ownKey, c.settledBy = false, false, nil
+		c.repeat, c.ownKey, c.settledBy, c.writes = false, false, nil, nil
 		c.header.Del("Idempotency-Key")
 	}
 	return asRevision(answer[outcome](ctx, h, c))

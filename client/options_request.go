@@ -72,6 +72,9 @@ func (r requestOptions) refuseInRoom() error {
 // asChange makes c a change of a room, which has these options, and depends on Config.Fences.
 func (h *HTTP) asChange(c *call, r requestOptions) *call {
 	r.set(c)
+	if room, route := c.inRoom(); !strings.HasPrefix(route, "locks/") {
+		c.writes = []string{room}
+	}
 	fences := r.fences
 	if len(h.cfg.Fences) > 0 {
 		fences = strings.TrimSuffix(wire.FormatFences(h.cfg.Fences)+", "+fences, ", ")
@@ -118,7 +121,7 @@ func checkSession(id string) error {
 // restart: the servers apply changes with the same key once, and remember the answer for at least
 // 10 minutes. A key has 1 to 128 characters and should be random. Without one (or with ""), each
 // call draws its own, which covers the retries that the call makes itself. Prefer that for
-// frequent calls: a room remembers only about 100 chosen keys a second for one caller. If a write's key was used in
+// frequent calls: the servers remember every chosen key, and each caller has a limited share of that memory. If a write's key was used in
 // an earlier session of the room, nothing is written, and the error is ErrUnknownOutcome.
 func IdempotencyKey(key string) RequestOption {
 	return requestFunc(func(r *requestOptions) { r.idempotencyKey = key })
@@ -138,8 +141,8 @@ func LockOwner(owner string) RequestOption {
 func OpenLasting() RequestOption { return requestFunc(func(r *requestOptions) { r.lasting = true }) }
 
 // OpenSession opens a session if the room has none. That session ends when it was not used for the
-// time idle. Without it (or with 0), the error in a room without a session is ErrNoSession. It takes precedence over
-// Config.LastingRooms.
+// time idle. Without it (or with 0), the error in a room without a session is ErrNoSession. In a room that Config.LastingRooms
+// or the handle declares persistent, the call fails with ErrBadRequest.
 func OpenSession(idle time.Duration) RequestOption {
 	return requestFunc(func(r *requestOptions) { r.open = idle })
 }

@@ -9,7 +9,7 @@ import (
 	"conclave/client/wire"
 )
 
-// Over HTTP, the conditions and operations of a transaction may name other rooms. This file follows the rules X1 to X3
+// Over HTTP, the conditions and operations of a transaction may name other rooms. This file follows the rules X1 and X2
 // of writing-a-client.md.
 
 // Room returns the same transaction for another room. All reads and writes, in all rooms, are committed together. A
@@ -83,12 +83,17 @@ func (h *HTTP) completeRooms(room string, t *Txn, o requestOptions) (_ requestOp
 	own := t.Rooms[room]
 	o.lifetime = cmp.Or(lifetime{time.Duration(own.OpenMS) * time.Millisecond, own.Lasting}, o.lifetime)
 	o.session, err = oneSession(room, o.session, own.Session)
+	for name, other := range t.Rooms {
+		if other.OpenMS != 0 && !other.Lasting && h.cfg.isLasting(name) {
+			return o, errTemporary(name)
+		}
+	}
 
 	rooms := map[string]wire.TxnRoom{}
 	maps.Copy(rooms, t.Rooms)
 	delete(rooms, room)
 	for _, op := range slices.Concat(t.Then, t.Else) {
-		if other := rooms[op.Room]; writesOtherRoom(op) && other.OpenMS == 0 && h.cfg.isLasting(op.Room) {
+		if other := rooms[op.Room]; writesOtherRoom(op) && h.cfg.isLasting(op.Room) {
 			other.Lasting = true
 			rooms[op.Room] = other
 		}

@@ -246,6 +246,8 @@ func (r *Room) answered(f *wire.Frame) {
 		// connection to ask again.
 		req.unsure = true
 		r.conn.hangUp()
+	case f.Error.Details["reason"] == "removed": // the connection is about to end with this error
+		r.finish(req, nil, &InterruptedError{Do: req.do, Err: &CloseError{wire.CloseRemoved, f.Error.Message}})
 	case !req.read && !req.acquire && req.unsure && shutOut(f.Error):
 		e := *f.Error
 		e.Retry = wire.RetryUnknown

@@ -28,7 +28,7 @@ func (r *Room) connect() {
 		wasAttached := r.State() == Attached
 		if r.mayRejoinLater(err) {
 			r.log.Warn("the servers refuse to let this client join again; it keeps trying", "err", err)
-		} else if isFinal(err) && !r.goesOn(err) {
+		} else if isFinal(err) && !r.goesOn(err) && !(wasAttached && r.mayRenewToken(err)) {
 			r.cancel(err)
 		}
 		if r.ctx.Err() != nil {
@@ -73,6 +73,12 @@ func (r *Room) goesOn(err error) bool {
 	r.session = ""
 	r.loseLocks(err)
 	return true
+}
+
+// mayRenewToken reports whether a connection has ended because its token was revoked. The next hello asks for another.
+func (r *Room) mayRenewToken(err error) bool {
+	closed, ok := errors.AsType[*CloseError](err)
+	return ok && closed.Code == wire.CloseUnauthenticated && r.c.cfg.Token != nil
 }
 
 // These refusals of a hello may be temporary: the node may not have loaded the signing key yet, and other peers may

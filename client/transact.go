@@ -35,15 +35,29 @@ type txRun struct {
 	// busy guards the run and its rooms. A read holds it during its request, so a mutex would stall testing/synctest.
 	busy chan struct{}
 
-	rooms []*Tx            // the first is that of the transaction
-	known map[txKey]*Entry // read by runs before, all at one revision; nil: absent
+	rooms []*Tx   // the first is that of the transaction
+	known txReads // by the run before
 	ops   []Op
 	err   error // the first write that could not be made
 	stale bool  // a key was read with Stale
 	over  bool  // the function has returned
 
-	knownRev uint64   // the revision of known, until this run has used it
-	readRevs []uint64 // for each response that this run has read from, its revision, or 0 if that is unknown
+	usesKnown bool
+	readRevs  []uint64 // for each response that this run has read from, its revision, or 0 if that is unknown
+}
+
+// txReads are keys and lists as they were at one revision.
+type txReads struct {
+	rev   uint64
+	keys  map[txKey]*Entry   // nil: absent
+	lists map[txKey]*listing // by their prefixes
+}
+
+// useKnown notes that the run reads from the response to the last commit.
+func (run *txRun) useKnown() {
+	if !run.usesKnown {
+		run.usesKnown, run.readRevs = true, append(run.readRevs, run.known.rev)
+	}
 }
 
 func (run *txRun) lock()   { run.busy <- struct{}{} }
@@ -102,8 +116,7 @@ type txnFunc func(context.Context, Txn) (*TxnResult, error)
 func transact(
 	ctx context.Context, room roomAccess, txn txnFunc, fenced bool, f func(tx *Tx) error,
 ) (rev uint64, err error) {
-	var known map[txKey]*Entry
-	var knownRev uint64
+	var known txReads
 	contended, maxReads := false, maxSteps
 	if _, joined := room.(*Room); joined && fenced {
 		maxReads-- // the fence is a condition too
@@ -115,7 +128,7 @@ func transact(
 	}()
 	for conflicts := 1; ; conflicts++ {
 		begun := time.Now()
-		tx := (&txRun{busy: make(chan struct{}, 1), known: known, knownRev: knownRev}).enter(room)
+		tx := (&txRun{busy: make(chan struct{}, 1), known: known}).enter(room)
 		given := f(tx)
 		tx.lock()
 		tx.over = true
@@ -140,24 +153,26 @@ func transact(
 			}
 			return tx.readRevs[0], nil
 		}
-		rev, known, err = tx.commit(ctx, txn, maxReads)
-		knownRev = rev
+		known, err = tx.commit(ctx, txn, maxReads)
 		switch {
-		case given != nil && (err != nil || known == nil):
+		case given != nil && (err != nil || known.keys == nil):
 			return 0, given
-		case err != nil || known == nil:
-			return rev, err
+		case err != nil || known.keys == nil:
+			return known.rev, err
 		}
 		if !contended {
 			contended, txn = true, withOvertime(txn)
 		}
 		listed := slices.IndexFunc(tx.rooms, func(in *Tx) bool { return len(in.lists) > 0 })
 		if listed >= 0 && conflicts >= maxListConflicts {
-			return 0, wire.Errorf(wire.Conflict, "transact: the keys under %q keep changing; stop the writers first, "+
-				"for example with a while condition in the policy", tx.rooms[listed].lists[0].prefix)
+			return 0, wire.Errorf(wire.Conflict, "transact: the keys under %q, or other keys that the function reads, keep "+
+				"changing; stop the writers first, for example with a while condition in the policy",
+				tx.rooms[listed].lists[0].prefix)
 		}
 		if pause := conflictPause(conflicts, time.Since(begun)); pause > 0 {
-			known = nil // after the pause it would be old, and so the next conflict
+			if len(tx.ops) > 0 { // after the pause it would be old, and so the next conflict
+				known = txReads{}
+			}
 			if err := sleep(ctx, pause); err != nil {
 				return 0, &InterruptedError{Do: "transact", Err: err}
 			}
@@ -175,50 +190,54 @@ func conflictPause(n int, took time.Duration) time.Duration {
 	return rand.N(min(took*time.Duration(n), 500*time.Millisecond) + 1)
 }
 
-// commit applies the writes if everything that was read is as it was; then now is nil. Otherwise
-// now has the keys that were read as they are now, all at the revision rev.
-func (run *txRun) commit(ctx context.Context, txn txnFunc, maxReads int) (rev uint64, now map[txKey]*Entry, err error) {
+// commit applies the writes if everything that was read is as it was; then now has only the revision. Otherwise now has
+// the keys that were read as they are now.
+func (run *txRun) commit(ctx context.Context, txn txnFunc, maxReads int) (now txReads, err error) {
 	t := Txn{Then: run.ops, Rooms: run.roomOptions()}
 	for _, tx := range run.rooms {
 		tx.checkReads(&t)
 	}
 	switch {
 	case len(t.If) > maxReads:
-		return 0, nil, wire.Errorf(wire.BadRequest, "transact: the function has read %d keys or lists, but may read at "+
+		return now, wire.Errorf(wire.BadRequest, "transact: the function has read %d keys or lists, but may read at "+
 			"most %d; Entries reads all keys with a prefix as one list", len(t.If), maxReads)
 	case len(t.Then) > maxSteps:
-		return 0, nil, wire.Errorf(wire.BadRequest, "transact: the function has made %d writes, but may make at most %d",
+		return now, wire.Errorf(wire.BadRequest, "transact: the function has made %d writes, but may make at most %d",
 			len(t.Then), maxSteps)
 	}
-	result, err := txn(ctx, t)
-	if err != nil || result.Applied {
-		if err == nil {
-			rev = result.Rev
-		}
-		return rev, nil, err
+	if len(t.Then) == 0 && len(t.Else) > 0 && len(t.If) > len(t.Else) {
+		return run.confirmLists(ctx, txn, t)
 	}
-	now = make(map[txKey]*Entry, len(t.Else))
-	for i, get := range t.Else {
+	result, err := txn(ctx, t)
+	switch {
+	case err != nil:
+		return now, err
+	case result.Applied:
+		return txReads{rev: result.Rev}, nil
+	}
+	return readsOf(t.Else, result)
+}
+
+// readsOf returns the results of operations that are all gets.
+func readsOf(gets []Op, result *TxnResult) (txReads, error) {
+	now := txReads{rev: result.Rev, keys: make(map[txKey]*Entry, len(gets))}
+	for i, get := range gets {
 		if result.Results[i].Entry == nil {
 			continue // changed again, so the next run has to read it
 		}
 		var e *Entry
 		if err := json.Unmarshal(result.Results[i].Entry, &e); err != nil {
-			return 0, nil, fmt.Errorf("response to txn: %w", err)
+			return txReads{}, fmt.Errorf("response to txn: %w", err)
 		}
-		now[txKey{get.Room, lockName{get.Store, get.Key}}] = e
+		now.keys[txKey{get.Room, lockName{get.Store, get.Key}}] = e
 	}
-	return result.Rev, now, nil
+	return now, nil
 }
 
 // checkReads adds the conditions that what was read in this room is unchanged, and otherwise reads its keys again.
 func (tx *Tx) checkReads(t *Txn) {
 	for _, k := range tx.order {
-		rev := uint64(0)
-		if e := tx.read[k]; e != nil {
-			rev = e.Rev
-		}
-		unchanged := RevIs(k.key, rev)
+		unchanged := RevIs(k.key, revOf(tx.read[k]))
 		unchanged.Room, unchanged.Store = tx.name, k.store
 		t.If = append(t.If, unchanged)
 		t.Else = append(t.Else, Op{Do: "get", Room: tx.name, Store: k.store, Key: k.key})
@@ -228,6 +247,14 @@ func (tx *Tx) checkReads(t *Txn) {
 		unchanged.Room, unchanged.Store = tx.name, l.store
 		t.If = append(t.If, unchanged)
 	}
+}
+
+// revOf returns the revision of an entry, which is 0 for an absent one.
+func revOf(e *Entry) uint64 {
+	if e == nil {
+		return 0
+	}
+	return e.Rev
 }
 
 // Get reads an entry, as Room.Get does. If the transaction has written the key before, it returns
@@ -248,15 +275,15 @@ func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, 
 		e, done = l.entries[key], true
 	}
 	if !done {
-		if e, done = tx.known[txKey{tx.name, k}]; !done {
+		if e, done = tx.known.keys[txKey{tx.name, k}]; !done {
 			tx.stale = tx.stale || q.Consistency == "stale"
 			found, rev, err := tx.room.getWithRev(ctx, key, append(slices.Clip(opts), tx.readOption()))
 			if err != nil && !errors.Is(err, ErrNotFound) {
 				return nil, err
 			}
 			e, tx.readRevs = found, append(tx.readRevs, rev)
-		} else if tx.knownRev != 0 {
-			tx.readRevs, tx.knownRev = append(tx.readRevs, tx.knownRev), 0
+		} else {
+			tx.useKnown()
 		}
 		tx.read[k] = e
 		tx.order = append(tx.order, k)

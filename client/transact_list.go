@@ -75,6 +75,11 @@ func (tx *Tx) Entries(ctx context.Context, prefix string, in ...StoreOption) ([]
 }
 
 func (tx *Tx) list(ctx context.Context, at lockName) (*listing, error) {
+	if l := tx.known.lists[txKey{tx.name, at}]; l != nil {
+		tx.lists = append(tx.lists, l)
+		tx.useKnown()
+		return l, nil
+	}
 	all, err := tx.room.listAll(ctx, InStore(at.store), Prefix(at.key), tx.readOption())
 	if err != nil {
 		return nil, err
@@ -85,6 +90,35 @@ func (tx *Tx) list(ctx context.Context, at lockName) (*listing, error) {
 	}
 	tx.lists, tx.readRevs = append(tx.lists, l), append(tx.readRevs, all.Rev)
 	return l, nil
+}
+
+// confirmLists is commit for a run that has read lists and keys, and writes nothing. Only the lists are conditions. If
+// they hold, the response has everything at one revision, so the next run finishes however busy the keys are.
+func (run *txRun) confirmLists(ctx context.Context, txn txnFunc, t Txn) (txReads, error) {
+	t.If, t.Then = slices.DeleteFunc(t.If, func(c Cond) bool { return c.Prefix == nil }), t.Else
+	result, err := txn(ctx, t)
+	if err != nil {
+		return txReads{}, err
+	}
+	now, err := readsOf(t.Then, result)
+	if err != nil || !result.Applied {
+		return now, err
+	}
+	unchanged := true
+	now.lists = map[txKey]*listing{}
+	for _, tx := range run.rooms {
+		for k, read := range tx.read {
+			e, known := now.keys[txKey{tx.name, k}]
+			unchanged = unchanged && known && revOf(e) == revOf(read)
+		}
+		for _, l := range tx.lists {
+			now.lists[txKey{tx.name, lockName{l.store, l.prefix}}] = l
+		}
+	}
+	if unchanged {
+		return txReads{rev: now.rev}, nil
+	}
+	return now, nil
 }
 
 // listingOf returns a list that this run has read and that includes a key or a prefix, nil if there is none.

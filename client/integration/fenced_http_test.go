@@ -144,21 +144,24 @@ func TestFenced_of_a_joined_Room_refuses_what_it_cannot_fence(t *testing.T) {
 	})
 }
 
-func TestLastingRooms_YieldToTheLifetimeOfACall(t *testing.T) {
+func TestLastingRooms_RefuseATemporaryLifetime(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		cfg, ctx := startServers(t).Config(), patience(t)
 		cfg.LastingRooms = []string{"*"}
 		h, brief := httpWith(t, cfg), client.OpenSession(time.Minute)
 		for room, err := range map[string]error{
-			"linger": errOf(h.OpenRoom(ctx, "linger", client.Linger(time.Minute))),
-			"idle":   errOf(h.OpenRoom(ctx, "idle", client.IdleTimeout(time.Minute))),
-			"put":    errOf(h.Put(ctx, "put", "k", 1, brief)),
-			"other":  errOf(h.Transact(ctx, "a", func(tx *client.Tx) error { return tx.Room("other", brief).Put("k", 1) })),
-			"own":    errOf(h.Transact(ctx, "own", func(tx *client.Tx) error { return tx.Room("own", brief).Put("k", 1) })),
+			"linger":  errOf(h.OpenRoom(ctx, "linger", client.Linger(time.Minute))),
+			"idle":    errOf(h.OpenRoom(ctx, "idle", client.IdleTimeout(time.Minute))),
+			"put":     errOf(h.Put(ctx, "put", "k", 1, brief)),
+			"send":    errOf(h.Send(ctx, "send", "topic", 1, brief)),
+			"lock":    errOf(h.Lock(ctx, "lock", "k", brief)),
+			"acquire": errOf(h.Acquire(ctx, "acquire", "k", brief)),
+			"txn":     errOf(h.Txn(ctx, "txn", client.Txn{Then: []client.Op{client.PutOp("k", 1)}}, brief)),
+			"other":   errOf(h.Transact(ctx, "a", func(tx *client.Tx) error { return tx.Room("other", brief).Put("k", 1) })),
+			"own":     errOf(h.Transact(ctx, "own", func(tx *client.Tx) error { return tx.Room("own", brief).Put("k", 1) })),
 		} {
-			info, errRoom := h.Room(ctx, room)
-			if err := errors.Join(err, errRoom); err != nil || info.Lasting {
-				t.Errorf("%s: %+v, %v", room, info, err)
+			if _, errRoom := h.Room(ctx, room); !errors.Is(err, client.ErrBadRequest) || !errors.Is(errRoom, client.ErrNoSession) {
+				t.Errorf("%s: got %v, and then %v", room, err, errRoom)
 			}
 		}
 	})
