@@ -270,7 +270,7 @@ async def respond(call: Fields, result: Awaitable[Fields | None]) -> None:
 
 
 async def main() -> None:
-    loop, lines = asyncio.get_running_loop(), asyncio.StreamReader()
+    loop, lines = asyncio.get_running_loop(), asyncio.StreamReader(limit=1 << 24)
     loop.set_default_executor(ThreadPoolExecutor(64))  # each lock takes a thread
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
     clients: dict[str, Client] = {}
