@@ -63,7 +63,7 @@ ALWAYS = lint $(CLIENTS) upgrade lint-new scenarios apidiff
 
 ci: export CHECKS_kotlin = test
 # The part `test` has run the scenarios of Go's own drivers. The replicas are left to test-all.
-ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$|^TestReplicas$$
+ci: export SCENARIOS_SKIP = TestScenarios/^go(-http)?$$|^TestReplicas(OverMinutes)?$$
 ci: ## what .ci/run runs once it has installed the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test -- \
 	  test-race test-typescript-core test-processes test-long $(ALWAYS) -- test-hostile-sample

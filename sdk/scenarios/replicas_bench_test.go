@@ -291,6 +291,9 @@ func (f *fleet) coresAtRest() float64 {
 	before := f.metric(leader, "process_cpu_seconds_total")
 	time.Sleep(window)
 	cores := (f.metric(leader, "process_cpu_seconds_total") - before) / window.Seconds()
-	f.t.Logf("the leader takes %.3f cores; %d handlers have stopped", cores, countSaid(replicas, "stopped"))
+	f.t.Logf("the leader takes %.3f cores", cores)
+	if stopped := countSaid(replicas, "stopped"); stopped > 0 {
+		f.t.Errorf("%d handlers have stopped, so the rooms were not at rest; measure on an idle machine", stopped)
+	}
 	return cores
 }

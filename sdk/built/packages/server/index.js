@@ -2365,8 +2365,8 @@ var SharedRoom = class {
     __publicField(this, "refusal");
     /** How often the handler has returned by itself. */
     __publicField(this, "passes", 0);
-    /** The last obstacle that was logged. */
-    __publicField(this, "logged");
+    /** The obstacles that were logged since the last healthy run. */
+    __publicField(this, "logged", /* @__PURE__ */ new Set());
   }
   /** Records news of the lock, which ends the pause after a refusal. */
   setFree(isFree) {
@@ -2445,7 +2445,7 @@ var Vacancies = class {
   giveBack(room, outcome, refusal) {
     if (performance.now() - (room.startedAt ?? Infinity) >= healthyRun) {
       room.passes = 0;
-      room.logged = void 0;
+      room.logged.clear();
     }
     room.turn = room.startedAt = void 0;
     room.refusal = refusal;
@@ -2521,8 +2521,8 @@ var Replica = class {
     __publicField(this, "serving", 0);
     /** Ends the shortest wait before a request. */
     __publicField(this, "wake");
-    /** The obstacle to all rooms that was logged since none was overdue. */
-    __publicField(this, "obstacle", {});
+    /** The obstacles to all rooms that were logged since none was overdue. */
+    __publicField(this, "obstacles", /* @__PURE__ */ new Set());
     /** What was last reported. There is none until the watch has shown all rooms. */
     __publicField(this, "load");
     __publicField(this, "end", new AbortController());
@@ -2573,7 +2573,7 @@ var Replica = class {
       rooms.take(room, turn);
       turns.set(turn, this.takeTurn(room, turn));
     }
-    if (!rooms.waitingLong) this.obstacle.logged = void 0;
+    if (!rooms.waitingLong && this.obstacles.size) this.obstacles.clear();
     this.reportLoad().catch((error) => console.error("conclave: onLoad has failed:", error));
   }
   async reportLoad() {
@@ -2616,24 +2616,23 @@ var Replica = class {
   }
   /** Says why a room has had no handler for a while. */
   logOverdue(room) {
-    const log = (of, cause) => {
-      if (of.logged === cause) return;
-      of.logged = cause;
+    const log = (logged, cause) => {
+      if (logged.has(cause)) return;
+      logged.add(cause);
       console.warn("conclave: the room %s has had no handler for 10 s: %s", JSON.stringify(room.name), cause);
     };
     if (this.stopped.aborted) return;
-    if (room.turn?.isGranted && this.starts.queued) log(this.obstacle, "handlers block the event loop as they start");
-    else if (room.turn && !room.refusal) log(room, "the servers do not respond");
-    else if (this.closed.aborted) log(this.obstacle, "this replica is draining");
+    if (this.closed.aborted) log(this.obstacles, "this replica is draining");
     else if (room.refusal) logRefusal(room);
-    else if (room.pause !== void 0) log(room, "its handler keeps returning or failing");
-    else if (this.turns.size >= this.settings.capacity) log(this.obstacle, "this replica is full");
-    else log(this.obstacle, "this replica is still asking for other rooms");
+    else if (room.pause !== void 0) log(room.logged, "its handler keeps returning or failing");
+    else if (!room.turn && this.turns.size >= this.settings.capacity) log(this.obstacles, "this replica is full");
+    else if (this.starts.queued) log(this.obstacles, "handlers block the event loop as they start");
+    else log(this.obstacles, "the requests for locks are slow, or the event loop is blocked");
   }
 };
 function logRefusal(room) {
-  if (room.logged === "refusal") return;
-  room.logged = "refusal";
+  if (room.logged.has("refusal")) return;
+  room.logged.add("refusal");
   console.warn("conclave: cannot take the room %s: %s", JSON.stringify(room.name), `${room.refusal}`);
 }
 

@@ -35,8 +35,8 @@ export declare class SharedRoom {
     refusal?: unknown;
     /** How often the handler has returned by itself. */
     passes: number;
-    /** The last obstacle that was logged. */
-    logged?: string;
+    /** The obstacles that were logged since the last healthy run. */
+    readonly logged: Set<string>;
     constructor(name: string, session: string, 
     /** See `RoomCondition.unmetIn`. */
     unmet: number);
