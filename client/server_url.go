@@ -57,9 +57,10 @@ func parseServer(text string) (s serverURL, err error) {
 	return s, nil
 }
 
-// serverName names an item of Config.Servers in an error: by its number, if it may have a secret.
+// serverName names an item of Config.Servers in an error: by its number, if it may have a secret. From an env file whose
+// lines end in CR, it has all the lines that follow its own.
 func serverName(index int, text string) string {
-	if strings.ContainsAny(text, "@?#") {
+	if strings.ContainsAny(text, "@?#=\r\n") {
 		return "number " + strconv.Itoa(index+1)
 	}
 	return strconv.Quote(text)

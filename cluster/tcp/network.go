@@ -311,7 +311,7 @@ func (n *Network) connect(
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	var secure *tls.Conn
 	if withTLS {
-		conn, secure, err = n.security.dial(ctx, conn, h.kind)
+		conn, secure, err = n.security.dial(ctx, conn)
 	}
 	if err == nil {
 		if got, err = dialHandshake(conn, h, addr); err != nil && !errors.Is(err, errCannotMix) {

@@ -16,7 +16,6 @@ import (
 type security struct {
 	own            *cert.Node
 	server, client *tls.Config // nil without a certificate
-	brief          *tls.Config // the client of kindDial
 	optional       bool        // nodes without TLS are accepted, and called
 	conns          *connSet    // those with TLS, after the handshake
 }
@@ -25,9 +24,6 @@ func newSecurity(own *cert.Node, optional bool) security {
 	s := security{own: own, optional: optional, conns: newConnSet(maxConns)}
 	if own != nil {
 		s.server, s.client = own.Server(), own.Client()
-		// Probes are frequent and carry no data of rooms, so they save the time and the packets of a post-quantum key.
-		s.brief = own.Client()
-		s.brief.CurvePreferences = []tls.CurveID{tls.X25519, tls.CurveP256}
 	}
 	return s
 }
@@ -64,13 +60,9 @@ func (s *security) accept(conn net.Conn) (_ net.Conn, secure *tls.Conn, err erro
 }
 
 // dial makes the dialler's side of TLS; see accept. ctx limits it.
-func (s *security) dial(ctx context.Context, conn net.Conn, kind connKind) (net.Conn, *tls.Conn, error) {
-	config := s.client
-	if kind == kindDial {
-		config = s.brief
-	}
+func (s *security) dial(ctx context.Context, conn net.Conn) (net.Conn, *tls.Conn, error) {
 	split := &splittingConn{Conn: conn}
-	secure := tls.Client(split, config)
+	secure := tls.Client(split, s.client)
 	err := secure.HandshakeContext(ctx)
 	split.established = true
 	var plain tls.RecordHeaderError

@@ -133,7 +133,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: One caller has {{ $value | humanizePercentage }} of its share of the {{ $labels.limit }}.
-          runbook: Look for it with `conclave top`. If it is your own server, raise the limit (sizing.md#memory).
+          runbook: Look for it with `conclave top` or `conclave cluster status`. If it is yours, raise the limit (sizing.md#memory).
       - alert: ConclaveLastingRoomsNearShare
         expr: >-
           max by (cluster) (conclave_lasting_rooms{job="conclave"} / (conclave_rooms_limit / 2)) > 0.8

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -85,7 +86,11 @@ node/node.pem with a certificate that is valid for as long as the CA.`,
 				if err != nil {
 					return &cli.UsageError{Err: err}
 				}
-				cli.PrintLine(cmd.OutOrStdout(), "%s  for node %s, until %s", path, own, expires.Format(time.DateOnly))
+				line, err := describeCertificate(path, own, expires)
+				if err != nil {
+					return err
+				}
+				cli.PrintLine(cmd.OutOrStdout(), "%s", line)
 				return nil
 			}
 			written, err := writeCertificates(out, cluster, cmd.Flags().Changed("cluster"), nodes, hosts, trusted,
@@ -167,10 +172,27 @@ func writeCertificates(
 		if err := cli.WriteSecret(path, files[node]); err != nil {
 			return written, err
 		}
-		written = append(written,
-			fmt.Sprintf("%s  for node %s, until %s", path, node, until.Format(time.DateOnly)))
+		line, err := describeCertificate(path, node, until)
+		if err != nil {
+			return written, err
+		}
+		written = append(written, line)
 	}
 	return written, nil
+}
+
+// describeCertificate returns the line about a node's file, with the names that it certifies.
+func describeCertificate(path, node string, until time.Time) (string, error) {
+	text, err := usertext.ReadPEM(path)
+	if err != nil {
+		return "", err
+	}
+	hosts, err := cert.Hosts(text)
+	names := strings.Join(append(hosts, "localhost"), ", ")
+	if hosts == nil {
+		names = "localhost only (see --hosts)"
+	}
+	return fmt.Sprintf("%s  for node %s, until %s, valid for %s", path, node, until.Format(time.DateOnly), names), err
 }
 
 // checkTrusted refuses to replace files that were made with another CA. The nodes and clients that have them would

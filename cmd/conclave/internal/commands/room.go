@@ -121,7 +121,8 @@ refused if a limit would shrink, or if the room's policy names another profile.`
 func decodeStores(content []byte) (map[string]map[string]any, error) {
 	var typed map[string]map[string]json.RawMessage
 	if err := json.Unmarshal(content, &typed); err != nil {
-		return nil, cli.Usagef("--stores: want JSON like {\"default\": {\"key\": \"value\"}}: %w", err)
+		return nil, cli.Usagef("--stores: want JSON like {\"default\": {\"key\": \"value\"}}: %w",
+			roomfile.ExplainDecoding(err))
 	}
 	stores := make(map[string]map[string]any, len(typed))
 	for store, entries := range typed {

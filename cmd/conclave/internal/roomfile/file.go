@@ -118,7 +118,7 @@ func Read(path string, stdin io.Reader) (*File, error) {
 	strict := json.NewDecoder(bytes.NewReader(text))
 	strict.DisallowUnknownFields()
 	if err := strict.Decode(&file); err != nil {
-		return nil, fmt.Errorf("%w; %s", err, want)
+		return nil, fmt.Errorf("%w; %s", ExplainDecoding(err), want)
 	}
 	if file.Stores == nil {
 		return nil, errors.New(want)

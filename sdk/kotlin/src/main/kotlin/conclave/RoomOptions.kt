@@ -103,7 +103,7 @@ public class RoomOptions internal constructor() {
         if (addresses.isEmpty()) throw badRequest("servers: give the URL of at least one node")
         return addresses.map { address ->
             val url = address.replace(Regex("^ws"), "http").toHttpUrlOrNull()
-                ?: throw badRequest("servers: \"$address\" is not a URL like https://n1.example.com")
+                ?: throw badRequest("servers: \"${address.lines()[0]}\" is not a URL like https://n1.example.com")
             url.newBuilder().addPathSegments("v1/rooms").addPathSegment(room).addPathSegment("socket").build()
         }
     }
