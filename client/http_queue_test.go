@@ -307,7 +307,7 @@ func TestHTTP_queue_bounds_the_sequences_of_a_room_that_refuses_writes(t *testin
 		}
 		open.Store(true)
 		c.calls.Wait()
-		if n := len(c.sequences); n != maxStarted {
+		if n := len(c.sequences); n != maxStarted+1 { // one for the other room
 			t.Errorf("got %d sequences, want %d", n, maxStarted)
 		}
 	})

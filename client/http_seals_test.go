@@ -33,7 +33,7 @@ func abandonWrite(t *testing.T, h *HTTP) {
 }
 
 func TestG11_OnlyWritesOfTheRoomWaitForASeal(t *testing.T) {
-	release := make(chan struct{})
+	var release chan struct{}
 	slowSeal := func(w http.ResponseWriter, r *http.Request) {
 		<-release
 		says(`{"sealed":1}`)(w, r)
@@ -41,6 +41,7 @@ func TestG11_OnlyWritesOfTheRoomWaitForASeal(t *testing.T) {
 	written := says(`{"rev":1}`)
 	answers := []http.HandlerFunc{hangs, slowSeal, written, says(`{"fence":1}`), written}
 	httpBubble(t, answers, func(t *testing.T, h *HTTP, asked *[]heard) {
+		release = make(chan struct{})
 		abandonWrite(t, h)
 		short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
