@@ -51,7 +51,9 @@ func TestG11_Seals(t *testing.T) {
 		if got := s.do("POST", "/v1/seals", seal, app...).want(200).number("sealed"); got != 1 {
 			t.Errorf("sealed %d", got)
 		}
-		put("1").refused(wire.UnknownOutcome)
+		if got := put("1").want(504).body; !strings.Contains(got, "forgotten") {
+			t.Errorf("the sealed write got %s", got)
+		}
 		put("3").want(201)
 		s.do("POST", "/v1/policy/revoke", `{"user":"app"}`, file.operator()...).want(200)
 		s.do("POST", "/v1/seals", seal, app...).refused(wire.Unauthenticated)

@@ -244,6 +244,7 @@ var requests = map[string]struct {
 	"transact":           {"POST", "/v1/rooms/r/txn?owner=me", everyOperation, nil, 200},
 	"sendBatch":          {"POST", "/v1/batch", `{"requests":[{"method":"PUT","path":"/v1/rooms/r/stores/default/keys/k","headers":{"If-Match":"*"},"body":1}]}`, nil, 200},
 	"renewLocks":         {"POST", "/v1/renewals", `{"locks":[{"room":"r","session":"s1","store":"default","key":"pen","fence":1,"owner":"o"}]}`, nil, 200},
+	"sealWrites":         {"POST", "/v1/seals", `{"keys":["~a-random-name-of-a-client~2"]}`, nil, 200},
 	"listLocks":          {"GET", "/v1/rooms/r/locks?prefix=default/&limit=5", "", nil, 200},
 	"getLock":            {"GET", "/v1/rooms/r/locks/default/pen", "", nil, 200},
 	"acquireLock":        {"POST", "/v1/rooms/r/locks/default/mic", `{"owner":"me","ttl_ms":1000,"wait_ms":0,"data":{}}`, nil, 200},

@@ -151,6 +151,7 @@ var answerShapes = map[string]func() any{
 	"getKey": into[wire.Entry], "putKey": into[wire.Written], "patchKey": into[wire.Computed], "deleteKey": into[wire.Deleted],
 	"sendBatch":  into[wire.BatchResponses],
 	"renewLocks": into[wire.RenewalsResult],
+	"sealWrites": into[wire.SealsResult],
 	"transact":   into[wire.TxnResult], "send": into[wire.Done],
 	"listRefusals": into[wire.RefusedWrites], "listSessions": into[wire.Sessions],
 	"listMessages": into[wire.Messages], "deleteMessage": into[wire.Deleted],

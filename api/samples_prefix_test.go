@@ -31,5 +31,9 @@ func TestHTTP_SpeaksTheSamplesOfPrefixesAndBatches(t *testing.T) {
 		x.ask("POST", "/v1/renewals", fmt.Sprintf(`{"locks":[{"room":"acme","key":"agent","fence":%d,"owner":"o"},`+
 			`{"room":"acme/2","key":"agent","fence":1,"owner":"o"}]}`, s.lockFor("acme", "agent").Fence))
 		compareSamples(t, "http_renewals.json", x.list)
+
+		x = &exchanges{s: s}
+		x.ask("POST", "/v1/seals", `{"keys":["~a-random-name-of-a-client~2"]}`)
+		compareSamples(t, "http_seals.json", x.list)
 	})
 }

@@ -229,7 +229,8 @@ func TestRoom_honours_close_codes(t *testing.T) {
 	for code, back := range map[int]bool{
 		1001: true, wire.CloseSlow: true, wire.CloseDraining: true, wire.CloseNoQuorum: true,
 		wire.CloseFull:            true,
-		wire.CloseUnauthenticated: false, wire.CloseForbidden: false, wire.CloseRemoved: false,
+		wire.CloseUnauthenticated: true, // for a new token
+		wire.CloseForbidden:       false, wire.CloseRemoved: false,
 		wire.CloseSessionEnded: false,
 		wire.CloseProtocol:     false, wire.CloseReplaced: false,
 	} {

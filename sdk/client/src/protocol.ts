@@ -1066,6 +1066,11 @@ export interface components {
                 /** @description With `who`, the full length of the lease. */
                 ttl_ms?: components["schemas"]["Millis"];
                 delay_ms?: components["schemas"]["Millis"];
+                /**
+                 * @description The grant does not keep its room alive.
+                 * @constant
+                 */
+                passive?: true;
                 data?: components["schemas"]["Value"];
                 /** @description This field and the next three are present only with `who`. */
                 user?: string;
@@ -1078,6 +1083,11 @@ export interface components {
             queue: {
                 owner: string;
                 since: components["schemas"]["Time"];
+                /**
+                 * @description The request is for a passive lock.
+                 * @constant
+                 */
+                passive?: true;
                 /** @description This field and the next three are present only with `who`. */
                 user?: string;
                 peer?: components["schemas"]["ID"];
