@@ -101,11 +101,16 @@ func (v *View) PolicyCost(cmd *Command) int {
 	if cmd.Txn == nil || v.s.policies.len() == 0 { // the default policy has no conditions
 		return 0
 	}
-	r, no := v.Rights(cmd.Room, &cmd.Caller)
+	s := v.Session(cmd.Room)
+	r, no := Rights{}, (*Refusal)(nil)
+	if p := s.peerOf(&cmd.Caller); p != nil { // an estimate does not need the search for its member key
+		r = PeerRights(p, v.s.policyFor(cmd.Room, s).policyOrNil())
+	} else {
+		r, no = v.Rights(cmd.Room, &cmd.Caller)
+	}
 	if no != nil || !r.bound {
 		return 0
 	}
-	s := v.Session(cmd.Room)
 	n, values := r.policy.Conditions(r.Who.Role), r.valuesCost(s, cmd.Txn)
 	if n == 0 {
 		return values

@@ -209,8 +209,9 @@ func (c *RoomChange) add(f *RoomFrame, r *Ring) {
 	if f.Ended {
 		c.Ended, c.EndedRings = true, append(c.EndedRings, r)
 	}
-	if len(f.Frame.Policy.MemberKeys()) > 0 {
-		c.Users = slices.AppendSeq(c.Users, f.Frame.UnlistedUsers())
+	for user := range f.Frame.UnlistedUsers() {
+		c.Users = append(c.Users, user)
+		r.lastUnlisting.Store(f.Frame.Rev)
 	}
 	departs := f.Ended
 	for _, e := range f.Frame.parts().others {

@@ -42,7 +42,7 @@ func (r *Rights) NeedsMembership() bool { return r.memberKeys() != [2]*access.Me
 
 // NeedsOnlyKeysOf reports whether the member keys of the caller's other rights include all that these need.
 func (r *Rights) NeedsOnlyKeysOf(other *Rights) bool {
-	if r.policy == other.policy && r.token == other.token && r.Who.Role == other.Who.Role {
+	if r.isSameRole(other) {
 		return true
 	}
 	theirs := other.memberKeys()
@@ -52,6 +52,10 @@ func (r *Rights) NeedsOnlyKeysOf(other *Rights) bool {
 		}
 	}
 	return true
+}
+
+func (r *Rights) isSameRole(other *Rights) bool {
+	return r.policy == other.policy && r.token == other.token && r.Who.Role == other.Who.Role
 }
 
 // MemberSince returns the revision from which the caller has been a member without a break, in the state from which
@@ -109,6 +113,9 @@ func (f *Frame) UnlistedUsers() iter.Seq[string] {
 		}
 	}
 }
+
+// LastUnlisting returns the revision of the newest frame that has deleted a member key, or 0 if the ring has had none.
+func (r *Ring) LastUnlisting() uint64 { return r.lastUnlisting.Load() }
 
 // dismissFormerMembers makes the peers leave whose member keys the frame of this change has deleted. As after a ban, they
 // leave by a timer each. It reads the peers at most once, however many members have gone.

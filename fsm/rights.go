@@ -73,6 +73,12 @@ func (v *View) Rights(room string, by *Caller) (Rights, *Refusal) {
 	return v.s.rights(room, v.Session(room), by)
 }
 
+// RightsAgain is Rights for a caller who has had the rights known in an earlier state of the same session, if no member
+// key has been deleted and no policy has been set since. That saves the search for the caller's key. known may be nil.
+func (v *View) RightsAgain(room string, by *Caller, known *Rights) (Rights, *Refusal) {
+	return v.s.rightsAgain(room, v.Session(room), by, known)
+}
+
 // Why returns the line of the policy by which a caller may do something in a room now, or refuses it.
 func (v *View) Why(room string, by *Caller, do access.Action, store, name string) (line string, no *Refusal) {
 	r, no := v.Rights(room, by)
@@ -93,10 +99,14 @@ func (v *View) Why(room string, by *Caller, do access.Action, store, name string
 }
 
 func (s *State) rights(room string, ses *Session, by *Caller) (Rights, *Refusal) {
+	return s.rightsAgain(room, ses, by, nil)
+}
+
+func (s *State) rightsAgain(room string, ses *Session, by *Caller, known *Rights) (Rights, *Refusal) {
 	if by.Kind == CallerPeer {
 		if ses != nil {
 			if p := ses.Peer(by.Peer); p != nil {
-				return s.peerRights(ses, p)
+				return s.peerRightsAgain(ses, p, known)
 			}
 		}
 		return Rights{bound: true}, nil
@@ -110,18 +120,23 @@ func (s *State) rights(room string, ses *Session, by *Caller) (Rights, *Refusal)
 	if ses != nil {
 		r.Who.Role = ses.roleOf(by.User, t.Role)
 	}
-	return r, s.admits(ses, &r, t)
+	no := s.admits(ses, &r, known)
+	return r, no
 }
 
 // peerRights returns the rights of a peer that is in the session.
 func (s *State) peerRights(ses *Session, p *Peer) (Rights, *Refusal) {
+	return s.peerRightsAgain(ses, p, nil)
+}
+
+func (s *State) peerRightsAgain(ses *Session, p *Peer, known *Rights) (Rights, *Refusal) {
 	t := p.Token
 	if t == nil {
 		return Rights{}, nil
 	}
 	r := Rights{bound: true, policy: s.policyFor(ses.Room, ses).policyOrNil(), token: t}
 	r.Who = access.Who{User: p.User, Peer: p.ID, Role: p.Role, Vars: t.Vars, Opens: t.Opens}
-	if no := s.admits(ses, &r, t); no != nil {
+	if no := s.admits(ses, &r, known); no != nil {
 		return r, no
 	}
 	if p.Dismissed {
@@ -139,12 +154,16 @@ func PeerRights(p *Peer, policy *access.Policy) Rights {
 	return Rights{Who: who, policy: policy, bound: true, token: p.Token}
 }
 
-// admits refuses callers whatever they want to do. It also sets r.memberSince.
-func (s *State) admits(ses *Session, r *Rights, t *Token) *Refusal {
-	var listed bool
-	r.memberSince, listed = r.ListedIn(ses)
+// admits refuses callers whatever they want to do. It also sets r.memberSince. For known, see View.RightsAgain.
+func (s *State) admits(ses *Session, r, known *Rights) *Refusal {
+	listed := true
+	if known != nil && known.memberSince != 0 && r.isSameRole(known) {
+		r.memberSince = known.memberSince
+	} else {
+		r.memberSince, listed = r.ListedIn(ses)
+	}
 	switch {
-	case s.revoked(r.Who.User, t):
+	case s.revoked(r.Who.User, r.token):
 		return revokedToken()
 	case !listed: // before the ban, which would tell that there is a session
 		return NotAMember()

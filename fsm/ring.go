@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 
 	"conclave/internal/ledger"
 )
@@ -28,6 +29,8 @@ const (
 type Ring struct {
 	session string
 	machine *Machine // counts its memory; may be nil
+
+	lastUnlisting atomic.Uint64 // see LastUnlisting; stored before the frame's view is published
 
 	// The machine's mu guards these.
 	asRecent, asTail ledger.Entry[*Ring] // its place in the pools of idleRings; at most one is held

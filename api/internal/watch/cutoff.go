@@ -40,7 +40,7 @@ func (s *Stream) checkAccess(v *fsm.View, session *fsm.Session, ring *fsm.Ring) 
 	case w.lost != nil:
 		return "", w.lost
 	}
-	err := w.look(v, s.room, session)
+	err := w.look(v, s.room, session, ring)
 	if err != nil && (MembershipLost(err) == nil || !w.started) {
 		return "", err
 	}

@@ -238,7 +238,7 @@ func (s *Stream) Reset(why protocol.Reset) error {
 		return err
 	}
 	v, session, ring := s.View()
-	if err := s.Rights.look(v, s.room, session); err != nil {
+	if err := s.Rights.look(v, s.room, session, ring); err != nil {
 		return err
 	}
 	s.Rights.shown()

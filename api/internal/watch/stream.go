@@ -169,7 +169,7 @@ func (s *Stream) Resume(session string, rev uint64) bool {
 		return false
 	}
 	// The watcher's copy has the rights of v. They may be different when the stream first follows a view.
-	if s.Rights.look(v, s.room, live) != nil || s.Rights.memberSince() > rev {
+	if s.Rights.look(v, s.room, live, ring) != nil || s.Rights.memberSince() > rev {
 		return false
 	}
 	s.Session, s.Cursor, s.presenceDue, s.resumedAt = session, rev, true, rev

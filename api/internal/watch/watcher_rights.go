@@ -30,6 +30,9 @@ type watcherRights struct {
 
 	since, policiesRev uint64 // the revision from which now is unchanged; the PoliciesRev of its view
 
+	lookedIn *fsm.Ring // of the session of which now was taken
+	lookedAt uint64    // the revision at which it was taken
+
 	listed bool        // the member keys that now needs have existed since the stream's cursor
 	out    bool        // the watcher sees nothing of further frames, until it gets a snapshot
 	lost   *AccessLost // the user is no longer a member, and has been sent the events before that
@@ -54,20 +57,26 @@ func accessLost(no *fsm.Refusal) *AccessLost {
 	return &AccessLost{wire.CloseForbidden, no}
 }
 
-// look takes the rights as of a view. session is the one in which the watcher is, nil if it has ended.
-func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) error {
+// look takes the rights as of a view. session is the one in which the watcher is, nil if it has ended, and ring is
+// its ring.
+func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session, ring *fsm.Ring) error {
 	if w == nil {
 		return nil
 	}
 	w.gone = w.by.Kind == fsm.CallerPeer && (session == nil || session.Peer(w.by.Peer) == nil)
 	if w.gone && w.started {
 		w.now.May = fsm.NoRights() // but the events until its end are still for the peer
+		w.lookedIn = nil
 		if no := v.RefuseRevoked(w.at.May.Who.User, w.at.May.Token()); no != nil {
 			return accessLost(no)
 		}
 		return nil
 	}
-	may, no := v.Rights(room, &w.by)
+	var known *fsm.Rights
+	if ring != nil && ring == w.lookedIn && ring.LastUnlisting() <= w.lookedAt && w.policiesRev == v.PoliciesRev() {
+		known = &w.now.May
+	}
+	may, no := v.RightsAgain(room, &w.by, known)
 	if no != nil && (!no.IsNotAMember() || !w.started) {
 		return accessLost(no)
 	}
@@ -80,6 +89,7 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 		w.since, w.policiesRev = v.Rev(), v.PoliciesRev()
 	}
 	w.now, w.since = service.Sight{May: may, Self: w.by.Peer}, max(w.since, may.MemberSince())
+	w.lookedIn, w.lookedAt = ring, v.Rev()
 	if err := service.Observe(&w.now); err != nil {
 		no, _ := errors.AsType[*fsm.Refusal](err)
 		return accessLost(no)
