@@ -21,7 +21,7 @@ import (
 // ApplySettings sets the flags that are not on the command line from the environment, or from the config file.
 // Flags that were set so count as changed, as those on the command line do.
 func ApplySettings(cmd *cobra.Command) error {
-	if err := checkVariables(os.Environ()); err != nil {
+	if err := checkEnvFile(os.Environ()); err != nil {
 		return err
 	}
 	if err := fromEnvironment(cmd, "config"); err != nil {
