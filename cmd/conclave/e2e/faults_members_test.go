@@ -75,6 +75,7 @@ func TestG12_faults_of_removing_a_thousand_members(t *testing.T) {
 		}
 		always := func() bool { return true }
 		quiet = append(quiet, writesOf(t, honest, time.Second, always)...)
+		before := cpuSeconds(c)
 		closed.Go(func() {
 			if _, err := backend.DeletePrefix(ctx, "club", "member/"); err != nil {
 				t.Error(err)
@@ -86,6 +87,7 @@ func TestG12_faults_of_removing_a_thousand_members(t *testing.T) {
 			room, err := backend.Room(ctx, "club")
 			return err == nil && room.Counts.Peers == 0
 		})
+		t.Logf("in that second, the three nodes took %.2f s of CPU time together", cpuSeconds(c)-before)
 		if err := backend.EndRoom(ctx, "club"); err != nil {
 			t.Fatal(err)
 		}
@@ -97,6 +99,13 @@ func TestG12_faults_of_removing_a_thousand_members(t *testing.T) {
 	if most := factor(t); most > 0 && ratio > most {
 		t.Errorf("p99 is %v, more than %v times the quiet one", loaded.p(99), most)
 	}
+}
+
+func cpuSeconds(c *testCluster) (sum float64) {
+	for _, n := range c.nodes {
+		sum += n.gauge("process_cpu_seconds_total")
+	}
+	return sum
 }
 
 // joinClub returns the socket of a new peer.
