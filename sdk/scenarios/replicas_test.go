@@ -108,8 +108,11 @@ func TestReplicas(t *testing.T) {
 		c, err := cluster()
 		must(t, err)
 		var all sync.WaitGroup
+		running := make(chan struct{}, 7) // on a busy machine, 30 Python programs take over a minute to start together
 		for name, s := range replicaScenarios {
 			all.Go(func() {
+				running <- struct{}{}
+				defer func() { <-running }()
 				t.Run(name, func(t *testing.T) { s.run(newFleet(t, c, &language.tested, rand.Text()+"/", s.key)) })
 			})
 		}
