@@ -336,13 +336,15 @@ func parseConditions(at string, n node) ([]condition, error) {
 
 func (l *Limits) parse(n node) error {
 	if n.token != json.Delim('{') {
-		return errorAt("limits", "want an object with rooms, bytes and peers")
+		return errorAt("limits", "want an object with rooms, bytes, peers and total_writes_per_s")
 	}
 	for _, m := range n.members {
 		at := join("limits", m.name)
-		to := map[string]*int64{"rooms": &l.Rooms, "bytes": &l.Bytes, "peers": &l.Peers}[m.name]
+		to := map[string]*int64{
+			"rooms": &l.Rooms, "bytes": &l.Bytes, "peers": &l.Peers, "total_writes_per_s": &l.TotalWritesPerS,
+		}[m.name]
 		if to == nil {
-			return errorAt(at, "no such limit; there are rooms, bytes and peers")
+			return errorAt(at, "no such limit; there are rooms, bytes, peers and total_writes_per_s")
 		}
 		text, unit := m.value.scalar(), int64(1)
 		if m.name == "bytes" {

@@ -82,6 +82,8 @@ type Limits struct {
 	Rooms int64
 	Bytes int64 // of keys and values
 	Peers int64
+	// TotalWritesPerS is for the whole cluster. The nodes enforce it before the log, and the state machine does not.
+	TotalWritesPerS int64
 }
 
 // role has the rules of each action. Any one of them is enough.

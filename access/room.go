@@ -38,6 +38,9 @@ func (p *Policy) Reserve(role string) int {
 	return p.reserve
 }
 
+// ReservedPercent returns the field reserve, 0 if there is none.
+func (p *Policy) ReservedPercent() int { return p.reserve }
+
 // AppRule returns the first line that needs the feature "app_rules", "" if there is none. Older releases refuse it.
 func (p *Policy) AppRule() (line string) {
 	if p == nil {

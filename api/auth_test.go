@@ -294,7 +294,7 @@ func testG13_RevokedTokens(t *testing.T) {
 	idle, bob := sockets.join("r", old), sockets.join("r", keys.hello("bob", "guest"))
 	observer := sockets.join("r", fmt.Sprintf(`"observe":true,"token":%q,"watch":[{}]`, keys.of("ada", "viewer")))
 	s.do("POST", "/v1/policy/revoke", `{"user":"ada"}`, keys.as("eve", "host")...).refused("forbidden")
-	s.do("POST", "/v1/policy/revoke", `{"user":"ada","key":"acme"}`, keys.operator()...).refused("bad_request")
+	s.do("POST", "/v1/policy/revoke", `{"user":"ada","key":"acme","leaked":true}`, keys.operator()...).refused("bad_request")
 	s.do("POST", "/v1/policy/revoke", `{"user":"ada"}`, keys.operator()...).want(200)
 	sockets.wantClose(idle, wire.CloseUnauthenticated)
 	sockets.wantClose(observer, wire.CloseUnauthenticated)

@@ -218,12 +218,19 @@ func TestLoadReport_IsReadByBothVersions(t *testing.T) {
 func testLoadReport_IsReadByBothVersions(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
-	var load metrics.Tallies
-	if err := json.Unmarshal(s.admin.LoadReport(), &load); err != nil || load[0]["r"] == nil {
-		t.Errorf("as tallies: %v, %v", load, err)
+	report := s.admin.LoadReport()
+	var earlier [4]json.RawMessage // how the previous release reads a report, and what it sends
+	if err := json.Unmarshal(report, &earlier); err != nil {
+		t.Fatal(err)
 	}
-	if admin.ChartIn(s.admin.LoadReport()) == nil || admin.ChartIn(protocol.Marshal(load)) != nil || admin.ChartIn(nil) != nil {
-		t.Error("only a report of this version has a chart")
+	for tenants, report := range [][]byte{protocol.Marshal(earlier), report} {
+		load, err := admin.LoadIn(report)
+		if err != nil || load[metrics.Rooms]["r"] == nil || len(load[metrics.Tenants]) != tenants || admin.ChartIn(report) == nil {
+			t.Errorf("%s gives %v, %v", report, load, err)
+		}
+	}
+	if _, err := admin.LoadIn(nil); err == nil || admin.ChartIn(nil) != nil {
+		t.Error("a node that did not respond has a report")
 	}
 }
 

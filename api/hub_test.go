@@ -140,4 +140,4 @@ func (w *woken) WatchedRoom() string { return w.room }
 
 func (w *woken) Offer(*cluster.Burst, *metrics.Set) {}
 
-func (*woken) Origin() (string, netip.Addr) { return "", netip.Addr{} }
+func (*woken) Origin() (fsm.Caller, netip.Addr) { return fsm.Caller{}, netip.Addr{} }

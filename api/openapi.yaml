@@ -1442,7 +1442,7 @@ paths:
               properties:
                 roles: {type: object, additionalProperties: true, description: "The actions of each role, as in the policy reference."}
                 keep: {type: object, additionalProperties: true, description: The topics that keep their messages.}
-                limits: {type: object, additionalProperties: true, description: "A quota of `rooms`, `bytes` and `peers` that all rooms under the policy share."}
+                limits: {type: object, additionalProperties: true, description: "A quota of `rooms`, `bytes`, `peers` and `total_writes_per_s` that all rooms under the policy share. The last needs rules 15."}
                 reserve: {type: string, description: "The part of each limit, such as `10%`, that only roles with `all` may use."}
                 profile: {type: string, description: The limit profile of new sessions.}
                 grace: {type: string, description: "The grace period of new sessions, from `1s` to `10m`."}
@@ -1543,7 +1543,7 @@ paths:
       operationId: revokeTokens
       tags: [policy]
       summary: Revoke the tokens of a user or of a signing key
-      description: Tokens with a later `iat` are accepted, except the LiveKit tokens of a revoked user. LiveKit webhooks that a revoked key has signed are refused. Connections that were made with revoked tokens are closed.
+      description: "`user` alone means that user of every key. With `key` too, only the tokens that this key has signed for the user are revoked, which needs rules 15. Tokens with a later `iat` are accepted, except the LiveKit tokens of a revoked user. LiveKit webhooks that a revoked key has signed are refused. Connections that were made with revoked tokens are closed."
       requestBody:
         required: true
         content:
@@ -1554,7 +1554,7 @@ paths:
                 user: {type: string}
                 key: {type: string, description: "The id of the key. If the node's keys file lacks it, the request is refused with `bad_request` and the reason `unknown_key`."}
                 for_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000, description: "Default: 86400000."}
-                leaked: {type: boolean, description: "With `key`, and in place of `for_ms`: refuse all of the key's tokens, whatever their `iat`, until `unrevoke`."}
+                leaked: {type: boolean, description: "With `key` alone, and in place of `for_ms`: refuse all of the key's tokens, whatever their `iat`, until `unrevoke`."}
                 force: {type: boolean, description: "With `key`: revoke it although the node's keys file lacks it."}
               additionalProperties: false
       responses:
@@ -1585,7 +1585,7 @@ paths:
       responses:
         <<: *operators
         "200":
-          description: Those of keys and then those of users, each sorted by name.
+          description: Those of keys, then those of users, each sorted by name, and then those that name both.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content:
             application/json:
@@ -1609,7 +1609,7 @@ paths:
       operationId: unrevokeTokens
       tags: [policy]
       summary: End the revocation of a user or a key
-      description: All tokens that have not expired are accepted again, including those from before the revocation.
+      description: Send the same `user` and `key` as for the revocation. All tokens that have not expired are accepted again, including those from before the revocation.
       requestBody:
         required: true
         content:
@@ -1817,7 +1817,7 @@ paths:
     get:
       operationId: getTop
       tags: [cluster]
-      summary: List the rooms, users and addresses that cause the most load
+      summary: List the tenants, rooms, users and addresses that cause the most load
       description: >-
         The figures are summed over all nodes, and need no leader. To stop a user, call `POST /v1/policy/revoke`.
       parameters:
@@ -2205,8 +2205,8 @@ components:
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: locked}}}}}
     RateLimited:
       description: >-
-        `rate_limited`: the request exceeds a rate limit on the writes of a peer or token, on the work of a peer, token
-        or room, or on the response bytes of one address. The details name the `limit`.
+        `rate_limited`: the request exceeds a rate limit on the writes of a peer, token or tenant, on the work of a peer,
+        token or room, or on the response bytes of one address. The details name the `limit`.
       headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: rate_limited}}}}}
     Internal:
@@ -2553,16 +2553,21 @@ components:
     Top:
       type: object
       properties:
+        tenants:
+          type: array
+          items: {$ref: "#/components/schemas/Load"}
+          description: A tenant is the rooms under one policy, and has the policy's pattern as its name. The rooms without a policy have the empty name.
         rooms: {type: array, items: {$ref: "#/components/schemas/Load"}}
         users: {type: array, items: {$ref: "#/components/schemas/Load"}}
         addresses: {type: array, items: {$ref: "#/components/schemas/Load"}}
         missing: {type: array, items: {type: string}, description: Members that sent no figures.}
-      required: [rooms, users, addresses, missing]
+      required: [tenants, rooms, users, addresses, missing]
     Load:
       type: object
       properties:
         name: {type: string}
-        writes: {type: integer, format: int64, description: "Writes and messages in the last minute, including refused ones."}
+        key: {type: string, description: "Of a user: the id of the key that has signed its token."}
+        writes: {type: integer, format: int64, description: "Writes and messages in the last minute, including those that a limit has refused."}
         bytes: {type: integer, format: int64, description: Their approximate size.}
         sockets: {type: integer, format: int64, description: Sockets and event streams that are open now.}
       required: [name, writes, bytes, sockets]

@@ -19,7 +19,7 @@ func (s *testStore) WriteGate() *admission.Gate { return &s.gate }
 func (s *testStore) flood() {
 	s.gate.Deadline = 4 * time.Second
 	s.gate.SetOpen(10_000, time.Now().Add(-time.Second))
-	s.gate.Admit(time.Now(), "other", true)
+	s.gate.Admit(time.Now(), "", "other", true)
 }
 
 func TestOverload_DelaysWritesButKeepsPeersAndLocks(t *testing.T) {

@@ -93,7 +93,7 @@ func New(cfg Config, node Node) *Server {
 	s.running.Go(s.admin.KeepPoints)
 	s.running.Go(func() { svc.Recent.Run(svc.Closing) })
 	s.remove = append(s.remove, node.Observe(svc.Grants.Observe), node.Observe(m.Observer(node.ID(), node.Incarnation())),
-		node.Observe(svc.Recent.Observe))
+		node.Observe(svc.Recent.Observe), node.Observe(svc.Tenants.Observe))
 	s.handler = s.routes()
 	return s
 }
@@ -168,7 +168,7 @@ func (s *Server) OverloadWarning() string {
 			"time for, so both have to wait. Give the nodes more CPU time" + see
 	case writes:
 		return overloaded + "clients write more than the cluster can apply, so some writes have to wait. " +
-			"Find the busiest rooms with `conclave top`, or give the nodes more CPU time" + see
+			"Find the busiest tenants and rooms with `conclave top`, or give the nodes more CPU time" + see
 	case connections:
 		return overloaded + "more clients connect than it has CPU time for, so some of them have to wait. " +
 			"Give the nodes more CPU time, or add a replica" + see

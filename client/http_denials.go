@@ -6,7 +6,7 @@ import (
 	"conclave/client/wire"
 )
 
-// Revocations returns the revocations that are in force. It is for operators. UnrevokeUser and UnrevokeKey end one.
+// Revocations returns the revocations that are in force. It is for operators. Unrevoke ends one.
 func (h *HTTP) Revocations(ctx context.Context) ([]wire.Revocation, error) {
 	all, err := get[wire.Revocations](ctx, h, "/v1/policy/revocations")
 	if err != nil {

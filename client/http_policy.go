@@ -115,8 +115,8 @@ func (h *HTTP) RevokeLeakedKey(ctx context.Context, id string) error {
 	return err
 }
 
-// Revoke is the general form of RevokeUser, RevokeKey and RevokeLeakedKey. It can also revoke a key that has left the
-// keys file, and returns when the revocation ends.
+// Revoke is the general form of RevokeUser, RevokeKey and RevokeLeakedKey. It can also revoke one key's user, or a key that
+// has left the keys file, and returns when the revocation ends.
 func (h *HTTP) Revoke(ctx context.Context, r wire.Revoke) (*wire.Revoked, error) {
 	c := newCall(http.MethodPost, "/v1/policy/revoke", r)
 	c.repeat = true // it refuses the same again

@@ -92,6 +92,8 @@ type Config struct {
 	// SlowTimers is for simulations, in which computing takes no time. A new leader's first pass over the deadlines takes
 	// that much longer, as it does in a large state.
 	SlowTimers time.Duration
+	// CommandCost is for simulations too. Applying a command takes so long, which gives the cluster a capacity.
+	CommandCost time.Duration
 
 	// Traced receives the steps of traced commands; nil: nothing is traced. It is called concurrently, with locks
 	// held and on the goroutine that applies the log, so it must neither block nor call the Node.

@@ -257,6 +257,11 @@ func (n *Node) Close(ctx context.Context) error {
 
 // published passes a publication on to the parts of the node, then to the observers. It runs on raft's FSM goroutine.
 func (n *Node) published(p *fsm.Published) {
+	if n.cfg.CommandCost > 0 {
+		for i := range p.Batches {
+			time.Sleep(time.Duration(len(p.Batches[i].Results)) * n.cfg.CommandCost)
+		}
+	}
 	n.progress.indexes.advance(p.Index)
 	n.progress.revs.advance(p.View.Rev())
 	if l := n.leader.leadership.Load(); l != nil {

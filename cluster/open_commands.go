@@ -33,17 +33,25 @@ func (b *batcher) reportOpen() {
 	b.gate.SetOpen(open, deadline.Add(-b.deadline))
 }
 
-// reportChanges tells the gate which rooms were written. A room's people are spread over the nodes, so this node's own
-// writes do not show how busy it is.
+// reportChanges tells the gate which tenants and rooms were written. Their people are spread over the nodes, so this
+// node's own writes do not show how busy they are.
 func (b *batcher) reportChanges(p *fsm.Published) {
 	if !b.gate.Alert() {
 		return
 	}
 	now := time.Now()
+	for i := range p.Batches {
+		if o := &p.Batches[i]; o.Node != b.self.Node {
+			for _, use := range o.Tenants {
+				b.gate.Wrote(now, use.Tenant, use.Writes)
+			}
+		}
+	}
 	if !b.gate.Overloaded(now) {
 		return
 	}
 	for i := range p.Changed {
-		b.gate.Changed(now, p.Changed[i].Room)
+		room := p.Changed[i].Room
+		b.gate.Changed(now, p.View.TenantOf(room), room)
 	}
 }

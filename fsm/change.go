@@ -54,6 +54,8 @@ type change struct {
 	stepped     []steppedKey
 
 	earlier usage // zero, except in a multi-room write
+
+	tenants commandTenants
 }
 
 // begin prepares c for a command or control in a room.
@@ -214,6 +216,7 @@ func (c *change) commit() {
 
 func (c *change) publish() {
 	c.s.rev = max(c.rev, c.last)
+	c.noteTenant()
 	if len(c.events) == 0 {
 		return
 	}

@@ -105,12 +105,12 @@ func (cmd *Command) Check() *Refusal {
 			f.check("rooms", strings.IndexByte(strings.TrimSuffix(p.Rooms, "*"), '*') < 0)
 		}
 	case CommandRevoke:
-		if r := cmd.Revoke; f.check("revoke", r != nil && (r.User == "") != (r.Key == "")) {
+		if r := cmd.Revoke; f.check("revoke", r != nil && (r.User != "" || r.Key != "")) {
 			f.text("user", r.User)
 			f.text("key", r.Key)
 			f.duration("for_ms", r.For)
 			f.check("for_ms", r.For > 0 || r.Lift || r.Leaked)
-			f.check("leaked", !r.Leaked || r.Key != "" && !r.Lift)
+			f.check("leaked", !r.Leaked || r.User == "" && !r.Lift)
 		}
 	case CommandAuth:
 		f.check("auth", cmd.Caller.Kind == CallerPeer && cmd.Caller.Token != nil)

@@ -230,8 +230,8 @@ type SetPolicy struct {
 	IfRev *uint64 `cbor:"3,keyasint,omitempty"` // the revision of the present policy, 0 if there must be none; nil: any
 }
 
-// Revoke refuses the tokens of a user, or those that a key has signed, unless they were issued later. It sets one of
-// the two.
+// Revoke refuses the tokens of a user, or those that a key has signed, unless they were issued later. With both, it
+// refuses the tokens that the key has signed for the user.
 type Revoke struct {
 	User string `cbor:"1,keyasint,omitempty"`
 	Key  string `cbor:"2,keyasint,omitempty"`

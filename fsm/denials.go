@@ -1,17 +1,15 @@
 package fsm
 
-import "strings"
-
 // What operators are shown of revocations and bans. Nothing here changes the state.
 
-// Revocation is a revocation that is in force. Either User or Key is set.
+// Revocation is a revocation that is in force. User, Key or both are set.
 type Revocation struct {
 	User, Key string
 	Leaked    bool  // all tokens of the key are refused for good; then At and Until are 0
 	At, Until int64 // wall time, Unix ms
 }
 
-// Revocations returns the revocations that are in force: those of keys and then those of users, each sorted by name.
+// Revocations returns the revocations that are in force: those of keys, of users, and of single keys' users.
 func (v *View) Revocations() (all []Revocation) {
 	v.s.revocations.scan("", "", func(name string, r revocation) bool {
 		if r.Until <= v.Now() {
@@ -21,11 +19,7 @@ func (v *View) Revocations() (all []Revocation) {
 		if !out.Leaked {
 			out.At, out.Until = r.At, r.Until+v.Wall()-v.Now()
 		}
-		if user, ok := strings.CutPrefix(name, revokedUser("")); ok {
-			out.User = user
-		} else {
-			out.Key = strings.TrimPrefix(name, revokedKey(""))
-		}
+		out.User, out.Key = parseRevoked(name)
 		all = append(all, out)
 		return true
 	})

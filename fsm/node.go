@@ -18,7 +18,7 @@ const storedBatchBytes = 1 << 20
 
 // batch applies a node's next batch. A batch with any other number changes nothing.
 func (c *change) batch(b *Batch, careful bool) BatchOutcome {
-	out := BatchOutcome{Node: b.Node, Incarnation: b.Incarnation, Seq: b.Seq}
+	out := BatchOutcome{Node: b.Node, Incarnation: b.Incarnation, Seq: b.Seq, Time: c.s.now}
 	if b.Register != nil {
 		out.Process = b.Register.Process
 	}
@@ -48,10 +48,13 @@ func (c *change) batch(b *Batch, careful bool) BatchOutcome {
 		}
 		c.follow(&b.Commands[i])
 		if !c.contain(careful, func() {
+			rev := c.s.rev
+			c.tenants.reset()
 			out.Results[i] = c.command(&b.Commands[i])
 			c.countPolicy()
 			c.s.trimSurplus()
 			out.Results[i].Cost = c.cost()
+			out.Tenants = c.appendTenantUse(out.Tenants, &out.Results[i], c.s.rev != rev)
 		}) {
 			out.Results[i] = Result{Rev: c.s.rev, Refusal: refuse(CodeInternal, "the command could not be applied")}
 		}

@@ -100,6 +100,12 @@ func (t *Txn) onlyReads() bool {
 	return !slices.ContainsFunc(t.Then, isWrite) && !slices.ContainsFunc(t.Else, isWrite)
 }
 
+// WritesOwnRoom reports whether either branch may write the room of its command.
+func (t *Txn) WritesOwnRoom() bool {
+	writes := func(op Operation) bool { return op.Room == "" && isWrite(op) }
+	return slices.ContainsFunc(t.Then, writes) || slices.ContainsFunc(t.Else, writes)
+}
+
 // NamesOtherRooms reports whether the transaction names another room. t may be nil.
 func (t *Txn) NamesOtherRooms() bool {
 	found := false

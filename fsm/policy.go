@@ -101,6 +101,9 @@ func (set *SetPolicy) neededRules() (rules int, line string) {
 	if line := policy.PrivateRule(); line != "" {
 		return roomsCanBePrivate, line
 	}
+	if policy != nil && policy.Limits.TotalWritesPerS > 0 {
+		return tenantsHaveARate, "limits.total_writes_per_s"
+	}
 	return 0, ""
 }
 
@@ -176,9 +179,18 @@ func (c *change) withinPolicy(more Totals) *Refusal {
 		{"bytes", change.Bytes, all.Bytes, most.Bytes},
 		{"peers", change.Peers, all.Peers, most.Peers},
 	} {
-		if share := c.shareOf(t.most); t.change > 0 && share > 0 && int64(t.all) > share {
-			return overTotal(t.limit, int(share), t.all, "policy")
+		share := c.shareOf(t.most)
+		if t.change <= 0 || share == 0 || int64(t.all) <= share {
+			continue
 		}
+		c.tenants.full = c.policy
+		switch {
+		case !c.has(policyNamesReserve):
+			return overTotal(t.limit, int(share), t.all, "policy")
+		case int64(t.all) > t.most:
+			return overTotal(t.limit, int(t.most), t.all, "policy")
+		}
+		return reserved(overTotal(t.limit, int(share), t.all, "policy"))
 	}
 	return nil
 }
@@ -189,6 +201,9 @@ type PolicyInfo struct {
 	Rev    uint64 // of its last change
 	Policy *access.Policy
 }
+
+// HasLimits reports whether the policy has limits for all its rooms together.
+func (p PolicyInfo) HasLimits() bool { return p.Policy.Limits != access.Limits{} }
 
 // Policies lists the policies that are set, sorted by their patterns.
 func (v *View) Policies() []PolicyInfo {

@@ -42,7 +42,7 @@ func (c *change) withinLock(limit string, actual int) *Refusal {
 
 // shareOf returns how much of a limit the caller may use.
 func (c *change) shareOf(most int64) int64 {
-	reserve := c.rights.policy.Reserve(c.rights.Who.Role)
+	reserve := c.rights.Reserve()
 	if reserve == 0 || most <= 1 {
 		return most
 	}

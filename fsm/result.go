@@ -132,6 +132,8 @@ type BatchOutcome struct {
 	Process     uint64 // of a registration: Register.Process
 	Status      BatchStatus
 	Results     []Result
+	Time        int64       // cluster time of the log entry, ms
+	Tenants     []TenantUse // of an applied batch; a tenant may occur several times
 }
 
 // WaitEnd says how the wait for a lock has ended. If Refusal is nil, the waiter has got the lock with Fence. Otherwise

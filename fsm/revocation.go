@@ -1,5 +1,10 @@
 package fsm
 
+import (
+	"strconv"
+	"strings"
+)
+
 // revocation refuses tokens. Immutable.
 type revocation struct {
 	At    int64 `cbor:"1,keyasint"` // wall time, Unix ms: tokens that were issued later count
@@ -15,6 +20,38 @@ const forever = 1 << 62
 func revokedUser(user string) string { return "user\x00" + user }
 func revokedKey(key string) string   { return "key\x00" + key }
 
+// revokedUserOfKey begins with the length of the key's id, because both names may have any character.
+func revokedUserOfKey(user, key string) string {
+	return userOfKeyPrefix + strconv.Itoa(len(key)) + " " + key + user
+}
+
+const userOfKeyPrefix = "user of\x00"
+
+// name returns the key in State.revocations.
+func (r *Revoke) name() string {
+	switch {
+	case r.User == "":
+		return revokedKey(r.Key)
+	case r.Key == "":
+		return revokedUser(r.User)
+	}
+	return revokedUserOfKey(r.User, r.Key)
+}
+
+// parseRevoked is the inverse of Revoke.name.
+func parseRevoked(name string) (user, key string) {
+	if rest, ok := strings.CutPrefix(name, userOfKeyPrefix); ok {
+		number, names, _ := strings.Cut(rest, " ")
+		length, _ := strconv.ParseUint(number, 10, 16)
+		end := min(int(length), len(names))
+		return names[end:], names[:end]
+	}
+	if user, ok := strings.CutPrefix(name, revokedUser("")); ok {
+		return user, ""
+	}
+	return "", strings.TrimPrefix(name, revokedKey(""))
+}
+
 // revoked reports whether a token was revoked.
 func (s *State) revoked(user string, t *Token) bool {
 	if s.revocations.len() == 0 {
@@ -24,7 +61,8 @@ func (s *State) revoked(user string, t *Token) bool {
 	if ofKey < 0 && s.has(renewedTokens) {
 		ofKey = -ofKey
 	}
-	return s.refuses(revokedUser(user), t.Issued) || s.refuses(revokedKey(t.Key), ofKey)
+	return s.refuses(revokedUser(user), t.Issued) || s.refuses(revokedKey(t.Key), ofKey) ||
+		s.refuses(revokedUserOfKey(user, t.Key), t.Issued)
 }
 
 // RefuseRevoked refuses a caller whose token was revoked. t may be nil.
@@ -60,10 +98,7 @@ func (v *View) KeyLeaked(key string) bool {
 
 // revoke adds a revocation, and drops those that are over. With Revoke.Lift it removes one, if that is in force.
 func (c *change) revoke(r *Revoke) *Refusal {
-	name := revokedKey(r.Key)
-	if r.User != "" {
-		name = revokedUser(r.User)
-	}
+	name := r.name()
 	if r.Lift {
 		if c.s.refuses(name, 0) {
 			writable(&c.s.revocations, c.s.gen).Delete(name)

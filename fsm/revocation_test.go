@@ -39,3 +39,29 @@ func TestRevoke_LiftEndsOnlyTheNamedRevocation(t *testing.T) {
 		t.Errorf("ada may join: %v, bob may join: %v", w.mayJoin("ada"), w.mayJoin("bob"))
 	}
 }
+
+func TestRevoke_AUserOfOneKey(t *testing.T) {
+	revoke := Command{Kind: CommandRevoke, Revoke: &Revoke{User: "42", Key: "acme", For: 60_000}}
+	if no := newWorldAt(t, FourteenthRules).one(revoke).Refusal; no == nil || no.Details.Reason != "rules" {
+		t.Errorf("under rules 14: %+v", no)
+	}
+	w := newWorld(t)
+	w.must(revoke)
+	for _, other := range []Revoke{{User: "42"}, {Key: "acme"}, {User: "42", Key: "globex"}} {
+		other.Lift = true
+		w.must(Command{Kind: CommandRevoke, Revoke: &other})
+	}
+	for who, want := range map[[2]string]bool{
+		{"42", "acme"}: true, {"42", "globex"}: false, {"43", "acme"}: false, {"e42", "acm"}: false,
+	} {
+		if got := w.s.revoked(who[0], &Token{Key: who[1]}); got != want {
+			t.Errorf("%q is revoked: %t", who, got)
+		}
+	}
+	if all := w.s.Publish().Revocations(); len(all) != 1 || all[0].User != "42" || all[0].Key != "acme" {
+		t.Errorf("in force: %+v", all)
+	}
+	if !w.must(Command{Kind: CommandRevoke, Revoke: &Revoke{User: "42", Key: "acme", Lift: true}}).Changed {
+		t.Error("the revocation is not lifted")
+	}
+}

@@ -164,6 +164,10 @@ const (
 	usersHaveAccounts    = 15 // see remembered_accounts.go
 	responsesAreFreed    = 15 // soon after they expire, and by small steps
 	pipelinesStop        = 15 // see pipeline.go
+
+	tenantsHaveARate   = 15 // see access.Limits.TotalWritesPerS
+	policyNamesReserve = 15 // in the refusal for one of its limits
+	usersHaveKeys      = 15 // a revocation may name both
 )
 
 // has reports whether a rule is in force.

@@ -9,6 +9,8 @@ func (cmd *Command) NeededRules() (rules int, field string) {
 	switch t := cmd.Txn; {
 	case cmd.Policy != nil:
 		return cmd.Policy.neededRules()
+	case cmd.Revoke != nil && cmd.Revoke.User != "" && cmd.Revoke.Key != "":
+		return usersHaveKeys, "key"
 	case cmd.Kind == CommandSeal || len(cmd.Seals) > 0:
 		return sequencesHaveRecords, "seals"
 	case !t.NamesOtherRooms():

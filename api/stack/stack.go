@@ -29,6 +29,10 @@ type Options struct {
 	Sim     sim.Options   // Start sets its Started and Paused
 	API     api.Config    // of every node
 	Latency time.Duration // between clients and nodes, in each direction
+
+	// CommandCost is how long each node takes to apply a command. It gives the cluster a capacity that is the same on
+	// every machine.
+	CommandCost time.Duration
 }
 
 // Stack is a simulated cluster whose nodes serve clients. Its methods that kill, stop, restart and pause a node do the
@@ -53,6 +57,13 @@ func Start(t testing.TB, opts Options) *Stack {
 	t.Cleanup(s.running.Wait) // after the cluster's own cleanup, which kills the nodes
 	opts.Sim.Started = s.serve
 	opts.Sim.Paused = func(i int, paused bool) { s.Port(i).Hold(paused) }
+	configure := opts.Sim.Configure
+	opts.Sim.Configure = func(cfg *cluster.Config) {
+		cfg.CommandCost = opts.CommandCost
+		if configure != nil {
+			configure(cfg)
+		}
+	}
 	s.Cluster = sim.Start(t, opts.Sim)
 	return s
 }

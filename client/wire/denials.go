@@ -5,7 +5,8 @@ type Revocations struct {
 	Revocations []Revocation `json:"revocations"`
 }
 
-// Revocation refuses the tokens of a user, or those that a key has signed.
+// Revocation refuses the tokens of a user, or those that a key has signed. With both, it refuses only the
+// tokens that the key has signed for the user.
 type Revocation struct {
 	User   string `json:"user,omitempty"`
 	Key    string `json:"key,omitempty"`
@@ -14,12 +15,12 @@ type Revocation struct {
 	Leaked bool   `json:"leaked,omitempty"` // all tokens of the key are refused for good, so it has neither time
 }
 
-// Revoke asks to refuse the tokens of either a user or a signing key.
+// Revoke asks to refuse the tokens of a user, of a signing key, or with both, of that key's user.
 type Revoke struct {
 	User   string `json:"user,omitempty"`
 	Key    string `json:"key,omitempty"`
 	ForMs  int64  `json:"for_ms,omitempty"` // 0 means 24 hours
-	Leaked bool   `json:"leaked,omitempty"` // with Key, and in place of ForMs: also its later tokens, for good
+	Leaked bool   `json:"leaked,omitempty"` // with Key alone, and in place of ForMs: also its later tokens, for good
 	Force  bool   `json:"force,omitempty"`  // with Key: although the node's keys file lacks it
 }
 

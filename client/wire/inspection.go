@@ -21,18 +21,20 @@ type Who struct {
 
 // Top has those that cause the most load on all nodes together.
 type Top struct {
+	Tenants   []Load   `json:"tenants"` // named by their policies' patterns; "" is the rooms without a policy
 	Rooms     []Load   `json:"rooms"`
 	Users     []Load   `json:"users"`
 	Addresses []Load   `json:"addresses"`
 	Missing   []string `json:"missing"` // members that sent no figures
 }
 
-// Load is what a room, a user or an address asks of the cluster.
+// Load is what a tenant, a room, a user or an address asks of the cluster.
 type Load struct {
 	Name    string `json:"name"`
-	Writes  int64  `json:"writes"`  // writes and messages of the last minute, refused ones too
-	Bytes   int64  `json:"bytes"`   // about their size
-	Sockets int64  `json:"sockets"` // sockets and event streams that are open now
+	Key     string `json:"key,omitempty"` // of a user: the id of the key that signed its token
+	Writes  int64  `json:"writes"`        // writes and messages of the last minute, refused ones too
+	Bytes   int64  `json:"bytes"`         // about their size
+	Sockets int64  `json:"sockets"`       // sockets and event streams that are open now
 }
 
 // Caller says who the sender of a request is (GET /v1/caller).

@@ -27,7 +27,7 @@ func (c *Cluster) flood(i, writes int) (wait func()) {
 // admits asks a node's gate for a write as package api does, on a node that lacks CPU time.
 func (c *Cluster) admits(i int, room string) bool {
 	gate := c.Node(i).WriteGate()
-	return !gate.Alert() || gate.Admit(time.Now(), room, true) == 0
+	return !gate.Alert() || gate.Admit(time.Now(), "", room, true) == 0
 }
 
 func TestLoadControl_AFloodedNodeRefusesBusyRoomsFirst(t *testing.T) {

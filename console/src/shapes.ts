@@ -74,12 +74,14 @@ export interface Charts {
 
 export interface Load {
   name: string
+  key?: string
   writes: number
   bytes: number
   sockets: number
 }
 
 export interface Top {
+  tenants: Load[]
   rooms: Load[]
   users: Load[]
   addresses: Load[]

@@ -83,13 +83,13 @@ func (b *backlog) usualRate() float64 {
 }
 
 // fallsBehind reports whether commands arrive faster than the node can finish them.
-func (b *backlog) fallsBehind(now time.Time, deadline time.Duration, lacksCPU bool) bool {
+func (b *backlog) fallsBehind(now time.Time, deadline time.Duration, shortQueue bool) bool {
 	waited := now.Sub(b.oldest)
 	if b.open < manyOpen || waited <= b.unloaded+queueFor || b.oldest.Before(b.excusedUntil) {
 		return false
 	}
 	work := time.Duration(float64(b.open) / b.rate() * float64(time.Second))
-	if !lacksCPU {
+	if !shortQueue {
 		return b.late.grows && work > deadline/2
 	}
 	// A flood has to be stopped before it has outcomes. Unlike in a stall, commands then arrive much faster than before.

@@ -2,8 +2,11 @@
 //
 // A Gate refuses nothing until the node falls behind. A delay alone does not count, because the backlog after an
 // election or a pause of the disk drains by itself. Once the node is overloaded, the gate bounds the open commands to
-// those that the node finishes in a fraction of a second. Quiet rooms get a higher bound, and each refused write is told
-// when to return.
+// those that the node finishes in a fraction of a second. It shares them among tenants first, and then among each
+// tenant's rooms: at both levels, quiet ones get a higher bound and an allowance. Each refused write is told when to
+// return. A tenant is the rooms under one policy.
+//
+// A Rate enforces the limit that an operator has set for a tenant's writes, whether the node is overloaded or not.
 //
 // Package cluster reports the node's open commands and their outcomes, and package api asks before each write. A refusal
 // precedes the log, so no safety guarantee depends on it. The package reads no clock and starts no goroutines.
@@ -16,8 +19,7 @@ import (
 )
 
 const (
-	// queueFor is how long writes queue on an overloaded node that lacks CPU time. Clients ping after 400 ms, and the
-	// pings would add to the load.
+	// queueFor is how long writes queue on an overloaded node that keeps its queue short. Clients ping after 400 ms.
 	queueFor = 250 * time.Millisecond
 	// fewOpen commands are always admitted, so that the node's rate can be measured.
 	fewOpen = 16
@@ -39,13 +41,12 @@ type Gate struct {
 	mu        sync.Mutex
 	backlog   backlog
 	until     time.Time // when the overload ends; zero if there is none
-	lacksCPU  bool      // as of the last write during the overload
+	lacksCPU  bool      // as of the last call of Admit
 	starvedAt time.Time // see NoteStarved
-	rooms     usage     // empty unless the node is overloaded
-	// The refused writes of busy and of quiet rooms have been told to return up to these times.
-	busyReturn, quietReturn time.Time
-	// Writes that only their weight admits may use half of the node's rate. They have used it up to this time.
-	favouredUntil time.Time
+	usage     usage     // counted only while the gate is alert
+
+	quietTenants allowance
+	lastReturn   time.Time // the latest time at which a refused write has been told to return
 }
 
 // SetOpen records how many commands have no outcome yet, and since when the oldest of them waits.
@@ -61,7 +62,7 @@ func (g *Gate) Finish(now time.Time, commands int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.backlog.finish(now, commands)
-	g.backlog.learnDelay(now, g.Deadline, g.isOverloaded(now) && g.lacksCPU)
+	g.backlog.learnDelay(now, g.Deadline, g.isOverloaded(now) && g.keepsQueueShort())
 }
 
 // ChangeLeader records that the node has lost or found a leader. The backlog of an election starts no overload.
@@ -95,70 +96,94 @@ func (g *Gate) Starved(now time.Time) bool {
 	return g.isOverloaded(now) && g.lacksCPU || now.Sub(g.starvedAt) < longestPause
 }
 
+// Wrote records writes of a tenant that another node has admitted.
+func (g *Gate) Wrote(now time.Time, tenant string, writes int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.usage.addWrites(g.usage.tenant(now, tenant), writes)
+}
+
 // Changed records that a room was written through any node.
-func (g *Gate) Changed(now time.Time, room string) {
+func (g *Gate) Changed(now time.Time, tenant, room string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.isOverloaded(now) {
-		g.rooms.add(now, room)
+		g.usage.addRoomWrite(g.usage.tenant(now, tenant), room)
 	}
 }
 
-// Admit returns 0 if the node takes a write to a room, and otherwise how long its client should wait.
-func (g *Gate) Admit(now time.Time, room string, lacksCPU bool) (pause time.Duration) {
+// Admit returns 0 if the node takes a write to a tenant's room, and otherwise how long its client should wait.
+func (g *Gate) Admit(now time.Time, tenant, room string, lacksCPU bool) (pause time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	b := &g.backlog
-	if !g.isOverloaded(now) {
-		if !b.fallsBehind(now, g.Deadline, lacksCPU) {
-			return 0
-		}
-		g.until, b.boundedAt = now.Add(calmAfter), now
-	}
+	overloaded := g.isOverloaded(now)
+	t := g.usage.tenant(now, tenant)
 	g.lacksCPU = lacksCPU
-	weight := g.rooms.add(now, room)
-	queue := g.Deadline / 2 // a node with CPU time to spare answers pings, however long its writes take
-	if lacksCPU {
-		queue = min(queue, b.unloaded+queueFor)
+	if !overloaded && g.backlog.fallsBehind(now, g.Deadline, g.keepsQueueShort()) {
+		overloaded = true
+		g.until, g.backlog.boundedAt, g.usage.halvedAt = now.Add(calmAfter), now, now
 	}
-	if float64(b.open) < max(fewOpen, b.rate()*queue.Seconds()) {
-		return 0
+	if overloaded {
+		weight := g.usage.addRoomWrite(t, room)
+		if !g.admits(now, t, weight) {
+			return g.schedule(now, t, weight)
+		}
 	}
-	queue = min(time.Duration(weight*float64(queue)), g.Deadline*5/8)
-	ahead := max(g.favouredUntil.Sub(now), 0)
-	if float64(b.open) < max(weight*fewOpen, b.rate()*queue.Seconds()) && ahead < queue {
-		g.favouredUntil = now.Add(ahead + time.Duration(float64(2*time.Second)/b.rate()))
-		return 0
-	}
-	if weight >= quietWeight {
-		return g.schedule(now, &g.quietReturn)
-	}
-	return g.schedule(now, &g.busyReturn)
+	g.usage.addWrites(t, 1) // also before an overload, so that its cause is known from the first refusal on
+	return 0
 }
 
-// schedule gives a refused write the next free time to return. A refusal costs about a third as much as a write, so the
-// retries must arrive only half as fast as the node finishes writes. The caller holds mu.
-func (g *Gate) schedule(now time.Time, last *time.Time) time.Duration {
-	gap := time.Duration(float64(2*time.Second) / max(g.backlog.peakRate, fewOpen))
+// keepsQueueShort reports whether a long queue would do more than delay those who cause it. The pings of waiting clients
+// add to a lack of CPU time, and one tenant's queue delays all others. The caller holds mu.
+func (g *Gate) keepsQueueShort() bool { return g.lacksCPU || len(g.usage.tenants) > 1 }
+
+// admits decides about a write during an overload. weight is that of its room. The caller holds mu.
+func (g *Gate) admits(now time.Time, t *tenant, weight float64) bool {
+	b := &g.backlog
+	fits := func(queue time.Duration, least float64) bool {
+		return float64(b.open) < max(least, b.rate()*queue.Seconds())
+	}
+	queue := g.Deadline / 2
+	if g.keepsQueueShort() {
+		queue = min(queue, b.unloaded+queueFor)
+	}
+	// The busiest tenant has the lowest bound, so it gets what the others leave. The allowance takes those past a longer
+	// queue, such as the one with which the overload has begun.
+	quietness := g.usage.quietness(t)
+	if fits(queue+scale(queueFor, quietness), fewOpen) || g.quietTenants.take(now, b.rate(), scale(g.Deadline/4, quietness)) {
+		return true
+	}
+	queue = min(scale(queue, weight), g.Deadline*5/8)
+	return fits(queue, weight*fewOpen) && t.quietRooms.take(now, b.rate()/g.usage.rivals(), queue)
+}
+
+// schedule gives a refused write its tenant's next free time to return. A refusal costs about a third as much as a write,
+// so the retries must arrive only half as fast as the node finishes writes. The caller holds mu.
+func (g *Gate) schedule(now time.Time, t *tenant, weight float64) time.Duration {
+	last := &t.busyReturn
+	if weight >= quietWeight {
+		last = &t.quietReturn
+	}
+	gap := halfRateGap(max(g.backlog.peakRate, fewOpen) / g.usage.rivals())
 	pause := min(max(last.Sub(now), queueFor)+gap, longestPause)
-	g.prolong(now, pause)
 	*last = now.Add(pause)
+	g.prolong(now, pause)
 	return pause
 }
 
 // prolong keeps an overload going for as long as refused writes are waiting for at least half of the time. Otherwise
 // short peaks that could not start an overload would never let one end. The caller holds mu.
 func (g *Gate) prolong(now time.Time, pause time.Duration) {
-	if added := pause - max(g.busyReturn.Sub(now), g.quietReturn.Sub(now), 0); added > 0 {
+	if added := pause - max(g.lastReturn.Sub(now), 0); added > 0 {
 		g.until = now.Add(min(g.until.Sub(now)+2*added, pause+calmAfter))
+		g.lastReturn = now.Add(pause)
 	}
 }
 
 // isOverloaded also ends an overload whose time is over. The caller holds mu.
 func (g *Gate) isOverloaded(now time.Time) bool {
-	if now.Before(g.until) {
-		return true
+	if !g.until.IsZero() && !now.Before(g.until) {
+		g.until, g.usage = time.Time{}, usage{}
 	}
-	g.until, g.rooms = time.Time{}, usage{}
-	return false
+	return !g.until.IsZero()
 }

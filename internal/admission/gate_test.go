@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"testing"
 	"time"
@@ -49,7 +50,7 @@ func (n *node) report() {
 
 func (n *node) write(room string) (pause time.Duration) {
 	if n.Alert() {
-		pause = n.Admit(n.now, room, !n.spareCPU)
+		pause = n.Admit(n.now, path.Dir(room), room, !n.spareCPU)
 	}
 	if pause == 0 {
 		n.queue = append(n.queue, n.now)
@@ -141,7 +142,7 @@ func TestGate_FinishesWhatItAdmitsInTime(t *testing.T) {
 				t.Errorf("starved: %v", test.spareCPU)
 			}
 			n.play(load{lasts: 16 * time.Second, arrive: 2, finish: capacity})
-			if n.Overloaded(n.now) || n.Alert() || len(n.rooms.writes) > 0 {
+			if n.Overloaded(n.now) || n.Alert() || n.usage.rooms > 0 {
 				t.Error("the overload has outlasted its cause")
 			}
 		})
@@ -185,6 +186,61 @@ func TestGate_KeepsItsBoundWhenMostRoomsAreQuiet(t *testing.T) {
 	}
 	if c.longestWait > 2*queueFor {
 		t.Errorf("after 30 s, a write waits for %v", c.longestWait)
+	}
+}
+
+// offer plays a number of ticks, in each of which the tenants write so often. Each has 300 rooms. It returns how many
+// writes of each were admitted.
+func (n *node) offer(ticks int, perTick ...int) (admitted []int) {
+	admitted = make([]int, len(perTick))
+	for range ticks {
+		for i := range slices.Max(perTick) {
+			for tenant, writes := range perTick {
+				if n.arrived++; i < writes && n.write(fmt.Sprint(tenant, "/", n.arrived%307)) == 0 {
+					admitted[tenant]++
+				}
+			}
+		}
+		n.play(load{lasts: tick, finish: capacity})
+	}
+	return admitted
+}
+
+// Each tenant gets what it asks for, or as much as any other.
+func TestGate_SharesItsRateAmongTenants(t *testing.T) {
+	const ticks = 3000
+	for name, test := range map[string]struct{ offered, want []int }{
+		"a flood":                    {[]int{100, 1}, []int{19, 1}},
+		"a flood and a smaller one":  {[]int{100, 12, 2}, []int{9, 9, 2}},
+		"quiet tenants that use 70%": {[]int{100, 2, 2, 2, 2, 2, 2, 2}, []int{6, 2, 2, 2, 2, 2, 2, 2}},
+		"equal floods":               {[]int{25, 25, 25, 25}, []int{5, 5, 5, 5}},
+	} {
+		for _, spareCPU := range []bool{false, true} {
+			n := newNode()
+			n.spareCPU = spareCPU
+			n.offer(ticks, test.offered...)
+			for i, got := range n.offer(ticks, test.offered...) {
+				want := test.want[i] * ticks
+				if got < want*9/10 || got > want*11/10 || test.want[i] == test.offered[i] && got != want {
+					t.Errorf("%s, spare CPU %t: tenant %d has made %d writes, want %d", name, spareCPU, i, got, want)
+				}
+			}
+			if waits := time.Duration(len(n.queue)/capacity) * tick; waits > 3*queueFor {
+				t.Errorf("%s: a write waits for %v", name, waits)
+			}
+		}
+	}
+}
+
+func TestGate_ATenantDoesNotWaitForTheRetriesOfAnother(t *testing.T) {
+	n := newNode()
+	n.offer(1000, 100)
+	var pause time.Duration
+	for pause == 0 {
+		pause = n.write("other/room")
+	}
+	if flood := n.write("0/0"); pause > 2*queueFor || flood < longestPause-queueFor {
+		t.Errorf("the flood is told to wait for %v, and the other tenant for %v", flood, pause)
 	}
 }
 

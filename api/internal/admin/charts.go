@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -86,20 +85,4 @@ func (s *Handlers) gatherCharts(ctx context.Context) (nodes []wire.NodeChart, mi
 	slices.SortFunc(nodes, func(a, b wire.NodeChart) int { return strings.Compare(a.Node, b.Node) })
 	slices.Sort(missing)
 	return nodes, missing
-}
-
-// LoadReport is what this node tells the others: a list of the three tallies, and then its chart. Earlier versions read
-// the list as tallies, and so ignore the chart.
-func (s *Handlers) LoadReport() []byte {
-	load := s.ownLoad()
-	return protocol.Marshal([]any{load[0], load[1], load[2], s.ownChart()})
-}
-
-// ChartIn returns the chart in the report of another node, nil if it has none.
-func ChartIn(report []byte) (chart *wire.NodeChart) {
-	var parts [len(metrics.Tallies{}) + 1]json.RawMessage
-	if json.Unmarshal(report, &parts) != nil || json.Unmarshal(parts[len(parts)-1], &chart) != nil {
-		return nil
-	}
-	return chart
 }

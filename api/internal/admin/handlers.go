@@ -64,7 +64,7 @@ func New(
 		problems: sharedProblems{turn: make(chan struct{}, 1)},
 	}
 	m.Registry.MustRegister(buildInfo(cfg.Version), shareCollector{node, svc.ChecksTokens()}, webhookCollector{node},
-		statusCollector{node}, lastingCollector{node}, svc.Grants.Gauge())
+		statusCollector{node}, lastingCollector{node}, tenantCollector{node, svc.Tenants}, svc.Grants.Gauge())
 	m.Chart.Add(metrics.NewReading(time.UnixMilli(cfg.Wall())))
 	node.ServeDebugReports(s.debugReport)
 	if node, ok := node.(loadExchange); ok {

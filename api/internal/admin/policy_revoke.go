@@ -18,7 +18,7 @@ import (
 // defaultRevocation is how long revoked tokens are refused. Only LiveKit's can be valid for longer.
 const defaultRevocation = 24 * 3_600_000
 
-// Revoke answers POST /v1/policy/revoke: the tokens of a user, or those that a key has signed, are refused unless they
+// Revoke answers POST /v1/policy/revoke: the tokens of a user, of a key, or of that key's user are refused unless they
 // are newer, and the connections of their peers are closed.
 func (s *Handlers) Revoke(c *gin.Context, in *web.Input) error {
 	o := in.Object()
@@ -27,8 +27,8 @@ func (s *Handlers) Revoke(c *gin.Context, in *web.Input) error {
 	if ms, ok := o.Number("for_ms", 1, protocol.MaxEntryTTL); ok {
 		x.For = ms
 	}
-	if x.Leaked = o.Flag("leaked"); x.Leaked && (x.Key == "" || o.Has("for_ms")) {
-		o.Refuse("leaked", "needs key, and no for_ms")
+	if x.Leaked = o.Flag("leaked"); x.Leaked && (x.User != "" || o.Has("for_ms")) {
+		o.Refuse("leaked", "needs key, and neither user nor for_ms")
 	}
 	force := o.Flag("force")
 	if force && x.Key == "" {
@@ -80,11 +80,11 @@ func (s *Handlers) requireKey(id string) error {
 		With("field", "key").With("reason", "unknown_key")
 }
 
-// revocation takes the user or the key that a revocation is about.
+// revocation takes the user and the key that a revocation is about.
 func revocation(o *protocol.Object) *fsm.Revoke {
 	x := &fsm.Revoke{User: o.Bounded("user", protocol.MaxKeyBytes), Key: o.Bounded("key", protocol.MaxKeyBytes)}
-	if (x.User == "") == (x.Key == "") {
-		o.Refuse("user", "send either user or key")
+	if x.User == "" && x.Key == "" {
+		o.Refuse("user", "send user, key or both")
 	}
 	return x
 }

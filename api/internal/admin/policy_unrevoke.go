@@ -11,8 +11,8 @@ import (
 	"conclave/fsm"
 )
 
-// Unrevoke answers POST /v1/policy/unrevoke: it ends the revocation of a user or a key. It also succeeds if there is
-// none, so that it can be repeated.
+// Unrevoke answers POST /v1/policy/unrevoke: it ends the revocation that has the same user and key. It also succeeds if
+// there is none, so that it can be repeated.
 func (s *Handlers) Unrevoke(c *gin.Context, in *web.Input) error {
 	o := in.Object()
 	x := revocation(o)

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 
@@ -12,6 +11,7 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/metrics"
 	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/api/internal/web"
 	"conclave/client/wire"
 )
@@ -25,7 +25,8 @@ type loadExchange interface {
 	LoadOfOthers(ctx context.Context) map[string][]byte
 }
 
-// GetTop answers GET /v1/cluster/top with the heaviest rooms, users and addresses of all nodes. It needs no leader.
+// GetTop answers GET /v1/cluster/top with the heaviest tenants, rooms, users and addresses of all nodes. It needs no
+// leader.
 func (s *Handlers) GetTop(c *gin.Context, in *web.Input) error {
 	figure := cmp.Or(in.Choice("sort", "writes", "bytes", "sockets"), "writes")
 	most, _ := in.Number("limit", 1, metrics.MaxTop)
@@ -36,8 +37,8 @@ func (s *Handlers) GetTop(c *gin.Context, in *web.Input) error {
 	sum, missing := s.ownLoad(), []string{}
 	if node, ok := s.node.(loadExchange); ok {
 		for member, report := range node.LoadOfOthers(c.Request.Context()) {
-			var theirs metrics.Tallies
-			if json.Unmarshal(report, &theirs) != nil {
+			theirs, err := LoadIn(report)
+			if err != nil {
 				missing = append(missing, member)
 				continue
 			}
@@ -47,7 +48,8 @@ func (s *Handlers) GetTop(c *gin.Context, in *web.Input) error {
 	slices.Sort(missing)
 	n := int(cmp.Or(most, defaultTop))
 	return web.Answer(c, http.StatusOK, s.node.View().Rev(), protocol.Marshal(wire.Top{
-		Rooms: sum[0].Heaviest(figure, n), Users: sum[1].Heaviest(figure, n), Addresses: sum[2].Heaviest(figure, n),
+		Tenants: sum[metrics.Tenants].Heaviest(figure, n), Rooms: sum[metrics.Rooms].Heaviest(figure, n),
+		Users: sum[metrics.Users].Heaviest(figure, n), Addresses: sum[metrics.Addresses].Heaviest(figure, n),
 		Missing: missing,
 	}))
 }
@@ -56,8 +58,8 @@ func (s *Handlers) GetTop(c *gin.Context, in *web.Input) error {
 func (s *Handlers) ownLoad() metrics.Tallies {
 	sum := s.metrics.Load.LastMinute(s.cfg.Clock())
 	for _, w := range s.hub.Watchers() {
-		user, from := w.Origin()
-		sum.Add(w.WatchedRoom(), user, from.String(), wire.Load{Sockets: 1})
+		by, from := w.Origin()
+		sum.Add(service.SourceOf(s.node.View(), w.WatchedRoom(), &by, from), wire.Load{Sockets: 1})
 	}
 	for _, names := range sum {
 		names.Trim("writes", "bytes", "sockets")

@@ -15,6 +15,10 @@ const (
 	countOverload   = "overload"
 	overloadMessage = "the node is overloaded with writes; repeat the request later"
 	countOutbox     = "outbox"
+	countPolicy     = "policy"
+
+	// TotalWrites is the name of a policy's limit on the writes to all its rooms.
+	TotalWrites = "total_writes_per_s"
 
 	// givingWay is how many refused sockets may read on in each round of Go's scheduler, for each processor.
 	givingWay = 4
@@ -56,6 +60,22 @@ func (s *Limits) RefuseForOutbox(cause error) *wire.Error {
 	s.metrics.Refused.WithLabelValues(countOutbox).Inc()
 	return wire.Errorf(wire.RateLimited, "%s: %v; repeat the request later", countOutbox, cause).
 		With("limit", countOutbox).With("retry_after_ms", protocol.RetryAfter)
+}
+
+// NoteRefusedByPolicy counts a refusal of OverPolicyRate.
+func (s *Limits) NoteRefusedByPolicy() { s.metrics.Refused.WithLabelValues(countPolicy).Inc() }
+
+// OverPolicyRate returns the error of a write above the rate of its tenant. byReserve says that perS is only the part
+// that the policy's reserve leaves.
+func OverPolicyRate(perS int64, pause time.Duration, byReserve bool) *wire.Error {
+	reserve := ""
+	if byReserve {
+		reserve = ", which reserves the rest for hosts"
+	}
+	ms := int((pause + time.Millisecond - 1) / time.Millisecond)
+	return wire.Errorf(wire.RateLimited, "%s: at most %d in all rooms under this room's policy%s; repeat the request in %d ms",
+		TotalWrites, perS, reserve, ms).
+		With("limit", TotalWrites).With("reason", countPolicy).With("max", perS).With("retry_after_ms", ms)
 }
 
 // AppendOverload appends the JSON of Overload, without allocating.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"conclave/api/internal/metrics"
 	"conclave/client/wire"
 )
 
@@ -81,7 +82,7 @@ func (r Remote) Reserve(ctx context.Context, bytes int) (done func(), _ *wire.Er
 	return func() { r.limits.Answers.Give(r.Addr, bytes) }, nil
 }
 
-// Wrote counts a write or a message of the client, whether a limit then refuses it or not.
-func (r Remote) Wrote(room, user string, bytes int) {
-	r.limits.metrics.Load.Wrote(r.limits.Meter.clock(), room, user, r.Addr, bytes)
+// NoteWrite counts a write or a message in the table of the heaviest callers.
+func (s *Limits) NoteWrite(from metrics.Source, bytes int) {
+	s.metrics.Load.Wrote(s.Meter.clock(), from, bytes)
 }

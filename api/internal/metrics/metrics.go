@@ -38,7 +38,7 @@ type Set struct {
 	costs         prometheus.Counter     // of applied commands
 	Evicted       *prometheus.CounterVec // connections, by the pool of the ledger
 
-	Load  LoadTable // the heaviest rooms, users and addresses
+	Load  LoadTable // the heaviest tenants, rooms, users and addresses
 	Chart chartLog
 }
 
@@ -96,7 +96,7 @@ func New(certificates map[string]func() time.Time) *Set {
 			"Requests refused by a rate limit. Limits of writes: peer, token, "+
 				"hello (of a connection). Limits of work: work (of a peer), token_work, address_work, room_work, "+
 				"node_work. Limit of reads: bytes_out (of an address). Writes that the node had no time for: overload. "+
-				"Ends of rooms that a webhook had no space for: outbox.", "kind"),
+				"Writes above a policy's total_writes_per_s: policy. Ends of rooms that a webhook had no space for: outbox.", "kind"),
 		batches: counter("conclave_batches_total",
 			"Batches of commands in the log: applied, or why they were not.", "status"),
 		commands: counter("conclave_commands_total",

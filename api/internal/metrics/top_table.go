@@ -32,17 +32,24 @@ var loadFigures = map[string]func(*wire.Load) int64{
 	"sockets": func(l *wire.Load) int64 { return l.Sockets },
 }
 
-// tally has loads by their names.
+// tally has loads by their ids.
 type tally map[string]*wire.Load
 
-func (t tally) add(name string, more wire.Load) {
-	if name == "" {
-		return
+// idOf tells apart the users of different signing keys.
+func idOf(l *wire.Load) string {
+	if l.Key == "" {
+		return l.Name
 	}
-	sum := t[name]
+	return l.Name + "\x00" + l.Key
+}
+
+func (t tally) add(name, key string, more wire.Load) {
+	more.Name, more.Key = name, key
+	id := idOf(&more)
+	sum := t[id]
 	if sum == nil {
-		sum = &wire.Load{Name: name}
-		t[name] = sum
+		sum = &wire.Load{Name: name, Key: key}
+		t[id] = sum
 	}
 	sum.Writes, sum.Bytes, sum.Sockets = sum.Writes+more.Writes, sum.Bytes+more.Bytes, sum.Sockets+more.Sockets
 }
@@ -54,7 +61,7 @@ func (t tally) Heaviest(figure string, n int) []wire.Load {
 		if order := cmp.Compare(of(b), of(a)); order != 0 {
 			return order
 		}
-		return cmp.Or(cmp.Compare(b.Sockets, a.Sockets), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(b.Sockets, a.Sockets), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Key, b.Key))
 	})
 	list := make([]wire.Load, min(n, len(all)))
 	for i := range list {
@@ -71,26 +78,45 @@ func (t tally) Trim(figures ...string) {
 	}
 	clear(t)
 	for i := range kept {
-		t[kept[i].Name] = &kept[i]
+		t[idOf(&kept[i])] = &kept[i]
 	}
 }
 
-// Tallies are those of rooms, users and addresses, in this order. Nodes send them to each other as JSON.
-type Tallies [3]tally
+// Source is where a write or a socket comes from.
+type Source struct {
+	Tenant    string // "" for the rooms without a policy
+	Room      string
+	User, Key string // "" without a token
+	Address   netip.Addr
+}
 
-func newTallies() Tallies { return Tallies{{}, {}, {}} }
+// The indexes of Tallies.
+const (
+	Rooms = iota
+	Users
+	Addresses
+	Tenants
+)
 
-func (ts Tallies) Add(room, user, address string, more wire.Load) {
-	for i, name := range [...]string{room, user, address} {
-		ts[i].add(name, more)
+// Tallies has one tally for each name of a Source. Nodes send them to each other as JSON.
+type Tallies [4]tally
+
+func newTallies() Tallies { return Tallies{{}, {}, {}, {}} }
+
+func (ts Tallies) Add(from Source, more wire.Load) {
+	ts[Tenants].add(from.Tenant, "", more)
+	ts[Rooms].add(from.Room, "", more)
+	ts[Addresses].add(from.Address.String(), "", more)
+	if from.User != "" {
+		ts[Users].add(from.User, from.Key, more)
 	}
 }
 
 func (ts Tallies) Merge(other Tallies) {
 	for i := range other {
-		for name, load := range other[i] {
+		for _, load := range other[i] {
 			if load != nil {
-				ts[i].add(name, *load)
+				ts[i].add(load.Name, load.Key, *load)
 			}
 		}
 	}
@@ -106,15 +132,15 @@ type LoadTable struct {
 }
 
 // Wrote counts a write at a time of a monotonic clock.
-func (t *LoadTable) Wrote(now time.Duration, room, user string, from netip.Addr, bytes int) {
-	number, address := now/loadSlot, from.String()
+func (t *LoadTable) Wrote(now time.Duration, from Source, bytes int) {
+	number := now / loadSlot
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	slot := &t.slots[number%loadSlots]
 	if slot.number != number || slot.tallies[0] == nil {
 		slot.number, slot.tallies = number, newTallies()
 	}
-	slot.tallies.Add(room, user, address, wire.Load{Writes: 1, Bytes: int64(bytes)})
+	slot.tallies.Add(from, wire.Load{Writes: 1, Bytes: int64(bytes)})
 	for _, names := range slot.tallies {
 		if len(names) >= maxTally {
 			names.Trim("writes", "bytes")

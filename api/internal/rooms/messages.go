@@ -53,7 +53,7 @@ func (s *Handlers) postEphemeral(c *gin.Context, in *web.Input, cmd *fsm.Command
 		}
 	}
 	if err == nil {
-		in.Remote.Wrote(cmd.Room, by.User, len(m.Data))
+		s.svc.NoteWrite(in.Remote, cmd.Room, &by, len(m.Data))
 		err = s.hub.SendEphemeral(v, session, by, m)
 	}
 	if err != nil {

@@ -41,7 +41,7 @@ func (s *Handlers) servePrefixEvents(c *gin.Context) error {
 	}
 	defer done()
 	req.By, req.Remote = who.OutsideRooms(in.Remote.Addr), in.Remote
-	e := &prefixEventStream{eventStream: s.newEventStream(c, rooms.prefix+"*", req.By.User, in.Remote.Addr)}
+	e := &prefixEventStream{eventStream: s.newEventStream(c, rooms.prefix+"*", req.By, in.Remote.Addr)}
 	if who.HasToken() {
 		_, _, e.expires = who.Describe()
 	}

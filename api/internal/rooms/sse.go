@@ -27,7 +27,7 @@ import (
 // goroutine is the handler's.
 type eventStream struct {
 	room    string
-	user    string
+	by      fsm.Caller
 	from    netip.Addr
 	pace    *protocol.Pace
 	stream  *watch.Stream
@@ -72,7 +72,7 @@ func (s *Handlers) ServeEvents(c *gin.Context) {
 		s.front.RefuseEvents(c, err)
 		return
 	}
-	e := s.newEventStream(c, room, by.User, in.Remote.Addr)
+	e := s.newEventStream(c, room, by, in.Remote.Addr)
 	from := s.limits.ClientAddress(c.Request)
 	if code, reason := s.hub.Add(e, from); code != 0 {
 		s.front.RefuseEvents(c, wire.Errorf(wire.Unavailable, "%s; use another one", reason))
@@ -92,9 +92,9 @@ func (s *Handlers) ServeEvents(c *gin.Context) {
 	}
 }
 
-func (s *Handlers) newEventStream(c *gin.Context, room, user string, from netip.Addr) *eventStream {
+func (s *Handlers) newEventStream(c *gin.Context, room string, by fsm.Caller, from netip.Addr) *eventStream {
 	return &eventStream{
-		user: user, from: from,
+		by: by, from: from,
 		room: room, pace: &s.hub.Pace, w: c.Writer, ctl: http.NewResponseController(c.Writer),
 		wakeups: make(chan struct{}, 1), stop: make(chan struct{}), lastWrite: time.Now().UnixMilli(),
 	}
@@ -373,4 +373,4 @@ func (e *eventStream) Kill() {
 }
 
 // Origin implements watcher.
-func (e *eventStream) Origin() (user string, from netip.Addr) { return e.user, e.from }
+func (e *eventStream) Origin() (by fsm.Caller, from netip.Addr) { return e.by, e.from }

@@ -39,6 +39,8 @@ type Ticket struct {
 	own     *fsm.Txn      // the part of its transaction in its own room; nil without one
 	others  []fsm.RoomTxn // the parts in other rooms
 	written []string      // those of these rooms that it may write
+
+	pending pendingWrite
 }
 
 // Admit checks a well-formed command of HTTP or of a socket before the log, in this order: overload, size,
@@ -58,9 +60,9 @@ func (s *Service) Admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket,
 func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket, error) {
 	size := c.Size()
 	written := c.Txn.OtherWrittenRooms()
-	a.From.Wrote(c.Room, c.Caller.User, size)
+	s.NoteWrite(a.From, c.Room, &c.Caller, size)
 	for _, room := range written {
-		a.From.Wrote(room, c.Caller.User, size)
+		s.NoteWrite(a.From, room, &c.Caller, size)
 	}
 	if size > fsm.MaxCommandBytes {
 		return Ticket{}, protocol.CheckSize(c)
@@ -81,7 +83,11 @@ func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket,
 			return Ticket{}, err
 		}
 	}
+	if bad := s.takeTenantRate(c, a, &t); bad != nil {
+		return Ticket{}, bad
+	}
 	if bad := s.charge(c, a, &t); bad != nil {
+		s.Tenants.settle(t.pending)
 		return Ticket{}, bad
 	}
 	return t, nil

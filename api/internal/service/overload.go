@@ -24,7 +24,7 @@ func (s *Service) PauseFor(room string) time.Duration {
 	if !s.gate.Alert() {
 		return 0
 	}
-	pause := s.gate.Admit(time.Now(), room, s.limits.Throttle.LacksTime())
+	pause := s.gate.Admit(time.Now(), s.node.View().TenantOf(room), room, s.limits.Throttle.LacksTime())
 	if pause > 0 {
 		s.limits.NoteRefusedWrite()
 	}

@@ -35,6 +35,7 @@ type Config struct {
 type Service struct {
 	Grants     *Grants
 	Recent     *recent.Records
+	Tenants    *Tenants
 	TokenQuota limit.Quota   // of the writes of one token's subject in a room
 	Closing    chan struct{} // closed when the server begins to close
 
@@ -52,11 +53,11 @@ type Service struct {
 	largestValue int // that any of the profiles allows
 }
 
-// New returns the service of a node. The caller must pass the node's publications to Grants.Observe and
-// Recent.Observe, and run Recent.Run.
+// New returns the service of a node. The caller must pass the node's publications to Grants.Observe,
+// Recent.Observe and Tenants.Observe, and run Recent.Run.
 func New(cfg Config, node Node, limits *limit.Limits) *Service {
 	return &Service{
-		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall),
+		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall), Tenants: newTenants(cfg.NodeID),
 		TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
 		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
 		largestValue: largestValue(cfg.Profiles),

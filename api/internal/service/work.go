@@ -127,6 +127,7 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 		s.backlog.give(backlogKey{payer.Token.Key, t.bulk}, charged)
 	}
 	s.trackPending(c, &t, -1)
+	s.Tenants.settle(t.pending)
 	if charged == 0 || r == nil || r.Cost == 0 {
 		return
 	}

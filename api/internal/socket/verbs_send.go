@@ -172,7 +172,7 @@ func (k *Socket) sendEphemeral(r *request, v *fsm.View, session *fsm.Session, m 
 }
 
 func (k *Socket) deliver(r *request, v *fsm.View, session *fsm.Session, m *fsm.Message) {
-	k.remote.Wrote(k.room, k.caller.User, len(m.Data))
+	k.handler.svc.NoteWrite(k.remote, k.room, &k.caller, len(m.Data))
 	if err := k.handler.hub.SendEphemeral(v, session, k.caller, m); err != nil {
 		k.refuse(r, k.clientError(r, err))
 		return

@@ -110,12 +110,12 @@ func (k *Socket) Tick(t watch.TickInfo) {
 	}
 }
 
-// Origin returns who is on the socket. The user is "" before the hello.
-func (k *Socket) Origin() (user string, from netip.Addr) {
+// Origin returns who is on the socket. The caller is empty before the hello.
+func (k *Socket) Origin() (by fsm.Caller, from netip.Addr) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.joined {
-		user = k.caller.User
+		by = k.caller
 	}
-	return user, k.remote.Addr
+	return by, k.remote.Addr
 }

@@ -65,13 +65,13 @@ type Hub struct {
 
 // Watcher is a socket or an event stream. Its methods must not block.
 type Watcher interface {
-	Wake(list []RoomChange)                 // its room has changed; nil: in an unknown way
-	Offer(b *cluster.Burst, m *metrics.Set) // its room has ephemeral messages
-	Tick(t TickInfo)                        // comes about ten times per Pace.Ping
-	Drain()                                 // the node closes: end after what is queued
-	Kill()                                  // end now
-	WatchedRoom() string                    // its room
-	Origin() (user string, from netip.Addr) // for the list of the heaviest callers
+	Wake(list []RoomChange)                   // its room has changed; nil: in an unknown way
+	Offer(b *cluster.Burst, m *metrics.Set)   // its room has ephemeral messages
+	Tick(t TickInfo)                          // comes about ten times per Pace.Ping
+	Drain()                                   // the node closes: end after what is queued
+	Kill()                                    // end now
+	WatchedRoom() string                      // its room
+	Origin() (by fsm.Caller, from netip.Addr) // for the list of the heaviest callers
 }
 
 // RoomChange is how a publication changed a room.

@@ -250,8 +250,8 @@ func policyCommands(t *testing.T, n *testNode, keys string) {
 		{"", "unrevoke --user ada --json", cli.ExitDone, `"lifted":true`},
 		{"", "unrevoke --user ada", cli.ExitDone, "was not revoked"},
 		{"", "revocations --json", cli.ExitDone, `{"revocations":[]}`},
-		{"", "unrevoke", cli.ExitUsage, "either --user or --key"},
-		{"", "revoke", cli.ExitUsage, "either --user or --key"},
+		{"", "unrevoke", cli.ExitUsage, "--user, --key or both"},
+		{"", "revoke", cli.ExitUsage, "--user, --key or both"},
 		{"", "revoke --user mallory --for 1h", cli.ExitDone, "revoked  mallory"},
 	} {
 		if code, out := policy(c.stdin, strings.Fields(c.args)...); code != c.code || !strings.Contains(out, c.want) {

@@ -164,6 +164,11 @@ func TestDeploy_the_names_of_metrics(t *testing.T) {
 	if _, errs, code := c.conclave(c.urls(0), "webhook", "set", hook); code != 0 {
 		t.Fatal(errs)
 	}
+	policy := filepath.Join(dir, "tenant.yaml")
+	saveFile(t, policy, "{limits: {rooms: 40}, roles: {host: {all: true}}}")
+	if _, errs, code := c.conclave(c.urls(0), "policy", "set", policy); code != 0 {
+		t.Fatal(errs)
+	}
 	answer, err := http.Get(n.url() + "/metrics")
 	if err != nil {
 		t.Fatal(err)

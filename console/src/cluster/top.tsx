@@ -1,7 +1,7 @@
 import { useState } from 'react'
 import { useRead, withQuery } from '../api.js'
 import { bytes, count } from '../format.js'
-import { Revoke } from '../policies/revocations.js'
+import { Revoke, userOfKey } from '../policies/revocations.js'
 import { link } from '../route.js'
 import type { Load, Top } from '../shapes.js'
 import { ActButton } from '../ui/acts.js'
@@ -10,6 +10,7 @@ import { CutName, printable } from '../ui/text.js'
 
 const figures = { writes: 'Writes', bytes: 'Bytes', sockets: 'Sockets' }
 type Figure = keyof typeof figures
+type Kind = 'Tenant' | 'Room' | 'User' | 'Address'
 
 /** What `conclave top` shows. Every node works for the answer, so it is asked for only while this is unfolded. */
 export function Heaviest() {
@@ -30,6 +31,7 @@ export function Heaviest() {
       <ReadFailure error={error} />
       {open && data && (
         <div className="loads">
+          <Loads kind="Tenant" loads={data.tenants} sort={sort} />
           <Loads kind="Room" loads={data.rooms} sort={sort} />
           <Loads kind="User" loads={data.users} sort={sort} />
           <Loads kind="Address" loads={data.addresses} sort={sort} />
@@ -39,7 +41,7 @@ export function Heaviest() {
   )
 }
 
-function Loads({ kind, loads, sort }: { kind: 'Room' | 'User' | 'Address'; loads: Load[]; sort: Figure }) {
+function Loads({ kind, loads, sort }: { kind: Kind; loads: Load[]; sort: Figure }) {
   return (
     <table>
       <thead>
@@ -56,20 +58,18 @@ function Loads({ kind, loads, sort }: { kind: 'Room' | 'User' | 'Address'; loads
             </td>
           </tr>
         )}
-        {loads.map(({ name, [sort]: figure }) => (
-          <tr key={name}>
+        {loads.map(({ name, key, [sort]: figure }) => (
+          <tr key={JSON.stringify([name, key])}>
             <td>
-              {kind === 'Room' ? (
-                <a href={link('rooms', name)} aria-label={printable(name)}>
-                  <CutName>{name}</CutName>
-                </a>
-              ) : (
-                <CutName>{name}</CutName>
-              )}
+              <Name kind={kind} name={name} ofKey={key} />
             </td>
             <td>
               {kind === 'User' && (
-                <ActButton on={name} kind="danger" opens={<Revoke what="user" name={name} />}>
+                <ActButton
+                  on={userOfKey(name, key)}
+                  kind="danger"
+                  opens={<Revoke what="user" name={name} ofKey={key} />}
+                >
                   Revoke
                 </ActButton>
               )}{' '}
@@ -79,5 +79,18 @@ function Loads({ kind, loads, sort }: { kind: 'Room' | 'User' | 'Address'; loads
         ))}
       </tbody>
     </table>
+  )
+}
+
+function Name({ kind, name, ofKey }: { kind: Kind; name: string; ofKey?: string }) {
+  if (!name) return <span className="soft">Rooms without a policy</span>
+  if (kind === 'User' || kind === 'Address') return <CutName>{userOfKey(name, ofKey)}</CutName>
+  return (
+    <a
+      href={kind === 'Room' ? link('rooms', name) : link('policies', '', { rooms: name })}
+      aria-label={printable(name)}
+    >
+      <CutName>{name}</CutName>
+    </a>
   )
 }

@@ -15,19 +15,25 @@ const useRevocations = (every: number) => useRead<{ revocations: Revocation[] }>
 
 const connectedIn = ({ sessions }: Sessions): string[] => sessions.filter(s => s.present).map(s => s.room)
 
-export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
+/** Names a user with its signing key, if there is one. */
+export const userOfKey = (user: string, key?: string): string => (key ? `${user} (key ${key})` : user)
+
+export function Revoke(first: { what?: 'user' | 'key'; name?: string; ofKey?: string }) {
   const [what, setWhat] = useState<string>(first.what ?? 'user')
   const [typed, setTyped] = useState(first.name ?? '')
   const name = typedName(typed, first.name)
+  const [typedKey, setTypedKey] = useState(first.ofKey ?? '')
+  const key = (what === 'user' && typedName(typedKey, first.ofKey)) || undefined
+  const whose = userOfKey(name, key)
   const run = async (field: (name: string) => string) => {
-    const body = { [what]: name, for_ms: Number(field('hours')) * 3_600_000, force: !!field('force') || undefined }
+    const body = { key, [what]: name, for_ms: Number(field('hours')) * 3_600_000, force: !!field('force') || undefined }
     const { until, leaked } = await act<Pick<Revocation, 'until' | 'leaked'>>('POST', '/v1/policy/revoke', { body })
     const end = leaked ? ' for good' : until ? ` until ${moment(until)}` : ''
-    return `The tokens of ${printable(name)} are revoked${end}.`
+    return `The tokens of ${printable(whose)} are revoked${end}.`
   }
-  const title = <>Revoke the tokens of {name ? <Text>{name}</Text> : `a ${what}`}?</>
+  const title = <>Revoke the tokens of {name ? <Text>{whose}</Text> : `a ${what}`}?</>
   return (
-    <Ask title={title} confirm="Revoke" danger disabled={!name} basis={`${what} ${name}`} run={run}>
+    <Ask title={title} confirm="Revoke" danger disabled={!name} basis={`${what} ${whose}`} run={run}>
       <p>
         They are refused in all rooms, and their connections are closed. Tokens that are issued later are accepted,
         except a user's LiveKit tokens: those are refused until the time is over or you undo the revocation. This may
@@ -48,8 +54,13 @@ export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
           </select>
         </Field>
       </div>
-      <div role="status">{what === 'user' && name && <Whereabouts user={name} />}</div>
-      {what === 'key' && <Check name="force">Force: revoke it even if it has left the node's keys file</Check>}
+      {what === 'user' && (
+        <Field label="Only with this signing key" hint="Leave it empty to revoke the users with this id of all keys.">
+          <input dir="auto" value={typedKey} onChange={event => setTypedKey(event.target.value)} {...verbatim} />
+        </Field>
+      )}
+      <div role="status">{what === 'user' && name && <Whereabouts user={name} ofKey={key} />}</div>
+      {(what === 'key' || key) && <Check name="force">Force: accept a key that has left the node's keys file</Check>}
       <Field
         label="For how many hours"
         hint="Only LiveKit's tokens can be valid for longer than 24. A longer revocation that is in force stays."
@@ -65,12 +76,12 @@ const namedRooms = 3
 const notListed = 'Observers and callers over HTTP are not listed, but are revoked too.'
 
 /** Any text can be revoked, so this shows where it is the id of a peer. The nodes keep no list of other callers. */
-function Whereabouts({ user }: { user: string }) {
+function Whereabouts({ user, ofKey }: { user: string; ofKey?: string }) {
   const { data, error } = useRead<Sessions>(useSettled(user, 200) === user ? sessionsOf(user) : null, 3000)
   const revoked = useRevocations(3000)
   if (!data || !revoked.data) return <ReadFailure error={error ?? revoked.error} />
   const rooms = connectedIn(data)
-  const until = revoked.data.revocations.find(revocation => revocation.user === user)?.until
+  const until = revoked.data.revocations.find(r => r.user === user && (!r.key || r.key === ofKey))?.until
   const more = rooms.length - namedRooms
   const where = (
     <>
@@ -112,14 +123,14 @@ function Whereabouts({ user }: { user: string }) {
   }
   return (
     <p className="note good">
-      <Text>{user}</Text> is in {where}.
+      <Text>{user}</Text> is in {where}.{ofKey && ' This list covers all keys.'}
     </p>
   )
 }
 
-const nameOf = ({ user, key }: Revocation): string => user ?? key ?? ''
+const nameOf = ({ user, key }: Revocation): string => (user ? userOfKey(user, key) : (key ?? ''))
 
-const keyOf = (revocation: Revocation): string => `${revocation.user ? 'user' : 'key'}/${nameOf(revocation)}`
+const keyOf = ({ user, key }: Revocation): string => JSON.stringify([user, key])
 
 /** The revocations that are in force. */
 export function Revocations() {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -16,6 +17,12 @@ import (
 // topRefresh is how often top asks again on a terminal.
 const topRefresh = 2 * time.Second
 
+// What an operator can do about the heaviest.
+const (
+	slowTenant = "To slow a tenant down, add to its policy: limits: {total_writes_per_s: N}"
+	stopUser   = "To stop a user: conclave policy revoke --user USER --key KEY"
+)
+
 // newTop makes `conclave top`.
 func newTop() *cobra.Command {
 	var (
@@ -26,12 +33,13 @@ func newTop() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show the rooms, users and addresses that cause the most load",
-		Long: `Show the rooms, users and addresses with the most writes and bytes in the last minute,
-and their open sockets, summed over all nodes. Messages and refused writes count too.
-On a terminal the tables refresh until Ctrl-C.
+		Short: "Show the tenants, rooms, users and addresses that cause the most load",
+		Long: `Show the tenants, rooms, users and addresses with the most writes and bytes in the last
+minute, and their open sockets, summed over all nodes. A tenant is the rooms under one
+policy. Messages and writes that a limit refuses count too. On a terminal the tables
+refresh until Ctrl-C.
 
-To stop a user: conclave policy revoke --user USER`,
+` + slowTenant + "\n" + stopUser,
 		Args: cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
 			if err := checkOrder(order, "writes", "bytes", "sockets"); err != nil {
@@ -75,18 +83,23 @@ func checkOrder(order string, orders ...string) error {
 }
 
 func printTop(w io.Writer, top *wire.Top) {
-	table := func(of string, loads []wire.Load) {
-		cli.Row(w, "WRITES/MIN", "BYTES/MIN", "SOCKETS", of)
+	table := func(loads []wire.Load, names func(wire.Load) []any, headings ...any) {
+		cli.Row(w, append([]any{"WRITES/MIN", "BYTES/MIN", "SOCKETS"}, headings...)...)
 		for _, l := range loads {
-			cli.Row(w, l.Writes, l.Bytes, l.Sockets, l.Name)
+			cli.Row(w, append([]any{l.Writes, l.Bytes, l.Sockets}, names(l)...)...)
 		}
 		cli.Row(w)
 	}
-	table("ROOM", top.Rooms)
-	table("ADDRESS", top.Addresses)
+	name := func(l wire.Load) []any { return []any{cmp.Or(l.Name, "(no policy)")} }
+	table(top.Tenants, name, "TENANT")
+	table(top.Rooms, name, "ROOM")
+	table(top.Addresses, name, "ADDRESS")
 	if len(top.Users) > 0 { // there are none without tokens
-		table("USER", top.Users)
-		cli.PrintLine(w, "To stop a user: conclave policy revoke --user USER")
+		table(top.Users, func(l wire.Load) []any { return []any{l.Name, cli.Cell(l.Key)} }, "USER", "KEY")
+	}
+	cli.PrintLine(w, slowTenant)
+	if len(top.Users) > 0 {
+		cli.PrintLine(w, stopUser)
 	}
 	if len(top.Missing) > 0 {
 		cli.PrintLine(w, "No figures from %s: see conclave cluster status", strings.Join(top.Missing, ", "))

@@ -1,0 +1,134 @@
+package stack
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"conclave/api"
+	"conclave/client"
+	"conclave/cluster/sim"
+	"conclave/internal/memnet"
+	"conclave/internal/tier"
+)
+
+const (
+	capacity  = 1000 // commands a second
+	floodPerS = 5 * capacity
+	quietPerS = 20
+	anyPolicy = `{"roles":{"host":{"all":true}}}`
+)
+
+// startWithCapacity starts nodes that apply so many commands a second, and that are asked by one address only.
+func startWithCapacity(t *testing.T) *Stack {
+	s := Start(t, Options{
+		Sim: sim.Options{Sync: time.Millisecond}, CommandCost: time.Second / capacity,
+		API: api.Config{AddressShare: 100},
+	})
+	time.Sleep(3 * time.Second) // the backlog after an election starts no overload
+	return s
+}
+
+// flood describes one tenant that offers five times the capacity, beside quiet ones.
+type flood struct {
+	transport    string
+	rooms, quiet int
+	lasts        time.Duration
+}
+
+// writers returns enough writers that none exceeds its own rate limit.
+func (f flood) writers(s *Stack) []writer {
+	writers := make([]writer, max(f.rooms, 150))
+	for i := range writers {
+		writers[i] = transports[f.transport](s, i%3, fmt.Sprint("flood-", i%f.rooms), "")
+	}
+	return writers
+}
+
+func (f flood) test(t *testing.T) {
+	s := startWithCapacity(t)
+	s.setPolicy(t, "flood-*", anyPolicy)
+	writers, quiet := f.writers(s), make([]*offered, f.quiet)
+	var writing sync.WaitGroup
+	for i := range quiet {
+		room := fmt.Sprint("quiet-", i)
+		s.setPolicy(t, room, anyPolicy)
+		w := transports[f.transport](s, i%3, room, "")
+		writing.Go(func() { quiet[i] = offer([]writer{w}, quietPerS, f.lasts+2*time.Second) })
+	}
+	time.Sleep(time.Second)
+	began := time.Now()
+	flood := offer(writers, floodPerS, f.lasts)
+	writing.Wait()
+
+	t.Logf("the flood: %v; the slowest quiet tenant: %v", flood, slices.MaxFunc(quiet, func(a, b *offered) int {
+		return cmp.Compare(a.longestWait, b.longestWait)
+	}))
+	applied := flood.appliedIn(began, f.lasts)
+	for i, q := range quiet {
+		applied += q.appliedIn(began, f.lasts)
+		if len(q.refused) > 0 || q.longestWait > flood.longestWait {
+			t.Errorf("quiet tenant %d: %v", i, q)
+		}
+	}
+	if len(flood.refused) != 1 || flood.refused["overload"] == 0 {
+		t.Errorf("want only refusals for overload; the last is %v", flood.lastRefusal)
+	}
+	if want := capacity * int(f.lasts/time.Second) * 8 / 10; applied < want {
+		t.Errorf("the cluster has applied %d writes, want at least %d", applied, want)
+	}
+}
+
+func TestG12_AFloodCostsAnotherTenantNoWrite(t *testing.T) {
+	tier.Long(t)
+	memnet.Bubble(t, flood{transport: "sockets", rooms: 300, quiet: 10, lasts: 4 * time.Second}.test)
+}
+
+func TestG12_NoKindOfFloodCostsAnotherTenantAWrite_NoRace(t *testing.T) {
+	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.NoRace(t)
+	for transport := range transports {
+		for _, rooms := range []int{10, 300, 10_000} {
+			for _, quiet := range []int{1, 10} {
+				f := flood{transport, rooms, quiet, 6 * time.Second}
+				memnet.Run(t, fmt.Sprintf("%s/rooms=%d/quiet=%d", transport, rooms, quiet), f.test)
+			}
+		}
+	}
+}
+
+// The people here belong to the flood's own tenant, so only the gate's exemptions protect them.
+func TestG12_AnOverloadCostsNoPeerAndNoLock(t *testing.T) {
+	tier.Long(t)
+	memnet.Bubble(t, func(t *testing.T) {
+		s := startWithCapacity(t)
+		writers := flood{transport: "sockets", rooms: 10}.writers(s)
+		room, err := s.Dial().Join(t.Context(), "flood-0", client.JoinOptions{})
+		must(t, err)
+		peer := room.Peer()
+		overSocket, err := room.Lock(t.Context(), "socket", client.TTL(3*time.Second))
+		must(t, err)
+		overHTTP, err := httpTo(t, s.Config()).Lock(t.Context(), "flood-0", "http", client.TTL(3*time.Second))
+		must(t, err)
+
+		var flooding sync.WaitGroup
+		var flood *offered
+		flooding.Go(func() { flood = offer(writers, 2*capacity, 8*time.Second) })
+		time.Sleep(6 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		for _, lock := range []*client.Lock{overSocket, overHTTP} {
+			must(t, lock.Err())
+			must(t, lock.Unlock(ctx))
+		}
+		flooding.Wait()
+		if flood.refused["overload"] == 0 || room.Peer() != peer {
+			t.Errorf("the flood: %v; the peer %s is now %s", flood, peer, room.Peer())
+		}
+	})
+}
