@@ -40,6 +40,15 @@ func (r *Rights) memberKeys() (keys [2]*access.MemberKey) {
 // NeedsMembership reports whether the rights depend on a member key.
 func (r *Rights) NeedsMembership() bool { return r.memberKeys() != [2]*access.MemberKey{} }
 
+// locksTheList reports whether a member asks for the lock of a member key. No policy allows that, because its holder
+// could not be removed.
+func (r *Rights) locksTheList(do access.Action, store, key string) bool {
+	return do == access.Lock && r.NeedsMembership() && slices.ContainsFunc(r.policy.MemberKeys(), func(k access.MemberKey) bool {
+		_, listsUser := k.User(store, key)
+		return listsUser
+	})
+}
+
 // NeedsOnlyKeysOf reports whether the member keys of the caller's other rights include all that these need.
 func (r *Rights) NeedsOnlyKeysOf(other *Rights) bool {
 	if r.isSameRole(other) {

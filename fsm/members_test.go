@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"conclave/access"
@@ -197,4 +198,30 @@ func BenchmarkMembers_RemoveAll(b *testing.B) {
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*n), "ns/member")
 		})
 	}
+}
+
+// Nobody can delete or create a locked key, so such a lock would prevent a removal or an addition.
+func TestG13_AMemberCannotLockTheList(t *testing.T) {
+	w := privateRoom(t, "ada", "bob")
+	acquire := func(by Caller, store, key string) *Refusal {
+		return w.one(Command{Kind: CommandAcquire, Room: "a", Caller: by, Acquire: &Acquire{Store: store, Key: key}}).Refusal
+	}
+	ada := w.joinedAs("a", "ada", "user")
+	for _, k := range [][2]string{{DefaultStore, "member/ada"}, {DefaultStore, "member/eve"}, {"staff", "eve"}} {
+		if no := acquire(ada, k[0], k[1]); no == nil || no.Code != CodeForbidden {
+			t.Errorf("the lock of %v: got %+v", k, no)
+		}
+		v := w.s.Publish()
+		_, no := v.Why("a", &ada, access.Lock, k[0], k[1])
+		if why := v.WhyNot("a", &ada, access.Lock, k[0], k[1]); no == nil || !strings.Contains(why, "member key") {
+			t.Errorf("a test of the policy for %v: got %+v and %q", k, no, why)
+		}
+	}
+	if no := acquire(ada, DefaultStore, "member/ada/notes"); no != nil {
+		t.Errorf("the lock of another key: %+v", no)
+	}
+	if no := acquire(w.joinedAs("a", "eve", "host"), DefaultStore, "member/bob"); no != nil {
+		t.Errorf("the lock of a role without member: %+v", no)
+	}
+	w.must(unlist("ada"))
 }

@@ -20,7 +20,7 @@ type Rights struct {
 
 // May reports whether the caller may do something. The arguments are those of access.Policy.May.
 func (r *Rights) May(do access.Action, store, name string, state access.State) bool {
-	return !r.bound || r.policy.May(r.Who, do, store, name, state)
+	return !r.bound || r.policy.May(r.Who, do, store, name, state) && !r.locksTheList(do, store, name)
 }
 
 // MayAll is May for all keys of a store that begin with prefix, whether they exist or not.
@@ -89,7 +89,7 @@ func (v *View) Why(room string, by *Caller, do access.Action, store, name string
 	if now := v.s.asOf(v.Session(room)); !ok && do == access.Claim && r.May(access.Delete, store, name, now) {
 		line, ok = r.policy.Why(r.Who, access.Create, store, name, now) // these two rights allow more than a claim
 	}
-	if !ok {
+	if !ok || r.locksTheList(do, store, name) {
 		return "", Forbidden(do, store, name)
 	}
 	if no := r.mayStartByJoining(); no != nil && do == access.Join && v.Session(room) == nil {

@@ -20,6 +20,9 @@ func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name str
 	if do == access.Join && v.Session(room) == nil && r.mayStartByJoining() != nil {
 		return r.whyNoStart()
 	}
+	if r.locksTheList(do, store, name) {
+		return "a role with member cannot lock a member key, because that would prevent a removal"
+	}
 	if !r.policy.Has(r.Who.Role) {
 		return fmt.Sprintf("the policy of this room has no role %q", r.Who.Role)
 	}
