@@ -43,6 +43,7 @@ func (t *tenure) listen(ctx context.Context, topic, after string, yield func(Eve
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
 	stream := t.h.Watch(t.room, KeptMessages(topic))
+	stream.probes = true
 	defer stream.Close()
 	outages := newOutageLog(ctx, func(err error) { t.log.Warn("cannot listen, and keeps trying", "err", err) })
 	defer outages.stop()

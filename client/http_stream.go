@@ -36,6 +36,9 @@ type Stream struct {
 	query   string
 	filters []Filter // if there are several: the server is asked for everything
 	refused error    // what is wrong with the filters
+	// probes makes the stream leave a silent server before streamSilence is over. That costs the client a probe every
+	// 5 s, also between two calls of Next, so only loops that close their stream set it.
+	probes bool
 
 	server uint32          // of the latest request
 	body   io.ReadCloser   // of the running request, nil between two
@@ -250,9 +253,13 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 		context.AfterFunc(own, func() { unregister() })
 	}
 	quiet := time.AfterFunc(attemptLimit, func() { end(errSilentStream) })
-	responded := s.h.leaveIfSilent(own, s.server, func() { end(errSilentServer) })
+	stopProbes := s.h.leaveIfSilent(own, s.server, func() { end(errSilentServer) })
 	resp, err := s.h.send(own, c, base, token)
-	responded()
+	if s.probes {
+		context.AfterFunc(own, stopProbes)
+	} else {
+		stopProbes()
+	}
 	if err != nil {
 		err = cmp.Or(context.Cause(own), err) // HTTP/2 does not report the cause
 		quiet.Stop()

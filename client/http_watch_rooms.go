@@ -87,7 +87,7 @@ func (h *HTTP) watchRooms(
 	return func(yield func(RoomUpdate, error) bool) {
 		s := h.Watch("", filters...)
 		defer s.Close()
-		s.path, s.refused = "/v1/events", errors.Join(bad, s.refused)
+		s.path, s.refused, s.probes = "/v1/events", errors.Join(bad, s.refused), true
 		s.query = strings.TrimSuffix("prefix="+url.QueryEscape(prefix)+"&"+s.query, "&")
 		w := &roomsWatch{stream: s, sessions: map[string]string{}}
 		read := outages.around(w.read)

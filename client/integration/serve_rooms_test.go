@@ -2,10 +2,12 @@ package integration
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -232,6 +234,66 @@ func TestServeRooms_when_makes_no_room_persistent(t *testing.T) {
 		<-started
 		if info, err := h.Room(t.Context(), "calls/1"); err != nil || info.Lasting {
 			t.Errorf("got %+v, %v", info, err)
+		}
+	})
+}
+
+// An idle replica has no renewals that would notice the silence.
+func TestServeRooms_leaves_a_silent_node(t *testing.T) {
+	for _, listens := range []bool{false, true} {
+		memnet.Run(t, fmt.Sprint("listens=", listens), func(t *testing.T) {
+			servers := startServers(t)
+			cfg := servers.Config()
+			cfg.Servers = cfg.Servers[1:]
+			h, reacted := httpWith(t, cfg), make(chan string, 2)
+			serveUntilEnd(t, servers.Config(), func(ctx context.Context, room string, held *client.Fenced) error {
+				reacted <- room
+				for _, err := range held.Listen(ctx, "question", "") {
+					if err != nil {
+						return err
+					}
+					reacted <- "question"
+				}
+				return nil
+			}, client.ServeOptions{Capacity: 1})
+			if listens {
+				openCall(t, h, 1)
+				<-reacted
+			}
+			time.Sleep(time.Minute)
+			servers.Port(0).Hold(true)
+			defer servers.Port(0).Hold(false)
+			begun, want := time.Now(), "question"
+			if !listens {
+				want = "calls/1"
+				openCall(t, h, 1)
+			} else if _, err := h.Send(t.Context(), "calls/1", "question", 1); err != nil {
+				t.Fatal(err)
+			}
+			if got, took := <-reacted, time.Since(begun); got != want || took > 7*time.Second {
+				t.Errorf("got %s after %v, want %s", got, took, want)
+			}
+		})
+	}
+}
+
+func TestServeRooms_logs_once_that_a_certificate_is_not_trusted(t *testing.T) {
+	selfSigned := httptest.NewTLSServer(nil)
+	selfSigned.Close()
+	memnet.Bubble(t, func(t *testing.T) {
+		cfg := client.Config{Servers: []string{"https://example.com"}}
+		cfg.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			ours, theirs := net.Pipe()
+			go func() {
+				defer theirs.Close()
+				_ = tls.Server(theirs, selfSigned.TLS).HandshakeContext(t.Context()) // the client breaks it off
+			}()
+			return ours, nil
+		}
+		log := serveUntilEnd(t, cfg, waitForStop, client.ServeOptions{Capacity: 1})
+		time.Sleep(time.Minute)
+		if lines, causes := log.count("\n"), log.count("unknown authority"); lines != 1 || causes != 1 {
+			t.Errorf("got %d lines, %d of them with the cause, want one", lines, causes)
 		}
 	})
 }

@@ -166,6 +166,20 @@ async def test_a_watch_logs_a_silent_node_even_if_it_then_resumes_at_once(node, 
     assert "has sent nothing for 1 s" in caplog.records[0].getMessage()
 
 
+async def test_a_watch_leaves_a_node_that_has_fallen_silent(node, name, caplog):
+    async with (
+        Proxy(node.ports[0]) as proxy,
+        conclave.AsyncClient([proxy.url, f"http://127.0.0.1:{node.ports[0]}"], timeout=PATIENCE) as client,
+        contextlib.aclosing(client.watch_rooms(f"{name}/")) as updates,
+    ):
+        client._transport._server = proxy.url
+        assert (await anext(updates)).type == "synced"
+        proxy.lose = "responses"
+        node.client.room(f"{name}/later").open()
+        assert (await anext(updates)).room == f"{name}/later"
+    assert f"{proxy.url} has fallen silent" in caplog.records[0].getMessage()
+
+
 def test_each_gap_is_an_update():
     frames = [
         {"live": {}, "more": False, "missed": True},

@@ -56,7 +56,7 @@ export class Transport {
   readonly servers: string[]
   /** The index of the node in use. It moves on when that node fails. */
   current: number
-  private readonly liveness: Liveness
+  readonly liveness: Liveness
   readonly queues?: Queues
   private readonly ordering?: Ordering
   readonly repeats = new Repeats()

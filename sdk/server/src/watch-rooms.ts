@@ -127,7 +127,7 @@ export class EventWatch<F extends { events?: unknown }, Update> {
     const age = stopwatch()
     let wasRefused = false
     for (let node = Math.floor(Math.random() * servers.length); ; node = (node + 1) % servers.length) {
-      const error = yield* this.follow(servers[node]!)
+      const error = yield* this.follow(node)
       this.signal.throwIfAborted()
       // The token may have expired on its way, so the token function gets a second chance.
       const mayBeStale: boolean = error.code === 'unauthenticated' && !(wasRefused && this.failures > 0)
@@ -159,7 +159,8 @@ export class EventWatch<F extends { events?: unknown }, Update> {
   }
 
   /** Yields the updates of one connection, and returns why it has ended. */
-  private async *follow(server: string): AsyncGenerator<Update, ConclaveError, undefined> {
+  private async *follow(node: number): AsyncGenerator<Update, ConclaveError, undefined> {
+    const server = this.transport.servers[node]!
     const headers = await this.headers()
     if (headers instanceof ConclaveError) return headers
     const send = senderFor(this.transport.options.fetch, server)
@@ -167,11 +168,12 @@ export class EventWatch<F extends { events?: unknown }, Update> {
     const hangUp = () => attempt.abort()
     this.signal.addEventListener('abort', hangUp)
     let timer = setTimeout(hangUp, responseTimeout)
-    let isSilent = false
-    const giveUp = () => {
-      isSilent = true
+    let silence: Silence | undefined
+    const giveUp = (why: string) => {
+      silence = new Silence('unavailable', `${server} ${why}`, 'safe')
       hangUp()
     }
+    const stopProbes = this.transport.liveness.watch(node, () => giveUp('has fallen silent'))
     try {
       const response = await attempt.response
       if (!isEventStream(response.headers?.get('Content-Type'))) {
@@ -196,19 +198,18 @@ export class EventWatch<F extends { events?: unknown }, Update> {
             yield update
           }
         }
-        timer = setTimeout(giveUp, longestSilence)
+        timer = setTimeout(() => giveUp(`has sent nothing for ${longestSilence / 1000} s`), longestSilence)
       }
       return new ConclaveError('unavailable', `${server} has ended the stream`, 'safe')
     } catch (error) {
-      if (isSilent) {
-        return new Silence('unavailable', `${server} has sent nothing for ${longestSilence / 1000} s`, 'safe')
-      }
+      if (silence) return silence
       if (error instanceof SyntaxError && ++this.unreadable >= mostUnreadable) {
         return new ConclaveError('internal', `the stream from ${server} is garbled: ${error}`, 'never')
       }
       return new ConclaveError('unavailable', `no events from ${server}: ${Object(error).cause ?? error}`, 'safe')
     } finally {
       clearTimeout(timer)
+      stopProbes()
       this.signal.removeEventListener('abort', hangUp)
       hangUp()
     }

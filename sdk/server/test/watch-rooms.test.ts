@@ -133,6 +133,39 @@ test('a watch logs a silent node, even if it then resumes at once', async () => 
   expect(warn.mock.calls).toEqual([[expect.stringContaining('http://node.test has sent nothing for 45 s')]])
 })
 
+test('a watch leaves a node that has fallen silent, and stays on one that is only quiet', async () => {
+  vi.useFakeTimers()
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks())
+  const headers = new Headers({ 'Content-Type': 'text/event-stream' })
+  const hang = (signal: AbortSignal) => new Promise((_, reject) => signal.addEventListener('abort', reject))
+  async function* quietStream(signal: AbortSignal) {
+    yield new TextEncoder().encode('id: 1\ndata: {"synced":true,"rev":1}\n\n')
+    await hang(signal)
+  }
+  const watched: string[] = []
+  let frozen: string | undefined
+  const fetch: Fetch = async (url, init) => {
+    const { host, pathname } = new URL(url)
+    if (host === frozen) await hang(init.signal!)
+    if (pathname === '/v1/events') watched.push(host)
+    return { ok: true, status: 200, headers, text: async () => '', body: quietStream(init.signal!) }
+  }
+  const stop = new AbortController()
+  const updates = createBackend({ servers: 'http://a,http://b', fetch }).watchRooms('a/', { signal: stop.signal })
+  await updates.next()
+  const waiting = updates.next().catch(() => 'aborted')
+  await vi.advanceTimersByTimeAsync(20_000)
+  expect(watched).toHaveLength(1)
+  frozen = watched[0]
+  await vi.advanceTimersByTimeAsync(7_000)
+  expect(watched.toSorted()).toEqual(['a', 'b'])
+  expect(warn.mock.calls).toEqual([[expect.stringContaining(`http://${frozen} has fallen silent`)]])
+  stop.abort()
+  expect(await waiting).toBe('aborted')
+  expect(vi.getTimerCount()).toBe(0)
+})
+
 test('a watch logs an outage once, with its cause, and a prompt resume not at all', async () => {
   vi.useFakeTimers()
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)

@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Iterable, Iterator
 from typing import Protocol
 
 import aiohttp
@@ -14,6 +14,7 @@ from ._errors import ConclaveError, log, retry_after
 from ._event_stream import EVENT_STREAM, Lines
 from ._http import CONNECT_TIMEOUT
 from ._http_async import AsyncTransport
+from ._http_liveness import PATIENCE
 from ._http_outcome import interpret, is_final_refusal, no_response, verdict, wrong_shape
 from ._json import Object, loads
 from ._room_updates import RoomUpdate, Sessions
@@ -108,7 +109,10 @@ class EventWatch[T]:
         try:
             async with transport._pool().borrow(transport._moves) as session:
                 request = session.get(url, headers=headers, timeout=limits, allow_redirects=False, ssl=tls)
-                with contextlib.closing(await asyncio.wait_for(request, _RESPONSE_TIMEOUT)) as response:
+                with (
+                    contextlib.closing(await asyncio.wait_for(request, _RESPONSE_TIMEOUT)) as response,
+                    self._probing(server, response),
+                ):
                     if response.content_type != EVENT_STREAM:
                         raise _refusal(server, response, await response.read())
                     self._reader.forget_pages()
@@ -125,6 +129,24 @@ class EventWatch[T]:
             raise _SilenceError("unavailable", f"{server} has sent nothing for {_LONGEST_SILENCE} s", "safe") from error
         except (TimeoutError, aiohttp.ClientError, OSError) as error:
             raise no_response(server, error) from error
+
+    @contextlib.contextmanager
+    def _probing(self, server: str, response: aiohttp.ClientResponse) -> Iterator[None]:
+        """Break the stream off if its server falls silent while another one responds."""
+        loop, began = asyncio.get_running_loop(), now()
+
+        def look() -> None:
+            nonlocal timer
+            try:
+                timer = loop.call_later(self._transport._fail_if_silent(server, began), look)
+            except ConclaveError as error:
+                response.content.set_exception(_SilenceError("unavailable", error.message, "safe"))
+
+        timer = loop.call_later(PATIENCE, look)
+        try:
+            yield
+        finally:
+            timer.cancel()
 
     def _decode(self, server: str, data: bytes) -> Object:
         try:
