@@ -53,8 +53,9 @@ func (c *change) applyOnce(cmd *Command) Result {
 	if old != nil && !c.runsAgain(cmd, old) {
 		return c.replay(cmd, old)
 	}
-	if no := c.stops.Check(cmd); no != nil {
-		return c.refused(no)
+	if stopped := c.stops.Check(cmd); stopped != nil {
+		_, full := c.willRemember(cmd) // or each write of a caller without memory would need its own retry to learn that
+		return c.refused(cmp.Or(full, stopped))
 	}
 	if !cmd.Txn.WritesOtherRooms() {
 		no = c.checkSession(cmd)

@@ -110,8 +110,9 @@ func (c *change) recallInSequence(cmd *Command) (*Result, *Refusal) {
 		return r, no
 	}
 	m := c.s.responseInSequence(cmd, &c.sequence)
+	isPassed := c.sequence.number < c.sequence.last(c.s.now)
 	switch {
-	case m == nil && c.sequence.number < c.sequence.last(c.s.now):
+	case isPassed && (m == nil || cmd.Kind == CommandAcquire): // an acquire may run again, and would replace the record
 		return nil, forgotten()
 	case m == nil:
 		return nil, nil

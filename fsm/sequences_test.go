@@ -384,3 +384,35 @@ func TestRecords_HeapFollowsCountedBytes_NoRace(t *testing.T) {
 		runtime.KeepAlive(w)
 	}
 }
+
+func TestG9_ALateAcquireOfRules14DoesNotTurnItsSequenceBack(t *testing.T) {
+	w := newWorldAt(t, FourteenthRules)
+	w.must(openFrom("", "a"))
+	acquire, write := inSequence(waitOverHTTP("holder"), 0, 1), inSequence(openingAdd("a", Caller{}), 0, 2)
+	w.must(acquire)
+	w.rules = NewestRules
+	w.must(write)
+	w.one(acquire)
+	if r := w.must(write); !r.Repeated || w.valueIn("a", "n") != "1" {
+		t.Errorf("the retry was applied again: %+v", r)
+	}
+}
+
+// Otherwise a batch of new clients would need a round trip for each refusal.
+func TestBatch_EveryWriteWithoutMemoryIsToldSo(t *testing.T) {
+	w, by := limited(t, Totals{Bytes: 1 << 20}), backendOf("acme", "web")
+	w.must(openFrom("", "a"))
+	chosenKey := func(n int) Command { return keyed(single("a", by, putOp("k", "1")), fmt.Sprint(n)) }
+	w.fillMemory(chosenKey)
+	w.fillMemory(newClient(by))
+	batch := []Command{inSequence(openingAdd("a", by), -1, 1), inSequence(openingAdd("a", by), -2, 1), chosenKey(-1)}
+	for i := range batch {
+		batch[i].Pipeline = 7
+	}
+	results, _ := w.do(batch...)
+	for i, r := range results {
+		if code(r) != CodeLimitExceeded {
+			t.Errorf("write %d got %v", i, r.Refusal)
+		}
+	}
+}
